@@ -32,7 +32,7 @@ zmq = [
   dependency('libzmq', include_type: 'system'),
   dependency('cppzmq', include_type: 'system'),
 ]
-includes = include_directories('include')
+includes = include_directories('include', 'src')
 
 subdir('src')
 # Here and not in src, so that they are build/ovid and, beside it, build/ovid-bench.

@@ -1,4 +1,4 @@
-#include "ovid/app/options.hpp"
+#include "app/options.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -11,9 +11,9 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "ovid/app/arguments.hpp"
-#include "ovid/app/paxos_compare.hpp"
-#include "ovid/app/paxos_config.hpp"
+#include "app/cli/arguments.hpp"
+#include "app/commands/labs/paxos_compare.hpp"
+#include "app/commands/labs/paxos_config.hpp"
 
 namespace ovid::app {
 namespace {

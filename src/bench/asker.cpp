@@ -1,4 +1,4 @@
-#include "ovid/bench/asker.hpp"
+#include "bench/asker.hpp"
 
 #include <fstream>
 #include <memory>
@@ -8,8 +8,8 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
-#include "ovid/bench/boxes.hpp"
-#include "ovid/bench/loopback.hpp"
+#include "bench/boxes.hpp"
+#include "bench/loopback.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,8 +1,8 @@
-#include "ovid/bench/bare_latency.hpp"
+#include "bench/bare_latency.hpp"
 
 #include <string>
 
-#include "ovid/bench/bare_socket.hpp"
+#include "bench/bare_socket.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,16 +1,16 @@
-#include "ovid/bench/bare_rate.hpp"
+#include "bench/bare_rate.hpp"
 
 #include <cstddef>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "ovid/agents/chat_log.hpp"
-#include "ovid/app/growing_memory.hpp"
-#include "ovid/base/check.hpp"
-#include "ovid/bench/bare_socket.hpp"
-#include "ovid/bench/team.hpp"
-#include "ovid/net/zmq.hpp"
+#include "app/os/growing_memory.hpp"
+#include "bench/bare_socket.hpp"
+#include "bench/team.hpp"
+#include "core/base/check.hpp"
+#include "drivers/net/zmq.hpp"
+#include "labs/chatroom/chat_log.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,14 +1,14 @@
-#include "ovid/bench/bare_store.hpp"
+#include "bench/bare_store.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
-#include "ovid/bench/asker.hpp"
-#include "ovid/bench/bare_socket.hpp"
-#include "ovid/bench/keepers.hpp"
-#include "ovid/bench/loopback.hpp"
+#include "bench/asker.hpp"
+#include "bench/bare_socket.hpp"
+#include "bench/keepers.hpp"
+#include "bench/loopback.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,6 +1,6 @@
-#include "ovid/bench/batches.hpp"
+#include "bench/batches.hpp"
 
-#include "ovid/wire/body.hpp"
+#include "core/wire/body.hpp"
 
 namespace ovid::bench {
 

@@ -1,4 +1,4 @@
-#include "ovid/bench/boxes.hpp"
+#include "bench/boxes.hpp"
 
 #include <vector>
 

@@ -1,4 +1,4 @@
-#include "ovid/bench/child.hpp"
+#include "bench/child.hpp"
 
 #include <algorithm>
 #include <array>

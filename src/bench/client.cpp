@@ -1,4 +1,4 @@
-#include "ovid/bench/client.hpp"
+#include "bench/client.hpp"
 
 #include <array>
 #include <chrono>
@@ -8,7 +8,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "ovid/bench/loopback.hpp"
+#include "bench/loopback.hpp"
 
 namespace ovid::bench {
 namespace {

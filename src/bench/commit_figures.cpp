@@ -1,4 +1,4 @@
-#include "ovid/bench/commit_figures.hpp"
+#include "bench/commit_figures.hpp"
 
 #include <csignal>
 #include <string>
@@ -7,14 +7,14 @@
 
 #include <fmt/format.h>
 
-#include "ovid/bench/asker.hpp"
-#include "ovid/bench/bare_latency.hpp"
-#include "ovid/bench/bare_store.hpp"
-#include "ovid/bench/commit_load.hpp"
-#include "ovid/bench/etcd_group.hpp"
-#include "ovid/bench/folder.hpp"
-#include "ovid/bench/paxos_group.hpp"
-#include "ovid/bench/transactions.hpp"
+#include "bench/asker.hpp"
+#include "bench/bare_latency.hpp"
+#include "bench/bare_store.hpp"
+#include "bench/commit_load.hpp"
+#include "bench/etcd_group.hpp"
+#include "bench/folder.hpp"
+#include "bench/paxos_group.hpp"
+#include "bench/transactions.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,11 +1,11 @@
-#include "ovid/bench/commit_load.hpp"
+#include "bench/commit_load.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <ctime>
 
-#include "ovid/bench/statistics.hpp"
+#include "bench/statistics.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,10 +1,10 @@
-#include "ovid/bench/contenders.hpp"
+#include "bench/contenders.hpp"
 
-#include "ovid/bench/bare_rate.hpp"
-#include "ovid/bench/grid_rate.hpp"
-#include "ovid/bench/nats_rate.hpp"
-#include "ovid/bench/tcp_fan_out.hpp"
-#include "ovid/bench/tcp_mesh.hpp"
+#include "bench/bare_rate.hpp"
+#include "bench/grid_rate.hpp"
+#include "bench/nats_rate.hpp"
+#include "bench/tcp_fan_out.hpp"
+#include "bench/tcp_mesh.hpp"
 
 namespace ovid::bench {
 

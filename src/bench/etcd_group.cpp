@@ -1,4 +1,4 @@
-#include "ovid/bench/etcd_group.hpp"
+#include "bench/etcd_group.hpp"
 
 #ifndef OVID_HAS_GRPC
 
@@ -28,9 +28,9 @@ Commits commits_of_etcd(const std::string& program, const std::string&, const Co
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
 
-#include "ovid/bench/asker.hpp"
-#include "ovid/bench/boxes.hpp"
-#include "ovid/bench/loopback.hpp"
+#include "bench/asker.hpp"
+#include "bench/boxes.hpp"
+#include "bench/loopback.hpp"
 
 namespace ovid::bench {
 namespace {

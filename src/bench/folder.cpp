@@ -1,11 +1,11 @@
-#include "ovid/bench/folder.hpp"
+#include "bench/folder.hpp"
 
 #include <filesystem>
 #include <system_error>
 
 #include <stdlib.h>
 
-#include "ovid/bench/child.hpp"
+#include "bench/child.hpp"
 
 namespace ovid::bench {
 

@@ -1,4 +1,4 @@
-#include "ovid/bench/grid.hpp"
+#include "bench/grid.hpp"
 
 #include <chrono>
 #include <csignal>
@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "ovid/bench/loopback.hpp"
+#include "bench/loopback.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/bench/grid_figures.hpp"
+#include "bench/grid_figures.hpp"
 
 #include <algorithm>
 #include <atomic>

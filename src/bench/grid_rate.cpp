@@ -1,4 +1,4 @@
-#include "ovid/bench/grid_rate.hpp"
+#include "bench/grid_rate.hpp"
 
 #include <algorithm>
 

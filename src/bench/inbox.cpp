@@ -1,4 +1,4 @@
-#include "ovid/bench/inbox.hpp"
+#include "bench/inbox.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,4 +1,4 @@
-#include "ovid/bench/keepers.hpp"
+#include "bench/keepers.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -8,10 +8,10 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "ovid/bench/child.hpp"
-#include "ovid/bench/descriptor.hpp"
-#include "ovid/bench/sqlite_keeper.hpp"
-#include "ovid/disk/durable_log.hpp"
+#include "bench/child.hpp"
+#include "bench/descriptor.hpp"
+#include "bench/sqlite_keeper.hpp"
+#include "drivers/disk/durable_log.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/bench/loopback.hpp"
+#include "bench/loopback.hpp"
 
 #include <cerrno>
 #include <chrono>

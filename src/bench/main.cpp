@@ -4,10 +4,10 @@
 #include <cstdlib>
 #include <exception>
 
-#include "ovid/app/node_options.hpp"
-#include "ovid/app/results.hpp"
-#include "ovid/bench/child.hpp"
-#include "ovid/bench/options.hpp"
+#include "app/cli/results.hpp"
+#include "app/runtime/node_options.hpp"
+#include "bench/child.hpp"
+#include "bench/options.hpp"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "ovid/bench/measure.hpp"
+#include "bench/measure.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -6,15 +6,15 @@
 
 #include <fmt/format.h>
 
-#include "ovid/bench/bare_latency.hpp"
-#include "ovid/bench/commit_figures.hpp"
-#include "ovid/bench/contenders.hpp"
-#include "ovid/bench/grid_figures.hpp"
-#include "ovid/bench/node_latency.hpp"
-#include "ovid/bench/service_figures.hpp"
-#include "ovid/bench/store_figures.hpp"
-#include "ovid/bench/tcp_mesh.hpp"
-#include "ovid/bench/watched.hpp"
+#include "bench/bare_latency.hpp"
+#include "bench/commit_figures.hpp"
+#include "bench/contenders.hpp"
+#include "bench/grid_figures.hpp"
+#include "bench/node_latency.hpp"
+#include "bench/service_figures.hpp"
+#include "bench/store_figures.hpp"
+#include "bench/tcp_mesh.hpp"
+#include "bench/watched.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/bench/nats_rate.hpp"
+#include "bench/nats_rate.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -7,10 +7,10 @@
 #include <fmt/format.h>
 #include <poll.h>
 
-#include "ovid/bench/batches.hpp"
-#include "ovid/bench/inbox.hpp"
-#include "ovid/bench/loopback.hpp"
-#include "ovid/bench/team.hpp"
+#include "bench/batches.hpp"
+#include "bench/inbox.hpp"
+#include "bench/loopback.hpp"
+#include "bench/team.hpp"
 
 namespace ovid::bench {
 namespace {

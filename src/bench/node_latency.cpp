@@ -1,11 +1,11 @@
-#include "ovid/bench/node_latency.hpp"
+#include "bench/node_latency.hpp"
 
 #include <cstdint>
 #include <memory>
 #include <string>
 
+#include "drivers/net/loop.hpp"
 #include "ovid/agent/agent.hpp"
-#include "ovid/net/loop.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/bench/options.hpp"
+#include "bench/options.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "ovid/app/arguments.hpp"
+#include "app/cli/arguments.hpp"
 #include "ovid/base/ids.hpp"
 
 namespace ovid::bench {

@@ -1,4 +1,4 @@
-#include "ovid/bench/paxos_group.hpp"
+#include "bench/paxos_group.hpp"
 
 #include <algorithm>
 #include <array>
@@ -10,11 +10,11 @@
 
 #include <fmt/format.h>
 
-#include "ovid/base/numbers.hpp"
-#include "ovid/base/words.hpp"
-#include "ovid/bench/asker.hpp"
-#include "ovid/bench/boxes.hpp"
-#include "ovid/bench/loopback.hpp"
+#include "bench/asker.hpp"
+#include "bench/boxes.hpp"
+#include "bench/loopback.hpp"
+#include "core/base/numbers.hpp"
+#include "core/base/words.hpp"
 
 namespace ovid::bench {
 namespace {

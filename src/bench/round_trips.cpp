@@ -1,10 +1,10 @@
-#include "ovid/bench/round_trips.hpp"
+#include "bench/round_trips.hpp"
 
 #include <cstddef>
 #include <cstdint>
 
-#include "ovid/bench/loopback.hpp"
-#include "ovid/bench/statistics.hpp"
+#include "bench/loopback.hpp"
+#include "bench/statistics.hpp"
 
 namespace ovid::bench {
 namespace {

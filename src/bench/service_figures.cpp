@@ -1,15 +1,15 @@
-#include "ovid/bench/service_figures.hpp"
+#include "bench/service_figures.hpp"
 
 #include <chrono>
 #include <functional>
 
 #include <fmt/format.h>
 
-#include "ovid/bench/asker.hpp"
-#include "ovid/bench/bare_latency.hpp"
-#include "ovid/bench/bare_store.hpp"
-#include "ovid/bench/folder.hpp"
-#include "ovid/bench/keepers.hpp"
+#include "bench/asker.hpp"
+#include "bench/bare_latency.hpp"
+#include "bench/bare_store.hpp"
+#include "bench/folder.hpp"
+#include "bench/keepers.hpp"
 
 namespace ovid::bench {
 namespace {

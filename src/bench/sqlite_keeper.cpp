@@ -1,6 +1,6 @@
-#include "ovid/bench/sqlite_keeper.hpp"
+#include "bench/sqlite_keeper.hpp"
 
-#include "ovid/bench/child.hpp"
+#include "bench/child.hpp"
 
 #ifdef OVID_HAS_SQLITE
 #include <sqlite3.h>

@@ -1,11 +1,11 @@
-#include "ovid/bench/statistics.hpp"
+#include "bench/statistics.hpp"
 
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <random>
 
-#include "ovid/base/check.hpp"
+#include "core/base/check.hpp"
 
 namespace ovid::bench {
 namespace {

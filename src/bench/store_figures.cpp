@@ -1,4 +1,4 @@
-#include "ovid/bench/store_figures.hpp"
+#include "bench/store_figures.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -7,10 +7,10 @@
 
 #include <fmt/format.h>
 
-#include "ovid/app/resources.hpp"
-#include "ovid/bench/folder.hpp"
-#include "ovid/bench/keepers.hpp"
-#include "ovid/disk/durable_log.hpp"
+#include "app/os/resources.hpp"
+#include "bench/folder.hpp"
+#include "bench/keepers.hpp"
+#include "drivers/disk/durable_log.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/bench/table.hpp"
+#include "bench/table.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "ovid/bench/child.hpp"
+#include "bench/child.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/bench/tcp_fan_out.hpp"
+#include "bench/tcp_fan_out.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -9,12 +9,12 @@
 
 #include <poll.h>
 
-#include "ovid/agents/chat_log.hpp"
-#include "ovid/app/growing_memory.hpp"
-#include "ovid/bench/batches.hpp"
-#include "ovid/bench/frames.hpp"
-#include "ovid/bench/loopback.hpp"
-#include "ovid/bench/team.hpp"
+#include "app/os/growing_memory.hpp"
+#include "bench/batches.hpp"
+#include "bench/frames.hpp"
+#include "bench/loopback.hpp"
+#include "bench/team.hpp"
+#include "labs/chatroom/chat_log.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/bench/tcp_mesh.hpp"
+#include "bench/tcp_mesh.hpp"
 
 #include <array>
 #include <cerrno>
@@ -17,11 +17,11 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include "ovid/agents/chat_log.hpp"
-#include "ovid/app/growing_memory.hpp"
-#include "ovid/bench/frames.hpp"
-#include "ovid/bench/inbox.hpp"
-#include "ovid/bench/loopback.hpp"
+#include "app/os/growing_memory.hpp"
+#include "bench/frames.hpp"
+#include "bench/inbox.hpp"
+#include "bench/loopback.hpp"
+#include "labs/chatroom/chat_log.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,10 +1,10 @@
-#include "ovid/bench/team.hpp"
+#include "bench/team.hpp"
 
 #include <algorithm>
 #include <cstdint>
 #include <vector>
 
-#include "ovid/bench/loopback.hpp"
+#include "bench/loopback.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/bench/transactions.hpp"
+#include "bench/transactions.hpp"
 
 #include <chrono>
 #include <thread>
@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "ovid/bench/grid.hpp"
-#include "ovid/bench/statistics.hpp"
+#include "bench/grid.hpp"
+#include "bench/statistics.hpp"
 
 namespace ovid::bench {
 namespace {

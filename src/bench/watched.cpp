@@ -1,4 +1,4 @@
-#include "ovid/bench/watched.hpp"
+#include "bench/watched.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -11,11 +11,11 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "ovid/bench/bare_socket.hpp"
-#include "ovid/bench/grid_rate.hpp"
-#include "ovid/feed/topics.hpp"
-#include "ovid/net/feed_listener.hpp"
-#include "ovid/observe/event.hpp"
+#include "analysis/feed/topics.hpp"
+#include "bench/bare_socket.hpp"
+#include "bench/grid_rate.hpp"
+#include "core/observe/event.hpp"
+#include "drivers/net/feed_listener.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/sim/campaign.hpp"
+#include "sim/campaign.hpp"
 
 #include <algorithm>
 #include <array>
@@ -10,9 +10,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "ovid/sim/limits.hpp"
-#include "ovid/sim/seeded_random.hpp"
-#include "ovid/sim/zoo.hpp"
+#include "sim/checkers/limits.hpp"
+#include "sim/network/seeded_random.hpp"
+#include "sim/zoo.hpp"
 
 namespace ovid::sim {
 namespace {

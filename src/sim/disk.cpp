@@ -1,4 +1,4 @@
-#include "ovid/sim/disk.hpp"
+#include "sim/disk.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -6,7 +6,7 @@
 #include <utility>
 #include <variant>
 
-#include "ovid/base/check.hpp"
+#include "core/base/check.hpp"
 
 namespace ovid::sim {
 namespace {

@@ -1,9 +1,9 @@
-#include "ovid/sim/folder.hpp"
+#include "sim/folder.hpp"
 
 #include <algorithm>
 
-#include "ovid/base/check.hpp"
-#include "ovid/base/match.hpp"
+#include "core/base/check.hpp"
+#include "core/base/match.hpp"
 
 namespace ovid::sim {
 

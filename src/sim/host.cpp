@@ -1,9 +1,9 @@
-#include "ovid/sim/host.hpp"
+#include "sim/host.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "ovid/agent/observed.hpp"
+#include "core/agent/observed.hpp"
 
 namespace ovid::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/sim/lives.hpp"
+#include "sim/lives.hpp"
 
 #include <fmt/format.h>
 

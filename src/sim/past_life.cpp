@@ -1,4 +1,4 @@
-#include "ovid/sim/past_life.hpp"
+#include "sim/past_life.hpp"
 
 #include <optional>
 

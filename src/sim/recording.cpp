@@ -1,4 +1,4 @@
-#include "ovid/sim/recording.hpp"
+#include "sim/recording.hpp"
 
 namespace ovid::sim {
 namespace {

@@ -1,11 +1,11 @@
-#include "ovid/sim/witness.hpp"
+#include "sim/witness.hpp"
 
 #include <cstring>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "ovid/observe/text.hpp"
+#include "core/observe/text.hpp"
 
 namespace ovid::sim {
 namespace {

@@ -1,9 +1,9 @@
-#include "ovid/sim/world.hpp"
+#include "sim/world.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "ovid/sim/limit_checker.hpp"
+#include "sim/checkers/limit_checker.hpp"
 
 namespace ovid::sim {
 namespace {

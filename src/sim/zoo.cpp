@@ -1,4 +1,4 @@
-#include "ovid/sim/zoo.hpp"
+#include "sim/zoo.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -10,8 +10,8 @@
 
 #include <fmt/format.h>
 
-#include "ovid/base/match.hpp"
-#include "ovid/sim/seeded_random.hpp"
+#include "core/base/match.hpp"
+#include "sim/network/seeded_random.hpp"
 
 namespace ovid::sim {
 namespace {

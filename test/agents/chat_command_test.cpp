@@ -1,4 +1,4 @@
-#include "ovid/agents/chat_command.hpp"
+#include "labs/chatroom/chat_command.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "ovid/agents/chat_log.hpp"
+#include "labs/chatroom/chat_log.hpp"
 
 #include <memory_resource>
 #include <string>

@@ -1,9 +1,9 @@
-#include "ovid/agents/chat.hpp"
+#include "services/agents/chat.hpp"
 
 #include "steps.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/agents/dummy.hpp"
+#include "services/agents/dummy.hpp"
 
 namespace ovid::agents {
 namespace {

@@ -1,12 +1,12 @@
-#include "ovid/agents/chatroom_promises.hpp"
+#include "labs/chatroom/chatroom_promises.hpp"
 
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "labs/chatroom/chatroom.hpp"
 #include "ovid/agent/recorder.hpp"
-#include "ovid/agents/chatroom.hpp"
 
 namespace ovid::agents {
 namespace {

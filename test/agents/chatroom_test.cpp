@@ -1,4 +1,4 @@
-#include "ovid/agents/chatroom.hpp"
+#include "labs/chatroom/chatroom.hpp"
 
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "ovid/agents/counter.hpp"
+#include "services/agents/counter.hpp"
 
 #include "steps.hpp"
 #include <gtest/gtest.h>

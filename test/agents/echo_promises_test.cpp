@@ -1,4 +1,4 @@
-#include "ovid/agents/echo_promises.hpp"
+#include "services/agents/echo_promises.hpp"
 
 #include <string>
 #include <string_view>
@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "ovid/agent/recorder.hpp"
-#include "ovid/agents/echo.hpp"
+#include "services/agents/echo.hpp"
 
 namespace ovid::agents {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/agents/echo.hpp"
+#include "services/agents/echo.hpp"
 
 #include <string_view>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "ovid/agents/key_value_store.hpp"
+#include "services/kvs/key_value_store.hpp"
 
 #include <stdexcept>
 #include <string_view>

@@ -1,4 +1,4 @@
-#include "ovid/agents/mutex.hpp"
+#include "services/agents/mutex.hpp"
 
 #include <algorithm>
 #include <deque>

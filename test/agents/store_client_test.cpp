@@ -1,4 +1,4 @@
-#include "ovid/agents/store_client.hpp"
+#include "services/kvs/store_client.hpp"
 
 #include "steps.hpp"
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "ovid/agents/terminal.hpp"
+#include "services/agents/terminal.hpp"
 
 #include "steps.hpp"
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "ovid/app/arguments.hpp"
+#include "app/cli/arguments.hpp"
 
 #include <string>
 

@@ -1,6 +1,6 @@
 // The simulator finds stores that break their word, and none in the one that comes with Ovid.
 
-#include "ovid/app/box_simulation.hpp"
+#include "app/commands/sim/box_simulation.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -14,11 +14,11 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "ovid/agents/key_value_store.hpp"
-#include "ovid/app/box_agents.hpp"
-#include "ovid/base/words.hpp"
-#include "ovid/config/reader.hpp"
-#include "ovid/sim/schedule.hpp"
+#include "app/runtime/box_agents.hpp"
+#include "core/base/words.hpp"
+#include "services/kvs/key_value_store.hpp"
+#include "sim/faults/schedule.hpp"
+#include "wiring/config/reader.hpp"
 
 namespace ovid::app {
 namespace {

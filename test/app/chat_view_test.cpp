@@ -1,4 +1,4 @@
-#include "ovid/app/chat_view.hpp"
+#include "app/commands/chat/chat_view.hpp"
 
 #include <gtest/gtest.h>
 

@@ -9,7 +9,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/app/options.hpp"
+#include "app/options.hpp"
 
 namespace ovid::app {
 

@@ -1,4 +1,4 @@
-#include "ovid/app/conversation.hpp"
+#include "app/commands/chat/conversation.hpp"
 
 #include <string>
 #include <string_view>

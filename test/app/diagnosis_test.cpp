@@ -1,11 +1,11 @@
-#include "ovid/app/diagnosis.hpp"
+#include "app/commands/doctor/diagnosis.hpp"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "ovid/wire/envelope.hpp"
+#include "core/wire/envelope.hpp"
 
 namespace ovid::app {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/app/doctor_command.hpp"
+#include "app/commands/doctor/doctor_command.hpp"
 
 #include "command_line.hpp"
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "ovid/app/growing_memory.hpp"
+#include "app/os/growing_memory.hpp"
 
 #include <cstdint>
 #include <cstring>
@@ -10,7 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "ovid/agents/chat_log.hpp"
+#include "labs/chatroom/chat_log.hpp"
 
 namespace ovid::app {
 namespace {

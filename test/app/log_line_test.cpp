@@ -1,4 +1,4 @@
-#include "ovid/app/log_line.hpp"
+#include "app/runtime/log_line.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "ovid/app/log_writer.hpp"
+#include "app/runtime/log_writer.hpp"
 
 #include <algorithm>
 #include <array>
@@ -20,7 +20,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "ovid/app/log_line.hpp"
+#include "app/runtime/log_line.hpp"
 
 namespace ovid::app {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/app/node_options.hpp"
+#include "app/runtime/node_options.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "ovid/app/options.hpp"
+#include "app/options.hpp"
 
 #include <algorithm>
 #include <chrono>

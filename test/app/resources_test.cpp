@@ -1,4 +1,4 @@
-#include "ovid/app/resources.hpp"
+#include "app/os/resources.hpp"
 
 #include <cstring>
 #include <memory>

@@ -1,7 +1,7 @@
 // Many seeds on several threads: memory does not grow with the range, and the lowest failure is
 // found.
 
-#include "ovid/app/seed_runs.hpp"
+#include "app/commands/sim/seed_runs.hpp"
 
 #include <atomic>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "ovid/app/sim_command.hpp"
+#include "app/commands/sim/sim_command.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "ovid/app/surroundings.hpp"
+#include "app/cli/surroundings.hpp"
 
 #include <vector>
 

@@ -1,4 +1,4 @@
-#include "ovid/app/tcp_table.hpp"
+#include "app/os/tcp_table.hpp"
 
 #include <bit>
 #include <sstream>

@@ -1,9 +1,9 @@
-#include "ovid/app/wire_versions.hpp"
+#include "app/commands/doctor/wire_versions.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "ovid/wire/envelope.hpp"
+#include "core/wire/envelope.hpp"
 
 namespace ovid::app {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/base/fifo.hpp"
+#include "core/base/fifo.hpp"
 
 #include <deque>
 #include <memory>

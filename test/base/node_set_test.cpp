@@ -1,4 +1,4 @@
-#include "ovid/base/node_set.hpp"
+#include "core/base/node_set.hpp"
 
 #include <gtest/gtest.h>
 

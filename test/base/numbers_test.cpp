@@ -1,6 +1,6 @@
 // Numbers as people type them, and what is refused.
 
-#include "ovid/base/numbers.hpp"
+#include "core/base/numbers.hpp"
 
 #include <cstdint>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "ovid/base/random.hpp"
+#include "core/base/random.hpp"
 
 #include <set>
 #include <vector>

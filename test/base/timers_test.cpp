@@ -1,4 +1,4 @@
-#include "ovid/base/timers.hpp"
+#include "core/base/timers.hpp"
 
 #include <optional>
 #include <ostream>

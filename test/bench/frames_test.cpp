@@ -1,4 +1,4 @@
-#include "ovid/bench/frames.hpp"
+#include "bench/frames.hpp"
 
 #include <array>
 #include <vector>
@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
-#include "ovid/bench/batches.hpp"
-#include "ovid/bench/descriptor.hpp"
+#include "bench/batches.hpp"
+#include "bench/descriptor.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "../sim/small_world.hpp"
 
-#include "ovid/agents/chatroom.hpp"
-#include "ovid/net/feed.hpp"
-#include "ovid/observe/chronicle.hpp"
+#include "core/observe/chronicle.hpp"
+#include "drivers/net/feed.hpp"
+#include "labs/chatroom/chatroom.hpp"
 
 namespace ovid::bench_test {
 namespace {

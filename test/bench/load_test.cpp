@@ -1,4 +1,4 @@
-#include "ovid/bench/load.hpp"
+#include "bench/load.hpp"
 
 #include <gtest/gtest.h>
 

@@ -18,7 +18,7 @@ benchmark('grids', ovid_bench, args: ['start', 'crash', 'stop', 'idle', 'get'], 
 # The cost of sessions: the rate with acknowledgements relative to the rate without, in 30 pairs.
 if get_option('b_sanitize') == 'none'
   without = custom_target('unacknowledged.cpp',
-    input: ['unacknowledged.txt', '../../src/link/link.cpp'], output: 'unacknowledged.cpp',
+    input: ['unacknowledged.txt', '../../src/core/link/link.cpp'], output: 'unacknowledged.cpp',
     depend_files: '../sim/mutants/generate.py',
     command: [python, '-B', files('../sim/mutants/generate.py'), '@INPUT@', '@OUTPUT@'])
   unacknowledged = executable('ovid_unacknowledged', '../../src/app/main.cpp', without,

@@ -1,4 +1,4 @@
-#include "ovid/bench/options.hpp"
+#include "bench/options.hpp"
 
 #include <algorithm>
 #include <string>

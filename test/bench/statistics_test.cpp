@@ -1,4 +1,4 @@
-#include "ovid/bench/statistics.hpp"
+#include "bench/statistics.hpp"
 
 #include <gtest/gtest.h>
 

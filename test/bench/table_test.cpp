@@ -1,4 +1,4 @@
-#include "ovid/bench/table.hpp"
+#include "bench/table.hpp"
 
 #include <array>
 

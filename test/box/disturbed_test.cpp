@@ -1,4 +1,4 @@
-#include "ovid/box/disturbed.hpp"
+#include "wiring/box/disturbed.hpp"
 
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "ovid/box/placement.hpp"
+#include "wiring/box/placement.hpp"
 
 #include <gtest/gtest.h>
 

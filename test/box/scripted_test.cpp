@@ -1,4 +1,4 @@
-#include "ovid/box/scripted.hpp"
+#include "wiring/box/scripted.hpp"
 
 #include <chrono>
 #include <string>

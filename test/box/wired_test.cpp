@@ -1,4 +1,4 @@
-#include "ovid/box/wired.hpp"
+#include "wiring/box/wired.hpp"
 
 #include <functional>
 #include <string>

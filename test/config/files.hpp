@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/config/reader.hpp"
+#include "wiring/config/reader.hpp"
 
 namespace ovid::config {
 

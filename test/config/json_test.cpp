@@ -1,4 +1,4 @@
-#include "ovid/config/json.hpp"
+#include "wiring/config/json.hpp"
 
 #include <string>
 #include <variant>

@@ -1,4 +1,4 @@
-#include "ovid/config/picture.hpp"
+#include "wiring/config/picture.hpp"
 
 #include <regex>
 #include <string>
@@ -7,7 +7,7 @@
 #include "files.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/config/table.hpp"
+#include "wiring/config/table.hpp"
 
 namespace ovid::config {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/config/reader.hpp"
+#include "wiring/config/reader.hpp"
 
 #include <string>
 #include <vector>

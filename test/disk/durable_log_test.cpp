@@ -1,10 +1,10 @@
-#include "ovid/disk/durable_log.hpp"
+#include "drivers/disk/durable_log.hpp"
 
 #include "temporary_folder.hpp"
 #include <gtest/gtest.h>
 #include <poll.h>
 
-#include "ovid/base/cannot_start.hpp"
+#include "core/base/cannot_start.hpp"
 
 namespace ovid::disk {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/disk/folder.hpp"
+#include "drivers/disk/folder.hpp"
 
 #include <functional>
 

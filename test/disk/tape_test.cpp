@@ -1,6 +1,6 @@
 // A recording in a file, whose writer is killed at any moment.
 
-#include "ovid/disk/tape.hpp"
+#include "drivers/disk/tape.hpp"
 
 #include <cstdint>
 #include <string>
@@ -14,9 +14,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "ovid/disk/recordings.hpp"
-#include "ovid/record/encoder.hpp"
-#include "ovid/record/reader.hpp"
+#include "core/record/encoder.hpp"
+#include "core/record/reader.hpp"
+#include "drivers/disk/recordings.hpp"
 
 namespace ovid::disk {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/disk/writer.hpp"
+#include "drivers/disk/writer.hpp"
 
 #include <system_error>
 

@@ -28,8 +28,8 @@ endforeach
 if get_option('b_sanitize') == 'none'
   planted = []
   foreach bug, planted_in : {
-      'forgotten': 'link/link.cpp', 'lost': 'link/link.cpp', 'stale': 'link/link.cpp',
-      'swallowed': 'link/link.cpp', 'unlocked': 'disk/folder.cpp', 'unsynced': 'disk/writer.cpp'}
+      'forgotten': 'core/link/link.cpp', 'lost': 'core/link/link.cpp', 'stale': 'core/link/link.cpp',
+      'swallowed': 'core/link/link.cpp', 'unlocked': 'drivers/disk/folder.cpp', 'unsynced': 'drivers/disk/writer.cpp'}
     source = custom_target('planted_' + bug + '.cpp',
       input: ['planted' / bug + '.txt', '../../src' / planted_in],
       output: 'planted_' + bug + '.cpp', depend_files: '../sim/mutants/generate.py',

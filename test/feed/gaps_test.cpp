@@ -1,4 +1,4 @@
-#include "ovid/feed/gaps.hpp"
+#include "analysis/feed/gaps.hpp"
 
 #include <gtest/gtest.h>
 

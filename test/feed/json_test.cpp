@@ -1,4 +1,4 @@
-#include "ovid/feed/json.hpp"
+#include "analysis/feed/json.hpp"
 
 #include <cmath>
 #include <initializer_list>

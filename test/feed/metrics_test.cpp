@@ -1,4 +1,4 @@
-#include "ovid/feed/metrics.hpp"
+#include "analysis/feed/metrics.hpp"
 
 #include <cmath>
 #include <string>

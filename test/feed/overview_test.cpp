@@ -1,4 +1,4 @@
-#include "ovid/feed/overview.hpp"
+#include "analysis/feed/overview.hpp"
 
 #include <string>
 

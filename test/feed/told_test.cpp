@@ -1,11 +1,11 @@
-#include "ovid/feed/told.hpp"
+#include "analysis/feed/told.hpp"
 
 #include <string>
 #include <utility>
 
 #include <gtest/gtest.h>
 
-#include "ovid/feed/json.hpp"
+#include "analysis/feed/json.hpp"
 
 namespace ovid::feed {
 namespace {

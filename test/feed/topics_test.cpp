@@ -1,4 +1,4 @@
-#include "ovid/feed/topics.hpp"
+#include "analysis/feed/topics.hpp"
 
 #include <algorithm>
 

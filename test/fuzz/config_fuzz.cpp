@@ -15,10 +15,10 @@
 #include "input.hpp"
 #include <nlohmann/json.hpp>
 
-#include "ovid/config/json.hpp"
-#include "ovid/config/picture.hpp"
-#include "ovid/config/reader.hpp"
-#include "ovid/config/table.hpp"
+#include "wiring/config/json.hpp"
+#include "wiring/config/picture.hpp"
+#include "wiring/config/reader.hpp"
+#include "wiring/config/table.hpp"
 
 namespace ovid::fuzz {
 namespace {

@@ -15,9 +15,9 @@
 
 #include "input.hpp"
 
-#include "ovid/wire/body.hpp"
-#include "ovid/wire/envelope.hpp"
-#include "ovid/wire/hello.hpp"
+#include "core/wire/body.hpp"
+#include "core/wire/envelope.hpp"
+#include "core/wire/hello.hpp"
 
 namespace ovid::fuzz {
 namespace {

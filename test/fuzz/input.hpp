@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ovid/base/check.hpp"
+#include "core/base/check.hpp"
 
 /// Runs one input. libFuzzer prescribes the name. Returns 0.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);

@@ -15,9 +15,9 @@
 
 #include "input.hpp"
 
-#include "ovid/agents/chat_command.hpp"
-#include "ovid/wire/line_splitter.hpp"
-#include "ovid/wire/master_line.hpp"
+#include "core/wire/line_splitter.hpp"
+#include "core/wire/master_line.hpp"
+#include "labs/chatroom/chat_command.hpp"
 
 namespace ovid::fuzz {
 namespace {

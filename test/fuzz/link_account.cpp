@@ -2,7 +2,7 @@
 
 #include "input.hpp"
 
-#include "ovid/wire/body.hpp"
+#include "core/wire/body.hpp"
 
 namespace ovid::fuzz {
 namespace {

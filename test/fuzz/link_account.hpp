@@ -12,7 +12,7 @@
 
 #include "link_network.hpp"
 
-#include "ovid/link/session.hpp"
+#include "core/link/session.hpp"
 
 namespace ovid::fuzz {
 

@@ -14,7 +14,7 @@
 
 #include "link_world.hpp"
 
-#include "ovid/wire/hello.hpp"
+#include "core/wire/hello.hpp"
 
 namespace ovid::fuzz {
 namespace {

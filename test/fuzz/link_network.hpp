@@ -6,8 +6,8 @@
 #include <array>
 #include <optional>
 
-#include "ovid/sim/network.hpp"
-#include "ovid/sim/processes.hpp"
+#include "sim/network/network.hpp"
+#include "sim/network/processes.hpp"
 
 namespace ovid::fuzz {
 

@@ -4,7 +4,7 @@
 
 #include "link_world.hpp"
 
-#include "ovid/observe/text.hpp"
+#include "core/observe/text.hpp"
 
 namespace ovid::fuzz {
 namespace {

@@ -12,7 +12,7 @@
 #include "input.hpp"
 #include "link_account.hpp"
 
-#include "ovid/link/link_manager.hpp"
+#include "core/link/link_manager.hpp"
 
 namespace ovid::fuzz {
 

@@ -1,4 +1,4 @@
-#include "ovid/history/checker.hpp"
+#include "analysis/history/checker.hpp"
 
 #include <cstdint>
 #include <string>
@@ -10,7 +10,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-#include "ovid/history/reading.hpp"
+#include "analysis/history/reading.hpp"
 
 namespace ovid::history {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/history/drawing.hpp"
+#include "analysis/history/drawing.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "ovid/history/reading.hpp"
+#include "analysis/history/reading.hpp"
 
 #include <string>
 #include <variant>
@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/history/json_lines.hpp"
+#include "analysis/history/json_lines.hpp"
 
 namespace ovid::history {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "ovid/history/operation.hpp"
+#include "analysis/history/operation.hpp"
 
 namespace ovid::history::test {
 

@@ -1,4 +1,4 @@
-#include "ovid/link/assembly.hpp"
+#include "core/link/assembly.hpp"
 
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 // The time limits of a grid's links, as a function of how many nodes share a machine.
 
-#include "ovid/link/config.hpp"
+#include "core/link/config.hpp"
 
 #include <chrono>
 

@@ -1,4 +1,4 @@
-#include "ovid/link/detector.hpp"
+#include "core/link/detector.hpp"
 
 #include <gtest/gtest.h>
 

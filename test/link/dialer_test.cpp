@@ -1,7 +1,7 @@
 // The limits of attempts to connect: when they grow, how far, and when they are short again. And
 // how long a connection may be without an answer.
 
-#include "ovid/link/dialer.hpp"
+#include "core/link/dialer.hpp"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "ovid/base/check.hpp"
+#include "core/base/check.hpp"
 
 namespace ovid::test {
 namespace {

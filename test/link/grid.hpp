@@ -12,7 +12,7 @@
 
 #include "process.hpp"
 
-#include "ovid/sim/processes.hpp"
+#include "sim/network/processes.hpp"
 
 namespace ovid::test {
 

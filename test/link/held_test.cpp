@@ -6,7 +6,7 @@
 #include "grid.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/link/addressees.hpp"
+#include "core/link/addressees.hpp"
 
 namespace ovid::test {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/link/outbox.hpp"
+#include "core/link/outbox.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -10,7 +10,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-#include "ovid/wire/body.hpp"
+#include "core/wire/body.hpp"
 
 namespace ovid::link {
 namespace {

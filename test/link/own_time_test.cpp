@@ -1,4 +1,4 @@
-#include "ovid/link/own_time.hpp"
+#include "core/link/own_time.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "ovid/link/path_history.hpp"
+#include "core/link/path_history.hpp"
 
 #include <cstdint>
 

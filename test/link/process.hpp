@@ -13,8 +13,8 @@
 #include "../observe/collector.hpp"
 #include "words.hpp"
 
-#include "ovid/link/link_manager.hpp"
-#include "ovid/sim/network.hpp"
+#include "core/link/link_manager.hpp"
+#include "sim/network/network.hpp"
 
 namespace ovid::test {
 

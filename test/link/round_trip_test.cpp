@@ -1,4 +1,4 @@
-#include "ovid/link/round_trip.hpp"
+#include "core/link/round_trip.hpp"
 
 #include <gtest/gtest.h>
 

@@ -8,7 +8,7 @@
 #include "grid.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/wire/hello.hpp"
+#include "core/wire/hello.hpp"
 
 namespace ovid::test {
 namespace {

@@ -1,7 +1,7 @@
 // Windows on paths of a model: a bottleneck with a rate and an endless queue, a delay, and
 // receivers that answer late when their processors are busy.
 
-#include "ovid/link/window.hpp"
+#include "core/link/window.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -11,7 +11,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/sim/seeded_random.hpp"
+#include "sim/network/seeded_random.hpp"
 
 namespace ovid::link {
 namespace {

@@ -1,7 +1,7 @@
 #include "words.hpp"
 
-#include "ovid/wire/body.hpp"
-#include "ovid/wire/hello.hpp"
+#include "core/wire/body.hpp"
+#include "core/wire/hello.hpp"
 
 namespace ovid::test {
 

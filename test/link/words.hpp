@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "core/wire/envelope.hpp"
 #include "ovid/base/bytes.hpp"
 #include "ovid/base/ids.hpp"
-#include "ovid/wire/envelope.hpp"
 
 namespace ovid::test {
 

@@ -1,4 +1,4 @@
-#include "ovid/net/accepted_peers.hpp"
+#include "drivers/net/accepted_peers.hpp"
 
 #include <gtest/gtest.h>
 

@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "ovid/net/replies.hpp"
-#include "ovid/wire/master_line.hpp"
+#include "core/wire/master_line.hpp"
+#include "drivers/net/replies.hpp"
 
 namespace ovid::net_test {
 namespace {

@@ -11,7 +11,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 
-#include "ovid/net/descriptors.hpp"
+#include "drivers/net/descriptors.hpp"
 
 namespace ovid::net_test {
 namespace {

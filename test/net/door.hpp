@@ -16,7 +16,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "ovid/net/master_door.hpp"
+#include "drivers/net/master_door.hpp"
 
 namespace ovid::net_test {
 

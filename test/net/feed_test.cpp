@@ -1,4 +1,4 @@
-#include "ovid/net/feed.hpp"
+#include "drivers/net/feed.hpp"
 
 #include <chrono>
 #include <string>
@@ -10,9 +10,9 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "ovid/feed/told.hpp"
-#include "ovid/net/now.hpp"
-#include "ovid/observe/budget.hpp"
+#include "analysis/feed/told.hpp"
+#include "core/observe/budget.hpp"
+#include "drivers/net/now.hpp"
 
 namespace ovid::net_test {
 namespace {

@@ -8,8 +8,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "ovid/agents/chatroom.hpp"
-#include "ovid/observe/text.hpp"
+#include "core/observe/text.hpp"
+#include "labs/chatroom/chatroom.hpp"
 
 namespace ovid::net_test {
 namespace {

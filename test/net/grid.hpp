@@ -19,9 +19,9 @@
 #include "ports.hpp"
 #include "tcp.hpp"
 
-#include "ovid/net/loop.hpp"
-#include "ovid/observe/stream.hpp"
-#include "ovid/wire/envelope.hpp"
+#include "core/observe/stream.hpp"
+#include "core/wire/envelope.hpp"
+#include "drivers/net/loop.hpp"
 
 namespace ovid::net_test {
 

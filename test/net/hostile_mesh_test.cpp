@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "ovid/wire/body.hpp"
+#include "core/wire/body.hpp"
 
 namespace ovid::net_test {
 namespace {

@@ -1,7 +1,7 @@
 // Decides whether a silence is the fault of this process, because libzmq's I/O thread had to wait
 // for a processor.
 
-#include "ovid/net/io_thread.hpp"
+#include "drivers/net/io_thread.hpp"
 
 #include <gtest/gtest.h>
 

@@ -13,7 +13,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "ovid/wire/master_line.hpp"
+#include "core/wire/master_line.hpp"
 
 namespace ovid::net_test {
 namespace {

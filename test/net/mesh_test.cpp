@@ -11,7 +11,7 @@
 #include <gtest/gtest.h>
 #include <zmq.h>
 
-#include "ovid/base/cannot_start.hpp"
+#include "core/base/cannot_start.hpp"
 
 namespace ovid::net_test {
 namespace {

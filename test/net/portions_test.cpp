@@ -7,8 +7,8 @@
 #include "ports.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/link/receiver.hpp"
-#include "ovid/net/mesh.hpp"
+#include "core/link/receiver.hpp"
+#include "drivers/net/mesh.hpp"
 
 namespace ovid::net_test {
 namespace {

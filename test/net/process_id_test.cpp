@@ -1,6 +1,6 @@
 // libzmq notices a fork by the process's id, so a remembered one must never reach a child.
 
-#include "ovid/net/process_id.hpp"
+#include "drivers/net/process_id.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/syscall.h>

@@ -1,6 +1,6 @@
 // Nodes on real sockets are recorded. Fresh nodes that get the recorded inputs do the same.
 
-#include "ovid/node/replay.hpp"
+#include "core/node/replay.hpp"
 
 #include <memory>
 #include <string>
@@ -10,7 +10,7 @@
 #include "patience.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/agents/chatroom.hpp"
+#include "labs/chatroom/chatroom.hpp"
 
 namespace ovid::net_test {
 namespace {

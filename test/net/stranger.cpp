@@ -5,7 +5,7 @@
 #include "patience.hpp"
 #include <fmt/format.h>
 
-#include "ovid/base/little_endian.hpp"
+#include "core/base/little_endian.hpp"
 
 namespace ovid::net_test {
 namespace {

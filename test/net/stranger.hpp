@@ -8,8 +8,8 @@
 
 #include "grid.hpp"
 
-#include "ovid/net/zmq.hpp"
-#include "ovid/wire/envelope.hpp"
+#include "core/wire/envelope.hpp"
+#include "drivers/net/zmq.hpp"
 
 namespace ovid::net_test {
 

@@ -12,7 +12,7 @@
 #include "tcp.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/net/replies.hpp"
+#include "drivers/net/replies.hpp"
 
 namespace ovid::net_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/node/contract.hpp"
+#include "core/node/contract.hpp"
 
 #include <functional>
 #include <stdexcept>

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "ovid/observe/text.hpp"
+#include "core/observe/text.hpp"
 
 namespace ovid::test {
 

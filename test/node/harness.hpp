@@ -15,11 +15,11 @@
 #include "../link/words.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/link/assembly.hpp"
-#include "ovid/link/receiver.hpp"
-#include "ovid/node/node.hpp"
-#include "ovid/node/sources.hpp"
-#include "ovid/sim/seeded_random.hpp"
+#include "core/link/assembly.hpp"
+#include "core/link/receiver.hpp"
+#include "core/node/node.hpp"
+#include "core/node/sources.hpp"
+#include "sim/network/seeded_random.hpp"
 
 namespace ovid::test {
 

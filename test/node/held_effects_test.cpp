@@ -1,7 +1,7 @@
 // What an agent does after it has appended a value waits until the value is durable, in order, and
 // nothing else waits for it.
 
-#include "ovid/node/held_effects.hpp"
+#include "core/node/held_effects.hpp"
 
 #include <cstdint>
 #include <string>

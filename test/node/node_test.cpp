@@ -1,11 +1,11 @@
-#include "ovid/node/node.hpp"
+#include "core/node/node.hpp"
 
 #include <string>
 #include <vector>
 
 #include "harness.hpp"
 
-#include "ovid/base/cannot_start.hpp"
+#include "core/base/cannot_start.hpp"
 
 namespace ovid::test {
 namespace {

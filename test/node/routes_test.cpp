@@ -1,4 +1,4 @@
-#include "ovid/node/routes.hpp"
+#include "core/node/routes.hpp"
 
 #include <algorithm>
 #include <string>
@@ -6,7 +6,7 @@
 #include "harness.hpp"
 #include <fmt/format.h>
 
-#include "ovid/base/counted.hpp"
+#include "core/base/counted.hpp"
 
 namespace ovid::test {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/node/seat.hpp"
+#include "core/node/seat.hpp"
 
 #include <memory>
 #include <stdexcept>
@@ -7,7 +7,7 @@
 
 #include "harness.hpp"
 
-#include "ovid/base/cannot_start.hpp"
+#include "core/base/cannot_start.hpp"
 
 namespace ovid::test {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/node/turn_effects.hpp"
+#include "core/node/turn_effects.hpp"
 
 #include <string>
 

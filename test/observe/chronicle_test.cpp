@@ -1,11 +1,11 @@
-#include "ovid/observe/chronicle.hpp"
+#include "core/observe/chronicle.hpp"
 
 #include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
 
-#include "ovid/observe/budget.hpp"
+#include "core/observe/budget.hpp"
 
 namespace ovid::observe {
 namespace {

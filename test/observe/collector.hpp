@@ -7,8 +7,8 @@
 #include <variant>
 #include <vector>
 
-#include "ovid/observe/stream.hpp"
-#include "ovid/observe/text.hpp"
+#include "core/observe/stream.hpp"
+#include "core/observe/text.hpp"
 
 namespace ovid::test {
 

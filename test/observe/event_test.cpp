@@ -1,4 +1,4 @@
-#include "ovid/observe/event.hpp"
+#include "core/observe/event.hpp"
 
 #include <set>
 #include <string>
@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/observe/text.hpp"
+#include "core/observe/text.hpp"
 
 namespace ovid::observe {
 namespace {

@@ -1,4 +1,4 @@
-#include "ovid/observe/stream.hpp"
+#include "core/observe/stream.hpp"
 
 #include <string>
 #include <vector>
@@ -6,7 +6,7 @@
 #include "collector.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/observe/drops.hpp"
+#include "core/observe/drops.hpp"
 
 namespace ovid::observe {
 namespace {

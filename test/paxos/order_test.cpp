@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "labs/paxos/lab_node.hpp"
 #include "ovid/agent/recorder.hpp"
-#include "ovid/paxos/lab_node.hpp"
 
 namespace ovid::paxos {
 namespace {

@@ -16,11 +16,11 @@
 
 #include <fmt/format.h>
 
+#include "app/commands/sim/lab_simulation.hpp"
+#include "labs/paxos/chat_history.hpp"
+#include "labs/paxos/lab_node.hpp"
 #include "ovid/agent/recorder.hpp"
-#include "ovid/app/lab_simulation.hpp"
-#include "ovid/paxos/chat_history.hpp"
-#include "ovid/paxos/lab_node.hpp"
-#include "ovid/sim/schedule.hpp"
+#include "sim/faults/schedule.hpp"
 
 namespace ovid::paxos {
 

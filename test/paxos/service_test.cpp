@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "labs/paxos/client.hpp"
+#include "labs/paxos/controller.hpp"
 #include "ovid/agent/recorder.hpp"
-#include "ovid/paxos/client.hpp"
-#include "ovid/paxos/controller.hpp"
-#include "ovid/paxos/replica.hpp"
+#include "services/replication/replica.hpp"
 
 namespace ovid::paxos {
 namespace {

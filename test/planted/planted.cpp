@@ -11,8 +11,8 @@
 
 #include <fmt/format.h>
 
-#include "ovid/app/draw_command.hpp"
-#include "ovid/base/numbers.hpp"
+#include "app/commands/inspect/draw_command.hpp"
+#include "core/base/numbers.hpp"
 
 namespace ovid::test {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "ovid/sim/campaign.hpp"
+#include "sim/campaign.hpp"
 
 namespace ovid::test {
 

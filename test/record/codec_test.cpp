@@ -1,6 +1,6 @@
 // Every kind of event comes back from a recording as it was.
 
-#include "ovid/record/codec.hpp"
+#include "core/record/codec.hpp"
 
 #include <cstddef>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "ovid/record/reader.hpp"
+#include "core/record/reader.hpp"
 
 #include <algorithm>
 #include <string>
@@ -6,7 +6,7 @@
 
 #include "recorded.hpp"
 
-#include "ovid/record/codec.hpp"
+#include "core/record/codec.hpp"
 
 namespace ovid::test {
 namespace {

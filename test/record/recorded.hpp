@@ -11,8 +11,8 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/record/reader.hpp"
-#include "ovid/record/writer.hpp"
+#include "core/record/reader.hpp"
+#include "core/record/writer.hpp"
 
 namespace ovid::test {
 

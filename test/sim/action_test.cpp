@@ -1,7 +1,7 @@
 // Actions as text: the parsed actions are those that the script names, and an error message quotes
 // the text that could not be parsed.
 
-#include "ovid/sim/action.hpp"
+#include "sim/faults/action.hpp"
 
 #include <string>
 #include <variant>

@@ -1,6 +1,6 @@
 // The agenda is compared with a plain priority queue, with few events and with very many.
 
-#include "ovid/sim/agenda.hpp"
+#include "sim/network/agenda.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-#include "ovid/sim/seeded_random.hpp"
+#include "sim/network/seeded_random.hpp"
 
 namespace ovid::sim {
 namespace {

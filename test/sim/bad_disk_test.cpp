@@ -7,7 +7,7 @@
 #include "scripted_world.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/agents/echo.hpp"
+#include "services/agents/echo.hpp"
 
 namespace ovid::sim {
 namespace {

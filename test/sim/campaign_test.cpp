@@ -1,7 +1,7 @@
 // Runs of campaigns: the same seed gives the same run, byte for byte, and the report of a failure
 // contains what is needed to repeat it.
 
-#include "ovid/sim/campaign.hpp"
+#include "sim/campaign.hpp"
 
 #include <map>
 #include <set>
@@ -9,8 +9,8 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/agents/chatroom.hpp"
-#include "ovid/sim/kill_point.hpp"
+#include "labs/chatroom/chatroom.hpp"
+#include "sim/faults/kill_point.hpp"
 
 namespace ovid::sim {
 namespace {

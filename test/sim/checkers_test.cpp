@@ -1,7 +1,7 @@
 // The checkers find every broken promise of the links. Two real nodes begin sessions; then the test
 // tells the checkers what a broken link layer would have done.
 
-#include "ovid/sim/checkers.hpp"
+#include "sim/checkers/checkers.hpp"
 
 #include <memory>
 #include <string>
@@ -10,8 +10,8 @@
 #include "small_world.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/agents/chatroom.hpp"
-#include "ovid/sim/convergence_checker.hpp"
+#include "labs/chatroom/chatroom.hpp"
+#include "sim/checkers/convergence_checker.hpp"
 
 namespace ovid::sim {
 namespace {

@@ -1,7 +1,7 @@
 // What several agents of a node recover after a kill fits together: the log that they share was cut
 // at one place. And the checker knows which replies may leave.
 
-#include "ovid/sim/contract_checker.hpp"
+#include "sim/checkers/contract_checker.hpp"
 
 #include <algorithm>
 #include <optional>

@@ -1,7 +1,7 @@
 // How long a virtual disk takes to make values durable, and what the next process finds on it: all
 // values that were reported as durable, and those of the sync under way or none of them.
 
-#include "ovid/sim/disk.hpp"
+#include "sim/disk.hpp"
 
 #include <cstdint>
 #include <set>

@@ -1,6 +1,6 @@
 // What a virtual folder keeps when its machine crashes: what was synced, and any part of the rest.
 
-#include "ovid/sim/folder.hpp"
+#include "sim/folder.hpp"
 
 #include <set>
 #include <string>

@@ -1,7 +1,7 @@
 // The checker of "healthy on a poor path" finds a session that ends, whatever the reason, nodes
 // that do not meet, and records that do not arrive.
 
-#include "ovid/sim/healthy_checker.hpp"
+#include "sim/checkers/healthy_checker.hpp"
 
 #include <chrono>
 #include <string>
@@ -11,7 +11,7 @@
 #include "scripted_world.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/sim/campaign.hpp"
+#include "sim/campaign.hpp"
 
 namespace ovid::sim {
 namespace {

@@ -9,8 +9,8 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/sim/script.hpp"
-#include "ovid/sim/world.hpp"
+#include "sim/faults/script.hpp"
+#include "sim/world.hpp"
 
 namespace ovid::sim {
 namespace {

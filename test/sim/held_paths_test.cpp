@@ -1,7 +1,7 @@
 // A grid with held paths: the records of agents wait as long as a test wants, and nothing else
 // changes for the nodes.
 
-#include "ovid/sim/held_paths.hpp"
+#include "sim/network/held_paths.hpp"
 
 #include <chrono>
 #include <string>

@@ -1,13 +1,13 @@
 // Which messages a held path keeps back, and which it lets pass.
 
-#include "ovid/sim/hold.hpp"
+#include "sim/network/hold.hpp"
 
 #include <string>
 #include <variant>
 
 #include <gtest/gtest.h>
 
-#include "ovid/wire/body.hpp"
+#include "core/wire/body.hpp"
 
 namespace ovid::sim {
 namespace {

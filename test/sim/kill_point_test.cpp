@@ -1,7 +1,7 @@
 // A process that is killed inside a turn does nothing more, at whatever point of the turn the kill
 // happens.
 
-#include "ovid/sim/kill_point.hpp"
+#include "sim/faults/kill_point.hpp"
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 // Paths of limited quality: what messages take on them follows from rate, delay, queue and loss,
 // and nothing is lost or exchanged.
 
-#include "ovid/sim/poor_path.hpp"
+#include "sim/network/poor_path.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -13,7 +13,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/sim/network.hpp"
+#include "sim/network/network.hpp"
 
 namespace ovid::sim {
 namespace {

@@ -1,7 +1,7 @@
 // A node is a function of its inputs. Every process of complete simulated runs, with faults, is
 // recorded, and its inputs are replayed into a fresh node.
 
-#include "ovid/node/replay.hpp"
+#include "core/node/replay.hpp"
 
 #include <algorithm>
 #include <array>
@@ -12,9 +12,9 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/sim/schedule.hpp"
-#include "ovid/sim/world.hpp"
-#include "ovid/sim/zoo.hpp"
+#include "sim/faults/schedule.hpp"
+#include "sim/world.hpp"
+#include "sim/zoo.hpp"
 
 namespace ovid::sim {
 namespace {

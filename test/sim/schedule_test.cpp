@@ -1,6 +1,6 @@
 // Random faults: the same seed gives the same faults, and all of them end early enough.
 
-#include "ovid/sim/schedule.hpp"
+#include "sim/faults/schedule.hpp"
 
 #include <algorithm>
 #include <string>
@@ -9,8 +9,8 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/sim/limits.hpp"
-#include "ovid/sim/local_clock.hpp"
+#include "sim/checkers/limits.hpp"
+#include "sim/local_clock.hpp"
 
 namespace ovid::sim {
 namespace {

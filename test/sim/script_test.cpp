@@ -1,7 +1,7 @@
 // Scenario files as various editors save them can be read; for anything else, the error message
 // quotes the text.
 
-#include "ovid/sim/script.hpp"
+#include "sim/faults/script.hpp"
 
 #include <string>
 #include <string_view>

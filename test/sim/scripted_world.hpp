@@ -11,9 +11,9 @@
 
 #include <gtest/gtest.h>
 
-#include "ovid/agents/chatroom.hpp"
-#include "ovid/sim/script.hpp"
-#include "ovid/sim/world.hpp"
+#include "labs/chatroom/chatroom.hpp"
+#include "sim/faults/script.hpp"
+#include "sim/world.hpp"
 
 namespace ovid::sim {
 

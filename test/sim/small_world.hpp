@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "ovid/sim/host.hpp"
-#include "ovid/sim/processes.hpp"
+#include "sim/host.hpp"
+#include "sim/network/processes.hpp"
 
 namespace ovid::sim {
 

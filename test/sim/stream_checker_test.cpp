@@ -1,4 +1,4 @@
-#include "ovid/sim/stream_checker.hpp"
+#include "sim/checkers/stream_checker.hpp"
 
 #include <string>
 

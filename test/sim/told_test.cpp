@@ -8,7 +8,7 @@
 #include "scripted_world.hpp"
 #include <gtest/gtest.h>
 
-#include "ovid/record/reader.hpp"
+#include "core/record/reader.hpp"
 
 namespace ovid::sim {
 namespace {

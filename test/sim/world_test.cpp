@@ -1,6 +1,6 @@
 // The world keeps track of the faults that are in effect at each node.
 
-#include "ovid/sim/world.hpp"
+#include "sim/world.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "ovid/agents/chatroom_promises.hpp"
+#include "labs/chatroom/chatroom_promises.hpp"
 
 namespace ovid::sim {
 namespace {

@@ -1,6 +1,6 @@
 // Creatures crash exactly at the event at which they were told to crash.
 
-#include "ovid/sim/zoo.hpp"
+#include "sim/zoo.hpp"
 
 #include <memory>
 #include <string>

@@ -1,6 +1,6 @@
 // Nothing that is damaged, moved or made by somebody else is taken for a part of a log.
 
-#include "ovid/store/codec.hpp"
+#include "core/store/codec.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // Which values go to the disk together, and when.
 
-#include "ovid/store/group_commit.hpp"
+#include "core/store/group_commit.hpp"
 
 #include <string>
 #include <variant>
 
 #include <gtest/gtest.h>
 
-#include "ovid/store/recovery.hpp"
+#include "core/store/recovery.hpp"
 
 namespace ovid::store {
 namespace {

@@ -1,6 +1,6 @@
 // The log of a running process: transactions, segments, and what becomes of obsolete values.
 
-#include "ovid/store/log.hpp"
+#include "core/store/log.hpp"
 
 #include <string>
 

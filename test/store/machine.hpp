@@ -7,11 +7,11 @@
 #include <utility>
 #include <variant>
 
-#include "ovid/base/check.hpp"
-#include "ovid/sim/folder.hpp"
-#include "ovid/sim/seeded_random.hpp"
-#include "ovid/store/log.hpp"
-#include "ovid/store/recovery.hpp"
+#include "core/base/check.hpp"
+#include "core/store/log.hpp"
+#include "core/store/recovery.hpp"
+#include "sim/folder.hpp"
+#include "sim/network/seeded_random.hpp"
 
 namespace ovid::store_test {
 

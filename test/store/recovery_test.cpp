@@ -1,6 +1,6 @@
 // What a process finds that starts after others: their values, or the reason why it must not start.
 
-#include "ovid/store/recovery.hpp"
+#include "core/store/recovery.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,6 +1,6 @@
 // What a step says about itself when it has failed.
 
-#include "ovid/store/steps.hpp"
+#include "core/store/steps.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 """As much of ZMTP 3.0 (rfc.zeromq.org/spec/23) as a program needs to connect to a mesh port, and the
-mesh's own envelope as documented in include/ovid/wire/envelope.hpp."""
+mesh's own envelope as documented in src/core/wire/envelope.hpp."""
 import binascii
 import socket
 import struct

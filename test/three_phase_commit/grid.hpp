@@ -14,8 +14,8 @@
 #include <variant>
 #include <vector>
 
+#include "labs/three_phase_commit/process.hpp"
 #include "ovid/agent/recorder.hpp"
-#include "ovid/three_phase_commit/process.hpp"
 
 namespace ovid::test {
 

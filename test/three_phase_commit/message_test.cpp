@@ -1,4 +1,4 @@
-#include "ovid/three_phase_commit/message.hpp"
+#include "labs/three_phase_commit/message.hpp"
 
 #include <string>
 #include <vector>

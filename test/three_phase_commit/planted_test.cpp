@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "ovid/app/lab_simulation.hpp"
-#include "ovid/sim/campaign.hpp"
+#include "app/commands/sim/lab_simulation.hpp"
+#include "sim/campaign.hpp"
 
 namespace ovid::test {
 namespace {

@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "ovid/three_phase_commit/recovery.hpp"
+#include "labs/three_phase_commit/recovery.hpp"
 
 namespace ovid::test {
 namespace {

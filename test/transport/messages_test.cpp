@@ -8,7 +8,7 @@
 
 #include "a_transport.hpp"
 
-#include "ovid/wire/body.hpp"
+#include "core/wire/body.hpp"
 
 namespace ovid::transport_test {
 namespace {

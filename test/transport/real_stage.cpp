@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "ovid/net/mesh.hpp"
+#include "drivers/net/mesh.hpp"
 
 namespace ovid::transport_test {
 namespace {

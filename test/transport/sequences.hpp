@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "ovid/link/transport.hpp"
+#include "core/link/transport.hpp"
 
 namespace ovid::transport_test {
 

@@ -6,8 +6,8 @@
 
 #include "stage.hpp"
 
-#include "ovid/sim/network_end.hpp"
-#include "ovid/sim/processes.hpp"
+#include "sim/network/network_end.hpp"
+#include "sim/network/processes.hpp"
 
 namespace ovid::transport_test {
 namespace {

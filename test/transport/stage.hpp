@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <memory>
 
+#include "core/link/receiver.hpp"
+#include "core/link/transport.hpp"
 #include "ovid/base/ids.hpp"
-#include "ovid/link/receiver.hpp"
-#include "ovid/link/transport.hpp"
 
 namespace ovid::transport_test {
 

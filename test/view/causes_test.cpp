@@ -1,4 +1,4 @@
-#include "ovid/view/causes.hpp"
+#include "analysis/view/causes.hpp"
 
 #include <string>
 #include <vector>

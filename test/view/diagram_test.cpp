@@ -1,4 +1,4 @@
-#include "ovid/view/diagram.hpp"
+#include "analysis/view/diagram.hpp"
 
 #include "story.hpp"
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "ovid/view/drawn_times.hpp"
+#include "analysis/view/drawn_times.hpp"
 
 #include "story.hpp"
 #include <gtest/gtest.h>

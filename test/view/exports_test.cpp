@@ -1,4 +1,4 @@
-#include "ovid/view/exports.hpp"
+#include "analysis/view/exports.hpp"
 
 #include <sstream>
 
@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
-#include "ovid/view/figure.hpp"
+#include "analysis/view/figure.hpp"
 
 namespace ovid::view {
 namespace {

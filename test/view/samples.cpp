@@ -9,7 +9,7 @@
 
 #include "story.hpp"
 
-#include "ovid/record/writer.hpp"
+#include "core/record/writer.hpp"
 
 using namespace std::chrono_literals;
 

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "analysis/view/run.hpp"
 #include "ovid/base/ids.hpp"
 #include "ovid/base/time.hpp"
-#include "ovid/view/run.hpp"
 
 namespace ovid::test {
 

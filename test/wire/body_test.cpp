@@ -1,10 +1,10 @@
-#include "ovid/wire/body.hpp"
+#include "core/wire/body.hpp"
 
 #include <string>
 
 #include <gtest/gtest.h>
 
-#include "ovid/base/little_endian.hpp"
+#include "core/base/little_endian.hpp"
 
 namespace ovid::wire {
 namespace {

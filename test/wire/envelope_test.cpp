@@ -1,4 +1,4 @@
-#include "ovid/wire/envelope.hpp"
+#include "core/wire/envelope.hpp"
 
 #include <string>
 

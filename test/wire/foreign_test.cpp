@@ -1,6 +1,6 @@
 // Browsers are recognized by their first bytes; no client's command is taken for HTTP or TLS.
 
-#include "ovid/wire/foreign.hpp"
+#include "core/wire/foreign.hpp"
 
 #include <string>
 

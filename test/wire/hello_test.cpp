@@ -1,11 +1,11 @@
-#include "ovid/wire/hello.hpp"
+#include "core/wire/hello.hpp"
 
 #include <string>
 #include <variant>
 
 #include <gtest/gtest.h>
 
-#include "ovid/wire/body.hpp"
+#include "core/wire/body.hpp"
 
 namespace ovid::wire {
 namespace {

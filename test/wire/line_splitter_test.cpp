@@ -1,4 +1,4 @@
-#include "ovid/wire/line_splitter.hpp"
+#include "core/wire/line_splitter.hpp"
 
 #include <string>
 #include <vector>

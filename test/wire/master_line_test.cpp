@@ -1,4 +1,4 @@
-#include "ovid/wire/master_line.hpp"
+#include "core/wire/master_line.hpp"
 
 #include <string>
 

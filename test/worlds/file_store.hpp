@@ -11,7 +11,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "ovid/net/reporting_store.hpp"
+#include "drivers/net/reporting_store.hpp"
 
 namespace ovid::worlds_test {
 

@@ -4,7 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "ovid/base/numbers.hpp"
+#include "core/base/numbers.hpp"
 
 namespace ovid::worlds_test {
 namespace {

@@ -14,9 +14,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "ovid/bench/child.hpp"
-#include "ovid/net/loop.hpp"
-#include "ovid/observe/text.hpp"
+#include "bench/child.hpp"
+#include "core/observe/text.hpp"
+#include "drivers/net/loop.hpp"
 
 namespace ovid::worlds_test {
 namespace {

@@ -4,7 +4,7 @@
 #include "player.hpp"
 #include "stage.hpp"
 
-#include "ovid/observe/text.hpp"
+#include "core/observe/text.hpp"
 
 namespace ovid::worlds_test {
 namespace {

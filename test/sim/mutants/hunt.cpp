@@ -19,9 +19,9 @@
 
 #include <unistd.h>
 
-#include "ovid/agents/chatroom.hpp"
-#include "ovid/agents/chatroom_promises.hpp"
-#include "ovid/sim/campaign.hpp"
+#include "labs/chatroom/chatroom.hpp"
+#include "labs/chatroom/chatroom_promises.hpp"
+#include "sim/campaign.hpp"
 
 namespace ovid::test {
 

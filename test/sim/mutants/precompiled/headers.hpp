@@ -16,5 +16,5 @@
 
 #include <fmt/format.h>
 
-#include "ovid/link/link_manager.hpp"
-#include "ovid/node/node.hpp"
+#include "core/link/link_manager.hpp"
+#include "core/node/node.hpp"

@@ -1,0 +1,203 @@
+#include "analysis/feed/metrics.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace ovid::feed {
+namespace {
+
+using base::EndCause;
+using observe::LinkFigures;
+using observe::LinkPhase;
+using observe::NodeFigures;
+
+constexpr std::array kCauses{EndCause::Refused,  EndCause::Silent, EndCause::NewIncarnation,
+                             EndCause::PeerLeft, EndCause::Gap,    EndCause::QueueFull,
+                             EndCause::Unheard};
+/// Those by which a node finds out that a peer is gone.
+constexpr std::array kDetecting{EndCause::Refused, EndCause::Silent, EndCause::NewIncarnation};
+/// A histogram is a series for each bound, one for infinity, the sum and the count.
+constexpr std::size_t kSeriesOfHistogram = kDetectionBounds.size() + 3;
+
+double seconds(base::Duration duration) {
+  return base::in_ms(duration) / 1000;
+}
+
+double number(std::uint64_t count) {
+  return static_cast<double>(count);
+}
+
+}  // namespace
+
+void Histogram::add(double value) {
+  for (std::size_t i = 0; i < up_to.size(); ++i)
+    if (value <= kDetectionBounds[i]) ++up_to[i];
+  ++count;
+}
+
+void Histogram::add(const Histogram& other) {
+  for (std::size_t i = 0; i < up_to.size(); ++i) up_to[i] += other.up_to[i];
+  count += other.count;
+}
+
+struct Metrics::OfNode {
+  std::string_view name;
+  std::string_view help;
+  MetricType type;
+  double (*value)(const NodeFigures&);
+};
+
+const std::vector<Metrics::OfNode>& Metrics::of_nodes() {
+  static const std::vector<OfNode> kAll{
+      {"ovid_uptime_seconds", "Time since the node started", MetricType::Gauge,
+       [](const NodeFigures& node) { return seconds(node.up_since); }},
+      {"ovid_cpu_seconds_total", "CPU time of the node", MetricType::Counter,
+       [](const NodeFigures& node) { return seconds(node.cpu); }},
+      {"ovid_memory_bytes", "Resident memory of the node", MetricType::Gauge,
+       [](const NodeFigures& node) { return number(node.memory_bytes); }},
+      {"ovid_dropped_messages_total", "Invalid messages that the node has dropped",
+       MetricType::Counter, [](const NodeFigures& node) { return number(node.dropped); }},
+      {"ovid_unreachable_messages_total", "Messages of agents for nodes that were not up",
+       MetricType::Counter, [](const NodeFigures& node) { return number(node.unreachable); }},
+  };
+  return kAll;
+}
+
+struct Metrics::OfLink {
+  std::string_view name;
+  std::string_view help;
+  MetricType type;
+  bool adds_up;  ///< over the peers of a node; otherwise the greatest value counts
+  double (*value)(const Link&);
+};
+
+const std::vector<Metrics::OfLink>& Metrics::of_links() {
+  constexpr MetricType kCounter = MetricType::Counter;
+  constexpr MetricType kGauge = MetricType::Gauge;
+  static const std::vector<OfLink> kAll{
+      {"ovid_offered_messages_total", "Messages that agents have sent to the peer", kCounter, true,
+       [](const Link& link) { return number(link.now.offered); }},
+      {"ovid_acknowledged_messages_total", "Of these, those that have arrived", kCounter, true,
+       [](const Link& link) { return number(link.now.acknowledged); }},
+      {"ovid_unknown_fate_messages_total",
+       "Of these, those that were not acknowledged when the session ended", kCounter, true,
+       [](const Link& link) { return number(link.now.fate_unknown); }},
+      {"ovid_received_messages_total", "Messages from the peer, for agents", kCounter, true,
+       [](const Link& link) { return number(link.now.received); }},
+      {"ovid_sent_bytes_total", "Bytes of messages sent to the peer", kCounter, true,
+       [](const Link& link) { return number(link.now.bytes_sent); }},
+      {"ovid_received_bytes_total", "Bytes of messages received from the peer", kCounter, true,
+       [](const Link& link) { return number(link.now.bytes_received); }},
+      {"ovid_unacknowledged_bytes", "Bytes that the peer has not acknowledged yet", kGauge, true,
+       [](const Link& link) { return number(link.now.unacknowledged_bytes); }},
+      {"ovid_round_trip_seconds", "The least that was measured lately; 0: not known", kGauge, false,
+       [](const Link& link) { return seconds(link.now.round_trip); }},
+      {"ovid_silence_limit_seconds", "If the peer is silent for so long, it is down", kGauge, false,
+       [](const Link& link) { return seconds(link.now.limit); }},
+      {"ovid_outage_seconds", "Time without a session with the peer; 0: there is one", kGauge,
+       false, [](const Link& link) { return seconds(link.outage); }},
+  };
+  return kAll;
+}
+
+void Metrics::take(const Told& told) {
+  const base::Time now = told.stamp.at;
+  if (const auto* own = std::get_if<NodeFigures>(&told.event)) {
+    Node& node = nodes_[told.node];
+    // An earlier process of the node has counted on its own.
+    if (node.own && node.own->incarnation != own->incarnation) node = {};
+    node.own = *own;
+  } else if (const auto* figures = std::get_if<LinkFigures>(&told.event)) {
+    Link& link = this->link(told.node, figures->peer, now);
+    if (figures->state == LinkPhase::Up) link.last_up = now;
+    link.outage = now - link.last_up;
+    link.now = *figures;
+  } else if (const auto* end = std::get_if<observe::SessionEnded>(&told.event)) {
+    ++link(told.node, end->peer, now).ended[end->cause];
+    Detections& detections = nodes_[told.node].detections[end->cause];
+    detections.seconds += seconds(end->silent);
+    detections.histogram.add(seconds(end->silent));
+  }
+}
+
+Metrics::Link& Metrics::link(base::NodeId node, base::NodeId peer, base::Time now) {
+  const auto [link, is_new] = nodes_[node].links.try_emplace(peer);
+  if (is_new) {
+    link->second.last_up = now;
+    limit_series();
+  }
+  return link->second;
+}
+
+/// Series do not get their labels back: whoever has collected them would see all counts twice.
+void Metrics::limit_series() {
+  std::size_t links = 0;
+  for (const auto& [id, node] : nodes_) links += node.links.size();
+  const std::size_t per_node = of_nodes().size() + kDetecting.size() * kSeriesOfHistogram;
+  const std::size_t per_link = of_links().size() + kCauses.size();
+  per_node_only_ |= nodes_.size() * per_node + links * per_link > series_max_;
+}
+
+/// Series come ordered by node.
+void Metrics::put(Family& family, Series series, bool adds_up) const {
+  if (per_node_only_) {
+    series.peer.reset();
+    series.reason = {};
+    if (!family.series.empty() && family.series.back().node == series.node) {
+      Series& all = family.series.back();
+      all.value = adds_up ? all.value + series.value : std::max(all.value, series.value);
+      all.histogram.add(series.histogram);
+      return;
+    }
+  }
+  family.series.push_back(series);
+}
+
+/// Also of causes that have not occurred: the increase of a counter is known only if it was
+/// collected before.
+Family Metrics::ended_sessions() const {
+  Family family{"ovid_ended_sessions_total", "Sessions that have ended, by cause",
+                MetricType::Counter};
+  for (const auto& [id, node] : nodes_)
+    for (const auto& [peer, link] : node.links)
+      for (const EndCause cause : kCauses) {
+        const auto ended = link.ended.find(cause);
+        const double value = ended == link.ended.end() ? 0 : number(ended->second);
+        put(family, {id, peer, text_of(cause), value});
+      }
+  return family;
+}
+
+Family Metrics::detections() const {
+  Family family{"ovid_detection_seconds",
+                "Time from the last message of a peer until the node knew that it was gone",
+                MetricType::Histogram};
+  for (const auto& [id, node] : nodes_)
+    for (const EndCause cause : kDetecting) {
+      const auto found = node.detections.find(cause);
+      const Detections all = found == node.detections.end() ? Detections() : found->second;
+      put(family, {id, std::nullopt, text_of(cause), all.seconds, all.histogram});
+    }
+  return family;
+}
+
+std::vector<Family> Metrics::families() const {
+  std::vector<Family> families;
+  for (const OfNode& each : of_nodes()) {
+    Family& family = families.emplace_back(Family{each.name, each.help, each.type});
+    for (const auto& [id, node] : nodes_)
+      if (node.own) put(family, {id, std::nullopt, {}, each.value(*node.own)});
+  }
+  for (const OfLink& each : of_links()) {
+    Family& family = families.emplace_back(Family{each.name, each.help, each.type});
+    for (const auto& [id, node] : nodes_)
+      for (const auto& [peer, link] : node.links)
+        put(family, {id, peer, {}, each.value(link)}, each.adds_up);
+  }
+  families.push_back(ended_sessions());
+  families.push_back(detections());
+  return families;
+}
+
+}  // namespace ovid::feed

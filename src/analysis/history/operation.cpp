@@ -1,0 +1,49 @@
+#include "analysis/history/operation.hpp"
+
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::history {
+
+const char* text_of(Kind kind) {
+  switch (kind) {
+    case Kind::Get:
+      return "get";
+    case Kind::Put:
+      return "put";
+    case Kind::Cas:
+      return "cas";
+    case Kind::Append:
+      return "append";
+    case Kind::Delete:
+      return "delete";
+  }
+  return "?";
+}
+
+std::string text_of(const Value& value) {
+  constexpr std::size_t kEndBytes = 12;
+  constexpr std::size_t kBytesMax = 2 * kEndBytes + 3;
+  if (!value) return "nothing";
+  const std::string_view text = *value;
+  if (text.size() <= kBytesMax) return fmt::format("\"{}\"", base::on_one_line(text));
+  return fmt::format("\"{}...{}\"", base::on_one_line(text.substr(0, kEndBytes)),
+                     base::on_one_line(text.substr(text.size() - kEndBytes)));
+}
+
+std::string text_of(const Operation& operation) {
+  std::string text = text_of(operation.kind);
+  if (!operation.key.empty()) text += " " + base::on_one_line(operation.key);
+  if (operation.kind == Kind::Cas) text += fmt::format(" {} to", text_of(operation.old));
+  if (operation.kind != Kind::Get && operation.kind != Kind::Delete)
+    text += " " + text_of(operation.value);
+  if (!operation.returned) return text + ": unknown";
+  if (operation.kind == Kind::Get) return text + ": " + text_of(operation.value);
+  if (operation.done) text += *operation.done ? ": yes" : ": no";
+  return text;
+}
+
+}  // namespace ovid::history

@@ -1,0 +1,38 @@
+#pragma once
+// `ovid chat`: puts a person at the terminal of a node whose agent is the chatroom.
+
+#include <memory>
+
+#include "app/commands/chat/chat_news.hpp"
+#include "app/commands/chat/conversation.hpp"
+#include "app/runtime/node_options.hpp"
+#include "app/runtime/person_thread.hpp"
+#include "core/observe/stream.hpp"
+#include "ovid/agent/agent.hpp"
+
+namespace ovid::app {
+
+/// Errors only, if the log would get between the lines of the chat.
+Log::Options log_beside_chat(Log::Options log);
+
+/// Outlives the node, which does not wait for it. Except for the person's thread, everything
+/// happens on the node's.
+class Chat {
+ public:
+  /// Follows the room and the stream from now on.
+  Chat(std::unique_ptr<agent::Agent>& room, observe::Stream& stream);
+  /// Gives the terminal back. If it takes nothing (Ctrl-S), the process ends here.
+  ~Chat();
+  Chat(const Chat&) = delete;
+  Chat& operator=(const Chat&) = delete;
+
+  /// Once the node's ports are open. When the person leaves, the process gets a SIGTERM.
+  void begin(const NodeOptions& options);
+
+ private:
+  NewsQueue news_;
+  Conversation conversation_;
+  PersonThread person_;
+};
+
+}  // namespace ovid::app

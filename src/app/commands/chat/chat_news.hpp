@@ -1,0 +1,51 @@
+#pragma once
+// What happens in a chat, on its way from the node's thread to the person's.
+
+#include <chrono>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "app/runtime/mailbox.hpp"
+#include "ovid/base/end_cause.hpp"
+#include "ovid/base/ids.hpp"
+
+namespace ovid::app {
+
+struct Came {
+  base::NodeId who;
+  bool operator==(const Came&) const = default;
+};
+struct Left {
+  base::NodeId who;
+  base::EndCause cause = base::EndCause::Silent;
+  bool operator==(const Left&) const = default;
+};
+struct Said {
+  base::NodeId who;
+  std::string text;
+  bool operator==(const Said&) const = default;
+};
+/// A text of this node, once each of the others has got it or cannot get it any more.
+struct Settled {
+  std::string text;
+  std::vector<base::NodeId> absent{};  ///< they were not there, and have not got it
+  std::vector<base::NodeId> unsure{};  ///< they left before they had confirmed it
+  bool operator==(const Settled&) const = default;
+};
+/// Some of the others have not been there for a while.
+struct Missed {
+  bool operator==(const Missed&) const = default;
+};
+using News = std::variant<Came, Left, Said, Settled, Missed>;
+
+struct TimedNews {
+  std::chrono::system_clock::time_point at;
+  News news;
+};
+
+using NewsQueue = Mailbox<TimedNews>;
+/// Something that has just happened.
+void post(NewsQueue& queue, News news);
+
+}  // namespace ovid::app

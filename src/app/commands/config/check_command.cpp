@@ -1,0 +1,36 @@
+#include "app/commands/config/check_command.hpp"
+
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "app/cli/arguments.hpp"
+#include "app/cli/results.hpp"
+#include "app/runtime/configuration_file.hpp"
+#include "core/base/counted.hpp"
+
+namespace ovid::app {
+
+void declare_check(CLI::App& check, CheckOptions& options) {
+  add_text(check, "file", "FILE", options.file,
+           "a configuration: agents, boxes and routes, in JSON")
+      .required();
+  add(check, "--master-ports", "PORT,...", take_integers(options.master_ports, 1, 65535),
+      "ports on which boxes of this machine will listen for masters; no box may have one of them "
+      "as "
+      "its own");
+}
+
+int run_check(const CheckOptions& options) {
+  const auto result = read_configuration(options.file, options.kinds, options.master_ports);
+  if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
+  const auto& configuration = std::get<config::Configuration>(result);
+  print_result(fmt::format("{}: no mistakes; {}, {}\n", options.file,
+                           base::counted(configuration.agents.size(), "agent"),
+                           configuration.boxes.size() == 1
+                               ? "1 box"
+                               : fmt::format("{} boxes", configuration.boxes.size())));
+  return 0;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,35 @@
+#include "app/commands/config/plan_command.hpp"
+
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "app/cli/arguments.hpp"
+#include "app/cli/results.hpp"
+#include "app/commands/config/graphviz.hpp"
+#include "app/os/files.hpp"
+#include "app/runtime/configuration_file.hpp"
+#include "wiring/config/picture.hpp"
+#include "wiring/config/table.hpp"
+
+namespace ovid::app {
+
+void declare_plan(CLI::App& plan, PlanOptions& options) {
+  add_text(plan, "file", "FILE", options.file, "a configuration: agents, boxes and routes, in JSON")
+      .required();
+  add_text(plan, "-o,--output", "FILE", options.output, "where to write the picture, an SVG image");
+}
+
+int run_plan(const PlanOptions& options) {
+  const auto result = read_configuration(options.file, options.kinds);
+  if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
+  const auto& configuration = std::get<config::Configuration>(result);
+  print_result(config::table_of(configuration));
+  const auto picture = laid_out(config::dot_of(configuration));
+  write_file(options.output, picture ? *picture : config::svg_of(configuration));
+  print_result(fmt::format("\n{}: the same as a picture{}\n", options.output,
+                           picture ? ", laid out by Graphviz" : ""));
+  return 0;
+}
+
+}  // namespace ovid::app

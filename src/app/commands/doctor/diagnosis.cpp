@@ -1,0 +1,164 @@
+#include "app/commands/doctor/diagnosis.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "app/commands/doctor/machine_diagnosis.hpp"
+#include "app/commands/doctor/node_diagnosis.hpp"
+
+namespace ovid::app {
+namespace {
+
+const MeshPort& port_of(const Examination& all, int id) {
+  return all.ports[static_cast<std::size_t>(id)];
+}
+
+/// Where the node looks for its peer.
+net::Address sought_by(const RunningNode& node, int peer) {
+  net::Address address = net::address_of(node.mesh, base::NodeId{static_cast<std::uint16_t>(peer)});
+  if (address.host == "0.0.0.0") address.host = "127.0.0.1";  // as connect(2) does
+  if (address.host == "::") address.host = "::1";
+  return address;
+}
+
+/// By its own answer. A node sees a peer if records pass in both directions.
+bool sees(const Examination& all, int id, int peer) {
+  return port_of(all, id).alive.contains(peer);
+}
+
+/// The connection on which the node speaks. Each direction has one of its own.
+void check_calls(const Examination& all, int id, const std::vector<int>& sound,
+                 std::vector<Finding>& findings) {
+  std::string peers;
+  Finding finding{.kind = "not_connected", .nodes = {id}, .what = {}, .to_do = {}};
+  for (const int peer : sound) {
+    const net::Address address = sought_by(*port_of(all, id).node, peer);
+    if (peer == id || sees(all, id, peer) || port_of(all, id).connected_to.contains(address))
+      continue;
+    finding.nodes.push_back(peer);
+    peers += fmt::format("{}{} (at {})", peers.empty() ? "" : ", ", peer, net::text_of(address));
+  }
+  if (peers.empty()) return;
+  finding.what = fmt::format(
+      "Node {} runs, but has no connection to these nodes, which run as well: {}.", id, peers);
+  finding.to_do = fmt::format(
+      "if an address is wrong, start node {} with another --host or --peer; if not, look for \"not "
+      "reached\" in its log, and for a firewall",
+      id);
+  findings.push_back(std::move(finding));
+}
+
+/// Whether a host that is no node's address has a connection to the port: any node may be behind
+/// it, as behind a relay.
+bool has_unknown_callers(const Examination& all, const MeshPort& port) {
+  std::set<std::string> callers = port.connected_by;
+  for (const MeshPort& each : all.ports) callers.erase(each.address.host);
+  return !callers.empty();
+}
+
+/// The connections on which nodes of other machines speak to the node.
+void check_callers(const Examination& all, int id, const std::vector<int>& sound,
+                   std::vector<Finding>& findings) {
+  if (has_unknown_callers(all, port_of(all, id))) return;
+  for (const int peer : sound) {
+    const MeshPort& other = port_of(all, peer);
+    if (other.here || sees(all, id, peer) ||
+        port_of(all, id).connected_by.contains(other.address.host))
+      continue;
+    findings.push_back(
+        {"not_connected",
+         {peer, id},
+         fmt::format("Node {} runs at {}, but nobody there has a connection to node {}.", peer,
+                     other.address.host, id),
+         fmt::format("run doctor there. A firewall may keep port {} of this machine closed, or "
+                     "node {} listens on an address that cannot be reached from there (--host)",
+                     port_of(all, id).address.port, id)});
+  }
+}
+
+/// Whether the findings explain already why the two do not see each other.
+bool are_named(const std::vector<Finding>& findings, int id, int peer) {
+  return std::any_of(findings.begin(), findings.end(), [&](const Finding& each) {
+    const auto names = [&each](int node) {
+      return std::find(each.nodes.begin(), each.nodes.end(), node) != each.nodes.end();
+    };
+    return names(id) && names(peer);
+  });
+}
+
+bool have_one_version(const Examination& all, int id, int peer) {
+  const auto& other = port_of(all, peer).node;
+  return !other || other->wire_version == port_of(all, id).node->wire_version;
+}
+
+/// Those that the node does not see for no other reason.
+void check_sight(const Examination& all, int id, const std::vector<int>& sound,
+                 std::vector<Finding>& findings) {
+  if (port_of(all, id).alive.empty()) return;
+  Finding finding{.kind = "not_seen", .nodes = {id}, .what = {}, .to_do = {}};
+  for (const int peer : sound)
+    if (peer != id && !sees(all, id, peer) && !are_named(findings, id, peer) &&
+        have_one_version(all, id, peer))
+      finding.nodes.push_back(peer);
+  if (finding.nodes.size() < 2) return;
+  const std::vector<int> peers(finding.nodes.begin() + 1, finding.nodes.end());
+  finding.what = fmt::format(
+      "Node {} does not see node {}, though both run and a connection has been made. What is sent "
+      "on it does not arrive, or is not answered.",
+      id, fmt::join(peers, ", "));
+  finding.to_do = fmt::format(
+      "look at what the log of node {} says of the other; if there is a relay or a firewall "
+      "between them, see whether it lets everything through",
+      id);
+  findings.push_back(std::move(finding));
+}
+
+void check_versions(const Examination& all, std::vector<Finding>& findings) {
+  std::map<int, std::vector<int>> nodes;
+  for (std::size_t id = 0; id < all.ports.size(); ++id)
+    if (const auto& node = all.ports[id].node)
+      nodes[node->wire_version].push_back(static_cast<int>(id));
+  if (nodes.size() < 2) return;
+  const bool certain = nodes.size() > 2 || !nodes.contains(0);
+  std::string text;
+  for (const auto& [version, ids] : nodes)
+    text += fmt::format("{}node {}: {}", text.empty() ? "" : "; ", fmt::join(ids, ", "),
+                        version == 0 ? "not known" : std::to_string(version));
+  findings.push_back(
+      {"versions_differ",
+       {},
+       fmt::format("Nodes run versions of Ovid that {} not understand each other. Wire versions: "
+                   "{}.",
+                   certain ? "do" : "may", text),
+       "start all nodes again from one program file",
+       certain});
+}
+
+}  // namespace
+
+std::vector<Finding> diagnose(const Examination& examination) {
+  std::vector<Finding> findings;
+  std::vector<int> sound;
+  for (int id = 0; id < static_cast<int>(examination.ports.size()); ++id) {
+    auto finding = diagnose_node(examination, id);
+    if (!finding || !finding->wrong) sound.push_back(id);
+    if (finding) findings.push_back(std::move(*finding));
+  }
+  for (const int id : sound) {
+    if (!port_of(examination, id).node) continue;
+    check_calls(examination, id, sound, findings);
+    check_callers(examination, id, sound, findings);
+  }
+  for (const int id : sound)
+    if (port_of(examination, id).node) check_sight(examination, id, sound, findings);
+  check_versions(examination, findings);
+  for (Finding& each : diagnose_machine(examination)) findings.push_back(std::move(each));
+  return findings;
+}
+
+}  // namespace ovid::app

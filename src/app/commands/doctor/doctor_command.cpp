@@ -1,0 +1,218 @@
+#include "app/commands/doctor/doctor_command.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "app/cli/results.hpp"
+#include "app/runtime/configuration_file.hpp"
+#include "core/base/cannot_start.hpp"
+#include "wiring/box/placement.hpp"
+
+namespace ovid::app {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using Clock = std::chrono::steady_clock;
+
+/// A node that has just been started, or has lost a connection, tries again within a second; on a
+/// busy machine it may take longer.
+constexpr std::chrono::milliseconds kSettlingMax{3000};
+constexpr std::chrono::milliseconds kPause{200};
+
+bool is_wrong(const Finding& finding) {
+  return finding.wrong;
+}
+
+bool may_pass(const std::vector<Finding>& findings) {
+  return std::any_of(findings.begin(), findings.end(), [](const Finding& each) {
+    return each.kind == "not_connected" || each.kind == "not_seen" || each.kind == "no_answer";
+  });
+}
+
+/// A connection that was seen once can be made: nodes close those on which nobody answers, and make
+/// them again.
+void remember_connections(const Examination& before, Examination& now) {
+  for (std::size_t i = 0; i < now.ports.size(); ++i)
+    now.ports[i].connected_to.insert(before.ports[i].connected_to.begin(),
+                                     before.ports[i].connected_to.end());
+}
+
+/// Whom the node sees, of so many nodes; empty if that is not known.
+std::string sight_of(const MeshPort& port, std::size_t nodes) {
+  constexpr std::size_t kListedMax = 10;
+  if (port.alive.empty() || nodes == 1) return "";
+  std::set<int> others = port.alive;
+  others.erase(port.node->mesh.self.value);
+  if (others.size() == nodes - 1) return ", sees all others";
+  if (others.empty()) return ", sees nobody";
+  if (others.size() > kListedMax)
+    return fmt::format(", sees {} of {} others", others.size(), nodes - 1);
+  return fmt::format(", sees only {}", fmt::join(others, ", "));
+}
+
+std::string who_is_at(const MeshPort& port, std::size_t nodes) {
+  if (port.holder)
+    return fmt::format("process {}{}: {}", port.holder->id, sight_of(port, nodes),
+                       port.holder->command());
+  if (!port.user.empty()) return "a process of user " + port.user;
+  switch (port.heard) {
+    case net::Heard::Refused:
+      return "nobody";
+    case net::Heard::Nothing:
+      return "no answer";
+    case net::Heard::ZeroMq:
+      return "speaks ZeroMQ";
+    case net::Heard::Silence:
+    case net::Heard::Otherwise:
+      break;
+  }
+  return "does not speak ZeroMQ";
+}
+
+void append(std::string& text, const std::vector<Finding>& findings, bool wrong) {
+  for (const Finding& each : findings) {
+    if (each.wrong != wrong) continue;
+    text += fmt::format("- {}\n", each.what);
+    if (!each.to_do.empty()) text += fmt::format("  What to do: {}.\n", each.to_do);
+  }
+}
+
+Json json_of(const MeshPort& port, int id) {
+  Json object{{"node", id},
+              {"host", port.address.host},
+              {"port", port.address.port},
+              {"open", port.heard != net::Heard::Refused && port.heard != net::Heard::Nothing},
+              {"speaks_zeromq", port.heard == net::Heard::ZeroMq}};
+  if (!port.user.empty()) object["user"] = port.user;
+  if (port.holder) {
+    object["process"] = port.holder->id;
+    object["program"] = port.holder->program;
+    object["command"] = port.holder->command();
+  }
+  if (port.node)
+    object["started_as"] = {{"id", port.node->mesh.self.value},
+                            {"n", port.node->mesh.nodes},
+                            {"grid", port.node->grid},
+                            {"base_port", port.node->mesh.base_port},
+                            {"wire_version", port.node->wire_version}};
+  if (!port.alive.empty()) object["alive"] = port.alive;
+  return object;
+}
+
+std::string nobody_runs(const GridPlan& wanted) {
+  std::string which;
+  if (wanted.mesh.base_port != 0) which += fmt::format(" with base port {}", wanted.mesh.base_port);
+  if (!wanted.mesh.host.empty()) which += " at " + wanted.mesh.host;
+  if (!wanted.grid.empty()) which += fmt::format(" of the grid \"{}\"", wanted.grid);
+  return fmt::format(
+      "no running node{} was found on this machine; to see who is at the ports of a grid of 3 "
+      "nodes, and how to start them: {} doctor --nodes 3",
+      which, program_invocation_name);
+}
+
+/// Nothing if the configuration cannot be used, after standard error has said why.
+std::optional<GridPlan> plan_of(const RawDoctor& raw) {
+  const auto file = read_configuration(raw.file, raw.kinds);
+  if (std::holds_alternative<Unusable>(file)) return std::nullopt;
+  const auto& grid = std::get<config::Configuration>(file);
+  GridPlan plan;
+  plan.mesh.nodes = static_cast<int>(grid.boxes.size());
+  plan.grid = box::grid_name(grid);
+  plan.file = raw.file;
+  for (const config::Box& each : grid.boxes) {
+    const auto id = static_cast<std::uint16_t>(plan.boxes.size());
+    plan.mesh.elsewhere[{id}] = {each.host, each.port};
+    plan.boxes.push_back(each.name);
+  }
+  return plan;
+}
+
+}  // namespace
+
+void declare_doctor(CLI::App& doctor, RawDoctor& raw) {
+  raw.node.id = -1;
+  raw.node.base_port = 0;
+  raw.node.host.clear();
+  add_integer(doctor, "--nodes", raw.node.nodes, 1, base::kNodesMax, "size of the grid");
+  declare_grid(doctor, raw.node);
+  for (const char* name : {"--nodes", "--base-port", "--host", "--grid"})
+    option_of(doctor, name).shown_default("as the running nodes");
+  add_text(doctor, "--config", "FILE", raw.file,
+           "the nodes are the boxes of this configuration, in the order of their names");
+  add_flag(doctor, "--json", raw.json, "print one JSON object");
+}
+
+std::variant<DoctorOptions, std::string> doctor_options_of(const RawDoctor& raw) {
+  if (!raw.file.empty()) {
+    auto plan = plan_of(raw);
+    if (!plan) return raw.file + " cannot be used";
+    return DoctorOptions{*std::move(plan), raw.json};
+  }
+  if (raw.node.nodes == 0 && !raw.node.peers.empty()) return "--peer needs --nodes";
+  auto mesh = mesh_of(raw.node);
+  if (auto* what = std::get_if<std::string>(&mesh)) return std::move(*what);
+  return DoctorOptions{
+      {std::get<net::MeshConfig>(std::move(mesh)), raw.node.grid, raw.node.ephemeral_ok}, raw.json};
+}
+
+std::string report(const Examination& examination, const std::vector<Finding>& findings) {
+  std::string text = fmt::format("A grid of {} node{}:\n", examination.ports.size(),
+                                 examination.ports.size() == 1 ? "" : "s");
+  for (std::size_t id = 0; id < examination.ports.size(); ++id) {
+    const MeshPort& port = examination.ports[id];
+    text += fmt::format("  node {} at {}:{}: {}\n", id, port.address.host, port.address.port,
+                        who_is_at(port, examination.ports.size()));
+  }
+  const auto wrong = std::count_if(findings.begin(), findings.end(), is_wrong);
+  text += wrong == 0 ? "\nNothing wrong was found.\n" : "\nWhat is wrong:\n";
+  append(text, findings, true);
+  if (wrong < static_cast<std::ptrdiff_t>(findings.size())) text += "\nWorth knowing:\n";
+  append(text, findings, false);
+  return text;
+}
+
+std::string json_report(const Examination& examination, const std::vector<Finding>& findings) {
+  Json object{{"well", std::none_of(findings.begin(), findings.end(), is_wrong)},
+              {"n", examination.plan.mesh.nodes},
+              {"grid", examination.plan.grid},
+              {"base_port", examination.plan.mesh.base_port}};
+  object["nodes"] = Json::array();
+  for (std::size_t id = 0; id < examination.ports.size(); ++id)
+    object["nodes"].push_back(json_of(examination.ports[id], static_cast<int>(id)));
+  object["findings"] = Json::array();
+  for (const Finding& each : findings)
+    object["findings"].push_back({{"kind", each.kind},
+                                  {"wrong", each.wrong},
+                                  {"nodes", each.nodes},
+                                  {"what", each.what},
+                                  {"to_do", each.to_do}});
+  // Command lines of processes may hold any bytes.
+  return object.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+int run_doctor(const DoctorOptions& options, const Surroundings& surroundings) {
+  const GridPlan plan = completed(options.plan);
+  if (plan.mesh.nodes == 0) throw base::CannotStart(nobody_runs(options.plan));
+  const Clock::time_point end = Clock::now() + kSettlingMax;
+  Examination examination = examine(plan, surroundings);
+  std::vector<Finding> findings = diagnose(examination);
+  while (may_pass(findings) && Clock::now() < end) {
+    std::this_thread::sleep_for(kPause);
+    Examination next = examine(plan, surroundings);
+    remember_connections(examination, next);
+    examination = std::move(next);
+    findings = diagnose(examination);
+  }
+  print_result(options.json ? json_report(examination, findings) : report(examination, findings));
+  return std::any_of(findings.begin(), findings.end(), is_wrong) ? 1 : 0;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,83 @@
+#include "app/commands/doctor/machine_diagnosis.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include <fmt/format.h>
+
+#include "app/os/resources.hpp"
+
+namespace ovid::app {
+namespace {
+
+/// Time synchronisation changes a clock's rate by 500 parts in a million at most (adjtimex(2)).
+constexpr double kRateErrorMax = 0.001;
+
+std::optional<Finding> check_descriptors(const Examination& all) {
+  const int needed = descriptors_needed(all.plan.mesh.nodes);
+  if (all.descriptors_max >= needed) return std::nullopt;
+  return Finding{"descriptor_limit",
+                 {},
+                 fmt::format("A node of this grid needs {} open files and connections; programs "
+                             "started from here may have {}.",
+                             needed, all.descriptors_max),
+                 fmt::format("raise the limit before you start nodes: ulimit -n {}, as root if it "
+                             "is refused",
+                             needed)};
+}
+
+std::optional<Finding> check_ephemeral(const Examination& all) {
+  const net::MeshConfig& mesh = all.plan.mesh;
+  const auto part =
+      ephemeral_part({mesh.base_port, mesh.base_port + mesh.nodes - 1}, all.surroundings);
+  if (!part || all.plan.ephemeral_ok) return std::nullopt;
+  return Finding{
+      "ephemeral_ports",
+      {},
+      fmt::format("Ports {}..{} of the grid are among those that the system gives to "
+                  "any program's outgoing connections ({}..{}), so they can be taken at "
+                  "any time.",
+                  part->first, part->last, all.surroundings.ephemeral.first,
+                  all.surroundings.ephemeral.last),
+      "start all nodes with a lower --base-port, or " + how_to_reserve(*part, all.surroundings)};
+}
+
+std::optional<Finding> check_clock(const Examination& all) {
+  if (std::abs(all.clock_rate - 1) <= kRateErrorMax) return std::nullopt;
+  return Finding{
+      "clock_rate",
+      {},
+      fmt::format("The clock of this machine is set to run {:.1f} % too {}. To its nodes "
+                  "those of other machines seem {}.",
+                  100 * std::abs(all.clock_rate - 1), all.clock_rate > 1 ? "fast" : "slow",
+                  all.clock_rate > 1 ? "late" : "early"),
+      "as root: adjtimex --tick 10000 --frequency 0"};
+}
+
+std::optional<Finding> check_processors(const Examination& all) {
+  const auto here = std::count_if(all.ports.begin(), all.ports.end(),
+                                  [](const MeshPort& port) { return port.holder.has_value(); });
+  if (here <= all.processors || !all.sessions_first) return std::nullopt;
+  return Finding{"processors",
+                 {},
+                 fmt::format("{} nodes share {} processors, and this system gives each terminal an "
+                             "equal share of their time (autogroup, sched(7)): a busy program in "
+                             "another terminal can make nodes late.",
+                             here, all.processors),
+                 "",
+                 false};
+}
+
+}  // namespace
+
+std::vector<Finding> diagnose_machine(const Examination& examination) {
+  std::vector<Finding> findings;
+  if (std::none_of(examination.ports.begin(), examination.ports.end(),
+                   [](const MeshPort& port) { return port.here; }))
+    return findings;
+  for (const auto check : {check_descriptors, check_ephemeral, check_clock, check_processors})
+    if (auto finding = check(examination)) findings.push_back(std::move(*finding));
+  return findings;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,205 @@
+#include "app/commands/grid/box_processes.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "app/cli/editing_console.hpp"
+#include "app/cli/results.hpp"
+#include "core/base/words.hpp"
+
+namespace ovid::app {
+namespace {
+
+using Output = BoxProcess::Output;
+
+constexpr std::uint64_t kSignals = ~std::uint64_t{0};
+/// A box that ends sooner than this after its start would do so again.
+constexpr std::chrono::seconds kRestartAfter{1};
+/// How long boxes may take to end.
+constexpr std::chrono::seconds kEndingMax{3};
+
+std::uint64_t tag_of(std::size_t box, Output output) {
+  return box * 2 + static_cast<std::uint64_t>(output);
+}
+
+std::string with_prefix(const std::string& name, std::string_view lines) {
+  std::string text;
+  while (!lines.empty()) {
+    const std::size_t end = lines.find('\n') + 1;
+    text += fmt::format("{} | {}", name, lines.substr(0, end));
+    lines.remove_prefix(end);
+  }
+  return text;
+}
+
+}  // namespace
+
+BoxProcesses::BoxProcesses(const std::vector<Plan>& plans, std::optional<std::size_t> terminal,
+                           bool restart, Signals& signals)
+    : boxes_(plans.begin(), plans.end()),
+      terminal_(terminal),
+      restart_(restart),
+      signals_(signals) {
+  const auto on_news = [this] { return look(); };
+  console_ = make_editing_console(epoll_.descriptor(), on_news);
+  edits_ = console_ != nullptr;
+  if (!console_) console_ = std::make_unique<PlainConsole>(epoll_.descriptor(), on_news);
+  epoll_.watch(signals_.descriptor(), kSignals);
+}
+
+bool BoxProcesses::run() {
+  for (std::size_t i = 0; i < boxes_.size(); ++i) start(i);
+  if (edits_) console_->print(overview() + "/help lists commands\n");
+  while (!over_) {
+    const auto line = console_->read_line();
+    if (!line) break;
+    obey(*line);
+  }
+  if (!over_ && terminal_) {
+    boxes_[*terminal_].wanted = false;
+    boxes_[*terminal_].process.end_input();
+    over_ = !boxes_[*terminal_].process.runs();
+  }
+  while (!over_ && console_->wait_for_news(Clock::time_point::max())) {
+  }
+  end_all();
+  return !failed_;
+}
+
+void BoxProcesses::start(std::size_t box, const std::vector<std::string>& more) {
+  Box& started = boxes_[box];
+  started.process.start(more);
+  started.started = Clock::now();
+  started.wanted = true;
+  for (const Output each : {Output::Results, Output::Log})
+    epoll_.watch(started.process.descriptor(each), tag_of(box, each));
+}
+
+/// False if there is nothing left to do.
+bool BoxProcesses::look() {
+  const std::vector<std::uint64_t> ready = epoll_.ready();
+  for (const std::uint64_t tag : ready) {
+    if (tag == kSignals) {
+      over_ = over_ || signals_.end_node(stream_);
+    } else {
+      read(tag / 2, static_cast<Output>(tag % 2));
+    }
+  }
+  return !over_;
+}
+
+void BoxProcesses::read(std::size_t box, Output output) {
+  Box& from = boxes_[box];
+  const std::string lines = from.process.take_lines(output);
+  const bool is_plain = terminal_ == box && output == Output::Results;
+  const std::string text = is_plain ? lines : with_prefix(from.name, lines);
+  if (output == Output::Log && !edits_) {
+    print_error(text);
+  } else if (!text.empty()) {
+    console_->print(text);
+  }
+  const bool is_over = from.process.is_over(Output::Results) && from.process.is_over(Output::Log);
+  if (is_over && from.process.runs()) bury(box);
+}
+
+void BoxProcesses::read_last_words(std::size_t box) {
+  for (const Output each : {Output::Results, Output::Log}) read(box, each);
+}
+
+/// After the end of a process.
+void BoxProcesses::bury(std::size_t box) {
+  Box& ended = boxes_[box];
+  const auto [how, failed] = ended.process.reap();
+  const bool lived = Clock::now() - ended.started >= kRestartAfter;
+  const bool again = restart_ && ended.wanted && lived;
+  if (terminal_ == box && !ended.wanted) {
+    over_ = true;  // its person has left
+  } else {
+    const std::string text =
+        fmt::format("{} has ended: {}{}\n", ended.name, how, again ? "; it is started again" : "");
+    edits_ ? console_->print(text) : print_error(text);
+  }
+  if (again) start(box);
+  const bool matters = failed && !edits_ && !again;
+  failed_ = failed_ || matters;
+  over_ = over_ || (matters && !lived);
+  over_ = over_ || std::none_of(boxes_.begin(), boxes_.end(),
+                                [](const Box& each) { return each.process.runs(); });
+}
+
+void BoxProcesses::obey(std::string_view line) {
+  if (line.starts_with('/') && !line.starts_with("//")) return command(line.substr(1));
+  if (line.starts_with('/')) line.remove_prefix(1);
+  if (!terminal_) return console_->print("nobody here talks to a person\n");
+  Box& box = boxes_[*terminal_];
+  if (box.controls && line == "exit") {
+    over_ = true;
+    return;
+  }
+  if (box.controls && (line.starts_with("start ") || line.starts_with("kill ")))
+    return command(line);
+  if (!box.process.runs() || !box.process.type(line))
+    console_->print(fmt::format("{} does not read that\n", box.name));
+}
+
+void BoxProcesses::command(std::string_view line) {
+  const auto [verb, rest] = base::first_word(line);
+  const auto [name, loss] = base::first_word(rest);
+  if (verb == "up") return console_->print(overview());
+  const bool is_known = verb == "start" || verb == "restart" || verb == "kill" || verb == "to";
+  if (!is_known) {
+    return console_->print(
+        "/up            what runs\n"
+        "/kill BOX      end a box as a crash would; its port is enough\n"
+        "/start BOX     start it again; if a number follows, with this share of lost messages\n"
+        "/restart BOX   both\n"
+        "/to BOX        what is typed goes there from now on; a second / at the beginning of a\n"
+        "               line is left out\n");
+  }
+  const auto found = std::find_if(boxes_.begin(), boxes_.end(), [name = name](const Box& each) {
+    return each.name == name || (!name.empty() && each.name.ends_with(fmt::format(":{}", name)));
+  });
+  if (found == boxes_.end())
+    return console_->print(fmt::format("there is no box {} here\n{}", name, overview()));
+  const auto box = static_cast<std::size_t>(found - boxes_.begin());
+  if (found->process.runs() && found->process.ends_within({}))
+    read_last_words(box);  // nobody has noticed its end yet
+  if (verb == "to") {
+    if (!found->reads) return console_->print(found->name + " talks to nobody\n");
+    terminal_ = box;
+    return;
+  }
+  if (verb != "start" && found->process.runs()) {
+    found->wanted = verb == "restart";
+    found->process.send_signal(SIGKILL);
+    found->process.reap();
+    read_last_words(box);
+  }
+  if (verb == "kill") return;
+  if (found->process.runs()) return console_->print(found->name + " runs already\n");
+  start(box, loss.empty() ? std::vector<std::string>()
+                          : std::vector<std::string>{"--loss", std::string(loss)});
+}
+
+std::string BoxProcesses::overview() const {
+  std::string text;
+  for (const Box& each : boxes_) {
+    const bool is_terminal = terminal_ && &boxes_[*terminal_] == &each;
+    text += fmt::format("{} {}{}\n", each.name, each.process.runs() ? "runs" : "does not run",
+                        is_terminal ? ", and gets what is typed" : "");
+  }
+  return text;
+}
+
+void BoxProcesses::end_all() {
+  for (const Box& each : boxes_) each.process.send_signal(SIGTERM);
+  const Clock::time_point end = Clock::now() + kEndingMax;
+  for (Box& each : boxes_)
+    if (each.process.runs() && each.process.ends_within(end - Clock::now())) each.process.reap();
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,79 @@
+#pragma once
+// The boxes of a configuration on this machine, as processes, and the person who looks after them.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "app/cli/console.hpp"
+#include "app/commands/grid/box_process.hpp"
+#include "app/os/signals.hpp"
+#include "core/observe/stream.hpp"
+#include "drivers/net/epoll.hpp"
+
+namespace ovid::app {
+
+/// Used on one thread.
+class BoxProcesses {
+ public:
+  struct Plan {
+    std::string name;
+    std::vector<std::string> command;
+    bool reads = false;  ///< one of its agents talks to a person
+    /// What is typed for it may also be `start BOX LOSS`, `kill BOX` and `exit`, without a slash.
+    bool controls = false;
+  };
+
+  /// Starts nothing yet. `terminal`: whose box gets what is typed, if any does. The signals are
+  /// borrowed.
+  BoxProcesses(const std::vector<Plan>& plans, std::optional<std::size_t> terminal, bool restart,
+               Signals& signals);
+
+  /// Starts all, and serves the person until a signal ends it or the box at the terminal has ended.
+  /// If standard input is no terminal, also until a box cannot start. False if a box has failed,
+  /// and nobody was there to see it.
+  bool run();
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Box {
+    explicit Box(const Plan& plan)
+        : name(plan.name), reads(plan.reads), controls(plan.controls), process(plan.command) {}
+    const std::string name;
+    const bool reads;
+    const bool controls;
+    BoxProcess process;
+    Clock::time_point started{};
+    bool wanted = true;  // to be running
+  };
+
+  /// With further options, if there are any.
+  void start(std::size_t box, const std::vector<std::string>& more = {});
+  bool look();
+  void read(std::size_t box, BoxProcess::Output output);
+  void read_last_words(std::size_t box);
+  void bury(std::size_t box);
+  void obey(std::string_view line);
+  void command(std::string_view line);
+  std::string overview() const;
+  void end_all();
+
+  std::deque<Box> boxes_;
+  std::optional<std::size_t> terminal_;
+  const bool restart_;
+  Signals& signals_;
+  observe::Stream stream_;  // what signals mean, which nobody reads
+  net::Epoll epoll_;
+  std::unique_ptr<Console> console_;
+  bool edits_ = false;  // it is a terminal
+  bool over_ = false;
+  bool failed_ = false;
+};
+
+}  // namespace ovid::app

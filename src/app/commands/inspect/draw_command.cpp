@@ -1,0 +1,119 @@
+#include "app/commands/inspect/draw_command.hpp"
+
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "analysis/view/diagram.hpp"
+#include "analysis/view/exports.hpp"
+#include "analysis/view/figure.hpp"
+#include "analysis/view/page.hpp"
+#include "analysis/view/page_data.hpp"
+#include "app/cli/arguments.hpp"
+#include "app/cli/results.hpp"
+#include "app/commands/inspect/deflated.hpp"
+#include "app/commands/inspect/recorded_run.hpp"
+#include "app/os/files.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/counted.hpp"
+#include "core/base/numbers.hpp"
+
+namespace ovid::app {
+namespace {
+
+using Form = DrawOptions::Form;
+
+constexpr double kWindowMax = 1e9;
+
+const char* default_output(Form form) {
+  switch (form) {
+    case Form::Page:
+      return "run.html";
+    case Form::Figure:
+      return "run.svg";
+    case Form::ShiViz:
+      return "run.log";
+    case Form::Chrome:
+      return "run.json";
+  }
+  return "?";
+}
+
+/// "1.5..2" in seconds; one of them may be left out.
+std::optional<view::Window> read_window(const std::string& text) {
+  const std::size_t dots = text.find("..");
+  if (dots == std::string::npos) return std::nullopt;
+  view::Window window;
+  const auto read = [](const std::string& seconds, base::Duration& time) {
+    if (seconds.empty()) return true;
+    const auto value = base::read_real(seconds, 0, kWindowMax);
+    if (value) time = std::chrono::round<base::Duration>(std::chrono::duration<double>(*value));
+    return value.has_value();
+  };
+  if (!read(text.substr(0, dots), window.from) || !read(text.substr(dots + 2), window.to) ||
+      window.from > window.to)
+    return std::nullopt;
+  return window;
+}
+
+std::string picture_of(const view::Diagram& diagram, Form form) {
+  switch (form) {
+    case Form::Page:
+      return view::page_with(deflated(view::page_data_of(diagram)));
+    case Form::Figure:
+      if (auto figure = view::figure_of(diagram)) return *figure;
+      throw base::CannotStart(
+          fmt::format("more than {} events for one figure: choose fewer with --window",
+                      view::kFigureEventsMax));
+    case Form::ShiViz:
+      return view::shiviz_log_of(diagram);
+    case Form::Chrome:
+      return view::chrome_trace_of(diagram);
+  }
+  return {};
+}
+
+}  // namespace
+
+void declare_draw(CLI::App& draw, RawDraw& raw) {
+  add_texts(draw, "files", "FILE", raw.files,
+            "recordings of one run, or folders with recordings (*.ovr)")
+      .required();
+  add_text(draw, "-o,--output", "FILE", raw.output, "where to write it; default: run.html")
+      .shown_default("");
+  add_text(draw, "--window", "FROM..TO", raw.window,
+           "only events of this time, in seconds since the first one: 1.5..2, or 1.5..")
+      .shown_default("");
+  add_flag(draw, "--svg", raw.svg, "a figure for a paper or a slide, of a few hundred events");
+  add_flag(draw, "--shiviz", raw.shiviz, "a log with vector clocks for ShiViz");
+  add_flag(draw, "--chrome", raw.chrome, "a trace in JSON for Perfetto or chrome://tracing");
+}
+
+std::variant<DrawOptions, std::string> draw_options_of(const RawDraw& raw) {
+  if (raw.svg + raw.shiviz + raw.chrome > 1)
+    return "only one of --svg, --shiviz and --chrome at a time";
+  DrawOptions options{raw.files, raw.output, {}, Form::Page};
+  if (raw.svg) options.form = Form::Figure;
+  if (raw.shiviz) options.form = Form::ShiViz;
+  if (raw.chrome) options.form = Form::Chrome;
+  if (options.output.empty()) options.output = default_output(options.form);
+  if (raw.window.empty()) return options;
+  const auto window = read_window(raw.window);
+  if (!window) return fmt::format("--window {} is not FROM..TO in seconds", raw.window);
+  options.window = *window;
+  return options;
+}
+
+int run_draw(const DrawOptions& options) {
+  const view::Diagram diagram(view::read(*RecordedRun(options.files)), options.window);
+  if (diagram.rows().empty()) throw base::CannotStart("there are no events to draw");
+  write_file(options.output, picture_of(diagram, options.form));
+  print_result(fmt::format("{}: {} of {}\n", options.output,
+                           base::counted(diagram.rows().size(), "event"),
+                           base::counted(diagram.nodes().size(), "node")));
+  return 0;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,192 @@
+#include "app/commands/inspect/linearizable_command.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <new>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "analysis/history/checker.hpp"
+#include "analysis/history/drawing.hpp"
+#include "analysis/history/json_lines.hpp"
+#include "app/cli/arguments.hpp"
+#include "app/cli/results.hpp"
+#include "app/commands/inspect/recorded_history.hpp"
+#include "app/commands/inspect/recorded_run.hpp"
+#include "app/os/files.hpp"
+#include "app/runtime/configuration_file.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr int kSecondsMax = 1'000'000;
+constexpr int kMibMax = 1'000'000;
+
+enum Status : int { Linearizable = 0, NotLinearizable = 1, Unreadable = 2, Undecided = 3 };
+
+int fail(const std::string& what) {
+  print_error(fmt::format("ovid: {}\n", what));
+  return Unreadable;
+}
+
+/// Tells when the time or the memory is used up.
+class Bounds {
+ public:
+  explicit Bounds(const LinearizableOptions& options)
+      : end_(Clock::now() + std::chrono::seconds(options.seconds)),
+        bytes_max_(static_cast<std::size_t>(options.mib) << 20) {}
+
+  bool leave_room(std::size_t bytes) {
+    is_full_ |= bytes > bytes_max_;
+    return !is_full_ && Clock::now() < end_;
+  }
+  bool is_full() const { return is_full_; }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  const Clock::time_point end_;
+  const std::size_t bytes_max_;
+  bool is_full_ = false;
+};
+
+std::string name_of(const std::string& key) {
+  return key.empty() ? "the value" : "key " + base::shown(key);
+}
+
+/// Where, and for how long.
+std::string place_of(const history::Conflict& conflict, bool has_times) {
+  const std::int64_t from = conflict.from();
+  const std::int64_t to = conflict.to();
+  if (!has_times) return fmt::format("lines {} to {}", from, to);
+  constexpr double kNsInMs = 1e6;
+  const std::size_t line = conflict.operations.front().line;
+  return fmt::format("from {} to {} ns ({:.6g} ms){}", from, to,
+                     static_cast<double>(to - from) / kNsInMs,
+                     line > 0 ? fmt::format(", invoked in line {}", line) : "");
+}
+
+int tell_conflict(const LinearizableOptions& options, const history::Conflict& conflict,
+                  bool has_times) {
+  print_result(fmt::format(
+      "not linearizable: {} of {} {} no order\n{}: {}\n\n{}",
+      base::counted(conflict.operations.size(), "operation"),
+      name_of(conflict.operations.front().key), conflict.operations.size() == 1 ? "has" : "have",
+      conflict.is_shortest ? "shortest window found" : "a window, perhaps not the shortest",
+      place_of(conflict, has_times), history::text_drawing_of(conflict)));
+  if (!options.output.empty()) write_file(options.output, history::svg_drawing_of(conflict));
+  return NotLinearizable;
+}
+
+/// What a file contains that is no recording.
+history::History parsed(const std::string& text, const LinearizableOptions& options) {
+  auto read = history::read(text, options.model);
+  if (const auto* damage = std::get_if<history::Damage>(&read))
+    throw base::CannotStart(
+        fmt::format("{}:{}: {}", options.paths.front(), damage->line, damage->what));
+  return std::get<history::History>(std::move(read));
+}
+
+history::History recorded(const LinearizableOptions& options) {
+  const RecordedRun run(options.paths);
+  if (options.configuration.empty()) return history_of(*run, nullptr);
+  const auto grid = read_configuration(options.configuration, options.kinds);
+  if (std::holds_alternative<Unusable>(grid))
+    throw base::CannotStart(options.configuration + " cannot be used");
+  return history_of(*run, &std::get<config::Configuration>(grid));
+}
+
+history::History read(const LinearizableOptions& options) {
+  const std::string& first = options.paths.front();
+  if (options.paths.size() > 1 || std::filesystem::is_directory(first)) return recorded(options);
+  std::string text;
+  if (const std::string error = read_file(first, text); !error.empty())
+    throw base::CannotStart(fmt::format("cannot read {}: {}", first, error));
+  return record::is_recording(text) ? recorded(options) : parsed(text, options);
+}
+
+void write(const history::History& history, const std::string& path) {
+  std::string lines;
+  for (const history::Operation& each : history.operations) lines += history::write_line(each);
+  write_file(path, lines);
+}
+
+int check(const LinearizableOptions& options, const history::History& history) {
+  Bounds bounds(options);
+  const history::Outcome outcome =
+      history::check(history, [&](std::size_t bytes) { return bounds.leave_room(bytes); });
+  std::set<std::string> keys;
+  for (const history::Operation& each : history.operations) keys.insert(each.key);
+  switch (outcome.verdict) {
+    case history::Verdict::Linearizable:
+      print_result(fmt::format("linearizable: {}, {}\n",
+                               base::counted(history.operations.size(), "operation"),
+                               base::counted(keys.size(), "key")));
+      return Linearizable;
+    case history::Verdict::NotLinearizable:
+      return tell_conflict(options, outcome.conflict, history.has_times);
+    case history::Verdict::Undecided:
+      break;
+  }
+  print_result(fmt::format("undecided: {} of {}, beginning with {}; the search ended after {}\n",
+                           outcome.open.size(), base::counted(keys.size(), "key"),
+                           name_of(outcome.open.front()),
+                           bounds.is_full() ? fmt::format("{} MiB (--mib)", options.mib)
+                                            : fmt::format("{} s (--seconds)", options.seconds)));
+  return Undecided;
+}
+
+}  // namespace
+
+void declare_linearizable(CLI::App& linearizable, LinearizableOptions& options) {
+  using history::Model;
+  add_texts(linearizable, "file", "FILE", options.paths,
+            "what clients did and were told: JSON Lines, or a log or maps of Jepsen; or recordings "
+            "of boxes (*.ovr), and folders with recordings")
+      .required();
+  const Take take_model = [&options](const std::string& called,
+                                     const std::vector<std::string>& texts) {
+    Model model = Model::Kv;
+    take_choice<Model>(model, {{"register", Model::Register},
+                               {"cas-register", Model::CasRegister},
+                               {"kv", Model::Kv},
+                               {"append-kv", Model::AppendKv}})(called, texts);
+    options.model = model;
+  };
+  add(linearizable, "--model", "MODEL", take_model,
+      "refuse what is no operation of register, cas-register, kv or append-kv");
+  add_integer(linearizable, "--seconds", options.seconds, 1, kSecondsMax,
+              "give up after this time");
+  add_integer(linearizable, "--mib", options.mib, 1, kMibMax, "give up with this much memory");
+  add_text(linearizable, "--config", "FILE", options.configuration,
+           "the configuration of the recorded boxes; needed if it has several stores");
+  add_text(linearizable, "--history", "FILE", options.history,
+           "write what was read to this file, as JSON Lines");
+  add_text(linearizable, "-o,--output", "FILE", options.output,
+           "draw the operations that have no order also in an SVG file")
+      .shown_default("");
+}
+
+int run_linearizable(const LinearizableOptions& options) {
+  try {
+    const history::History history = read(options);
+    if (!options.history.empty()) write(history, options.history);
+    return check(options, history);
+  } catch (const std::bad_alloc&) {  // status 1 would be a verdict
+    print_error("ovid: undecided: out of memory\n");
+    return Undecided;
+  } catch (const std::runtime_error& error) {  // base::CannotStart, std::system_error
+    return fail(error.what());
+  }
+}
+
+}  // namespace ovid::app

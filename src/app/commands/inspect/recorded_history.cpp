@@ -1,0 +1,95 @@
+#include "app/commands/inspect/recorded_history.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "app/commands/inspect/recorded_run.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/numbers.hpp"
+#include "core/record/codec.hpp"
+#include "services/kvs/store_history.hpp"
+#include "services/kvs/store_notes.hpp"
+
+namespace ovid::app {
+namespace {
+
+using observe::AgentNote;
+
+/// An agent's id from its name in the log, "kvs_client-200".
+std::optional<std::uint16_t> id_of(std::string_view name) {
+  const std::size_t dash = name.rfind('-');
+  if (dash == std::string_view::npos) return std::nullopt;
+  return base::numbers::whole<std::uint16_t>(name.substr(dash + 1));
+}
+
+/// Of one process of a box.
+class Notes {
+ public:
+  Notes(const record::Process& process, const config::Configuration* grid)
+      : process_(process), grid_(grid) {
+    if (grid_) stores_ = stores_of(*grid_);
+  }
+
+  void add_to(StoreHistory& history, observe::WallTime beginning) {
+    record::Reader reader(process_);
+    while (const auto entry = reader.next()) {
+      const auto* missing = std::get_if<record::Missing>(&entry->what);
+      if (missing && missing->kind == AgentNote::kName) refuse("notes of its agents are missing");
+      const auto* unknown = std::get_if<record::Unknown>(&entry->what);
+      if (unknown && unknown->kind == AgentNote::kName)
+        refuse("its notes come from another version of Ovid");
+      const auto* event = std::get_if<observe::Event>(&entry->what);
+      const auto* note = event ? std::get_if<AgentNote>(event) : nullptr;
+      if (note) add(*note, (entry->stamp.wall - beginning).count(), history);
+    }
+    if (!reader.damage().empty()) throw base::CannotStart(reader.damage());
+  }
+
+ private:
+  void add(const AgentNote& note, std::int64_t at, StoreHistory& history) {
+    const auto id = id_of(note.agent);
+    if (!id || !agents::read_store_note(note.text)) return;
+    if (note.text.size() > record::kTextBytesMax)
+      refuse(fmt::format("requests have more than the {} bytes that are recorded of a text",
+                         record::kTextBytesMax));
+    const auto store = stores_.find({*id});
+    if (grid_ && store == stores_.end()) return;
+    if (seen_.insert(*id).second) history.restarted(*id);
+    history.add(*id, grid_ ? std::to_string(store->second.value) : "", note.text, at);
+  }
+
+  [[noreturn]] void refuse(std::string_view why) const {
+    throw base::CannotStart(
+        fmt::format("{}: no history can be made of it: {}", process_.pieces.front().file, why));
+  }
+
+  const record::Process& process_;
+  const config::Configuration* const grid_;
+  std::map<config::PhysicalId, config::PhysicalId> stores_;
+  std::set<std::uint16_t> seen_;  // clients
+};
+
+}  // namespace
+
+history::History history_of(const record::Run& run, const config::Configuration* grid) {
+  StoreHistory history;
+  for (const record::Process& each : run.processes())
+    Notes(each, grid).add_to(history, beginning_of(run));
+  history::History all = history.all();
+  std::stable_sort(all.operations.begin(), all.operations.end(),
+                   [](const auto& a, const auto& b) { return a.invoked < b.invoked; });
+  if (all.operations.empty())
+    throw base::CannotStart("no client of a key-value store has asked for anything in this run");
+  return all;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,26 @@
+#pragma once
+// `ovid paxos-config`: prints a configuration with replicas, clients and a controller.
+
+#include <string>
+#include <variant>
+
+#include "app/cli/answer.hpp"
+
+namespace CLI {
+class App;
+}
+
+namespace ovid::app {
+
+/// The command line as typed.
+struct RawPaxosConfig {
+  int failures = 1;
+  int clients = 1;
+  std::string mode;
+};
+
+void declare_paxos_config(CLI::App& command, RawPaxosConfig& raw);
+/// The configuration; never an error.
+std::variant<Answer, std::string> paxos_config_of(const RawPaxosConfig& raw);
+
+}  // namespace ovid::app

@@ -1,0 +1,35 @@
+#pragma once
+// Which nodes' feeds a command listens to.
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "app/cli/surroundings.hpp"
+#include "app/runtime/feed_places.hpp"
+#include "ovid/base/ids.hpp"
+
+namespace CLI {
+class App;
+}
+
+namespace ovid::app {
+
+/// Of one grid on this machine, whose feeds are at their default places.
+struct FeedChoice {
+  std::vector<int> ids;  ///< empty: all
+  int nodes = 10;
+  GridName grid;
+  bool in_files = false;  ///< `--feed ipc`
+  std::string folder{};   ///< for those files
+  std::string file{};     ///< a configuration, whose boxes are the nodes; empty: none
+
+  std::map<base::NodeId, std::string> endpoints() const;
+};
+
+void declare_feeds(CLI::App& command, FeedChoice& choice);
+/// Sets what was not given from the environment variables of nodes, and reads the configuration if
+/// there is one. Stops the parsing if that cannot be used.
+void complete_feeds(const CLI::App& command, const Surroundings& surroundings, FeedChoice& choice);
+
+}  // namespace ovid::app

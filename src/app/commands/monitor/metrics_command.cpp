@@ -1,0 +1,129 @@
+#include "app/commands/monitor/metrics_command.hpp"
+
+#include "app/cli/arguments.hpp"
+#include "core/base/cannot_start.hpp"
+
+#ifdef OVID_HAS_PROMETHEUS
+#include <chrono>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <prometheus/collectable.h>
+#include <prometheus/exposer.h>
+#include <prometheus/metric_family.h>
+
+#include "analysis/feed/metrics.hpp"
+#include "app/cli/results.hpp"
+#include "app/commands/monitor/feed_news.hpp"
+#include "drivers/net/feed_listener.hpp"
+#endif
+
+namespace ovid::app {
+
+void declare_metrics(CLI::App& metrics, MetricsOptions& options) {
+  declare_feeds(metrics, options.feeds);
+  add_integer(metrics, "--port", options.port, 1, 65535,
+              "where Prometheus collects them: http://127.0.0.1:PORT/metrics");
+}
+
+#ifdef OVID_HAS_PROMETHEUS
+namespace {
+
+using namespace std::chrono_literals;
+
+prometheus::MetricType type_of(feed::MetricType type) {
+  switch (type) {
+    case feed::MetricType::Counter:
+      return prometheus::MetricType::Counter;
+    case feed::MetricType::Gauge:
+      return prometheus::MetricType::Gauge;
+    case feed::MetricType::Histogram:
+      return prometheus::MetricType::Histogram;
+  }
+  return prometheus::MetricType::Untyped;
+}
+
+prometheus::ClientMetric metric_of(const feed::Series& series) {
+  prometheus::ClientMetric metric;
+  metric.label.push_back({"node", std::to_string(series.node.value)});
+  if (series.peer) metric.label.push_back({"peer", std::to_string(series.peer->value)});
+  if (!series.reason.empty()) metric.label.push_back({"reason", std::string(series.reason)});
+  // The type of the family says which of these counts.
+  metric.counter.value = metric.gauge.value = metric.histogram.sample_sum = series.value;
+  metric.histogram.sample_count = series.histogram.count;
+  for (std::size_t i = 0; i < feed::kDetectionBounds.size(); ++i)
+    metric.histogram.bucket.push_back({series.histogram.up_to[i], feed::kDetectionBounds[i]});
+  return metric;
+}
+
+/// Filled by the thread that listens to the nodes, collected by those of the web server.
+class Shared : public prometheus::Collectable {
+ public:
+  /// Takes what there is, and waits for it.
+  void update(net::FeedListener& listener, FeedNews& news) {
+    auto object = listener.next(1s);
+    // Before the rest is read, so that nothing of a node comes after its end.
+    const auto changes = listener.take_changes();
+    const std::lock_guard lock(mutex_);
+    const bool was_per_node_only = metrics_.per_node_only();
+    for (; object; object = listener.next(0ms))
+      if (const auto told = feed::told_of(*object)) metrics_.take(*told);
+    for (const auto& each : changes) {
+      if (!each.there) metrics_.forget(each.node);
+      news.tell(each);
+    }
+    if (metrics_.per_node_only() && !was_per_node_only)
+      print_error(
+          fmt::format("ovid: more than {} series: from now on one for each node, without "
+                      "peers and reasons\n",
+                      feed::Metrics::kSeriesMax));
+  }
+
+  std::vector<prometheus::MetricFamily> Collect() const override {
+    const std::lock_guard lock(mutex_);
+    std::vector<prometheus::MetricFamily> families;
+    for (const feed::Family& each : metrics_.families()) {
+      prometheus::MetricFamily family{
+          std::string(each.name), std::string(each.help), type_of(each.type), {}};
+      for (const feed::Series& series : each.series) family.metric.push_back(metric_of(series));
+      families.push_back(std::move(family));
+    }
+    return families;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  feed::Metrics metrics_;
+};
+
+std::unique_ptr<prometheus::Exposer> serve(int port) try {
+  return std::make_unique<prometheus::Exposer>(fmt::format("127.0.0.1:{}", port));
+} catch (const std::runtime_error&) {  // says no more than this
+  throw base::CannotStart(fmt::format("cannot listen on port {} of 127.0.0.1", port));
+}
+
+}  // namespace
+
+int run_metrics(const MetricsOptions& options) {
+  const auto shared = std::make_shared<Shared>();
+  const auto server = serve(options.port);
+  server->RegisterCollectable(shared);
+  print_error(fmt::format("ovid: metrics are at http://127.0.0.1:{}/metrics\n", options.port));
+  zmq::context_t context = net::make_context();
+  net::FeedListener listener(context, options.feeds.endpoints(), {"figures_", "session_ended"});
+  for (FeedNews news(options.feeds);;) shared->update(listener, news);
+}
+
+#else
+
+int run_metrics(const MetricsOptions&) {
+  throw base::CannotStart("metrics was built without prometheus-cpp (prometheus-cpp-dev)");
+}
+
+#endif
+
+}  // namespace ovid::app

@@ -1,0 +1,194 @@
+#include "app/commands/monitor/watch_command.hpp"
+
+#include <algorithm>
+#include <cstdio>
+#include <string>
+#include <string_view>
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "analysis/feed/gaps.hpp"
+#include "analysis/feed/topics.hpp"
+#include "app/cli/arguments.hpp"
+#include "app/cli/results.hpp"
+#include "app/commands/monitor/feed_news.hpp"
+#include "core/base/numbers.hpp"
+#include "core/observe/budget.hpp"
+#include "core/observe/text.hpp"
+#include "drivers/net/feed_listener.hpp"
+
+namespace ovid::app {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+using std::chrono::milliseconds;
+
+const Choices<Colors> kColors{
+    {"auto", Colors::Auto}, {"always", Colors::Always}, {"never", Colors::Never}};
+/// How long to wait for an event before looking at what became of the nodes.
+constexpr milliseconds kListenAtMost{100};
+
+/// Only for those who ask for them: one event a record, and many numbers every second.
+bool is_special(std::string_view kind) {
+  return kind == observe::RecordText::kName || kind.starts_with("figures_");
+}
+
+Take take_kinds(std::vector<std::string>& kinds) {
+  return [&kinds](const std::string& called, const std::vector<std::string>& texts) {
+    for (const std::string& text : texts)
+      if (feed::kinds_of(text) == observe::Kinds())
+        refuse(called, text,
+               fmt::format("is not the beginning of any of {}", fmt::join(feed::topics(), ", ")));
+    kinds = texts;
+  };
+}
+
+Take take_peer(std::optional<int>& peer) {
+  return [&peer](const std::string& called, const std::vector<std::string>& texts) {
+    take_integer(peer.emplace(), 0, base::kNodesMax - 1)(called, texts);
+  };
+}
+
+/// "10s", "500ms", "10"
+Take take_time(milliseconds& time) {
+  return [&time](const std::string& called, const std::vector<std::string>& texts) {
+    for (const std::string& text : texts) {
+      const bool in_ms = text.ends_with("ms");
+      const std::size_t unit = in_ms ? 2 : text.ends_with('s') ? 1 : 0;
+      const auto value = base::read_real(text.substr(0, text.size() - unit), 0, 1e9);
+      if (!value) refuse(called, text, "is not a time such as 10s or 500ms");
+      time = milliseconds(static_cast<std::int64_t>(*value * (in_ms ? 1 : 1000)));
+    }
+  };
+}
+
+const char* color_of(base::Severity severity) {
+  switch (severity) {
+    case base::Severity::Trace:
+      return "\x1b[2m";
+    case base::Severity::Debug:
+    case base::Severity::Info:
+      return "";
+    case base::Severity::Warning:
+      return "\x1b[33m";
+    case base::Severity::Error:
+      return "\x1b[31m";
+  }
+  return "";
+}
+
+/// "18:00:00.123456 node 0 peer 2 session_ended: down: silent for 600.2 ms ..."
+std::string line_of(const feed::Told& told) {
+  const auto time = std::chrono::floor<std::chrono::microseconds>(told.stamp.wall);
+  const auto peer = observe::peer_of(told.event);
+  return fmt::format("{:%T}.{:06} node {}{} {}: {}",
+                     fmt::gmtime(std::chrono::system_clock::to_time_t(time)),
+                     time.time_since_epoch().count() % 1'000'000, told.node.value,
+                     peer ? fmt::format(" peer {}", peer->value) : "", observe::name_of(told.event),
+                     observe::text_of(told.event));
+}
+
+class Watch {
+ public:
+  Watch(const WatchOptions& options, bool colors)
+      : options_(options), colors_(colors), news_(options.feeds) {}
+
+  /// Prints an event that is wanted. True if it was.
+  bool print(const std::string& object) {
+    const auto told = feed::told_of(object);
+    if (!told) return false;
+    tell_gap(*told);
+    const auto peer = observe::peer_of(told->event);
+    if (options_.peer && (!peer || peer->value != *options_.peer)) return false;
+    const std::string line = options_.json ? object : line_of(*told);
+    if (line.find(options_.text) == std::string::npos) return false;
+    const std::string color = colors_ ? color_of(observe::severity_of(told->event)) : "";
+    print_result(color.empty() ? line + '\n' : fmt::format("{}{}\x1b[0m\n", color, line));
+    return true;
+  }
+  void print(const net::FeedListener::Change& change) {
+    if (!change.there) gaps_.forget(change.node);
+    news_.tell(change);
+  }
+  bool found() const { return news_.found(); }
+
+ private:
+  void tell_gap(const feed::Told& told) {
+    const std::uint64_t missing = gaps_.before(told);
+    if (missing == 0) return;
+    const std::string_view kind = observe::name_of(told.event);
+    print_error(fmt::format("ovid: lost {} {} of node {}\n",
+                            observe::is_uncounted(kind, missing) ? "some" : std::to_string(missing),
+                            kind, told.node.value));
+  }
+
+  const WatchOptions& options_;
+  const bool colors_;
+  feed::Gaps gaps_;
+  FeedNews news_;
+};
+
+bool wants_colors(const WatchOptions& options) {
+  switch (options.colors) {
+    case Colors::Always:
+      return true;
+    case Colors::Never:
+      return false;
+    case Colors::Auto:
+      break;
+  }
+  return !options.json && isatty(STDOUT_FILENO) == 1;
+}
+
+std::vector<std::string> subscriptions_of(const WatchOptions& options) {
+  if (!options.kinds.empty()) return options.kinds;
+  std::vector<std::string> all;
+  for (const std::string_view each : feed::topics())
+    if (!is_special(each)) all.emplace_back(each);
+  return all;
+}
+
+}  // namespace
+
+void declare_watch(CLI::App& watch, WatchOptions& options) {
+  declare_feeds(watch, options.feeds);
+  add(watch, "--kind", "NAME", take_kinds(options.kinds),
+      "only events whose kind begins so; once for each; default: all but text_of_record and "
+      "figures");
+  add(watch, "--peer", "ID", take_peer(options.peer), "only events about this peer");
+  add_text(watch, "--text", "TEXT", options.text, "only lines that contain this");
+  add_flag(watch, "--json", options.json, "print one JSON object a line");
+  add(watch, "--color", "auto|always|never", take_choice(options.colors, kColors),
+      "auto: on a terminal, unless NO_COLOR is set")
+      .shown_default("auto");
+  add(watch, "--for", "TIME", take_time(options.longest), "end after this time, for example 10s");
+  add_integer(watch, "--count", options.count, 0, 1'000'000'000,
+              "end after so many events; 0: do not");
+}
+
+void complete_watch(const CLI::App& watch, const Surroundings& surroundings,
+                    WatchOptions& options) {
+  complete_feeds(watch, surroundings, options.feeds);
+  if (options.colors == Colors::Auto && !surroundings.variable("NO_COLOR").empty())
+    options.colors = Colors::Never;
+}
+
+int run_watch(const WatchOptions& options) {
+  zmq::context_t context = net::make_context();
+  net::FeedListener listener(context, options.feeds.endpoints(), subscriptions_of(options));
+  Watch watch(options, wants_colors(options));
+  const Clock::time_point began = Clock::now();
+  for (int printed = 0; options.count == 0 || printed < options.count;) {
+    const auto passed = std::chrono::floor<milliseconds>(Clock::now() - began);
+    if (passed >= options.longest) break;
+    const auto object = listener.next(std::min(kListenAtMost, options.longest - passed));
+    for (const auto& each : listener.take_changes()) watch.print(each);
+    if (object && watch.print(*object)) ++printed;
+    if (!object) std::fflush(stdout);  // a pipe's reader gets what there is
+  }
+  return watch.found() ? 0 : 1;
+}
+
+}  // namespace ovid::app

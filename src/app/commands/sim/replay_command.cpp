@@ -1,0 +1,163 @@
+#include "app/commands/sim/replay_command.hpp"
+
+#include <algorithm>
+#include <csignal>
+#include <cstddef>
+#include <fstream>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "app/cli/arguments.hpp"
+#include "app/cli/results.hpp"
+#include "app/commands/inspect/recorded_run.hpp"
+#include "app/commands/sim/sim_setting.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/node/replay.hpp"
+#include "core/record/codec.hpp"
+#include "sim/past_life.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr double kStopAtMax = 1e9;
+/// Times are typed as `ovid show` prints them: rounded.
+constexpr base::Duration kRounding = std::chrono::nanoseconds(500);
+
+/// Whether the node itself has told it. Events of its sockets come from its driver.
+bool is_of_node(const record::Entry& entry) {
+  const auto* event = std::get_if<observe::Event>(&entry.what);
+  return event && !std::holds_alternative<observe::SocketEvent>(*event);
+}
+
+/// Whether a debugger has started this process, or was attached to it.
+bool is_debugged() {
+  std::ifstream status("/proc/self/status");
+  for (std::string name, value; status >> name && std::getline(status, value);)
+    if (name == "TracerPid:") return value.find_first_not_of("\t 0") != std::string::npos;
+  return false;
+}
+
+/// What identifies an event in a recording.
+std::string bytes_of(const observe::Event& event) {
+  std::string bytes(1, static_cast<char>(event.index()));
+  record::append_fields(bytes, event);
+  return bytes;
+}
+
+/// Reads the fresh node's stream and compares it with the recorded one.
+class Comparison final : public observe::Reader {
+ public:
+  /// Stops the process at all events from `stop` on.
+  Comparison(const record::Process& recorded, observe::WallTime beginning, observe::WallTime stop)
+      : recorded_(recorded), node_(recorded.node), beginning_(beginning), stop_(stop) {
+    next_ = next_event();
+  }
+
+  void read(const observe::Event& event) override {
+    if (!next_ || differs_) return;  // what comes later was not recorded
+    const auto* recorded = std::get_if<observe::Event>(&next_->what);
+    differs_ = !recorded || bytes_of(event) != bytes_of(*recorded);
+    if (differs_) return;
+    print_result(line_of(node_, *next_, beginning_) + "\n");
+    if (next_->stamp.wall >= stop_ && is_debugged()) {
+      with_results_written(0);
+      std::raise(SIGTRAP);
+    }
+    next_ = next_event();
+  }
+
+  /// The first recorded event that the fresh node did not have; none if it had all.
+  const std::optional<record::Entry>& missing() const { return next_; }
+
+ private:
+  /// Prints those before it that the fresh node will not tell.
+  std::optional<record::Entry> next_event() {
+    while (auto entry = recorded_.next()) {
+      if (std::holds_alternative<record::Closed>(entry->what)) break;
+      if (is_of_node(*entry)) return entry;
+      print_result(line_of(node_, *entry, beginning_) + "\n");
+    }
+    return std::nullopt;
+  }
+
+  record::Reader recorded_;
+  const base::NodeId node_;
+  const observe::WallTime beginning_;
+  const observe::WallTime stop_;
+  std::optional<record::Entry> next_;
+  bool differs_ = false;
+};
+
+/// One of the node's processes, and how many it had up to then.
+struct Chosen {
+  const record::Process* process = nullptr;
+  int life = 0;
+};
+
+/// The last one that had begun at this time.
+Chosen choose(const record::Run& run, base::NodeId node, observe::WallTime at) {
+  Chosen chosen;
+  for (const record::Process& each : run.processes())
+    if (each.node == node && (!chosen.process || each.began <= at))
+      chosen = {&each, chosen.life + 1};
+  return chosen;
+}
+
+observe::WallTime last_moment(const record::Process& process) {
+  observe::WallTime last{};
+  record::Reader reader(process);
+  while (const auto entry = reader.next())
+    if (is_of_node(*entry)) last = entry->stamp.wall;
+  return last;
+}
+
+}  // namespace
+
+void declare_replay(CLI::App& replay, RawReplay& raw) {
+  add_text(replay, "file", "FILE", raw.file, "recording of a simulated run (*.ovr)").required();
+  add_integer(replay, "--node", raw.node, 0, base::kNodesMax - 1, "which node");
+  add_real(replay, "--at", raw.at, 0, kStopAtMax,
+           "under a debugger, stop at each event from this time on, in seconds as `ovid show` "
+           "prints them; default: the node's last moment")
+      .shown_default("");
+}
+
+std::variant<ReplayOptions, std::string> replay_options_of(const RawReplay& raw) {
+  ReplayOptions options{raw.file, {static_cast<std::uint16_t>(raw.node)}, {}, raw.kinds};
+  if (raw.at >= 0)
+    options.at = std::chrono::round<base::Duration>(std::chrono::duration<double>(raw.at));
+  return options;
+}
+
+int run_replay(const ReplayOptions& options) {
+  const RecordedRun run({options.file});
+  if (!run->inputs())
+    throw base::CannotStart(fmt::format(
+        "{} does not hold the inputs of nodes, only recordings of `ovid sim` do; `ovid show` and "
+        "`ovid draw` tell what happened",
+        options.file));
+  const observe::WallTime beginning = beginning_of(*run);
+  const Chosen chosen =
+      choose(*run, options.node, options.at ? beginning + *options.at : observe::WallTime::max());
+  if (!chosen.process)
+    throw base::CannotStart(fmt::format("{} has no node {}", options.file, options.node.value));
+  auto repetition = repetition_of(*run->inputs(), options.kinds);
+  if (const auto* what = std::get_if<std::string>(&repetition))
+    throw base::CannotStart(fmt::format("{} cannot be replayed: {}", options.file, *what));
+  const auto& [setting, length] = std::get<Repetition>(repetition);
+  sim::PastLife past = sim::past_life(setting, length, options.node, chosen.life);
+  const observe::WallTime stop =
+      options.at ? beginning + *options.at - kRounding : last_moment(*chosen.process);
+  Comparison comparison(*chosen.process, beginning, stop);
+  observe::Stream stream;
+  stream.give(comparison, observe::Kinds::all());
+  node::replay(past.entries, past.config, std::move(past.agents), stream, true);
+  if (!comparison.missing()) return 0;
+  throw base::CannotStart(
+      fmt::format("this version of Ovid does something else than the recorded one: {}",
+                  line_of(options.node, *comparison.missing(), beginning)));
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,47 @@
+#include "app/commands/sim/sim_recording.hpp"
+
+#include <csignal>
+#include <filesystem>
+#include <system_error>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+namespace ovid::app {
+
+SimRecording::SimRecording(const std::string& path, std::uint64_t seed,
+                           const record::Inputs& inputs)
+    : is_kept_(!path.empty()) {
+  std::signal(SIGXFSZ, SIG_IGN);  // a file that may not grow any more is a failure like others
+  try {
+    file_ = is_kept_ ? disk::make_recording(path)
+                     : disk::make_next_recording(std::filesystem::temp_directory_path(),
+                                                 fmt::format("ovid-seed-{}", seed));
+  } catch (const std::system_error& error) {
+    failure_ = error.what();
+  }
+  record::Writer writer(record::kNobody, 0, output());
+  writer.write_inputs(inputs);
+  writer.finish();
+}
+
+SimRecording::~SimRecording() {
+  if (file_ && !is_kept_) unlink(file_->path.c_str());
+}
+
+void SimRecording::append(std::string_view piece) {
+  if (!failure_.empty()) return;
+  try {
+    disk::append(*file_, piece);
+  } catch (const std::system_error& error) {
+    failure_ = error.what();
+  }
+}
+
+std::string SimRecording::tell() {
+  if (!failure_.empty()) return fmt::format("  no recording: {}\n", failure_);
+  is_kept_ = true;
+  return fmt::format("  recording: {0}\n  picture: ovid draw {0} -o run.html\n", file_->path);
+}
+
+}  // namespace ovid::app

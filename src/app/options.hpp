@@ -1,0 +1,35 @@
+#pragma once
+// The command line: the command and its options.
+
+#include <variant>
+
+#include "app/cli/answer.hpp"
+#include "app/cli/surroundings.hpp"
+#include "app/commands/config/check_command.hpp"
+#include "app/commands/config/plan_command.hpp"
+#include "app/commands/doctor/doctor_command.hpp"
+#include "app/commands/grid/grid_command.hpp"
+#include "app/commands/inspect/data_command.hpp"
+#include "app/commands/inspect/draw_command.hpp"
+#include "app/commands/inspect/linearizable_command.hpp"
+#include "app/commands/inspect/record_command.hpp"
+#include "app/commands/inspect/show_command.hpp"
+#include "app/commands/monitor/metrics_command.hpp"
+#include "app/commands/monitor/top_command.hpp"
+#include "app/commands/monitor/watch_command.hpp"
+#include "app/commands/sim/replay_command.hpp"
+#include "app/commands/sim/sim_command.hpp"
+#include "app/runtime/box_options.hpp"
+#include "app/runtime/node_options.hpp"
+
+namespace ovid::app {
+
+using Parsed =
+    std::variant<NodeOptions, SimOptions, DataOptions, ShowOptions, DrawOptions, ReplayOptions,
+                 DoctorOptions, WatchOptions, TopOptions, RecordOptions, MetricsOptions,
+                 CheckOptions, PlanOptions, GridOptions, LinearizableOptions, Answer>;
+
+/// An error is one line that names the wrong value.
+Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);
+
+}  // namespace ovid::app

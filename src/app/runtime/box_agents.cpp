@@ -1,0 +1,58 @@
+#include "app/runtime/box_agents.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "wiring/box/placement.hpp"
+#include "wiring/box/wired.hpp"
+
+namespace ovid::app {
+
+std::vector<config::AgentType> types_of(const AgentKinds& kinds) {
+  std::vector<config::AgentType> types;
+  for (const AgentKind& each : kinds) types.push_back(each.type);
+  return types;
+}
+
+const AgentKind& kind_of(const AgentKinds& kinds, const config::AgentPlan& plan) {
+  return *std::find_if(kinds.begin(), kinds.end(),
+                       [&plan](const AgentKind& each) { return each.type.name == plan.type; });
+}
+
+std::vector<node::Hosted> agents_of_box(const AgentKinds& kinds, const config::Configuration& grid,
+                                        std::size_t box, node::Hosted chatroom,
+                                        const Around& around) {
+  std::vector<node::Hosted> hosted;
+  hosted.push_back(std::move(chatroom));
+  for (const config::PhysicalId id : box::agents_of(grid, box)) {
+    const config::AgentPlan& plan = grid.agents.at(id);
+    std::unique_ptr<agent::Agent> agent = kind_of(kinds, plan).make(plan.attributes);
+    if (around) agent = around(id, std::move(agent));
+    hosted.push_back(
+        {fmt::format("{}-{}", plan.type, id.value),
+         std::make_unique<box::Wired>(std::move(agent), box::routing_table(grid, id))});
+  }
+  return hosted;
+}
+
+std::vector<config::PhysicalId> who_talk_to_person(const AgentKinds& kinds,
+                                                   const config::Configuration& grid,
+                                                   std::size_t box) {
+  std::vector<config::PhysicalId> found = box::agents_of(grid, box);
+  std::erase_if(found, [&](config::PhysicalId id) {
+    return !kind_of(kinds, grid.agents.at(id)).talks_to_person;
+  });
+  return found;
+}
+
+std::optional<agent::AgentId> reader_of_terminal(const AgentKinds& kinds,
+                                                 const config::Configuration& grid,
+                                                 std::size_t box) {
+  const auto readers = who_talk_to_person(kinds, grid, box);
+  if (readers.empty()) return std::nullopt;
+  return box::address_of(grid, readers.front()).agent;
+}
+
+}  // namespace ovid::app

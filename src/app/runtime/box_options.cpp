@@ -1,0 +1,161 @@
+#include "app/runtime/box_options.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "app/commands/chat/chat.hpp"
+#include "app/os/host_address.hpp"
+#include "app/runtime/box_agents.hpp"
+#include "app/runtime/configuration_file.hpp"
+#include "core/base/numbers.hpp"
+#include "wiring/box/placement.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr int kPortMax = 65535;
+constexpr int kDelayMsMax = 60'000;
+
+/// "5..50" in ms, or "5"; nullopt if it is neither.
+std::optional<std::pair<base::Duration, base::Duration>> read_delay(std::string_view text) {
+  const std::size_t dots = text.find("..");
+  const auto min = base::read_integer(text.substr(0, dots), 0, kDelayMsMax);
+  const auto max = dots == std::string_view::npos
+                       ? min
+                       : base::read_integer(text.substr(dots + 2), 0, kDelayMsMax);
+  if (!min || !max || *min > *max) return std::nullopt;
+  return std::pair(std::chrono::milliseconds(*min), std::chrono::milliseconds(*max));
+}
+
+bool is_loopback(const std::string& host) {
+  return host.starts_with("127.") || host == "::1";
+}
+
+/// Where the nodes of the grid are.
+void place(NodeOptions& options, const config::Configuration& grid) {
+  bool within_this_machine = true;
+  for (std::size_t i = 0; i < grid.boxes.size(); ++i) {
+    const config::Box& box = grid.boxes[i];
+    options.mesh.elsewhere[{static_cast<std::uint16_t>(i)}] = {box.host, box.port};
+    within_this_machine = within_this_machine && is_loopback(box.host);
+  }
+  if (!within_this_machine && options.links.silence_max == base::Duration{})
+    options.links.silence_max = link::kSilenceMax;
+}
+
+/// Where programs can listen to the events of the box: in a socket file, unless a port is chosen.
+FeedOptions feed_of_box(const CLI::App& run, RawNode raw, const std::string& grid,
+                        const Surroundings& surroundings) {
+  const bool chosen = !is_open(run, "--feed") || raw.feed.port > 0;
+  if (!chosen) raw.feed.in_file = true;
+  const int base_port = raw.base_port - raw.id;
+  FeedOptions feed = feed_of(raw.feed, {grid, base_port}, raw.id, surroundings.variable);
+  feed.chosen = chosen;
+  return feed;
+}
+
+}  // namespace
+
+std::optional<std::size_t> find_box(const config::Configuration& grid, const std::string& text) {
+  const auto place_of = [&grid](const auto& is_it) -> std::optional<std::size_t> {
+    const auto found = std::find_if(grid.boxes.begin(), grid.boxes.end(), is_it);
+    if (found == grid.boxes.end()) return std::nullopt;
+    return static_cast<std::size_t>(found - grid.boxes.begin());
+  };
+  const auto named = place_of([&](const config::Box& each) { return each.name == text; });
+  const std::size_t colon = text.rfind(':');
+  if (named || colon == std::string::npos) return named;
+  const auto port = base::read_integer(text.substr(colon + 1), 1, kPortMax);
+  const auto host = address_of(text.substr(0, colon));
+  return place_of(
+      [&](const config::Box& each) { return host && each.host == *host && each.port == port; });
+}
+
+std::string names_of_boxes(const config::Configuration& grid) {
+  std::vector<std::string> names;
+  for (const config::Box& each : grid.boxes) names.push_back(each.name);
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
+std::string usual_spelling(std::string argument) {
+  if (argument == "-log") return "--log=.";  // a switch there
+  for (const std::string_view name : {"-master", "-loss", "-debug", "-log"})
+    if (argument.starts_with(name) &&
+        (argument.size() == name.size() || argument[name.size()] == '='))
+      return "-" + argument;
+  return argument;
+}
+
+void declare_run(CLI::App& run, RawBox& raw) {
+  add_text(run, "file", "FILE", raw.file, "a configuration (ovid check says whether it is right)")
+      .required();
+  add_text(run, "box", "BOX", raw.box, "the address of a box that the file names").required();
+  add_integer(run, "--master", raw.node.master_port, 0, kPortMax,
+              "TCP port for a master that speaks the protocol of the labs; 0: none");
+  add_text(run, "--data", "DIR", raw.data,
+           "folder for what agents make durable; made when an agent needs it")
+      .shown_default(raw.data);
+  add_real(run, "--loss", raw.loss, 0, 1, "share of the messages between agents that are lost");
+  add_text(run, "--delay-ms", "A..B", raw.delay_ms,
+           "ms by which each message between agents is delayed");
+  add_integer(run, "--seed", raw.seed, -1, 2'000'000'000,
+              "the same messages are lost each time; -1: others each time");
+  add_flag(run, "--no-input", raw.input_for_none, "no agent reads standard input");
+  add_text(run, "--log", "DIR", raw.log_folder, "log to DIR/BOX.log instead of standard error");
+  add_flag(run, "--debug", raw.debug, "the same as --log-level debug");
+  declare_running(run, raw.node);
+}
+
+std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& run, RawBox& raw,
+                                                              const Surroundings& surroundings) {
+  const auto delay = read_delay(raw.delay_ms.empty() ? "0" : raw.delay_ms);
+  if (!delay) return fmt::format("--delay-ms {} is not A..B, 0..{}", raw.delay_ms, kDelayMsMax);
+  std::vector<int> masters;
+  if (raw.node.master_port > 0) masters.push_back(raw.node.master_port);
+  auto file = read_configuration(raw.file, surroundings.kinds, masters);
+  if (const auto* unusable = std::get_if<Unusable>(&file)) return Answer{"", unusable->exit_status};
+  auto& grid = std::get<config::Configuration>(file);
+  const auto box = find_box(grid, raw.box);
+  if (!box)
+    return fmt::format("{} has no box {}; there are {}", raw.file, raw.box, names_of_boxes(grid));
+  const std::string& host = grid.boxes[*box].host;
+  raw.node.id = static_cast<int>(*box);
+  raw.node.nodes = static_cast<int>(grid.boxes.size());
+  raw.node.nodes_here = static_cast<int>(
+      std::count_if(grid.boxes.begin(), grid.boxes.end(),
+                    [&host](const config::Box& each) { return each.host == host; }));
+  complete_node(run, surroundings.variable, raw.node);
+  NodeOptions options = options_of(raw.node);
+  place(options, grid);
+  options.links.grid = box::grid_name(grid);
+  options.data = raw.data;
+  // A box keeps what it has when other boxes get more agents.
+  options.store = {.grid = grid.boxes[*box].name, .nodes = 1, .node = 0, .agents = {}};
+  raw.node.base_port = grid.boxes[*box].port;
+  options.feed = feed_of_box(run, raw.node, options.links.grid, surroundings);
+  if (raw.debug) options.log.severity = base::Severity::Debug;
+  if (!raw.log_folder.empty())
+    options.log_file = fmt::format("{}/{}.log", raw.log_folder, grid.boxes[*box].name);
+  else if (!raw.debug && is_open(run, "--log-level"))
+    options.log = log_beside_chat(options.log);
+  const auto readers = who_talk_to_person(surroundings.kinds, grid, *box);
+  if (readers.size() > 1 && !raw.input_for_none)
+    options.remarks.push_back(
+        fmt::format("{} agents talk to a person, but there is one terminal: agent {} gets it",
+                    readers.size(), readers.front().value));
+  std::optional<std::uint64_t> seed;
+  if (raw.seed >= 0) seed = static_cast<std::uint64_t>(raw.seed);
+  options.box = {
+      std::move(grid),   *box, {raw.loss, delay->first, delay->second}, seed, !raw.input_for_none,
+      surroundings.kinds};
+  return options;
+}
+
+}  // namespace ovid::app

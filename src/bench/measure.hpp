@@ -1,0 +1,50 @@
+#pragma once
+// All figures. What is compared is measured in turns within one run.
+
+#include <chrono>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "bench/child.hpp"
+#include "bench/table.hpp"
+
+namespace ovid::bench {
+
+enum class Figure : std::uint8_t {
+  One,
+  All,
+  Latency,
+  Startup,
+  Crash,
+  Stop,
+  Idle,
+  Get,
+  Store,
+  Watch,
+  Service,
+  Commits
+};
+
+struct Choice {
+  std::set<Figure> figures;
+  std::vector<int> nodes{3, 8, 16};
+  std::vector<int> bytes{32, 1024};
+  std::int64_t deliveries = 2'000'000;  ///< per round, divided by the receivers
+  int rounds = 5;
+  int pairs = 30;                    ///< of latency runs
+  int trials = 15;                   ///< crashes and stops
+  std::chrono::seconds seconds{10};  ///< of each run of `commits`
+  Sessions sessions = Sessions::Own;
+  std::string folder = ".";  ///< where the figures `store` and `service` write
+  std::string program;       ///< measured as "ovid"
+  std::string against;       ///< another such program, measured in turn; empty: none
+  std::string nats;          ///< the path of nats-server; empty: NATS core is skipped
+  std::string etcd;          ///< the path of etcd; empty: it is skipped
+};
+
+/// BenchError if something cannot be measured.
+void measure(const Choice& choice, Table& table);
+
+}  // namespace ovid::bench

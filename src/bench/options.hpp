@@ -1,0 +1,19 @@
+#pragma once
+// The command line of `ovid-bench`.
+
+#include <variant>
+
+#include "app/cli/answer.hpp"
+#include "bench/measure.hpp"
+
+namespace ovid::bench {
+
+struct Options {
+  Choice choice;  ///< without `program`
+  bool json = false;
+};
+
+/// An error is one line that names the wrong value.
+std::variant<Options, app::Answer> parse(int argc, const char* const* argv);
+
+}  // namespace ovid::bench

@@ -1,0 +1,13 @@
+#pragma once
+// Events as text.
+
+#include <string>
+
+#include "core/observe/event.hpp"
+
+namespace ovid::observe {
+
+/// In one line, for people, without the peer.
+std::string text_of(const Event& event);
+
+}  // namespace ovid::observe

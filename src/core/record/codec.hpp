@@ -1,0 +1,33 @@
+#pragma once
+// Events to and from the bytes of a recording, by way of their own fields().
+
+#include <cstddef>
+#include <string>
+#include <variant>
+
+#include "core/observe/event.hpp"
+#include "core/record/numbers.hpp"
+#include "core/record/schema.hpp"
+
+namespace ovid::record {
+
+/// A longer text is cut off there, and ends in "...".
+inline constexpr std::size_t kTextBytesMax = 1000;
+
+// The kinds in this program's recordings: those of events, as in the variant; then the end of a
+// recording; what only simulations have: a broken promise, and how to do the run again; and that a
+// node had no time for events of some kinds.
+inline constexpr std::size_t kEventKinds = std::variant_size_v<observe::Event>;
+inline constexpr std::size_t kClosed = kEventKinds;
+inline constexpr std::size_t kBroken = kEventKinds + 1;
+inline constexpr std::size_t kInputs = kEventKinds + 2;
+inline constexpr std::size_t kLeftOut = kEventKinds + 3;
+const Schema& schema();
+/// The same as it stands in a recording.
+const std::string& encoded_schema();
+
+void append_fields(std::string& to, const observe::Event& event);
+/// Precondition: kind < kEventKinds. If the input is not ok afterwards, the event is not whole.
+observe::Event take_event(std::size_t kind, Input& from);
+
+}  // namespace ovid::record

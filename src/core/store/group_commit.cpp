@@ -1,0 +1,52 @@
+#include "core/store/group_commit.hpp"
+
+#include "core/base/check.hpp"
+
+namespace ovid::store {
+
+void GroupCommit::append(AgentNumber agent, std::string_view value) {
+  log_.append(agent, value);
+  ++in_turn_;
+}
+
+void GroupCommit::checkpoint(AgentNumber agent, std::string_view value) {
+  log_.checkpoint(agent, value);
+  ++in_turn_;
+}
+
+void GroupCommit::sync(std::uint64_t number) {
+  wanted_ = number;
+  waiting_ += std::exchange(in_turn_, 0);
+}
+
+std::optional<Work> GroupCommit::next_work() {
+  if (busy_) return std::nullopt;
+  if (to_read_) {
+    busy_ = true;
+    return ReadFile{*std::exchange(to_read_, std::nullopt)};
+  }
+  if (in_turn_ > 0 || !log_.has_pending()) return std::nullopt;
+  busy_ = true;
+  sealed_ = wanted_;
+  under_way_ = std::exchange(waiting_, 0);
+  return log_.seal();
+}
+
+std::optional<GroupCommit::Synced> GroupCommit::plan_done() {
+  base::check(busy_, "there is a plan");
+  busy_ = false;
+  log_.done();
+  to_read_ = log_.wanted();
+  const std::size_t values = std::exchange(under_way_, 0);
+  if (std::exchange(reported_, sealed_) == sealed_) return std::nullopt;
+  return Synced{sealed_, values};
+}
+
+std::optional<Refusal> GroupCommit::file_read(const File& file) {
+  base::check(busy_, "a file is being read");
+  busy_ = false;
+  // A checkpoint may have made it obsolete in the meantime.
+  return log_.wanted() == file.name ? log_.move(file) : std::nullopt;
+}
+
+}  // namespace ovid::store

@@ -1,0 +1,116 @@
+#pragma once
+// The log of one node's durable values while the node runs. Values gather in memory until seal()
+// makes one transaction of them: a plan of steps with one sync (a few more when a file is full).
+// After a crash, a transaction is there entirely or not at all.
+//
+// The log consists of segments, files of about Settings::segment_bytes (segment.hpp describes their
+// bytes). A checkpoint makes the agent's earlier values obsolete. Segments at the beginning of the
+// log that contain nothing but obsolete values are removed when the next segment begins.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/store/codec.hpp"
+#include "core/store/contents.hpp"
+#include "core/store/identity.hpp"
+#include "core/store/refusal.hpp"
+#include "core/store/segments.hpp"
+#include "core/store/steps.hpp"
+
+namespace ovid::store {
+
+struct Settings {
+  /// A transaction that does not fit into what is left of this begins a new segment. A segment is
+  /// larger only if its first transaction is.
+  std::size_t segment_bytes = std::size_t{8} << 20;
+  /// Zeros that are written behind a transaction when it makes the file longer: the next ones then
+  /// leave the file's size as it is, which makes their syncs cheaper. 0: files grow as needed.
+  std::size_t ahead_bytes = std::size_t{256} << 10;
+};
+
+/// Zeros to write behind the last value when it ends at this offset, beyond the end of the file.
+std::size_t zeros_ahead(const Settings& settings, std::uint64_t end);
+
+/// What a rewriting of old segments must be worth.
+enum class Gain {
+  Much,  ///< the disk has many more obsolete bytes than live ones
+  Any,   ///< any obsolete byte
+};
+
+/// Owned by a driver, which gets it from open() (recovery.hpp) and uses it on one thread at a time:
+///
+///   append, checkpoint ...   at any time, also while a plan is carried out
+///   plan = seal()            if has_pending() and no plan is being carried out
+///   (carry out the plan)
+///   done()                   now everything that was there at seal() is durable
+///   wanted(), move()         see below
+///
+/// What was not sealed is lost with the process.
+class Log {
+ public:
+  /// Goes on where the contents end. Use open().
+  Log(const Contents& contents, const Settings& settings, std::uint64_t salt);
+
+  /// The value has less than 256 MiB.
+  void append(AgentNumber agent, std::string_view value);
+  /// Makes all earlier values of this agent obsolete.
+  void checkpoint(AgentNumber agent, std::string_view value);
+
+  bool has_pending() const { return !pending_.empty(); }
+  /// Memory that the pending values take.
+  std::size_t pending_bytes() const { return pending_.size(); }
+  /// Everything pending as one transaction.
+  Plan seal();
+  /// The plan has been carried out.
+  void done();
+
+  /// Only the log's beginning is ever removed, so a few live values can keep many obsolete ones on
+  /// the disk. If there is that much to gain, this is the name of a segment: read the whole file,
+  /// and give it to move(). To be asked after done(). (`ovid data --compact` does so with Gain::Any
+  /// until there is nothing to gain.)
+  std::optional<std::string> wanted(Gain gain = Gain::Much) const;
+  /// Adds the live values of the wanted segment to what is pending, which is to be sealed next:
+  /// this removes the segment. Not while a plan is carried out. Refuses damaged bytes: the node
+  /// must end.
+  std::optional<Refusal> move(const File& segment);
+
+  const Segments& segments() const { return segments_; }
+
+ private:
+  void add(AgentNumber agent, std::uint64_t number, Kind kind, std::string_view value);
+  Plan seal_into_next_segment();
+  /// The pending values as they are written to the end of the last segment, which is the one that
+  /// was the last when they came, or a new one.
+  std::string take_pending(bool is_new);
+  /// The end of the last segment's values.
+  Position end() const;
+  std::size_t zeros_behind(std::uint64_t end, std::size_t written);
+
+  const Identity identity_;
+  const std::size_t header_bytes_;  // of a segment
+  const Settings settings_;
+  const std::uint64_t new_salt_;  // of the segments that this log begins
+  std::uint64_t salt_;            // of the last segment
+  Segments segments_;
+  std::uint64_t file_bytes_;                          // size of the last segment's file
+  Place last_;                                        // of the values that were sealed
+  std::uint64_t last_number_;                         // of all values
+  std::map<AgentNumber, std::uint64_t> checkpoints_;  // number of each agent's last checkpoint
+
+  // Values as they will be written if they go to the end of the last segment. Then seal() has
+  // almost nothing to do, which counts because the disk waits for it; it does not wait for
+  // append().
+  std::string pending_;
+  std::size_t last_pending_ = 0;             // where the last of them begins
+  std::uint64_t last_pending_checksum_ = 0;  // of its header
+  AgentBytes pending_live_;
+  bool moving_ = false;  // what is pending begins a segment, and one that was moved goes
+  bool sealed_ = false;  // a plan is being carried out
+};
+
+}  // namespace ovid::store

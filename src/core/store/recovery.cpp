@@ -1,0 +1,82 @@
+#include "core/store/recovery.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "core/store/reading.hpp"
+
+namespace ovid::store {
+
+namespace {
+
+/// Writes a segment that replaces the file of this name only when it is complete.
+Plan write_segment(const SegmentHeader& header, std::string_view values, const Settings& settings,
+                   Contents& contents) {
+  const std::string name = new_file_name(header.segment);
+  std::string bytes = encode(header).append(values);
+  const std::size_t zeros = zeros_ahead(settings, bytes.size());
+  contents.last_file_bytes = bytes.size() + zeros;
+  return {CreateFile{name}, WriteBytes{name, 0, std::move(bytes), zeros}, SyncFile{name},
+          RenameFile{name, file_name(header.segment)}, SyncFolder{}};
+}
+
+/// Files that a crash has left: not complete, or not needed any more.
+void remove_leftovers(std::span<const File> files, std::uint64_t first, std::uint64_t last,
+                      Plan& plan) {
+  for (const File& file : files) {
+    const auto segment = segment_of(file.name);
+    const auto new_segment = segment_of_new(file.name);
+    if ((segment && *segment < first) || (new_segment && *new_segment != last))
+      plan.push_back(RemoveFile{file.name});
+  }
+}
+
+Opened make(const Identity& identity, std::span<const File> files, const Settings& settings,
+            std::uint64_t salt) {
+  const SegmentHeader header{.identity = identity, .segment = 1, .needed = 1, .salt = salt};
+  Contents contents{.identity = identity, .last_salt = salt};
+  Plan plan = write_segment(header, {}, settings, contents);
+  remove_leftovers(files, header.needed, header.segment, plan);
+  Log log(contents, settings, salt);
+  return {std::move(contents), std::move(plan), std::move(log)};
+}
+
+}  // namespace
+
+bool has_store(std::span<const File> files) {
+  return std::ranges::any_of(files,
+                             [](const File& file) { return segment_of(file.name).has_value(); });
+}
+
+std::variant<Contents, Refusal> read(std::span<const File> files) {
+  Reading reading(files);
+  if (auto refusal = reading.run()) return *std::move(refusal);
+  return reading.contents();
+}
+
+std::variant<Opened, Refusal> open(const Identity& identity, std::span<const File> files,
+                                   const Settings& settings, std::uint64_t salt) {
+  if (!has_store(files)) return make(identity, files, settings, salt);
+  Reading reading(files);
+  if (auto refusal = reading.run()) return *std::move(refusal);
+  Contents contents = reading.contents();
+  if (contents.identity != identity)
+    return Refusal{"it belongs to " + text_of(contents.identity) + ", not to " + text_of(identity)};
+
+  const Reading::Part& last = reading.last();
+  SegmentHeader header = last.header;
+  header.complete = contents.last.transaction;
+  const std::size_t begin = encoded_bytes(header);
+  Plan plan = write_segment(header, files[last.file].bytes.substr(begin, last.end - begin),
+                            settings, contents);
+  if (const auto& mark = reading.unmarked()) {
+    plan.push_back(*mark);
+    plan.push_back(SyncFile{mark->name});
+  }
+  remove_leftovers(files, header.needed, header.segment, plan);
+  Log log(contents, settings, salt);
+  return Opened{std::move(contents), std::move(plan), std::move(log)};
+}
+
+}  // namespace ovid::store

@@ -1,0 +1,40 @@
+#pragma once
+// Listens to the feeds of several nodes, which may come and go.
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "drivers/net/monitor.hpp"
+#include "drivers/net/zmq.hpp"
+#include "ovid/base/ids.hpp"
+
+namespace ovid::net {
+
+/// Used by one thread. The context is borrowed.
+class FeedListener {
+ public:
+  /// `endpoints`: where the feeds are. Subscriptions: see feed/topics.hpp.
+  FeedListener(zmq::context_t& context, const std::map<base::NodeId, std::string>& endpoints,
+               const std::vector<std::string>& subscriptions);
+
+  /// The next event, a JSON object; nullopt if there is none within `longest`.
+  std::optional<std::string> next(std::chrono::milliseconds longest);
+
+  struct Change {
+    base::NodeId node;
+    bool there = false;  ///< its feed was found; otherwise it was lost, or not found at first
+  };
+  /// What has become of the feeds since the last call.
+  std::vector<Change> take_changes();
+
+ private:
+  zmq::socket_t socket_;  // a SUB
+  Monitor monitor_;
+  std::map<std::string, base::NodeId> nodes_;          // by endpoint
+  std::map<base::NodeId, std::optional<bool>> there_;  // nullopt: not known yet
+};
+
+}  // namespace ovid::net

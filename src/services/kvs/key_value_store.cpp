@@ -1,0 +1,182 @@
+#include "services/kvs/key_value_store.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include <fmt/compile.h>
+#include <fmt/format.h>
+
+#include "core/base/numbers.hpp"
+#include "core/base/words.hpp"
+#include "services/kvs/fields.hpp"
+
+namespace ovid::agents {
+namespace {
+
+/// A checkpoint is due after so many appended bytes, and not before they are as many as it would
+/// have: then it costs at most as much as what it replaces.
+constexpr std::size_t kCheckpointAfterMin = std::size_t{1} << 20;
+
+/// "<client> <number> <request>"
+struct Asked {
+  std::uint16_t client = 0;
+  std::uint64_t number = 0;
+  std::string_view request;
+};
+
+std::optional<Asked> read_message(std::string_view message) {
+  const auto [who, rest] = base::first_word(message);
+  const auto [count, request] = base::first_word(rest);
+  const auto client = base::numbers::whole<std::uint16_t>(who);
+  const auto number = base::numbers::whole<std::uint64_t>(count);
+  if (!client || !number) return std::nullopt;
+  return Asked{*client, *number, request};
+}
+
+StoreRequest request_of(const Asked& asked) {
+  return asked.request == kBegin ? Begin{} : read_store_request(asked.request);
+}
+
+}  // namespace
+
+void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
+  if (const auto* begins = std::get_if<agent::Start>(&event)) start(*begins);
+  const auto* delivery = std::get_if<agent::Delivery>(&event);
+  if (!delivery) return;
+  std::string_view left = delivery->contents;
+  do {
+    const auto [message, rest] = base::halves_of(left, '\n');
+    serve(message, effects);
+    left = rest;
+  } while (!left.empty());
+}
+
+/// What was appended are messages of clients that wrote.
+void KeyValueStore::start(const agent::Start& start) {
+  if (start.recovered->checkpoint) restore(*start.recovered->checkpoint);
+  for (const std::string_view message : start.recovered->appended) {
+    const auto asked = read_message(message);
+    if (!asked) Fields(message).next();  // throws
+    done_[asked->client] = {asked->number, write(request_of(*asked))};
+    appended_ += message.size();
+  }
+}
+
+void KeyValueStore::serve(std::string_view message, agent::Effects& effects) {
+  const auto asked = read_message(message);
+  if (!asked) return effects.note(base::Severity::Warning, "got what no client asks");
+  const auto answer = [&](std::string_view text) {
+    effects.send(agent::Route{{asked->client}},
+                 fmt::format(FMT_COMPILE("{} {}"), asked->number, text));
+  };
+  const auto last = done_.find(asked->client);
+  if (asked->number == 0)
+    return answer(std::to_string(last == done_.end() ? 0 : last->second.number));
+  if (last != done_.end() && asked->number <= last->second.number) {
+    if (asked->number == last->second.number) answer(last->second.answer);
+    return;
+  }
+  const StoreRequest request = request_of(*asked);
+  if (!writes(request)) return answer(read(request));
+  // Also if nothing changes: the answer must stay the same when the request comes again.
+  effects.append(message);
+  appended_ += message.size();
+  Done& done = done_[asked->client];
+  done = {asked->number, write(request)};
+  if (appended_ >= std::max(kCheckpointAfterMin, bytes_)) {
+    effects.checkpoint(checkpoint());
+    appended_ = 0;
+  }
+  answer(done.answer);
+}
+
+std::string KeyValueStore::write(const StoreRequest& request) {
+  const auto is_full = [this](std::size_t more) { return bytes_ + more > kBytesMax; };
+  const auto full = [] {
+    return fmt::format("refused the store is full: it holds {} bytes", kBytesMax);
+  };
+  if (std::holds_alternative<Begin>(request)) return "ok";
+  if (const auto* put = std::get_if<Put>(&request)) {
+    if (is_full(kEntryBytes + put->key.size() + put->value.size())) return full();
+    set(put->key, put->value);
+    return "ok";
+  }
+  if (const auto* gone = std::get_if<Delete>(&request)) {
+    const auto found = values_.find(gone->key);
+    if (found == values_.end()) return "none";
+    bytes_ -= kEntryBytes + found->first.size() + found->second.size();
+    values_.erase(found);
+    return "ok";
+  }
+  const auto& swap = std::get<Swap>(request);
+  const auto found = values_.find(swap.key);
+  if (found == values_.end()) return "none";
+  if (found->second != swap.old) return "differs";
+  if (is_full(swap.value.size())) return full();
+  set(swap.key, swap.value);
+  return "ok";
+}
+
+void KeyValueStore::set(std::string_view key, std::string_view value) {
+  auto at = values_.lower_bound(key);
+  if (at == values_.end() || at->first != key) {
+    at = values_.emplace_hint(at, key, "");
+    bytes_ += kEntryBytes + key.size();
+  }
+  bytes_ += value.size();
+  bytes_ -= at->second.size();
+  at->second = value;
+}
+
+std::string KeyValueStore::read(const StoreRequest& request) const {
+  if (const auto* none = std::get_if<NoRequest>(&request)) return "refused " + none->why;
+  if (const auto* all = std::get_if<List>(&request)) return list(all->prefix);
+  const auto found = values_.find(std::get<Fetch>(request).key);
+  return found == values_.end() ? "none" : "value " + found->second;
+}
+
+std::string KeyValueStore::list(std::string_view prefix) const {
+  std::string answer = "keys";
+  for (auto each = values_.lower_bound(prefix);
+       each != values_.end() && each->first.starts_with(prefix); ++each) {
+    if (answer.size() + each->first.size() > kListBytesMax) return answer + " ...";
+    answer += ' ';
+    answer += each->first;
+  }
+  return answer;
+}
+
+std::string KeyValueStore::checkpoint() const {
+  std::string all;
+  all.reserve(bytes_);
+  add_field(all, std::to_string(values_.size()));
+  for (const auto& [key, value] : values_) {
+    add_field(all, key);
+    add_field(all, value);
+  }
+  for (const auto& [client, done] : done_) {
+    add_field(all, std::to_string(client));
+    add_field(all, std::to_string(done.number));
+    add_field(all, done.answer);
+  }
+  return all;
+}
+
+void KeyValueStore::restore(std::string_view checkpoint) {
+  Fields fields(checkpoint);
+  for (std::uint64_t left = fields.next_number(); left > 0; --left) {
+    const std::string_view key = fields.next();
+    set(key, fields.next());
+  }
+  while (fields.more()) {
+    const auto client =
+        static_cast<std::uint16_t>(fields.next_number(std::numeric_limits<std::uint16_t>::max()));
+    const std::uint64_t number = fields.next_number();
+    done_[client] = {number, std::string(fields.next())};
+  }
+}
+
+}  // namespace ovid::agents

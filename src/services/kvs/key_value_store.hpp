@@ -1,0 +1,58 @@
+#pragma once
+// A durable key-value store, for configurations.
+//
+// Requests arrive as "<client> <number> <request>" (store_request.hpp). The client's id is virtual:
+// the store's route to it carries the answer "<number> <answer>", which is one of "ok", "none",
+// "value <value>", "differs", "keys <keys>" and "refused <why>". "<client> 0" asks
+// for the number of the client's last write. A message may have several requests, a line each:
+// their writes become durable together.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "ovid/agent/agent.hpp"
+#include "services/kvs/store_request.hpp"
+
+namespace ovid::agents {
+
+/// Carries out each write once, however often it arrives: it keeps every client's last answer with
+/// the values. (B. Liskov and J. Cowling, "Viewstamped Replication Revisited", 2012, section 4,
+/// calls that the client table.) A client has one request at a time.
+class KeyValueStore final : public agent::Agent {
+ public:
+  /// Keys and values together, in bytes, with kEntryBytes more for each key; writes that would need
+  /// more are refused.
+  static constexpr std::size_t kBytesMax = std::size_t{32} << 20;
+  static constexpr std::size_t kEntryBytes = 16;
+  /// Longest answer to `list`, in bytes; it ends with " ..." if there are more keys.
+  static constexpr std::size_t kListBytesMax = std::size_t{1} << 20;
+
+  bool needs_store() const override { return true; }
+  void step(const agent::Event& event, agent::Effects& effects) override;
+
+ private:
+  struct Done {
+    std::uint64_t number = 0;
+    std::string answer;
+  };
+
+  void start(const agent::Start& start);
+  void serve(std::string_view message, agent::Effects& effects);
+  std::string write(const StoreRequest& request);
+  std::string read(const StoreRequest& request) const;
+  std::string list(std::string_view prefix) const;
+  void set(std::string_view key, std::string_view value);
+  std::string checkpoint() const;
+  void restore(std::string_view checkpoint);
+
+  std::map<std::string, std::string, std::less<>> values_;
+  std::map<std::uint16_t, Done> done_;  // by client
+  std::size_t bytes_ = 0;               // of kBytesMax
+  std::size_t appended_ = 0;            // bytes since the last checkpoint
+};
+
+}  // namespace ovid::agents

@@ -1,0 +1,121 @@
+#include "services/kvs/store_client.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "core/base/match.hpp"
+#include "core/base/numbers.hpp"
+#include "core/base/words.hpp"
+#include "services/kvs/store_notes.hpp"
+#include "services/kvs/store_request.hpp"
+
+namespace ovid::agents {
+namespace {
+
+constexpr agent::VirtualId kAsker{1};
+constexpr agent::Port kFromAsker{1};
+
+constexpr agent::TimerId kRetry{1};
+/// Until a request is sent again: longer than a slow disk usually takes, and doubled each time.
+constexpr std::chrono::milliseconds kFirstPause{200};
+constexpr std::uint32_t kDoublingsMax = 4;
+constexpr std::uint64_t kNumbersInLife = 1'000'000;
+
+/// What people read.
+std::string text_for_people(std::string_view answer) {
+  const auto [kind, rest] = base::first_word(answer);
+  if (kind == "ok") return "ok";
+  if (kind == "none") return "No such entry";
+  if (kind == "differs") return "Not changed: the value is another one";
+  return std::string(rest);
+}
+
+void note(const StoreNote& what, agent::Effects& effects) {
+  effects.note(base::Severity::Debug, text_of(what));
+}
+
+}  // namespace
+
+void StoreClient::step(const agent::Event& event, agent::Effects& effects) {
+  std::visit(base::Match{
+                 [&](const agent::Delivery& e) {
+                   if (e.port != kFromAsker) return hear(e.contents, effects);
+                   requests_.emplace_back(e.contents);
+                   work(effects);
+                 },
+                 [&](const agent::Timer&) {
+                   if (asked_) ask(effects);
+                 },
+                 [&](const agent::Reach& e) {
+                   // Whoever came back may not have got the last one.
+                   if (e.to == kStore && e.agents > 0 && asked_) ask(effects);
+                   if (e.to == kAsker && e.agents == 0) forget_asker();
+                 },
+                 [](const auto&) {},
+             },
+             event);
+}
+
+/// Who asks again after that must not get answers to what was asked before. What has begun is
+/// carried out all the same.
+void StoreClient::forget_asker() {
+  requests_.resize(asked_ ? 1 : 0);
+  asker_left_ = asked_;
+}
+
+/// "<number> <answer>"; after a restart "0 <number of the last request>".
+void StoreClient::hear(std::string_view answer, agent::Effects& effects) {
+  const auto [word, text] = base::first_word(answer);
+  const auto number = base::numbers::whole<std::uint64_t>(word);
+  if (!asked_ || !number) return;
+  if (!number_) {
+    const auto last = base::numbers::whole<std::uint64_t>(text);
+    if (*number != 0 || !last) return;
+    number_ = (*last / kNumbersInLife + 1) * kNumbersInLife;
+    tries_ = 0;
+    return ask(effects);
+  }
+  if (*number != *number_) return;  // to an earlier try of an earlier request
+  if (std::exchange(begun_, true)) {
+    note({StoreNote::What::Told, *number_, text}, effects);
+    if (!std::exchange(asker_left_, false))
+      effects.send(agent::Route{kAsker}, text_for_people(text));
+    requests_.pop_front();
+  }
+  asked_ = false;
+  effects.cancel(kRetry);
+  work(effects);
+}
+
+void StoreClient::work(agent::Effects& effects) {
+  while (!asked_ && !requests_.empty()) {
+    const StoreRequest request = read_store_request(requests_.front());
+    if (const auto* none = std::get_if<NoRequest>(&request)) {
+      effects.send(agent::Route{kAsker}, none->why);
+      requests_.pop_front();
+      continue;
+    }
+    if (begun_) {
+      ++*number_;
+      note({StoreNote::What::Asks, *number_, requests_.front()}, effects);
+    }
+    asked_ = true;
+    tries_ = 0;
+    ask(effects);
+  }
+}
+
+void StoreClient::ask(agent::Effects& effects) {
+  const std::string text =
+      number_ ? fmt::format("{} {} {}", id_, *number_, begun_ ? requests_.front() : kBegin)
+              : fmt::format("{} 0", id_);
+  effects.send(agent::OneOf{kStore, tries_}, text);
+  const base::Duration pause = kFirstPause * (1U << std::min(tries_++, kDoublingsMax));
+  effects.timer(kRetry, pause, pause * 3 / 2);
+}
+
+}  // namespace ovid::agents

@@ -1,0 +1,128 @@
+#include "services/kvs/store_history.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "analysis/history/checker.hpp"
+#include "core/base/match.hpp"
+#include "core/base/words.hpp"
+#include "services/kvs/store_client.hpp"
+#include "services/kvs/store_notes.hpp"
+#include "services/kvs/store_request.hpp"
+
+namespace ovid::app {
+namespace {
+
+using history::Kind;
+using history::Operation;
+
+/// A run's history is small; more than this would slow a campaign down.
+constexpr std::size_t kSearchBytesMax = std::size_t{256} << 20;
+constexpr int kSearchLooksMax = 200;  // one every few milliseconds
+
+/// nullopt for requests that are not checked. `list` concerns all keys at once.
+std::optional<Operation> operation_of(std::string_view request) {
+  Operation operation;
+  const auto is = [&](Kind kind, std::string_view key) {
+    operation.kind = kind;
+    operation.key = key;
+    return true;
+  };
+  const bool known =
+      std::visit(base::Match{
+                     [&](const agents::Put& e) {
+                       operation.value = std::string(e.value);
+                       return is(Kind::Put, e.key);
+                     },
+                     [&](const agents::Fetch& e) { return is(Kind::Get, e.key); },
+                     [&](const agents::Delete& e) { return is(Kind::Delete, e.key); },
+                     [&](const agents::Swap& e) {
+                       operation.old = std::string(e.old);
+                       operation.value = std::string(e.value);
+                       return is(Kind::Cas, e.key);
+                     },
+                     [](const auto&) { return false; },
+                 },
+                 agents::read_store_request(request));
+  if (!known) return std::nullopt;
+  return operation;
+}
+
+void tell(Operation& operation, std::string_view answer, std::int64_t at) {
+  const auto [kind, value] = base::first_word(answer);
+  operation.returned = at;
+  if (operation.kind == Kind::Get && kind == "value") operation.value = std::string(value);
+  if (operation.kind == Kind::Delete || operation.kind == Kind::Cas) operation.done = kind == "ok";
+}
+
+/// Replicas are one store, known by the first of them.
+bool is_one(const config::Configuration& grid, const std::vector<config::Target>& stores) {
+  return stores.size() == 1 ||
+         (!stores.empty() && std::all_of(stores.begin(), stores.end(), [&](const auto& each) {
+           return grid.agents.at(each.agent).type == "paxos_replica";
+         }));
+}
+
+}  // namespace
+
+void StoreHistory::add(std::int64_t client, std::string_view store, std::string_view note,
+                       std::int64_t at) {
+  const auto read = agents::read_store_note(note);
+  if (!read) return;
+  if (read->what == agents::StoreNote::What::Asks) {
+    auto operation = operation_of(read->text);
+    if (!operation) return;
+    operation->client = client;
+    if (!store.empty()) operation->key += fmt::format(" of {}", store);
+    operation->invoked = at;
+    asked_[client] = history_.operations.size();
+    history_.operations.push_back(*std::move(operation));
+  } else if (const auto asked = asked_.find(client); asked != asked_.end()) {
+    tell(history_.operations[asked->second], read->text, at);
+    asked_.erase(asked);
+  }
+}
+
+std::map<config::PhysicalId, config::PhysicalId> stores_of(const config::Configuration& grid) {
+  std::map<config::PhysicalId, config::PhysicalId> stores;
+  for (const auto& [client, plan] : grid.agents)
+    if (const auto route = plan.routes.find(agents::StoreClient::kStore);
+        route != plan.routes.end() && is_one(grid, route->second))
+      stores.emplace(client, route->second.front().agent);
+  return stores;
+}
+
+void StorePromises::event(const agent::Event& event) {
+  if (std::holds_alternative<agent::Start>(event)) history_.restarted(agent_.value);
+}
+
+void StorePromises::effect(const agent::Effect& effect) {
+  const auto* note = std::get_if<agent::Note>(&effect);
+  const auto store = stores_.find(agent_);
+  if (note && store != stores_.end())
+    history_.add(agent_.value, std::to_string(store->second.value), note->text, ++moment_);
+}
+
+void StorePromises::finish() {
+  int looks = 0;
+  const history::Outcome outcome = history::check(history_.all(), [&looks](std::size_t bytes) {
+    return ++looks < kSearchLooksMax && bytes < kSearchBytesMax;
+  });
+  if (outcome.verdict == history::Verdict::Undecided)
+    return broken("it takes too long to find out whether the answers to clients are linearizable");
+  if (outcome.verdict != history::Verdict::NotLinearizable) return;
+  std::string text = "the answers to clients are not linearizable:";
+  for (const Operation& each : outcome.conflict.operations)
+    text += fmt::format(" client {} {}..{}: {};", each.client, each.invoked,
+                        each.returned ? std::to_string(*each.returned) : "?", text_of(each));
+  text.pop_back();
+  broken(std::move(text));
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,107 @@
+#include "services/paxos/journal.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+#include "ovid/agent/effects.hpp"
+#include "services/paxos/fields.hpp"
+
+namespace ovid::paxos {
+namespace {
+
+std::string accept_record(const PValue& accepted) {
+  return FieldWriter()
+      .word("accept")
+      .ballot(accepted.ballot)
+      .number(accepted.slot)
+      .command(accepted.command)
+      .take();
+}
+
+[[noreturn]] void refuse() {
+  throw std::runtime_error("this node's store holds something that Paxos has not written");
+}
+
+}  // namespace
+
+void Journal::recover(const agent::Recovered& kept) {
+  if (kept.checkpoint) read(*kept.checkpoint);
+  for (const std::string_view records : kept.appended) read(records);
+}
+
+void Journal::read(std::string_view records) {
+  bytes_ += records.size();
+  FieldReader from(records);
+  while (from.more()) {
+    const std::string_view kind = from.word();
+    if (kind == "promise") {
+      acceptor_.promise(from.ballot());
+    } else if (kind == "accept") {
+      const Ballot ballot = from.ballot();
+      const Slot slot = from.number();
+      acceptor_.restore({ballot, slot, from.command()});
+    } else if (kind == "decide") {
+      const Slot slot = from.number();
+      learner_.learn({slot, from.command()});
+    } else if (kind == "chosen") {
+      const auto accepted = acceptor_.accepted().find(from.number());
+      if (accepted == acceptor_.accepted().end()) refuse();
+      learner_.learn({accepted->first, accepted->second.command});
+    } else if (kind == "from") {
+      learner_.begin_at(from.number());
+    } else {
+      refuse();
+    }
+  }
+  if (!from.ok()) refuse();
+}
+
+void Journal::add(std::string_view record) {
+  if (!unwritten_.empty()) unwritten_ += ' ';
+  unwritten_ += record;
+}
+
+void Journal::promise() {
+  add(FieldWriter().word("promise").ballot(acceptor_.promised()).take());
+}
+
+void Journal::accept(const PValue& accepted) {
+  add(accept_record(accepted));
+}
+
+void Journal::decide(const Decision& decision) {
+  FieldWriter record;
+  if (acceptor_.has(decision.slot, decision.command))
+    record.word("chosen").number(decision.slot);
+  else
+    record.word("decide").number(decision.slot).command(decision.command);
+  add(record.take());
+}
+
+std::string Journal::state() const {
+  std::string state = FieldWriter()
+                          .word("promise")
+                          .ballot(acceptor_.promised())
+                          .word("from")
+                          .number(learner_.first())
+                          .take();
+  for (const auto& [slot, accepted] : acceptor_.accepted()) state += ' ' + accept_record(accepted);
+  Journal decisions(acceptor_, learner_);
+  for (const auto& [slot, command] : learner_.decided()) decisions.decide({slot, command});
+  return state + ' ' + decisions.unwritten_;
+}
+
+void Journal::write(Outside& out) {
+  if (unwritten_.empty()) return;
+  bytes_ += unwritten_.size();
+  out.keep(std::exchange(unwritten_, {}));
+  if (bytes_ < bytes_max_) return;
+  const std::string all = state();
+  bytes_ = 0;
+  bytes_max_ = std::max(kRecordsMin, 2 * all.size());
+  // Otherwise the records stay, until the state is shorter.
+  if (all.size() <= agent::kValueBytesMax) out.keep_only(all);
+}
+
+}  // namespace ovid::paxos

@@ -1,0 +1,55 @@
+#pragma once
+// What a member keeps on its disk:
+//
+//   records = record *(" " record)
+//   record  = "promise " ballot                  ; the highest that the acceptor has promised
+//           / "accept " ballot " " slot " " command
+//           / "decide " slot " " command         ; known to be decided
+//           / "chosen " slot                     ; the same, of the command that was accepted last
+//           / "from " slot                       ; the slots before it are forgotten
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "ovid/agent/event.hpp"
+#include "services/paxos/acceptor.hpp"
+#include "services/paxos/learner.hpp"
+#include "services/paxos/outside.hpp"
+
+namespace ovid::paxos {
+
+/// Borrows the acceptor and the learner whose state it keeps. Call it after they have changed.
+class Journal {
+ public:
+  /// A state replaces at least so many bytes of records, and twice as many as it has.
+  static constexpr std::size_t kRecordsMin = std::size_t{1} << 20;
+
+  Journal(Acceptor& acceptor, Learner& learner) : acceptor_(acceptor), learner_(learner) {}
+
+  /// Throws std::runtime_error if that is not what a journal has written.
+  void recover(const agent::Recovered& kept);
+
+  // Records, which write() writes.
+  void promise();
+  void accept(const PValue& accepted);
+  void decide(const Decision& decision);
+
+  /// Of records that are not written.
+  std::size_t bytes() const { return unwritten_.size(); }
+  /// Makes the records durable, if there are any, and now and then replaces all by the state.
+  void write(Outside& out);
+
+ private:
+  void read(std::string_view records);
+  void add(std::string_view record);
+  std::string state() const;
+
+  Acceptor& acceptor_;
+  Learner& learner_;
+  std::string unwritten_;
+  std::size_t bytes_ = 0;                // written since the last state
+  std::size_t bytes_max_ = kRecordsMin;  // until the next one
+};
+
+}  // namespace ovid::paxos

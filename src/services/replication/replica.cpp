@@ -1,0 +1,162 @@
+#include "services/replication/replica.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "core/base/match.hpp"
+#include "core/base/numbers.hpp"
+#include "core/wire/master_line.hpp"
+
+namespace ovid::paxos {
+namespace {
+
+agent::Route route_to(std::uint16_t id) {
+  return {{id}};
+}
+
+}  // namespace
+
+class Replica::Doing final : public Outside {
+ public:
+  Doing(Replica& replica, agent::Effects& effects) : replica_(replica), effects_(effects) {}
+
+  void send(const std::vector<MemberId>& to, const Message& message) override {
+    const std::string text = encode({replica_.self_, message});
+    for (const MemberId each : to) effects_.send(route_to(each.value), text);
+  }
+  void keep(std::string_view record) override { effects_.append(record); }
+  void keep_only(std::string_view records) override { effects_.checkpoint(records); }
+  void set(Alarm alarm, base::Duration min, base::Duration max) override {
+    effects_.timer({static_cast<std::uint32_t>(alarm)}, min, max);
+  }
+  void apply(Slot slot, const Command& command) override { replica_.apply(slot, command, *this); }
+
+  agent::Effects& effects() { return effects_; }
+
+ private:
+  Replica& replica_;
+  agent::Effects& effects_;
+};
+
+Replica::Replica(const Settings& settings)
+    : self_(settings.self),
+      replicas_(settings.replicas),
+      member_({settings.self, settings.replicas}, settings.propose) {
+  for (const Slot each : settings.skip) member_.plan_to_leave_out(each);
+  if (settings.service) servant_.emplace(*settings.service);
+}
+
+void Replica::step(const agent::Event& event, agent::Effects& effects) {
+  Doing doing(*this, effects);
+  std::visit(
+      base::Match{
+          [&](const agent::Start& e) { member_.start(*e.recovered, doing); },
+          [&](const agent::Delivery& e) { deliver(e, doing); },
+          [&](const agent::Timer& e) {
+            if (e.id != Servant::kAgain)
+              member_.ring(static_cast<Alarm>(e.id.value), doing);
+            else if (servant_)
+              servant_->ask_again(effects);
+          },
+          [&](const agent::Reach& e) {
+            const MemberId other{e.to.value};
+            if (other == self_ || !std::binary_search(replicas_.begin(), replicas_.end(), other))
+              return;
+            e.agents > 0 ? member_.up(other, doing) : member_.down(other, doing);
+          },
+          [](const auto&) {},
+      },
+      event);
+  if (servant_) member_.release(servant_->done_before(member_.learner().next()));
+  if (member_.led_by() == led_by_) return;
+  // What was sent to the leader before may be lost.
+  led_by_ = member_.led_by();
+  for (const auto& [client, request] : asked_) member_.propose(command_of(text_of(request)), doing);
+}
+
+void Replica::deliver(const agent::Delivery& message, Doing& doing) {
+  if (message.port == kFromClients) return request(message.contents, doing);
+  if (message.port == kFromController) return obey(message.contents, doing);
+  if (message.port != kFromReplicas) {
+    if (!servant_) return;
+    const auto done = servant_->hear(message.port.value, message.contents, doing.effects());
+    if (done) answer(done->request, done->text, doing);
+    return;
+  }
+  if (const auto letter = decode(message.contents))
+    member_.receive(*letter, doing);
+  else
+    doing.effects().note(base::Severity::Warning, "dropped what is no message of Paxos");
+}
+
+void Replica::request(std::string_view message, Doing& doing) {
+  auto request = read_request(message);
+  if (!request)
+    return doing.effects().note(base::Severity::Warning,
+                                "got what no client asks: " + wire::excerpt(message));
+  const auto last = last_.find(request->client);
+  const bool is_done =
+      last != last_.end() && request->number > 0 && request->number <= last->second.number;
+  const ClientRequest& asked = asked_[request->client] = std::move(*request);
+  if (is_done)
+    answer(asked, outcome_of(asked), doing);
+  else
+    member_.propose(command_of(message), doing);
+}
+
+void Replica::obey(std::string_view command, Doing& doing) {
+  constexpr std::string_view kSkip = "skip ";
+  if (command == "dump") return show_log(doing.effects());
+  if (command == "kill") return doing.effects().crash(agent::Crash::AtOnce);
+  const auto slot =
+      base::numbers::whole<Slot>(command.substr(std::min(kSkip.size(), command.size())));
+  if (command.starts_with(kSkip) && slot) return member_.leave_out(*slot, doing);
+  doing.effects().note(base::Severity::Warning, "unknown command: " + wire::excerpt(command));
+}
+
+void Replica::apply(Slot slot, const Command& command, Doing& doing) {
+  if (!servant_ && command == kNoOp) log_ += "hole\n";
+  for (ClientRequest& each : requests_of(command)) {
+    // This client has started again, and asks nothing that it asked before.
+    if (const auto asked = asked_.find(each.client);
+        each.number == 0 && asked != asked_.end() && asked->second.number > 0)
+      asked_.erase(asked);
+    if (servant_)
+      servant_->add(slot, std::move(each), doing.effects());
+    else
+      commit(each, doing);
+  }
+}
+
+void Replica::commit(const ClientRequest& request, Doing& doing) {
+  ClientRequest& last = last_[request.client];
+  if (request.number > last.number) {  // otherwise it has an earlier slot as well
+    last = request;
+    log_ += fmt::format("{}, {} : '{}'\n", request.client, request.number, request.text);
+  }
+  answer(request, outcome_of(request), doing);
+}
+
+std::string Replica::outcome_of(const ClientRequest& request) {
+  const ClientRequest& last = last_[request.client];
+  const bool is_other = request.number == last.number && request.text != last.text;
+  return request.number == 0 || is_other
+             ? fmt::format("last {} {}", request.client, last.number)
+             : fmt::format("committed {} {}", request.client, request.number);
+}
+
+void Replica::answer(const ClientRequest& request, std::string_view text, Doing& doing) {
+  const auto asked = asked_.find(request.client);
+  if (asked == asked_.end() || asked->second.number != request.number) return;
+  doing.effects().send(route_to(request.client), text);
+  asked_.erase(asked);
+}
+
+void Replica::show_log(agent::Effects& effects) const {
+  effects.reply(agent::kTerminal, {base::Bytes::of(std::string(log_))});
+}
+
+}  // namespace ovid::paxos

@@ -1,0 +1,74 @@
+#pragma once
+// What all replicas promise together, for the simulator. Shares no code with them.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "ovid/agent/promises.hpp"
+#include "services/paxos/values.hpp"
+
+namespace ovid::paxos {
+
+/// Of replicas without a service, which show their logs. Agreement: the logs are the same, except
+/// that some end earlier. Validity: they have only what clients have asked for, once. Stability:
+/// what a process has committed is in its log until it ends.
+///
+/// Of all. Liveness: once faults have ended, clients get answers from those who can reach a
+/// majority, and their service.
+class ReplicaPromises final : public agent::Promises {
+ public:
+  struct Member {
+    Group group;
+    std::optional<std::uint16_t> service{};  ///< virtual id
+  };
+  /// By their ids in the configuration.
+  using Members = std::map<std::uint16_t, Member>;
+
+  explicit ReplicaPromises(Members members) : members_(std::move(members)) {}
+
+  void turn_of(std::uint16_t agent) override { turn_ = agent; }
+  void event(const agent::Event& event) override;
+  void effect(const agent::Effect& effect) override;
+  void stepped() override {}
+  void calm() override;
+  void finish() override;
+
+ private:
+  using Client = std::uint16_t;
+  /// Of the present process.
+  struct State {
+    std::set<std::uint16_t> reaches;        // virtual ids
+    std::map<Client, std::uint64_t> asked;  // the last request that came here
+    std::set<std::string> committed;        // lines that its log has to have
+  };
+  /// The last request of a client.
+  struct Asked {
+    std::uint64_t number = 0;
+    bool open = true;
+    bool overdue = false;             // already when faults ended
+    std::set<std::uint16_t> since{};  // who has been asked since then
+  };
+
+  bool has_service() const { return members_.at(turn_).service.has_value(); }
+  void ask(std::string_view message);
+  void answer(Client client);
+  void show(const std::string& log);
+  bool can_answer(std::uint16_t member) const;
+
+  const Members members_;
+  std::uint16_t turn_ = 0;
+  std::map<std::uint16_t, State> states_;  // by id in the configuration
+  std::map<Client, Asked> clients_;
+  std::map<std::pair<Client, std::uint64_t>, std::set<std::string>> lines_;  // of each request
+  std::set<std::string> asked_lines_;                                        // all of these
+  std::set<std::string> shown_lines_;                                        // of the longest log
+  std::string longest_;
+  bool calm_ = false;
+};
+
+}  // namespace ovid::paxos

@@ -1,0 +1,50 @@
+#pragma once
+// Reads the boxes that agents name, and finds those that could not listen at the same time.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "ovid/config/configuration.hpp"
+#include "wiring/config/complaints.hpp"
+#include "wiring/config/json.hpp"
+#include "wiring/config/mistake.hpp"
+#include "wiring/config/reader.hpp"
+
+namespace ovid::config {
+
+class BoxReader {
+ public:
+  struct Found {
+    Box box;
+    std::size_t place = 0;  ///< in the result
+    int line = 0;           ///< where it was first named, and by whom
+    std::string agent;
+  };
+
+  /// `resolve` is borrowed.
+  explicit BoxReader(const Resolve& resolve) : resolve_(resolve) {}
+
+  /// The box that an agent's `box` names. Lives as long as the reader; nullptr after a complaint.
+  const Found* read(const Json& box, const std::string& agent, Complaints& complaints);
+  /// Call after the last box.
+  void check(std::span<const Listener> masters, std::vector<Mistake>& mistakes) const;
+  /// Sorted by name; sets each `place`. Call last.
+  std::vector<Box> result();
+
+ private:
+  const std::optional<std::string>& address_of(const std::string& host);
+
+  const Resolve& resolve_;
+  std::map<std::string, std::optional<std::string>> addresses_;  // by host
+  std::deque<Found> found_;                                      // in the order of the file
+  std::map<std::pair<std::string, std::uint16_t>, Found*> by_address_;
+};
+
+}  // namespace ovid::config

@@ -1,0 +1,200 @@
+#include "wiring/config/reader.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+#include "wiring/config/attribute_reader.hpp"
+#include "wiring/config/box_reader.hpp"
+#include "wiring/config/complaints.hpp"
+#include "wiring/config/json.hpp"
+#include "wiring/config/route_reader.hpp"
+
+namespace ovid::config {
+namespace {
+
+using Types = std::span<const AgentType>;
+
+const AgentType* find_type(Types types, const std::string& name) {
+  const auto found = std::find_if(types.begin(), types.end(), [&name](const AgentType& each) {
+    return each.name == name ||
+           std::find(each.aliases.begin(), each.aliases.end(), name) != each.aliases.end();
+  });
+  return found == types.end() ? nullptr : &*found;
+}
+
+std::string names_of(Types types) {
+  std::vector<std::string> names;
+  for (const AgentType& each : types)
+    if (each.built) names.push_back(each.name);
+  return names.empty() ? "none" : either_of(names);
+}
+
+/// What an agent's object says, as far as it is there.
+struct Members {
+  const Json* type = nullptr;
+  const Json* box = nullptr;
+  const Json* attrs = nullptr;
+  const Json* routes = nullptr;
+};
+
+Members members_of(const Json& agent, Complaints& complaints) {
+  Members found;
+  const std::pair<const char*, const Json**> known[] = {{"type", &found.type},
+                                                        {"box", &found.box},
+                                                        {"attrs", &found.attrs},
+                                                        {"routes", &found.routes}};
+  for (const Json* member : complaints.members(agent, "")) {
+    const auto place = std::find_if(std::begin(known), std::end(known),
+                                    [&](const auto& each) { return each.first == member->key; });
+    if (place == std::end(known))
+      complaints.add(member->line, member->key, "there is no such key",
+                     "type, box, attrs or routes");
+    else
+      *place->second = member;
+  }
+  return found;
+}
+
+class Reader {
+ public:
+  Reader(Types types, const Resolve& resolve) : types_(types), boxes_(resolve) {}
+
+  std::variant<Configuration, std::vector<Mistake>> read(const Json& file,
+                                                         std::span<const Listener> masters) {
+    if (file.kind != Json::Kind::Object || file.items.empty())
+      return std::vector<Mistake>{
+          {file.line, {}, {}, "there are no agents", R"({"<id>": {"type": ..., "box": ...}})"}};
+    for (const Json& each : file.items) read_id_of(each);
+    for (const Json& each : file.items) read_agent(each);
+    boxes_.check(masters, mistakes_);
+    if (!mistakes_.empty()) {
+      std::stable_sort(mistakes_.begin(), mistakes_.end(),
+                       [](const Mistake& x, const Mistake& y) { return x.line < y.line; });
+      return std::move(mistakes_);
+    }
+    configuration_.boxes = boxes_.result();
+    for (auto& [id, agent] : configuration_.agents) agent.box = box_of_.at(id)->place;
+    return std::move(configuration_);
+  }
+
+ private:
+  /// First of all, because routes lead to agents that follow.
+  void read_id_of(const Json& agent) {
+    Complaints complaints(mistakes_, agent.key);
+    const auto id = read_id(agent.key);
+    if (!id)
+      return complaints.add(agent.line, {}, "this is no id of an agent",
+                            "0 to 65535, without leading zeros");
+    const auto [first, is_new] = lines_.emplace(PhysicalId{*id}, agent.line);
+    if (!is_new)
+      complaints.add(agent.line, {}, fmt::format("it is in line {} already", first->second),
+                     "an id of its own");
+  }
+
+  void read_agent(const Json& json) {
+    Complaints complaints(mistakes_, json.key);
+    if (json.kind != Json::Kind::Object)
+      return complaints.add_unfit(json, {},
+                                  R"({"type": ..., "box": ..., "attrs": ..., "routes": ...})");
+    const Members members = members_of(json, complaints);
+    const Json nothing{Json::Kind::Object, json.line, {}, {}, {}, {}};
+    // nullptr after a complaint, which is then the only one about that.
+    const auto object = [&](const Json* member) -> const Json* {
+      if (!member) return &nothing;
+      if (member->kind == Json::Kind::Object) return member;
+      complaints.add_unfit(*member, member->key, "an object: {...}");
+      return nullptr;
+    };
+    const PhysicalId id{read_id(json.key).value_or(0)};
+    AgentPlan plan;
+    plan.line = json.line;
+    const Json* const routes = object(members.routes);
+    if (routes) plan.routes = read_routes(*routes, lines_, complaints);
+    const Json* const attrs = object(members.attrs);
+    if (const AgentType* type = read_type(json, members.type, complaints)) {
+      plan.type = type->name;
+      if (attrs) plan.attributes = read_attributes(*attrs, *type, complaints);
+      if (attrs && routes) {
+        check_destinations(*type, plan.attributes, *attrs, *routes, complaints);
+        check_counts(*type, plan, *attrs, complaints);
+      }
+    }
+    if (!members.box)
+      complaints.add(json.line, "box", "this is missing", R"("127.0.0.1:5000" or the like)");
+    else if (const auto* box = boxes_.read(*members.box, json.key, complaints))
+      box_of_.emplace(id, box);
+    configuration_.agents.emplace(id, std::move(plan));
+  }
+
+  /// nullptr after a complaint.
+  const AgentType* read_type(const Json& agent, const Json* type, Complaints& complaints) const {
+    const AgentType* found = type ? find_type(types_, type->text) : nullptr;
+    if (found && found->built) return found;
+    if (!type)
+      complaints.add(agent.line, "type", "this is missing", names_of(types_));
+    else if (type->kind != Json::Kind::Text)
+      complaints.add_unfit(*type, "type", names_of(types_));
+    else
+      complaints.add(type->line, "type",
+                     (found ? "known type, not in this build: " : "there is no type ") +
+                         base::shown(type->text),
+                     names_of(types_));
+    return nullptr;
+  }
+
+  /// An agent that sends to somebody without a route would talk to nobody.
+  static void check_destinations(const AgentType& type, const Attributes& attributes,
+                                 const Json& attrs, const Json& routes, Complaints& complaints) {
+    std::set<std::int64_t> routed;  // also those whose routes are wrong
+    for (const Json& each : routes.items)
+      if (const auto id = read_id(each.key)) routed.insert(*id);
+    const auto check = [&](std::int64_t id, const Json& said, const std::string& key) {
+      if (!routed.contains(id))
+        complaints.add(said.line, key, fmt::format("there is no route for {}", id),
+                       fmt::format(R"("{}": {{"<agent>": <port>}} in routes)", id));
+    };
+    for (const VirtualId each : type.destinations) check(each.value, routes, "routes");
+    for (const AttributeRule& rule : type.attributes)
+      if (rule.kind == AttributeKind::Destinations && attributes.has(rule.name))
+        for (const std::int64_t each : attributes.numbers(rule.name))
+          check(each, attrs, "attrs." + rule.name);
+  }
+
+  static void check_counts(const AgentType& type, const AgentPlan& plan, const Json& attrs,
+                           Complaints& complaints) {
+    for (const AttributeRule& rule : type.attributes) {
+      const auto route = rule.agents_of ? plan.routes.find(*rule.agents_of) : plan.routes.end();
+      if (route == plan.routes.end() || !plan.attributes.has(rule.name)) continue;
+      const std::int64_t said = plan.attributes.number(rule.name);
+      const std::size_t routed = route->second.size();
+      if (said != static_cast<std::int64_t>(routed))
+        complaints.add(attrs.line, "attrs." + rule.name,
+                       fmt::format("{} is not the number of agents that {} stands for", said,
+                                   rule.agents_of->value),
+                       std::to_string(routed));
+    }
+  }
+
+  Types types_;
+  BoxReader boxes_;
+  std::vector<Mistake> mistakes_;
+  std::map<PhysicalId, int> lines_;
+  Configuration configuration_;
+  std::map<PhysicalId, const BoxReader::Found*> box_of_;
+};
+
+}  // namespace
+
+std::variant<Configuration, std::vector<Mistake>> read(std::string_view json, Types types,
+                                                       const Resolve& resolve,
+                                                       std::span<const Listener> masters) {
+  const auto file = read_json(json);
+  if (const auto* mistake = std::get_if<Mistake>(&file)) return std::vector<Mistake>{*mistake};
+  return Reader(types, resolve).read(std::get<Json>(file), masters);
+}
+
+}  // namespace ovid::config
