@@ -46,7 +46,7 @@ std::optional<std::string> host_of(std::string_view digits) {
   return text.data();
 }
 
-std::optional<net::Address> address_of(std::string_view text) {
+std::optional<net::Address> endpoint_in(std::string_view text) {
   const std::size_t colon = text.find(':');
   if (colon == std::string_view::npos) return std::nullopt;
   const auto host = host_of(text.substr(0, colon));
@@ -71,8 +71,8 @@ std::vector<TcpSocket> read_tcp_table(std::istream& lines) {
     if (!(words >> number >> here >> there >> state >> queues >> timer >> retries >> socket.user >>
           timeout >> socket.inode))
       continue;
-    const auto from = address_of(here);
-    const auto to = address_of(there);
+    const auto from = endpoint_in(here);
+    const auto to = endpoint_in(there);
     if (!from || !to) continue;
     socket.here = *from;
     socket.there = *to;

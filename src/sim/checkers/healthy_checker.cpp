@@ -9,7 +9,7 @@
 namespace ovid::sim {
 namespace {
 
-double seconds(base::Time at) {
+double in_seconds(base::Time at) {
   return std::chrono::duration<double>(at.time_since_epoch()).count();
 }
 
@@ -19,7 +19,7 @@ void HealthyChecker::peer_down(base::Time now, base::NodeId node, const agent::P
   if (!on_) return;
   findings_.broken(
       fmt::format("not healthy: after {:.3f} s the session of node {} with {} ends: {}",
-                  seconds(now), node.value, down.peer.value, base::text_of(down.cause)));
+                  in_seconds(now), node.value, down.peer.value, base::text_of(down.cause)));
 }
 
 void HealthyChecker::check_met(base::Time now, const Hosts& hosts) {
@@ -28,7 +28,7 @@ void HealthyChecker::check_met(base::Time now, const Hosts& hosts) {
       if (host == peer || sessions_.share_session(host->id(), peer->id())) continue;
       return findings_.broken(
           fmt::format("not healthy: nodes {} and {} have not met after {:.3f} s", host->id().value,
-                      peer->id().value, seconds(now)));
+                      peer->id().value, in_seconds(now)));
     }
 }
 

@@ -1,0 +1,15 @@
+analysis_history_files = files(
+  'checker.cpp',
+  'conflicts.cpp',
+  'drawing.cpp',
+  'edn.cpp',
+  'foresight.cpp',
+  'jepsen.cpp',
+  'json_lines.cpp',
+  'operation.cpp',
+  'puzzle.cpp',
+  'reading.cpp',
+  'search.cpp',
+  'states.cpp',
+  'visited.cpp',
+)

@@ -1,0 +1,8 @@
+app_cli_files = files(
+  'answer.cpp',
+  'arguments.cpp',
+  'console.cpp',
+  'editing_console.cpp',
+  'results.cpp',
+  'surroundings.cpp',
+)

@@ -1,0 +1,8 @@
+app_commands_doctor_files = files(
+  'diagnosis.cpp',
+  'doctor_command.cpp',
+  'examination.cpp',
+  'machine_diagnosis.cpp',
+  'node_diagnosis.cpp',
+  'wire_versions.cpp',
+)

@@ -1,0 +1,5 @@
+app_commands_grid_files = files(
+  'box_process.cpp',
+  'box_processes.cpp',
+  'grid_command.cpp',
+)

@@ -1,0 +1,10 @@
+app_commands_inspect_files = files(
+  'data_command.cpp',
+  'deflated.cpp',
+  'draw_command.cpp',
+  'linearizable_command.cpp',
+  'record_command.cpp',
+  'recorded_history.cpp',
+  'recorded_run.cpp',
+  'show_command.cpp',
+)

@@ -1,0 +1,11 @@
+app_commands_sim_files = files(
+  'box_simulation.cpp',
+  'chat_masters.cpp',
+  'lab_simulation.cpp',
+  'playlist_masters.cpp',
+  'replay_command.cpp',
+  'seed_runs.cpp',
+  'sim_command.cpp',
+  'sim_recording.cpp',
+  'sim_setting.cpp',
+)

@@ -1,0 +1,4 @@
+app_files = files(
+  'options.cpp',
+  'program.cpp',
+)

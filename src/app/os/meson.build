@@ -1,0 +1,11 @@
+app_os_files = files(
+  'clocks.cpp',
+  'files.cpp',
+  'growing_memory.cpp',
+  'host_address.cpp',
+  'local_addresses.cpp',
+  'processes.cpp',
+  'resources.cpp',
+  'signals.cpp',
+  'tcp_table.cpp',
+)

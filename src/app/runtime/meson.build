@@ -1,0 +1,17 @@
+app_runtime_files = files(
+  'agent_kinds.cpp',
+  'box_agents.cpp',
+  'box_options.cpp',
+  'configuration_file.cpp',
+  'feed_places.cpp',
+  'into_file.cpp',
+  'log.cpp',
+  'log_line.cpp',
+  'log_writer.cpp',
+  'node_feed.cpp',
+  'node_options.cpp',
+  'node_recording.cpp',
+  'node_store.cpp',
+  'person_thread.cpp',
+  'terminal_thread.cpp',
+)

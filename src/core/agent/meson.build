@@ -1,0 +1,6 @@
+core_agent_files = files(
+  'address.cpp',
+  'effect.cpp',
+  'event.cpp',
+  'recorder.cpp',
+)

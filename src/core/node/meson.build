@@ -1,0 +1,5 @@
+core_node_files = files(
+  'contract.cpp',
+  'recording.cpp',
+  'replay.cpp',
+)

@@ -1,0 +1,4 @@
+core_wire_files = files(
+  'foreign.cpp',
+  'master_line.cpp',
+)

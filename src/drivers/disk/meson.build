@@ -1,0 +1,8 @@
+drivers_disk_files = files(
+  'durable_log.cpp',
+  'folder.cpp',
+  'recordings.cpp',
+  'tape.cpp',
+  'worker.cpp',
+  'writer.cpp',
+)

@@ -1,0 +1,4 @@
+labs_chatroom_files = files(
+  'chat_command.cpp',
+  'chatroom_promises.cpp',
+)

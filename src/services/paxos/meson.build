@@ -1,0 +1,10 @@
+services_paxos_files = files(
+  'acceptor.cpp',
+  'fields.cpp',
+  'journal.cpp',
+  'leader.cpp',
+  'learner.cpp',
+  'member.cpp',
+  'message.cpp',
+  'scout.cpp',
+)

@@ -1,0 +1,6 @@
+services_replication_files = files(
+  'client_request.cpp',
+  'replica.cpp',
+  'replica_promises.cpp',
+  'servant.cpp',
+)
