@@ -10,17 +10,26 @@ grading.py; SIGTERM, after 2 s SIGKILL) and then every node of this checkout (as
 Never ends the programs that started it. Exit status 0 once all are gone; a process that cannot be
 examined or ended is named, and the exit status is 1." "$@"
 
-# script_of <pid>: the real path of the script that a python process runs; empty if there is none.
+# script_of <pid>: the real path of the script that a python process runs; empty if there is none,
+# `?/<name>` if it is relative to a working directory that cannot be read.
 script_of() {
     argument_lines "$1" | {
         read -r _
         while read -r word; do
             case $word in
             -W | -X | --check-hash-based-pycs) read -r _ ;;
-            -*[cm] | -) return ;;
+            -[WX-]*) ;;
+            -*[cm]* | -) return ;;
             -*) ;;
-            /*) readlink -f -- "$word" && return ;;
-            *) readlink -f -- "$(readlink "/proc/$1/cwd")/$word" && return ;;
+            /*) readlink -m -- "$word"; return ;;
+            *)
+                if cwd=$(readlink "/proc/$1/cwd"); then
+                    readlink -m -- "$cwd/$word"
+                else
+                    printf '?/%s\n' "${word##*/}"
+                fi
+                return
+                ;;
             esac
         done
     }
@@ -33,11 +42,14 @@ while [ "$parent" -gt 0 ]; do
     parent_of "$parent" || break
 done
 
-# is_driver <pid> <name>: whether the process runs this script of this folder. Where it is hidden
-# which file that is, its name will do.
+# is_driver <pid> <name>: whether the process runs this script of this folder. If `mark` is set, the
+# process cannot be inspected and will only be reported, so a possible match is enough.
 is_driver() {
-    script=$(script_of "$1" 2>/dev/null)
-    [ "$script" = "$here/$2" ] || { [ ! -e "$script" ] && [ "${script##*/}" = "$2" ]; }
+    case $(script_of "$1" 2>/dev/null) in
+    "$here/$2") [ -n "$mark" ] || sees_checkout "$1" ;;
+    "?/$2") [ -n "$mark" ] ;;
+    *) return 1 ;;
+    esac
 }
 
 # drivers: of those in `programs`, `<pid> <started>` of the masters and graders, graders first: they

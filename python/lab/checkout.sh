@@ -93,6 +93,12 @@ $1
 "*) ;; *) return 1 ;; esac
 }
 
+# sees_checkout <pid>: whether the path of this checkout names the same directory for that process.
+# A container may have an unrelated checkout at the same path.
+sees_checkout() {
+    [ "/proc/$1/root$repo" -ef "$repo" ]
+}
+
 # may_be_node <pid>: whether a process whose program is hidden can be a node of this checkout, going
 # by its command line: `.../ovid node` or `.../ovid run`, unless that is the full path of another
 # file.
@@ -122,7 +128,7 @@ nodes() {
         if [ -z "$program" ]; then
             may_be_node "$pid" && mark='? ' || continue
         else
-            is_ovid "${program% (deleted)}" && mark='' || continue
+            is_ovid "${program% (deleted)}" && sees_checkout "$pid" && mark='' || continue
             is_node_command "$(argument_lines "$pid" | sed -n 2p)" || continue
         fi
         if stat_of "$pid" && [ "$state" != Z ] && [ "$started" -lt "$mine" ]; then
