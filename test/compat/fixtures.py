@@ -1,0 +1,36 @@
+"""What make_fixtures.py and fixtures_test.py share.
+
+A fixture is an archive of a working directory. Its expected.json maps read requests to the replies
+that follow from the writes that the release acknowledged."""
+import importlib
+import pathlib
+import sys
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "operations"))
+harness = importlib.import_module("cluster")
+configurations = importlib.import_module("configurations")
+
+CLIENT, *REPLICAS, SECOND_CLIENT = configurations.loopback(5)
+
+
+def start_lab(cluster, agent):
+    """Starts three nodes and returns their master connections once they have settled."""
+    for node in range(3):
+        cluster.spawn(str(node), "node", str(node), "3", str(10000 + node), "--agent", agent,
+                      "--data", "ovid-data")
+    masters = [cluster.connect(10000 + node) for node in range(3)]
+    settle(masters)
+    return masters
+
+
+def settle(masters):
+    harness.wait_until(lambda: all(ask_lab(each, "settled") == "settled 0,1,2" for each in masters),
+                       "the nodes to settle")
+
+
+def ask_lab(master, request):
+    reply = master.ask(request)
+    while reply.startswith("coordinator "):
+        reply = master.receive()
+    return reply
