@@ -10,6 +10,7 @@ import unittest
 from typing import Any, Dict
 
 OVID = os.path.abspath(sys.argv.pop())
+LONG = os.environ.get("OVID_LONG") == "1"
 STORE = pathlib.Path(__file__).resolve().parent.parent.parent / "examples/kvs_paxos.json"
 
 
@@ -30,7 +31,7 @@ class Replicas(unittest.TestCase):
                                   cwd=folder, capture_output=True, text=True, check=False)
 
     def assert_kept(self, agents: Dict[str, Any]) -> None:
-        done = self.simulate(agents, "1..300")
+        done = self.simulate(agents, "1..300" if LONG else "1..15")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_a_replicated_store_is_one_store(self) -> None:
@@ -48,8 +49,8 @@ class Replicas(unittest.TestCase):
     def test_all_logs_agree_and_every_request_is_committed(self) -> None:
         self.assert_kept(log_of(1, 2))
 
-    def test_a_group_that_survives_49_failures_agrees(self) -> None:
-        done = self.simulate(log_of(49, 100), "1..3", seconds=8)
+    def test_a_group_that_survives_many_failures_agrees(self) -> None:
+        done = self.simulate(log_of(49, 100) if LONG else log_of(5, 10), "1..3", seconds=8)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_replicas_can_propose_without_a_leader(self) -> None:

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""A short campaign: every promise holds for 400 seeds, and the same seeds give the same runs."""
+"""Campaigns: every invariant holds, and the same seeds give the same runs. OVID_LONG=1 runs ten
+times as many seeds."""
 import os
 import pathlib
 import subprocess
@@ -9,6 +10,7 @@ import unittest
 from typing import List
 
 _OVID = sys.argv.pop()
+_SCALE = 10 if os.environ.get("OVID_LONG") == "1" else 1
 _TIME_LIMIT_S = 300  # on a busy machine a sanitized campaign takes more than 100 s
 
 
@@ -26,41 +28,42 @@ def _sim(*options: object) -> List[str]:
 
 class ACampaign(unittest.TestCase):
     def test_with_all_faults_keeps_every_promise(self):
-        told, trace = _sim("--seeds", "1..400", "--faults", "all", "--jobs", "2")
-        self.assertRegex(told, r"^400 seeds, 1 to 9 nodes, 30 s each: every promise held; \d+ records")
+        told, trace = _sim("--seeds", f"1..{40 * _SCALE}", "--faults", "all")
+        self.assertRegex(told, rf"^{40 * _SCALE} seeds, 1 to 9 nodes, 30 s each: "
+                         r"every promise held; \d+ records")
         self.assertRegex(trace, r"^trace hash [0-9a-f]{16}$")
 
     def test_of_echoes_keeps_every_promise(self):
-        told, _ = _sim("--agents", "echo", "--seeds", "1..100", "--jobs", "2")
-        self.assertRegex(told, r"^100 seeds, .*: every promise held; ")
+        told, _ = _sim("--agents", "echo", "--seeds", f"1..{10 * _SCALE}")
+        self.assertRegex(told, rf"^{10 * _SCALE} seeds, .*: every promise held; ")
 
     def test_with_bad_disks_besides_all_other_faults_keeps_every_promise(self):
-        told, _ = _sim("--faults", "all,disk", "--agents", "creatures", "--seeds", "1..200",
-                       "--jobs", "2")
+        told, _ = _sim("--faults", "all,disk", "--agents", "creatures",
+                       "--seeds", f"1..{20 * _SCALE}")
         self.assertIn("every promise held", told)
 
     def test_with_poor_paths_besides_all_other_faults_keeps_every_promise(self):
-        told, _ = _sim("--faults", "all,poor", "--seeds", "1..200", "--jobs", "2")
-        self.assertRegex(told, r"^200 seeds, .*: every promise held; ")
+        told, _ = _sim("--faults", "all,poor", "--seeds", f"1..{20 * _SCALE}")
+        self.assertRegex(told, rf"^{20 * _SCALE} seeds, .*: every promise held; ")
 
     def test_of_grids_on_poor_paths_finds_them_healthy(self):
         for options in ([], ["--path", "delay_ms=50,rate_kbit=20000"],
                         ["--path", "drawn", "--faults", "none", "--draw", "none"]):
-            told, _ = _sim("--healthy", "--seeds", "1..100", "--jobs", "2", *options)
-            self.assertRegex(told, r"^100 seeds, .*: every promise held; ")
+            told, _ = _sim("--healthy", "--seeds", f"1..{10 * _SCALE}", *options)
+            self.assertRegex(told, rf"^{10 * _SCALE} seeds, .*: every promise held; ")
 
     def test_of_grids_that_lose_packets_for_minutes_finds_them_healthy(self):
         for path in ("loss_percent=1", "loss_percent=5", "loss_percent=5,delay_ms=50"):
             for said in ("0", "20"):
-                told, _ = _sim("--healthy", "--seeds", "1..20", "--jobs", "2", "--seconds", "300",
+                told, _ = _sim("--healthy", "--seeds", f"1..{2 * _SCALE}", "--seconds", "300",
                                "--nodes", "3", "--agents", "chatroom", "--faults", "none",
                                "--draw", "none", "--path", path, "--broadcasts-per-s", said)
-                self.assertRegex(told, r"^20 seeds, .*: every promise held; ")
+                self.assertRegex(told, rf"^{2 * _SCALE} seeds, .*: every promise held; ")
 
     def test_with_a_quiet_minute_finds_that_silence_limits_have_returned(self):
-        told, _ = _sim("--seeds", "1..60", "--jobs", "2", "--nodes", "2", "--seconds", "110",
+        told, _ = _sim("--seeds", f"1..{6 * _SCALE}", "--nodes", "2", "--seconds", "110",
                        "--faults", "poor", "--fault-count", "1", "--agents", "chatroom")
-        self.assertRegex(told, r"^60 seeds, .*: every promise held; ")
+        self.assertRegex(told, rf"^{6 * _SCALE} seeds, .*: every promise held; ")
 
     def test_names_a_grid_that_is_not_healthy_and_how_to_see_it_again(self):
         options = ["--nodes", "3", "--healthy", "--faults", "none", "--path", "loss_percent=50"]
@@ -94,7 +97,8 @@ class ACampaign(unittest.TestCase):
                 self.assertTrue(any(f" node {node} peer " in line for line in lines))
 
     def test_has_the_same_trace_hash_twice_and_on_any_number_of_threads(self):
-        runs = [_sim("--seeds", "401..440", "--jobs", jobs) for jobs in ("1", "2", "2")]
+        runs = [_sim("--seeds", f"401..{400 + 4 * _SCALE}", "--jobs", jobs)
+                for jobs in ("1", "2", "2")]
         self.assertEqual(runs[0], runs[1])
         self.assertEqual(runs[1], runs[2])
 
