@@ -24,7 +24,7 @@ def counted(program: str, feed: str) -> Tuple[int, int]:
 
 def main() -> int:
     if not shutil.which("valgrind"):
-        print("valgrind is not installed")
+        print("skipped: valgrind is not installed")
         return SKIPPED
     without, texts = counted(sys.argv[1], "without")
     with_feed, same_texts = counted(sys.argv[1], "with")

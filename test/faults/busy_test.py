@@ -19,7 +19,7 @@ while time.monotonic() < end:
 
 class Busy(FaultsTest):
     def test_on_a_busy_machine_no_session_ends(self) -> None:
-        g = self.whole_grid(N)
+        g = self.whole_grid(N, *grid.DEFAULT_TIMEOUT)
         self.watch(g)
         for node in range(N):
             self.talk(node, burst=1, pause=0.1)
@@ -32,8 +32,7 @@ class Busy(FaultsTest):
         self.settle()
         self.assert_accounts()
         self.assertEqual(self.downs(), [])
-        self.tell(f"{len(loops)} busy loops for {seconds} s, no suspicion; this process was woken "
-                  f"up to {self.lateness.worst * 1000:.0f} ms late")
+        self.tell(f"{len(loops)} busy loops for {seconds} s, no suspicion")
 
     def busy_loop(self, seconds: float) -> "subprocess.Popen[bytes]":
         """A program that ends without being asked to."""

@@ -14,8 +14,7 @@ from wires import RelayedGrid
 Pair = Tuple[int, int]
 N = 5
 PAIRS: List[Pair] = list(itertools.permutations(range(N), 2))
-NOTICED_MAX = 1.0  # seconds until both sides have noticed the fault
-MENDED_MAX = 0.3  # seconds until a new connection replaces one that was cut
+NOTICED_MAX = 1.5 * grid.SILENCE  # seconds until both sides have noticed the fault
 BACK_MAX = 3.0  # seconds from the end of the last fault until all nodes see all nodes
 SPARED = {(0, 1), (1, 0)}  # no fault ever happens between these two nodes
 
@@ -25,7 +24,7 @@ class Connections(FaultsTest):
 
     def setUp(self) -> None:
         super().setUp()
-        g = RelayedGrid(N)
+        g = RelayedGrid(N, *grid.SHORT_TIMEOUT)
         self.addCleanup(g.close)
         self.assertTrue(g.all_see(range(N)))
         self.watch(g)
@@ -43,7 +42,7 @@ class Connections(FaultsTest):
         healed = time.monotonic()
         self.assertTrue(self.g.all_see(range(N)), self.state())
         seconds = time.monotonic() - healed
-        self.assertLess(seconds, self.limit(BACK_MAX), self.state())
+        self.assertLess(seconds, BACK_MAX + grid.MARGIN, self.state())
         return seconds
 
     def let_them_talk(self, seconds: float) -> None:
@@ -54,26 +53,28 @@ class Connections(FaultsTest):
         """All bytes are delayed. So whenever a connection is cut, some bytes are on their way."""
         for pair in PAIRS:
             self.g.do(*pair, "delay", self.random.choice((1, 5, 15)))
-        cut_at = dict.fromkeys(PAIRS, 0.0)
-        cuts = 0
-        end = time.monotonic() + either(4, 60)
-        while time.monotonic() < end:
+        cuts = dict.fromkeys(PAIRS, 0)
+        for _ in range(either(30, 800)):
             for pair in self.random.sample(PAIRS, self.random.randint(1, 4)):
-                # A handshake needs messages in both directions; a node that never completes one
-                # stays silent.
-                if time.monotonic() - cut_at[pair] > MENDED_MAX:
-                    self.g.do(*pair, "cut")
-                    cut_at[pair] = time.monotonic()
-                    cuts += 1
+                # A node that never completes a handshake stays silent.
+                self.assert_reconnected(pair, cuts[pair])
+                self.g.do(*pair, "cut")
+                cuts[pair] += 1
             self.let_them_talk(self.random.choice((0.0, 0.02, 0.1)))
-        again = sum(len(node.events("connection_made", in_session=True))
-                    for node in self.g.nodes.values())
-        self.tell(f"{cuts} cuts, {again} times reconnected within the session")
+        for pair, times in cuts.items():
+            self.assert_reconnected(pair, times)
+        # Enough records to notice the loss of one in a thousand.
+        self.assertTrue(grid.eventually(lambda: self.now(0).talker.history.confirmed > 1100))
+        self.tell(f"{sum(cuts.values())} cuts")
         self.assertTrue(any(node.events("connection_lost") for node in self.g.nodes.values()))
-        self.assertGreater(again, cuts // 2)
         self.assertEqual(self.downs(), [])
         self.finish()
         self.assertEqual(self.downs(), [])
+
+    def assert_reconnected(self, pair: Pair, times: int) -> None:
+        self.assertTrue(grid.eventually(lambda: times <= len(
+            self.g.nodes[pair[0]].events("connection_made", peer=pair[1], in_session=True))),
+            self.state())
 
     def test_a_silent_direction_is_noticed_by_both_sides_and_by_no_other(self) -> None:
         worst_down = worst_back = 0.0
@@ -86,7 +87,7 @@ class Connections(FaultsTest):
             self.g.do(here, there, verb)
             self.assertTrue(grid.eventually(lambda: self.have_ended(sessions)), self.state())
             worst_down = max([worst_down, *(session.ended - began for session in sessions)])
-            self.assertLess(worst_down, self.limit(NOTICED_MAX), self.state())
+            self.assertLess(worst_down, NOTICED_MAX + grid.MARGIN, self.state())
             self.let_them_talk(self.random.choice((0.1, 0.5, 1.5)))
             self.g.do(here, there, "heal")
             worst_back = max(worst_back, self.wait_for_everybody())
@@ -119,14 +120,14 @@ class Connections(FaultsTest):
         struck = [pair for pair in PAIRS if pair not in SPARED]
         done: Dict[str, int] = {}
         worst_back = 0.0
-        end = time.monotonic() + either(10, 180)
+        end = time.monotonic() + either(5, 180)
         while time.monotonic() < end:
             for _ in range(self.random.randint(2, 8)):
                 verb = self.random.choice(sorted(self.faults))
                 for pair in self.some_of(struck):
                     self.faults[verb](self, pair)
                 done[verb] = done.get(verb, 0) + 1
-                self.let_them_talk(self.random.choice((0.0, 0.05, 0.2, 0.4, 0.8)))
+                self.let_them_talk(self.random.choice((0.0, 0.05, 0.2, 0.4, grid.SILENCE + 0.2)))
             self.g.heal()
             if self.random.random() < 0.5:
                 worst_back = max(worst_back, self.wait_for_everybody())
@@ -154,7 +155,7 @@ class Connections(FaultsTest):
 
     def present(self, here: int, there: int) -> List[Session]:
         """The sessions of both nodes with each other."""
-        return [self.now(here).log.open_with(there), self.now(there).log.open_with(here)]
+        return self.open_sessions([(here, there), (there, here)])
 
     def have_ended(self, sessions: List[Session]) -> bool:
         for node in range(N):

@@ -4,11 +4,11 @@ choices of an earlier run."""
 import os
 import random
 import time
-from typing import Dict, Iterable, List, Set, Type, TypeVar
+from typing import Dict, Iterable, List, Set, Tuple, Type, TypeVar
 
 import account
 import grid
-from node_log import Follower
+from node_log import Follower, Session
 from talk import Talker
 
 LONG = os.environ.get("OVID_LONG") == "1"
@@ -39,8 +39,6 @@ class FaultsTest(grid.SystemTest):
     def setUp(self) -> None:
         self.seed = int(os.environ.get("OVID_SEED") or random.getrandbits(32))
         self.random = random.Random(self.seed)
-        self.lateness = grid.Lateness()
-        self.addCleanup(self.lateness.end)
         self.lives: Dict[int, List[Life]] = {}
         self.tell(f"seed {self.seed}")
 
@@ -48,10 +46,6 @@ class FaultsTest(grid.SystemTest):
         """Prints a measured value for readers of the test's output."""
         # In one piece, because tests may run at the same time.
         print(f"{self._testMethodName}: {text}\n", end="", flush=True)
-
-    def limit(self, seconds: float) -> float:
-        """The limit for a duration, extended because the machine itself was late."""
-        return seconds + 2 * self.lateness.worst
 
     # Nodes and their incarnations
 
@@ -78,6 +72,13 @@ class FaultsTest(grid.SystemTest):
         life = self.lives[node][-1]
         life.log.read()
         return life
+
+    def open_sessions(self, pairs: List[Tuple[int, int]]) -> List[Session]:
+        """For each pair, the first node's session with the second, once it has been logged."""
+        def sessions() -> List[Session]:
+            return [self.now(here).log.open_with(there) for here, there in pairs]
+        self.assertTrue(grid.eventually(lambda: all(sessions())), self.state())
+        return sessions()
 
     def downs(self) -> List[str]:
         """The ends of sessions so far, at all running nodes, as lines of text."""

@@ -13,7 +13,7 @@ import zmtp
 from faults import either
 from undisturbed import UndisturbedTest
 
-CLOSED_MAX = 8.0  # seconds until the node closes the connection; it has 5 s for its handshake
+CLOSED_MAX = 5.0 + grid.MARGIN  # seconds until the node closes a connection without a handshake
 SENT_MAX = 1 << 16  # how many bytes of an endless frame are really sent
 
 

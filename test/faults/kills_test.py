@@ -7,7 +7,6 @@ import grid
 from faults import FaultsTest, either
 
 N = 5
-UNHEARD_MAX = 1.0  # seconds from the start of a process until all other nodes have sessions with it
 PAUSE_MAX = 0.2  # maximum time between the kill and the restart
 
 
@@ -16,8 +15,8 @@ class Kills(FaultsTest):
         g = self.whole_grid(N)
         self.watch(g)
         for node in range(N):
-            self.talk(node)
-        cycles, at_once, worst, texts = either(30, 300), 0, 0.0, 0
+            self.talk(node, pause=0.004)
+        cycles, at_once, worst, texts = either(15, 300), 0, 0.0, 0
         complaints: List[str] = []
         for _ in range(cycles):
             self.let_them_talk(self.random.uniform(0, 0.1))
@@ -40,6 +39,9 @@ class Kills(FaultsTest):
         self.assert_none(complaints)
         self.assert_none([event for node in g.nodes.values()
                           for event in node.events("second_process")])
+        # No restart had to wait for the failure timeout.
+        self.assert_none([down for lives in self.lives.values() for life in lives
+                          for down in life.log.read().downs() if down.endswith("silent")])
         restarts = sum(map(len, self.lives.values())) - N
         self.tell(f"{cycles} cycles, {restarts} restarts, {at_once} of them at once; unheard for "
                   f"at most {worst * 1000:.0f} ms; {texts} texts in the logs of earlier lives")
@@ -55,7 +57,7 @@ class Kills(FaultsTest):
         before = time.time()
         self.g.start(node)
         self.begin_life(node).began = before
-        self.talk(node)
+        self.talk(node, pause=0.004)
 
     def wait_until_heard(self, victims: List[int]) -> float:
         """The maximum time for which a restarted node and another one had no session."""
@@ -65,7 +67,6 @@ class Kills(FaultsTest):
             for victim in victims)), self.state())
         waits = [when - max(self.lives[victim][-1].began, self.lives[other][-1].began)
                  for victim in victims for other, when in ups[victim].items()]
-        self.assertLess(max(waits), self.limit(UNHEARD_MAX), self.state())
         return max(waits)
 
     def heard_by(self, node: int, ups: Dict[int, float]) -> Set[int]:

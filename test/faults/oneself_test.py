@@ -89,7 +89,8 @@ class Oneself(grid.SystemTest):
         g.only_port()
         g.kill(1)  # resets the connections, so that TIME_WAIT does not keep the port in use
         self.assertTrue(g.all_see([0]))
-        self.assertTrue(g.nodes[0].events("session_ended", cause="refused"), g.nodes[0].log())
+        self.assertTrue(grid.eventually(
+            lambda: g.nodes[0].events("session_ended", cause="refused")), g.nodes[0].log())
         g.many_ports()
         g.start(1)
         self.assertTrue(g.all_see(range(2)), g.nodes[1].log())

@@ -1,8 +1,8 @@
-"""Three nodes with default options, on machines whose network is slow, far away or lossy. They must
+"""Three nodes on machines whose network is slow, far away or lossy. They must
 meet, no session may end, and everything that is broadcast must arrive. The tables ALWAYS and MORE
 below list what is tried.
 
-  OVID_LONG=1     tries MORE too, and for ten minutes where the path is slow or lossy
+  OVID_LONG=1     uses default options, tries MORE too, and runs slow or lossy paths for ten minutes
 
 Tests of paths that carry little run at the same time. One of them alone, from either table:
 
@@ -22,9 +22,11 @@ from machines import GridOfMachines, run_tests
 from talk import Talker
 
 N = 3
+# With a maximum above the failure timeout, nodes adapt to their paths as they do by default.
+OPTIONS = either(("--silence-ms", "3000", "--silence-ms-max", "10000", "--ping-ms", "300"), ())
 LINE_BYTES_MAX = 1 << 20  # the longest line of a client (docs/guide.md)
 AHEAD_SECONDS = 2.0  # for so long the path has enough to carry, if nothing more is said
-AHEAD_BYTES_MAX = 16 << 20
+AHEAD_BYTES_MAX = either(4, 16) << 20
 # The path carries less than its rate: headers, acknowledgements, lost packets.
 CARRIED_SLOWER_MAX = 4.0
 MEETING_SECONDS_MAX = 20.0
@@ -85,15 +87,15 @@ def lossy(rtt_ms: float, loss_percent: float) -> Path:
     return Path(10_000 if rtt_ms < 10 else 1000, rtt_ms, loss_percent, queue_ms=200)
 
 
-SECONDS = either(15, 600)
-FAR_SECONDS = either(15, 120)  # the nodes and this program keep everything in memory
-FAST_SECONDS = either(4, 20)
+SECONDS = either(8, 600)
+FAR_SECONDS = either(8, 120)  # the nodes and this program keep everything in memory
+FAST_SECONDS = either(0.5, 20)
 
 ALWAYS: List[Trial] = [
     *(Trial(FAST, load, FAST_SECONDS) for load in (MEGABYTES, KILOBYTES)),
     *(Trial(FAR, load, FAR_SECONDS) for load in (MEGABYTES, KILOBYTES)),
     *(Trial(SLOW, load, SECONDS) for load in (MEGABYTES, KILOBYTES)),
-    Trial(VERY_FAR, SELDOM, either(10, 120), meeting_seconds_max=45),
+    Trial(VERY_FAR, SELDOM, either(5, 120), meeting_seconds_max=45),
     Trial(lossy(1, 1), SELDOM, SECONDS),
     Trial(lossy(100, 5), SELDOM, SECONDS),
 ]
@@ -133,7 +135,7 @@ class Paths(FaultsTest):
 
     def attempt(self, trial: Trial) -> None:
         network = EmulatedNetwork(N, trial.path, self.seed)
-        self.g = GridOfMachines(network, N)
+        self.g = GridOfMachines(network, N, *OPTIONS)
         self.addCleanup(self.g.close)
         self.watch(self.g)
         self.meet(trial)
@@ -150,8 +152,7 @@ class Paths(FaultsTest):
             self.assert_counts()
         else:
             self.assert_accounts()
-        self.tell(f"network: {network.end_emulator()}; this process was woken up to "
-                  f"{self.lateness.worst * 1000:.0f} ms late")
+        self.tell(f"network: {network.end_emulator()}")
 
     def meet(self, trial: Trial) -> None:
         began = time.monotonic()

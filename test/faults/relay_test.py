@@ -66,7 +66,7 @@ class RelayTest(unittest.TestCase):
 
     def test_a_cut_resets_connections_and_loses_what_is_on_its_way(self) -> None:
         near, far = self.pair()
-        self.relay.do(0, "delay", 200)
+        self.relay.do(0, "delay", 60_000)
         near.sendall(b"lost")
         time.sleep(0.05)  # the bytes have arrived at the relay by then
         self.relay.do(0, "cut")
@@ -91,7 +91,7 @@ class RelayTest(unittest.TestCase):
         self.relay.do(0, "stall")
         near.sendall(b"held")
         self.assert_mute(far)
-        self.assertEqual(self.relay.do(0, "held"), "4")
+        self.assertTrue(grid.eventually(lambda: self.relay.do(0, "held") == "4"))
         self.assert_says(*self.pair(), b"new")
         near.close()
         self.relay.do(0, "heal")

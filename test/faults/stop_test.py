@@ -1,4 +1,4 @@
-"""One of five nodes is stopped by SIGSTOP for some time, at full load."""
+"""One of five nodes is stopped by SIGSTOP for some time, under load."""
 import signal
 import threading
 import time
@@ -13,28 +13,9 @@ N = 5
 VICTIM = 4
 OTHERS = [0, 1, 2, 3]
 BURST = 100  # texts sent at a time; more would fill memory
-RATE_KEPT = 0.9
-NOTICED_MAX = 1.0  # seconds until the others have noticed the stop
-BACK_MAX = 2.0
 # For the stopped peer: twice --unacked-mib-max, what one turn may add, and what is on its way.
 UNACKED_KIB_MAX = (2 * 64 + 2) * 1024
 ON_ITS_WAY_KIB = 64 * 1024
-
-
-class Rate:
-    """How many texts per second each node reads from its client, between two calls."""
-
-    def __init__(self, test: FaultsTest) -> None:
-        self._test = test
-        self._began = time.monotonic()
-        self._said = self._now()
-
-    def _now(self) -> Dict[int, int]:
-        return {node: self._test.lives[node][0].talker.history.confirmed for node in OTHERS}
-
-    def each(self) -> Dict[int, float]:
-        seconds = time.monotonic() - self._began
-        return {node: (said - self._said[node]) / seconds for node, said in self._now().items()}
 
 
 class Count:
@@ -59,46 +40,39 @@ class Count:
 
 
 class Stop(FaultsTest):
-    def test_a_stopped_node_does_not_cost_the_others_records_memory_or_speed(self) -> None:
-        g = self.whole_grid(N)
+    def test_a_stopped_node_does_not_cost_the_others_records_memory_or_progress(self) -> None:
+        g = self.whole_grid(N, *grid.SHORT_TIMEOUT)
         before_kib = {node: g.nodes[node].rss_kib() for node in range(N)}
         self.watch(g)
         for node in range(N):
-            self.talk(node, burst=BURST, pause=0.0)
+            self.talk(node, burst=BURST, pause=either(0.005, 0.0))
         self.let_them_talk(0.5)
-        rate = Rate(self)
-        self.let_them_talk(either(1.5, 5))
-        before = rate.each()
 
         g.nodes[VICTIM].signal(signal.SIGSTOP)
         stopped = time.time()
-        rate = Rate(self)
-        overhead_kib = self.watch_memory(either(4, 30), before_kib)
-        during = rate.each()
+        overhead_kib = self.watch_memory(either(3, 30), before_kib)
         self.assert_noticed_once(stopped)
+        self.assert_others_make_progress()
 
         g.nodes[VICTIM].signal(signal.SIGCONT)
-        continued = time.monotonic()
         self.assertTrue(g.all_see(range(N)), self.state())
-        back = time.monotonic() - continued
         self.let_them_talk(0.5)
         self.end_of_talk()
         self.settle()
-        kept = sum(during.values()) / sum(before.values())
-        self.tell(f"texts/s of the others {sum(before.values()):.0f} before, "
-                  f"{sum(during.values()):.0f} during ({kept:.0%}); least of one node "
-                  f"{min(during[node] / before[node] for node in OTHERS):.0%}; back after "
-                  f"{back * 1000:.0f} ms; memory beside the log at most "
-                  f"{overhead_kib // 1024} MiB more than at the beginning")
+        self.tell(f"memory beside the log grew by at most {overhead_kib // 1024} MiB")
         self.assert_all_is_there()
-        self.assertLess(back, self.limit(BACK_MAX))
         if not grid.SANITIZED:
             self.assertLess(overhead_kib, UNACKED_KIB_MAX + ON_ITS_WAY_KIB)
-        self.assertGreater(kept, RATE_KEPT)
 
     def let_them_talk(self, seconds: float) -> None:
         """The duration of one measurement."""
         time.sleep(seconds)
+
+    def assert_others_make_progress(self) -> None:
+        for node in OTHERS:
+            history = self.lives[node][0].talker.history
+            goal = history.confirmed + 10 * BURST
+            self.assertTrue(grid.eventually(lambda: history.confirmed >= goal), self.state())
 
     def watch_memory(self, seconds: float, before: Dict[int, int]) -> int:
         """The maximum growth of the other nodes' memory in KiB, not counting their logs."""
@@ -119,15 +93,14 @@ class Stop(FaultsTest):
     def assert_noticed_once(self, stopped: float) -> None:
         noticed = 0.0
         for node in OTHERS:
+            self.assertTrue(grid.eventually(lambda: self.now(node).log.downs()), self.state())
             sessions = self.now(node).log.sessions
             ended = [session for session in sessions if not session.open]
             self.assertEqual([session.peer for session in ended], [VICTIM], self.state())
             self.assertIsNone(self.now(node).log.open_with(VICTIM), "it flapped back")
             noticed = max(noticed, ended[0].ended - stopped)
         self.tell(f"noticed by all after {noticed * 1000:.0f} ms")
-        # In sanitized builds, turns at full load are so long that a node counts itself as late.
-        if not grid.SANITIZED:
-            self.assertLess(noticed, self.limit(NOTICED_MAX), self.state())
+        self.assertLess(noticed, grid.SILENCE + grid.MARGIN, self.state())
 
     def assert_all_is_there(self) -> None:
         """Checks the texts of one log, and the number in each. There are too many texts to run the

@@ -1,22 +1,16 @@
 """Nodes whose stores are on a disk that is full, read-only, or hangs for a while."""
 import os
+import pathlib
 import signal
 import time
-import unittest
 
 import grid
 import loop_disk
 from echoes import EchoTest, number_of
+from machines import run_tests
 
-HANG = 2.0  # seconds; far longer than the silence limit of 0.6 s
-CLOSED_MAX = 0.1 if not grid.SANITIZED else 2.0  # seconds until a node's sockets are closed
+HANG = 2 * grid.SILENCE + 1  # seconds; longer than even a doubled failure timeout
 LINES = 20000  # more than fit into the space that a store has ahead
-
-
-def setUpModule() -> None:  # pylint: disable=invalid-name
-    why = loop_disk.impossible()
-    if why:
-        raise unittest.SkipTest(f"no disks of its own: {why}")
 
 
 class StoreDisks(EchoTest):
@@ -55,9 +49,10 @@ class StoreDisks(EchoTest):
                             "Read-only file system")
 
     def test_while_a_disk_hangs_nobody_is_taken_for_dead_and_answers_wait(self) -> None:
-        lateness = grid.Lateness()
-        g = self.echoes(3, self.folder(), start=[1, 2])
-        g.nodes[0] = self.node(*g.arguments(0)[:-1], self.disk.path)
+        g = self.echoes(3, self.folder(), *grid.SHORT_TIMEOUT, start=[1, 2])
+        arguments = g.arguments(0)
+        arguments[arguments.index("--data") + 1] = self.disk.path
+        g.nodes[0] = self.node(*arguments)
         for node in range(3):
             self.assertTrue(grid.eventually(
                 lambda: len(g.nodes[node].events("session_began")) == 2))
@@ -70,22 +65,18 @@ class StoreDisks(EchoTest):
             time.sleep(HANG)
         self.assertEqual(g.client(0).line(), b"2 y")
         self.assertGreaterEqual(time.monotonic() - began, HANG)
-        if lateness.end() < 0.1:
-            for node in range(3):
-                self.assertEqual(g.nodes[node].events("session_ended"), [])
-                self.assertEqual(g.nodes[node].events("silence_excused"), [])
+        for node in range(3):
+            self.assertEqual(g.nodes[node].events("session_ended"), [])
+            self.assertEqual(g.nodes[node].events("silence_excused"), [])
 
     def test_a_stopped_node_frees_its_ports_at_once_and_ends_with_the_sync(self) -> None:
         g, first = self.hanging_node()
         with self.disk.frozen():
             g.client(0).send(b"y\n")
-            time.sleep(0.1)  # the line is read, and the sync has begun
-            lateness = grid.Lateness()
-            began = time.monotonic()
+            self.wait_until_blocked(first)
             first.signal(signal.SIGTERM)
             self.assertTrue(grid.eventually(lambda: grid.is_free(g.ports.master(0))))
             self.assertTrue(grid.eventually(lambda: grid.is_free(g.ports.mesh(0))))
-            self.assertLess(time.monotonic() - began - 2 * lateness.end(), CLOSED_MAX)
             self.assertTrue(first.running())
             second = g.start(0)
             self.assertTrue(grid.eventually(lambda: second.events("option_remark")), second.log())
@@ -96,13 +87,20 @@ class StoreDisks(EchoTest):
         g, first = self.hanging_node()
         with self.disk.frozen():
             g.client(0).send(b"y\n")
-            time.sleep(0.1)
+            self.wait_until_blocked(first)
             first.signal(signal.SIGKILL)
             second = g.start(0)
             self.assertTrue(grid.eventually(lambda: second.events("option_remark")), second.log())
             self.assertFalse(grid.is_free(g.ports.master(0)))
         self.assertEqual(first.wait(), -signal.SIGKILL)
         self.assertGreater(number_of(g.client(0).ask(b"x")), 1)
+
+    def wait_until_blocked(self, node: grid.Node) -> None:
+        """Until one of its threads is in uninterruptible sleep, waiting for the disk."""
+        def blocked() -> bool:
+            return any(") D " in stat.read_text()
+                       for stat in pathlib.Path(f"/proc/{node.pid}/task").glob("*/stat"))
+        self.assertTrue(grid.eventually(blocked))
 
     def hanging_node(self) -> "tuple[grid.Grid, grid.Node]":
         g = self.echoes(1, self.disk.path)
@@ -111,4 +109,4 @@ class StoreDisks(EchoTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    run_tests("loop devices", loop_disk.impossible())

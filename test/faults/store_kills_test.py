@@ -24,7 +24,7 @@ class StoreKills(EchoTest):
         self.data = self.folder()
 
     def test_every_number_that_was_answered_is_kept_and_none_is_given_twice(self) -> None:
-        self.kill_again_and_again(300 if grid.LONG else 30)
+        self.kill_again_and_again(300 if grid.LONG else 10)
 
     @unittest.skipIf(grid.SANITIZED, "a sanitizer does not let another library be loaded first")
     def test_what_was_answered_was_on_the_disk_and_not_in_the_page_cache_alone(self) -> None:

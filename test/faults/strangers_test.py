@@ -1,5 +1,5 @@
 """Programs that connect to a node's mesh port and say nothing, while a peer connects over a network
-with a round trip of two seconds, at default options. The peer must get through, and the node must
+with a round trip of two seconds. The peer must get through, and the node must
 close the others."""
 import os
 import select
@@ -17,7 +17,6 @@ from machines import GridOfMachines, run_tests
 STRANGERS = 500
 FAR = Path(rate_kbit=10_000, rtt_ms=2000, queue_ms=300)
 HANDSHAKE_SECONDS = 5.0  # for connections from others
-CLOSED_MAX = 2.0  # seconds that closing them takes longer, on a busy machine
 MEETING_SECONDS_MAX = 45.0
 LOCAL = "127.0.0.1"
 
@@ -39,8 +38,9 @@ class Strangers:
         self._thread.start()
 
     def _connect(self) -> None:
+        began = time.monotonic()
         raw = socket.create_connection((LOCAL, self._port), grid.PATIENCE)
-        self._open[raw.fileno()] = raw, time.monotonic()
+        self._open[raw.fileno()] = raw, began
         self._poll.register(raw.fileno(), select.EPOLLIN)
 
     def _run(self) -> None:
@@ -94,7 +94,7 @@ class StrangersTest(FaultsTest):
         self.tell(f"{len(strangers.held)} connections of strangers were closed after "
                   f"{min(strangers.held):.2f} to {max(strangers.held):.2f} s")
         self.assertGreater(min(strangers.held), HANDSHAKE_SECONDS - 0.1)
-        self.assertLess(max(strangers.held), self.limit(HANDSHAKE_SECONDS + CLOSED_MAX))
+        self.assertLess(max(strangers.held), HANDSHAKE_SECONDS + grid.MARGIN)
         self.assertTrue(grid.eventually(lambda: self.descriptors(g.nodes[0]) < alone + 10))
         self.assertEqual([g.alive(node) for node in range(2)], [[0, 1]] * 2)
 

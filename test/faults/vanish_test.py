@@ -18,7 +18,7 @@ TICKS_PER_SECOND = 100  # in /proc/net/tcp
 class Vanish(grid.SystemTest):
     def setUp(self) -> None:
         self.cables = namespaces.Cables(2)
-        self.g = GridOfMachines(self.cables, 2)
+        self.g = GridOfMachines(self.cables, 2, *grid.SHORT_TIMEOUT)
         self.addCleanup(self.g.close)
         self.assertTrue(self.g.all_see(range(2)))
 

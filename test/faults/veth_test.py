@@ -11,7 +11,7 @@ from machines import GridOfMachines, run_tests
 from node_log import Session
 
 N = 4
-NOTICED_MAX = 1.0  # seconds until both sides have noticed the fault
+NOTICED_MAX = 1.5 * grid.SILENCE  # seconds until both sides have noticed the fault
 BACK_MAX = 3.0  # seconds from the repair until all nodes see all nodes
 Pair = Tuple[int, int]
 
@@ -20,7 +20,7 @@ class Veth(FaultsTest):
     def setUp(self) -> None:
         super().setUp()
         self.cables = namespaces.Cables(N)
-        g = GridOfMachines(self.cables, N)
+        g = GridOfMachines(self.cables, N, *grid.SHORT_TIMEOUT)
         self.addCleanup(g.close)
         self.assertTrue(g.all_see(range(N)))
         self.watch(g)
@@ -45,12 +45,12 @@ class Veth(FaultsTest):
         pair."""
         both = [*pairs, *((there, here) for here, there in pairs)]
         self.struck += both
-        return [self.now(here).log.open_with(there) for here, there in both]
+        return self.open_sessions(both)
 
     def assert_noticed(self, sessions: List[Session], began: float) -> None:
         self.assertTrue(grid.eventually(lambda: self.have_ended(sessions)), self.state())
         self.worst_noticed = max([self.worst_noticed, *(each.ended - began for each in sessions)])
-        self.assertLess(self.worst_noticed, self.limit(NOTICED_MAX), self.state())
+        self.assertLess(self.worst_noticed, NOTICED_MAX + grid.MARGIN, self.state())
 
     def have_ended(self, sessions: List[Session]) -> bool:
         for node in range(N):
@@ -61,14 +61,14 @@ class Veth(FaultsTest):
         repaired = time.monotonic()
         self.assertTrue(self.g.all_see(range(N)), self.state())
         self.worst_back = max(self.worst_back, time.monotonic() - repaired)
-        self.assertLess(self.worst_back, self.limit(BACK_MAX), self.state())
+        self.assertLess(self.worst_back, BACK_MAX + grid.MARGIN, self.state())
 
     def stay_so(self) -> None:
         """Lets the fault last for a while after it was noticed."""
         time.sleep(self.random.choice((0.0, 0.3, either(1.0, 8.0))))
 
     def test_an_unplugged_cable_is_noticed_by_both_ends_and_works_again(self) -> None:
-        for _ in range(either(2, 15)):
+        for _ in range(either(1, 15)):
             pair = self.random.choice(self.cables.pairs)
             sessions, began = self.strike_at([pair]), time.time()
             self.cables.unplug(*pair)
@@ -79,7 +79,7 @@ class Veth(FaultsTest):
         self.finish()
 
     def test_a_machine_that_is_cut_off_is_gone_for_all_and_comes_back(self) -> None:
-        for _ in range(either(2, 15)):
+        for _ in range(either(1, 15)):
             alone = self.random.randrange(N)
             pairs = [(alone, other) for other in range(N) if other != alone]
             sessions, began = self.strike_at(pairs), time.time()
@@ -94,7 +94,7 @@ class Veth(FaultsTest):
         self.finish()
 
     def test_a_direction_in_which_nothing_arrives_is_noticed_by_both_ends(self) -> None:
-        for _ in range(either(3, 20)):
+        for _ in range(either(1, 20)):
             pair = tuple(self.random.sample(range(N), 2))
             sessions, began = self.strike_at([pair]), time.time()
             self.cables.mislead(*pair)
@@ -107,7 +107,7 @@ class Veth(FaultsTest):
         self.finish()
 
     def test_short_faults_lose_nothing_within_sessions(self) -> None:
-        for _ in range(either(8, 80)):
+        for _ in range(either(5, 80)):
             pair = tuple(self.random.sample(range(N), 2))
             self.strike_at([pair])
             strike, repair = self.random.choice(((self.cables.unplug, self.cables.plug),

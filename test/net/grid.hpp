@@ -105,10 +105,17 @@ class RunningNode {
   std::thread thread_;
 };
 
+/// Default settings, except for a failure timeout that a busy machine does not trigger.
+inline link::Config patient_links() {
+  link::Config links;
+  links.silence = std::chrono::seconds(10);
+  return links;
+}
+
 class Grid {
  public:
   /// Starts all nodes.
-  explicit Grid(int nodes, const link::Config& links = {});
+  explicit Grid(int nodes, const link::Config& links = patient_links());
 
   void start(int id);
   void end(int id) { nodes_.at(static_cast<std::size_t>(id)).reset(); }

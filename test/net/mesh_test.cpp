@@ -6,7 +6,6 @@
 
 #include "grid.hpp"
 #include "patience.hpp"
-#include "undisturbed.hpp"
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <zmq.h>
@@ -138,33 +137,21 @@ TEST(Mesh, PortsCanBeBoundAgainAtOnce) {
   }
 }
 
-/// The median is below 30 ms: 25 ms, and the time that two messages and their threads take. It is
-/// below 80 ms if other programs had the CPU. If the acknowledgement waited for the next ping, it
-/// would come after up to 300 ms. The exact limit is tested in virtual time
-/// (test/link/records_test.cpp).
+/// No ping is due that could carry the acknowledgements. Their exact delay is tested in virtual
+/// time (test/link/records_test.cpp).
 TEST(Mesh, ALoneRecordIsAcknowledgedLongBeforeTheNextPing) {
-  Grid grid(2);
+  link::Config links;
+  links.ping = 3 * kPatience;
+  links.silence = 2 * links.ping;
+  Grid grid(2, links);
   ASSERT_TRUE(grid.all_see_all());
   Tcp client = grid.client(0);
-  int said = 0;
-  const auto measure = [&] {
-    std::vector<Clock::duration> takes;
-    std::vector<Clock::duration> beats;
-    for (int i = 0; i < 15; ++i) {
-      beats.push_back(beat());
-      const auto began = Clock::now();
-      client.send("broadcast x\n");
-      const std::string acknowledged = fmt::format(",acknowledged={},", ++said);
-      if (!eventually([&] { return client.ask("ledger").find(acknowledged) != std::string::npos; }))
-        return Figures{1h, 0s};
-      takes.push_back(Clock::now() - began);
-    }
-    return Figures{median_of(takes), median_of(beats)};
-  };
-  Figures last;
-  EXPECT_TRUE(takes_less_than(30ms, 80ms, measure, last))
-      << last.takes / 1us << " us, beat " << last.beat / 1us;
-  RecordProperty("median_us", std::to_string(last.takes / 1us));
+  for (int said = 1; said <= 15; ++said) {
+    ASSERT_TRUE(client.send("broadcast x\n"));
+    const std::string acknowledged = fmt::format(",acknowledged={},", said);
+    ASSERT_TRUE(
+        eventually([&] { return client.ask("ledger").find(acknowledged) != std::string::npos; }));
+  }
 }
 
 /// Cuts the connections to one node after the other, while all nodes broadcast.

@@ -20,8 +20,9 @@ constexpr int kNodes = 3;
 /// A chatroom node. Its inputs and effects are recorded from its start.
 class RecordedNode {
  public:
-  RecordedNode(const Ports& ports, int id)
-      : links_(link::Config::for_grid(at(id), kNodes, kNodes)) {
+  RecordedNode(const Ports& ports, int id) : links_(patient_links()) {
+    links_.self = at(id);
+    links_.nodes = kNodes;
     net::MeshConfig mesh;
     mesh.self = links_.self;
     mesh.nodes = kNodes;
@@ -41,7 +42,7 @@ class RecordedNode {
  private:
   static base::NodeId at(int id) { return {static_cast<std::uint16_t>(id)}; }
 
-  const link::Config links_;
+  link::Config links_;
   std::unique_ptr<node::Recorder> recorder_;
   std::unique_ptr<RunningNode> node_;
 };

@@ -18,7 +18,6 @@
 namespace ovid::net_test {
 namespace {
 
-constexpr std::size_t kMebibyte = std::size_t{1} << 20;
 
 sockaddr_in loopback(int port) {
   sockaddr_in address{};
@@ -108,14 +107,6 @@ std::string Tcp::rest() {
   while (ready(socket_, POLLIN) && fill()) {
   }
   return std::move(read_);
-}
-
-void Tcp::swallow(std::size_t bytes) {
-  while (bytes > 0 && ready(socket_, POLLIN)) {
-    const ssize_t got = recv(socket_, nullptr, std::min(bytes, kMebibyte), MSG_TRUNC);
-    if (got <= 0) return;
-    bytes -= static_cast<std::size_t>(got);
-  }
 }
 
 std::string Tcp::ask(std::string_view command) {

@@ -27,8 +27,6 @@ class Tcp {
   std::string take(std::size_t bytes);
   /// Reads everything until the other side closes the connection.
   std::string rest();
-  /// Reads and discards this many bytes, as fast as they arrive.
-  void swallow(std::size_t bytes);
   std::string ask(std::string_view command);
   /// Closes the connection with a reset instead of an orderly end.
   void reset();

@@ -28,7 +28,7 @@ class BoxesTest(unittest.TestCase):
 
     def arguments(self, box: int, *options: str) -> List[str]:
         return ["run", str(self.file), self.boxes[box], "--data", str(self.folder / "data"),
-                *options]
+                *grid.with_long_timeout(options)]
 
     def start(self, box: int, *options: str) -> grid.Node:
         node = grid.Node(self.arguments(box, *options))

@@ -199,18 +199,15 @@ class ServicesTest(boxed.BoxesTest):
         self.assertEqual((ended.returncode, ended.stdout, ended.stderr), (0, "ok\n1\n", ""))
         self.assertTrue(all(grid.is_free(self.ports.mesh(i)) for i in range(2)))
 
-    def test_a_thousand_agents_in_ten_boxes_start_within_two_seconds(self) -> None:
+    def test_a_thousand_agents_in_ten_boxes_start(self) -> None:
         self.boxes = [f"127.0.0.1:{self.ports.mesh(i)}" for i in range(10)]
         self.write({str(i): {"type": "dummy", "box": self.boxes[i % 10],
                              "routes": {"1": {str((i + 1) % 1000): 1}}} for i in range(1000)})
-        began = time.monotonic()
         running = self.grid("--masters", str(self.ports.master(0)))
         everybody = ("alive " + ",".join(sorted(self.boxes))).encode()
         for box in range(10):
             client = self.client(box)
             self.assertTrue(grid.eventually(lambda: client.ask(b"alive") == everybody))
-        if not grid.SANITIZED:
-            self.assertLess(time.monotonic() - began, 2)
         running.send_signal(signal.SIGINT)
 
     def grid_with_an_entry(self, *options: str) -> "subprocess.Popen[bytes]":

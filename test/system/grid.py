@@ -21,6 +21,11 @@ OVID = os.environ.get("OVID", "build/ovid")
 SANITIZED = os.environ.get("OVID_SANITIZED") == "1"
 LONG = os.environ.get("OVID_LONG") == "1"
 PATIENCE = 20.0  # seconds; far longer than any promised time
+MARGIN = 10.0  # seconds by which a busy machine may delay a protocol's timeout
+# The failure timeout, in seconds, of tests that wait for it. Long forms run alone, at the default.
+SILENCE = 0.6 if LONG else 2.0
+SHORT_TIMEOUT = ("--silence-ms", str(round(SILENCE * 1000)), "--ping-ms", "300")
+DEFAULT_TIMEOUT = ("--silence-ms", "600")
 NODES_MAX = 16
 HOST = "127.0.0.1"
 Event = Dict[str, Any]  # see docs/log.md
@@ -39,7 +44,15 @@ def eventually(condition: Callable[[], object], patience: float = PATIENCE,
         if time.monotonic() > end:
             return False
         time.sleep(pause)
+        pause = max(pause, min(1.1 * pause, 0.02))  # a long wait leaves the CPU to other tests
     return True
+
+
+def with_long_timeout(options: Sequence[str]) -> List[str]:
+    """Adds a failure timeout that a busy machine does not trigger, unless the options set one."""
+    if LONG or any(each.startswith(("--silence-ms", "--ping-ms")) for each in options):
+        return list(options)
+    return ["--silence-ms", "10000", "--ping-ms", "300", *options]
 
 
 class Ports:
@@ -215,13 +228,6 @@ class Node:
     def wait(self) -> int:
         return self.process.wait(PATIENCE)
 
-    def has_ended(self) -> bool:
-        """Whether the process has ended. Its status is not taken: until wait(), /proc still shows
-        the ended process."""
-        flags = os.WEXITED | os.WNOHANG | os.WNOWAIT
-        return self.process.returncode is not None or \
-            os.waitid(os.P_PID, self.pid, flags) is not None
-
     def kill(self) -> None:
         self.signal(signal.SIGKILL)
         self.wait()
@@ -261,7 +267,7 @@ class Grid:
 
     def arguments(self, node: int) -> List[str]:
         return ["node", str(node), str(self.n), str(self.ports.master(node)),
-                "--base-port", str(self.ports.base), *self.options]
+                "--base-port", str(self.ports.base), *with_long_timeout(self.options)]
 
     def start(self, node: int, **how: object) -> Node:
         if node in self.nodes:
@@ -336,7 +342,7 @@ class Watch:
 
     def _look(self, node: int, client: Client) -> None:
         try:
-            while not self._over.wait(0.002):
+            while not self._over.wait(0.005):
                 self._ask(node, client)
         except (OSError, ConnectionError) as error:
             self.wrong.append(f"node {node}: {error}")
@@ -354,28 +360,6 @@ class Watch:
         for thread in self._threads:
             thread.join()
         return self.wrong[:5]
-
-
-class Lateness:
-    """Measures the maximum delay with which this machine wakes up a thread. A node is not to blame
-    for such a delay."""
-
-    def __init__(self) -> None:
-        self.worst = 0.0
-        self._over = False
-        self._thread = threading.Thread(target=self._measure, daemon=True)
-        self._thread.start()
-
-    def _measure(self) -> None:
-        while not self._over:
-            before = time.monotonic()
-            time.sleep(0.005)
-            self.worst = max(self.worst, time.monotonic() - before - 0.005)
-
-    def end(self) -> float:
-        self._over = True
-        self._thread.join()
-        return self.worst
 
 
 class SystemTest(unittest.TestCase):

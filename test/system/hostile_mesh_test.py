@@ -23,6 +23,7 @@ class HostileMesh(UndisturbedTest):
                         (name, fields, self.g.nodes[node].log()))
 
     def incarnation(self, of: int, seen_by: int) -> int:
+        self.logs(seen_by, "session_began", peer=of)
         return int(self.g.nodes[seen_by].events("session_began", peer=of)[-1]["incarnation"], 16)
 
     def test_foreign_frames_are_dropped(self) -> None:

@@ -2,6 +2,7 @@
 work, but never end by a signal. If there is not even enough memory for the program and its
 libraries, the loader ends with status 127."""
 import os
+import random
 import resource
 import signal
 import subprocess
@@ -87,9 +88,11 @@ class LimitsTest(grid.SystemTest):
     def as_nobody(self, processes: int, **how: object) -> str:
         """Runs the node as a user to whom this limit applies, from a place where that user may run
         it."""
-        if os.geteuid() != 0:
+        with open("/proc/self/uid_map", encoding="ascii") as uids:
+            single_user = uids.read().split()[2:] == ["1"]  # a user namespace of test/isolate.py
+        if os.geteuid() != 0 or single_user:
             self.skipTest("needs root, to become a user that has no other process")
-        user = 54321 + os.getpid() % 1000
+        user = 54321 + random.randrange(1000)
 
         def before_exec() -> None:
             os.setgroups([])

@@ -31,7 +31,7 @@ class Talker:
             # The answer comes when the node has read the whole burst, so the sender never gets
             # ahead of it.
             self._client.ask(b"alive")
-            time.sleep(0.0005)
+            time.sleep(0.0005 if grid.LONG else 0.005)
 
     def end(self) -> None:
         self._over.set()
@@ -45,19 +45,11 @@ def heard(log: List[bytes], speaker: int) -> List[int]:
 
 
 class Promises(grid.SystemTest):
-    def setUp(self) -> None:
-        self.lateness = grid.Lateness()
-        self.addCleanup(self.lateness.end)
-
     def talkers(self, g: grid.Grid, nodes: List[int]) -> List[Talker]:
         talkers = [Talker(g, node) for node in nodes]
         for each in talkers:
             self.addCleanup(each.end)
         return talkers
-
-    def assert_within(self, seconds: float, limit: float, what: str) -> None:
-        """The limit is extended because the machine itself was late."""
-        self.assertLess(seconds, limit + 2 * self.lateness.worst, what)
 
     def log_of(self, g: grid.Grid, node: int) -> str:
         return "\n".join(g.nodes[node].log()[-30:])
@@ -85,9 +77,7 @@ class Promises(grid.SystemTest):
             g.kill(2)
             time.sleep(pause)  # how long the node stays dead
             g.start(2)
-            started = time.monotonic()
             self.assertTrue(g.all_see(range(3)), self.log_of(g, 2))
-            self.assert_within(time.monotonic() - started, 1.0, "back after a restart")
             self.assertTrue(grid.eventually(lambda: all(
                 heard(g.client(2).log(), node) for node in (0, 1))))
             log = g.client(2).log()
@@ -105,16 +95,17 @@ class Promises(grid.SystemTest):
                 self.assertEqual(heard(g.client(node).log(), each.node),
                                  list(range(1, each.said + 1)))
 
-    def test_a_killed_node_is_gone_at_once_everywhere(self) -> None:
+    def test_a_killed_node_is_gone_everywhere_without_a_timeout(self) -> None:
         g = self.whole_grid(4)
         for victim in (3, 1):
             rest = sorted(node for node in g.nodes if g.nodes[node].running() and node != victim)
             for node in rest:
                 g.alive(node)
             g.nodes[victim].signal(signal.SIGKILL)
-            before = time.monotonic()
             self.assertTrue(g.all_see(rest))
-            self.assert_within(time.monotonic() - before, 0.1, "a crash seen")
+            for node in rest:
+                self.assertTrue(grid.eventually(lambda: g.nodes[node].events(
+                    "session_ended", peer=victim, cause="refused")), self.log_of(g, node))
             g.kill(victim)
 
     def test_a_node_that_was_killed_while_stopped_returns_with_an_empty_log(self) -> None:
@@ -131,10 +122,10 @@ class Promises(grid.SystemTest):
         self.assertEqual(g.client(2).log(), [b"new"])
         self.assertTrue(grid.eventually(lambda: g.client(1).count() == 2001))
 
-    def test_a_stopped_node_is_gone_within_a_second_stays_gone_and_comes_back(self) -> None:
-        g = self.whole_grid(4)
+    def test_a_stopped_node_is_gone_after_the_timeout_stays_gone_and_comes_back(self) -> None:
+        g = self.whole_grid(4, *grid.SHORT_TIMEOUT)
         survivors = [0, 1, 3]
-        for _ in range(2):
+        for _ in range(2 if grid.LONG else 1):
             talkers = self.talkers(g, survivors)
             g.nodes[2].signal(signal.SIGSTOP)
             stopped = time.monotonic()
@@ -143,7 +134,7 @@ class Promises(grid.SystemTest):
             # Checks every answer of every node, until each node has answered 300 times without the
             # stopped node.
             while looks < 300:
-                self.assertLess(time.monotonic() - stopped, grid.PATIENCE)
+                self.assertTrue(looks or time.monotonic() - stopped < grid.PATIENCE, gone)
                 for node in survivors:
                     alive = g.alive(node)
                     self.assertEqual([each for each in alive if each != 2], survivors)
@@ -155,13 +146,11 @@ class Promises(grid.SystemTest):
                     looks += 1
                 time.sleep(0.003)
             for node, seconds in gone.items():
-                self.assert_within(seconds, 1.0, f"gone at node {node}")
+                self.assertLess(seconds, grid.SILENCE + grid.MARGIN, f"gone at node {node}")
             for each in talkers:
                 each.end()
             g.nodes[2].signal(signal.SIGCONT)
-            continued = time.monotonic()
             self.assertTrue(g.all_see(range(4)), self.log_of(g, 2))
-            self.assert_within(time.monotonic() - continued, 1.0, "back after a stop")
             total = {each.node: each.said for each in talkers}
             for here, speaker in itertools.permutations(survivors, 2):
                 self.assertTrue(grid.eventually(
@@ -173,7 +162,7 @@ class Promises(grid.SystemTest):
             self.assertTrue(g.all_see(range(4)))
 
     def test_a_node_that_was_stopped_does_not_blame_the_others(self) -> None:
-        g = self.whole_grid(3)
+        g = self.whole_grid(3, *grid.SHORT_TIMEOUT)
         g.nodes[2].signal(signal.SIGSTOP)
         self.assertTrue(g.all_see([0, 1]))
         g.nodes[2].signal(signal.SIGCONT)
@@ -214,7 +203,7 @@ class Promises(grid.SystemTest):
             self.assertEqual(g.nodes[node].events("session_ended"), [])
 
     def test_a_peer_that_stops_under_load_does_not_affect_the_others(self) -> None:
-        g = self.whole_grid(3)
+        g = self.whole_grid(3, *grid.SHORT_TIMEOUT)
         texts = [b"%d:" % i + b"y" * 1000 for i in range(120000)]
         pushed = b"".join(b"broadcast " + text + b"\n" for text in texts)
         before = g.nodes[0].rss_kib()

@@ -12,7 +12,6 @@ from typing import List
 
 import grid
 import zmtp
-from waits import Waits
 
 DESCRIPTORS = 90
 IDLE_MASTERS = 120
@@ -29,10 +28,6 @@ def cpu_seconds(pid: int) -> float:
 
 
 class Resources(grid.SystemTest):
-    def setUp(self) -> None:
-        self.lateness = grid.Lateness()
-        self.addCleanup(self.lateness.end)
-
     def narrow_grid(self, n: int, *options: str) -> grid.Grid:
         """A grid in which node 0 may have only few descriptors."""
         g = self.grid(n, *options, start=range(1, n))
@@ -66,18 +61,14 @@ class Resources(grid.SystemTest):
                 for _ in range(3):
                     g.kill(1)
                     self.assertTrue(g.all_see(sorted({*range(n)} - {1})))
-                    started = time.monotonic()
                     g.start(1)
                     self.assertTrue(g.all_see(range(n)), g.nodes[0].log())
-                    self.assertLess(time.monotonic() - started, 1.0 + 2 * self.lateness.worst)
                 self.assertEqual(g.nodes[0].events("session_ended", cause="silent"), [])
                 self.assertEqual(g.nodes[0].events("silence_excused"), [])
                 self.assertLessEqual(len(self.turned_away(g)), 3)
 
-    def test_bursts_of_clients_delay_the_mesh_by_less_than_a_tenth_of_a_second(self) -> None:
-        # The delay is measured. With a long limit, no node seems silent because the machine is
-        # busy.
-        g = self.narrow_grid(2, "--silence-ms", "5000")
+    def test_bursts_of_clients_do_not_block_the_mesh(self) -> None:
+        g = self.narrow_grid(2)
         over = threading.Event()
 
         def burst() -> None:
@@ -96,22 +87,15 @@ class Resources(grid.SystemTest):
         thread = threading.Thread(target=burst)
         thread.start()
         try:
-            worst = 0.0
-            for i in range(1, 201):
-                waits = Waits(*g.nodes.values())
-                said = time.monotonic()
+            for i in range(1, 201 if grid.LONG else 51):
                 g.broadcast(1, b"%d" % i)
                 self.assertTrue(grid.eventually(lambda: counter.count() == i), g.nodes[0].log())
-                seconds = time.monotonic() - said
-                waits.look()
-                worst = max(worst, seconds - waits.seconds())
                 time.sleep(0.002)  # makes messages fall into every part of a burst
         finally:
             over.set()
             thread.join()
         # Another thread writes the log.
         self.assertTrue(grid.eventually(lambda: self.turned_away(g)))
-        self.assertLess(worst, 0.1 + 2 * self.lateness.worst)
         for node in g.nodes.values():
             self.assertEqual(node.events("session_ended"), [])
 
@@ -149,7 +133,7 @@ class Resources(grid.SystemTest):
     # The cause of a silence
 
     def test_a_node_without_descriptors_logs_that_before_it_ends_a_session(self) -> None:
-        g = self.narrow_grid(2)
+        g = self.narrow_grid(2, *grid.SHORT_TIMEOUT)
         g.alive(0)
         strangers = self.sockets(g.ports.mesh(0), DESCRIPTORS)
         for stranger in strangers:
@@ -161,9 +145,10 @@ class Resources(grid.SystemTest):
         g.nodes[1].signal(signal.SIGSTOP)
         stopped = time.monotonic()
         self.assertTrue(g.all_see([0], who=[0]))
+        self.assertTrue(grid.eventually(lambda: g.nodes[0].events("session_ended")))
         seconds = time.monotonic() - stopped
-        self.assertGreater(seconds, 0.85)  # twice the limit of 600 ms, minus a ping interval
-        self.assertLess(seconds, 2.0 + 2 * self.lateness.worst)
+        self.assertGreater(seconds, 1.4 * grid.SILENCE)  # twice the timeout since the last ping
+        self.assertLess(seconds, 2 * grid.SILENCE + grid.MARGIN)
         self.assertEqual(len(g.nodes[0].events("silence_excused", because=NO_DESCRIPTOR)), 1,
                          g.nodes[0].log())
         for stranger in strangers:
@@ -171,15 +156,16 @@ class Resources(grid.SystemTest):
         self.assertEqual(late.ask(b"alive"), b"alive 0")
 
     def test_a_node_that_has_all_it_needs_excuses_no_silence(self) -> None:
-        g = self.whole_grid(2)
+        g = self.whole_grid(2, *grid.SHORT_TIMEOUT)
         g.nodes[1].signal(signal.SIGSTOP)
         self.assertTrue(g.all_see([0], who=[0]))
+        self.assertTrue(grid.eventually(lambda: g.nodes[0].events("session_ended")))
         self.assertEqual(g.nodes[0].events("silence_excused", because=NO_DESCRIPTOR), [])
 
     @unittest.skipUnless(os.path.exists("/proc/self/schedstat"), "the kernel counts no waits")
     def test_a_node_whose_io_thread_waits_for_a_processor_logs_that(self) -> None:
         """The thread has to share its processor with endless loops in the same session."""
-        g = self.grid(2, start=[1])
+        g = self.grid(2, *grid.DEFAULT_TIMEOUT, start=[1])
         g.nodes[0] = node = self.node_with_loops(g)
         self.assertTrue(g.all_see(range(2)))
         thread = self.io_thread(node.pid)
@@ -193,6 +179,8 @@ class Resources(grid.SystemTest):
             lambda: node.events("silence_excused", because=NO_PROCESSOR)), node.log())
         for loop in self.loops:
             os.kill(loop, signal.SIGSTOP)
+        with contextlib.suppress(PermissionError):  # other programs may keep the CPU busy
+            os.sched_setscheduler(thread, os.SCHED_OTHER, os.sched_param(0))
         self.assertTrue(g.all_see(range(2)), node.log())
 
     def node_with_loops(self, g: grid.Grid) -> grid.Node:

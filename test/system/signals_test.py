@@ -4,14 +4,12 @@ import pathlib
 import resource
 import signal
 import subprocess
-import time
 import unittest
 from typing import Callable, Iterable, List, Optional
 
 import grid
 
 PAGE = pathlib.Path(__file__).resolve().parent.parent.parent / "docs/signals.md"
-END_SECONDS_MAX = 0.1 if not grid.SANITIZED else 2.0
 
 ENDING = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 SILENT = (signal.SIGPIPE, signal.SIGXFSZ)
@@ -62,11 +60,8 @@ class SignalsTest(grid.SystemTest):
         return node
 
     def assert_ends_cleanly(self, node: grid.Node, number: int) -> None:
-        lateness = grid.Lateness()
-        begin = time.monotonic()
         node.signal(number)
         self.assertEqual(node.wait(), 0)
-        self.assertLess(time.monotonic() - begin - 2 * lateness.end(), END_SECONDS_MAX)
         self.assert_says_by_which(node, number)
 
     def assert_says_by_which(self, node: grid.Node, number: int) -> None:

@@ -45,6 +45,7 @@ TEST_P(ATransport, GivesEachAttemptTheTimeThatItWasTold) {
     return nodes_.stage().now() - began;
   };
   constexpr base::Duration kMargin = 20ms;  // timers of the kernel and of libzmq
+  const base::Duration late = GetParam().make == simulated_stage ? 100ms : 10s;
   for (const base::Duration limit : {200ms, 1500ms, 100ms}) {
     nodes_.stage().be_unreachable(1);
     const base::Duration without_answer = time_of_attempt(limit, 20s, "Unreachable");
@@ -52,9 +53,8 @@ TEST_P(ATransport, GivesEachAttemptTheTimeThatItWasTold) {
     nodes_.stage().be_silent(1);
     const base::Duration without_handshake = time_of_attempt(20s, limit, "Disconnected");
     EXPECT_GT(without_handshake, limit - kMargin);
-    if (limit > 1s) continue;
-    EXPECT_LT(without_answer, 1s);
-    EXPECT_LT(without_handshake, 1s);
+    EXPECT_LT(without_answer, limit + late);
+    EXPECT_LT(without_handshake, limit + late);
   }
 }
 

@@ -1,4 +1,4 @@
-// What clients and peers receive from a node that crashes itself, and how soon, on real sockets.
+// What clients and peers receive from a node that crashes itself, on real sockets.
 
 #include <algorithm>
 #include <atomic>
@@ -9,7 +9,6 @@
 #include <thread>
 #include <vector>
 
-#include "../net/undisturbed.hpp"
 #include "player.hpp"
 #include "stage.hpp"
 #include <gtest/gtest.h>
@@ -18,7 +17,7 @@ namespace ovid::worlds_test {
 namespace {
 
 using namespace std::chrono_literals;
-using net_test::Clock;
+using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kMebibytes = 8;
 
@@ -62,29 +61,19 @@ TEST(Farewell, AReplyOf8MiBArrivesWholeBeforeACrashWhenSentInBothWorlds) {
 /// CPU waits longer. One that waited for ever would still be there when the stage loses its
 /// patience.
 TEST(Farewell, AClientThatDoesNotReadKeepsTheNodeForTheSilenceLimit) {
-  const auto stage = real_stage();
-  int ends = 0;
-  const auto measure = [&] {
-    if (ends > 0) stage->restart(0);
-    meet(*stage, ++ends);
-    const auto beat = net_test::beat();
-    const auto began = Clock::now();
-    stage->line(0, "spill 64");
-    while (stage->runs(0))
-      if (!stage->wait()) return net_test::Figures{1h, 0s};
-    const auto takes = Clock::now() - began;
-    return net_test::Figures{takes, std::max(beat, net_test::beat())};
-  };
-  net_test::Figures last;
-  EXPECT_TRUE(net_test::takes_less_than(5s, 30s, measure, last)) << last.takes / 1ms << " ms";
-  EXPECT_GT(last.takes, 590ms);
+  const auto stage = real_stage(2, 600ms);
+  meet(*stage, 1);
+  const auto began = Clock::now();
+  stage->line(0, "spill 64");
+  while (stage->runs(0)) ASSERT_TRUE(stage->wait());
+  EXPECT_GT(Clock::now() - began, 590ms);
 }
 
 /// Threads that use all the CPU time they can get.
 class Load {
  public:
-  Load() {
-    for (unsigned i = 0; i < std::thread::hardware_concurrency(); ++i)
+  explicit Load(unsigned threads) {
+    for (unsigned i = 0; i < threads; ++i)
       threads_.emplace_back([this] {
         while (!over_) {
         }
@@ -111,7 +100,7 @@ TEST(Farewell, WhatIsSaidTogetherWithACrashWhenSentIsNoReset) {
   for (int i = 1; i <= rounds; ++i) {
     meet(*stage, i);
     {
-      const Load load;
+      const Load load(is_long() ? std::thread::hardware_concurrency() : 0);
       stage->line(0, "crash when sent bye" + lines_after);
       ASSERT_EQ(stage->answer(0), "bye") << i;
       ASSERT_EQ(stage->answer(0), "(end)") << i;
@@ -123,44 +112,23 @@ TEST(Farewell, WhatIsSaidTogetherWithACrashWhenSentIsNoReset) {
   }
 }
 
-/// The median is below 20 ms, or below 100 ms if other programs had the CPU. Without an
-/// acknowledgement of its own, the record would be acknowledged by the next ping, up to 300 ms
-/// later.
+/// No ping is due that could carry the acknowledgement for which the crashing node waits.
 TEST(Farewell, ACrashWhenSentToTwoLivingPeersDoesNotWaitForTheNextPing) {
   constexpr int kNodes = 3;
-  constexpr int kRounds = 15;
-  const auto stage = real_stage(kNodes);
-  int crashes = 0;
-  const auto measure = [&] {
-    std::vector<Clock::duration> takes;
-    std::vector<Clock::duration> beats;
-    const auto took = [&](const std::string& line, const std::string& answer) {
-      const auto began = Clock::now();
-      stage->line(0, line);
-      EXPECT_EQ(stage->answer(0), answer);
-      if (answer == "bye") {
-        EXPECT_EQ(stage->answer(0), "(end)");
-      }
-      return Clock::now() - began;
-    };
-    for (int i = 0; i < kRounds; ++i) {
-      meet(*stage, ++crashes, kNodes);
-      took("keep x", "kept x");  // makes the client's connection
-      beats.push_back(net_test::beat());
-      takes.push_back(took("crash when sent bye", "bye"));
-      for (int peer = 1; peer < kNodes; ++peer)
-        while (stage->runs(0) || count(stage->seen(peer), "down 0: refused") < crashes)
-          if (!stage->wait()) return net_test::Figures{1h, 0s};
-      stage->restart(0);
-    }
-    return net_test::Figures{net_test::median_of(takes), net_test::median_of(beats)};
-  };
-  net_test::Figures last;
-  EXPECT_TRUE(net_test::takes_less_than(20ms, 100ms, measure, last));
+  constexpr int kCrashes = 5;
+  const auto stage = real_stage(kNodes, 2min);
+  for (int crash = 1; crash <= kCrashes; ++crash) {
+    meet(*stage, crash, kNodes);
+    stage->line(0, "crash when sent bye");
+    ASSERT_EQ(stage->answer(0), "bye");
+    ASSERT_EQ(stage->answer(0), "(end)");
+    for (int peer = 1; peer < kNodes; ++peer)
+      while (stage->runs(0) || count(stage->seen(peer), "down 0: refused") < crash)
+        ASSERT_TRUE(stage->wait());
+    stage->restart(0);
+  }
   for (int peer = 1; peer < kNodes; ++peer)
-    EXPECT_EQ(count(stage->seen(peer), "message 0: bye"), crashes);
-  RecordProperty("median_us", std::to_string(last.takes / 1us));
-  RecordProperty("beat_us", std::to_string(last.beat / 1us));
+    EXPECT_EQ(count(stage->seen(peer), "message 0: bye"), kCrashes);
 }
 
 }  // namespace

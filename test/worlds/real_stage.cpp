@@ -67,7 +67,8 @@ class Log final : private observe::Reader {
 
 class RealStage final : public Stage {
  public:
-  explicit RealStage(int nodes) : nodes_(static_cast<std::size_t>(nodes)) {
+  RealStage(int nodes, base::Duration silence)
+      : silence_(silence), nodes_(static_cast<std::size_t>(nodes)) {
     for (int node = 0; node < nodes; ++node) restart(node, "");
   }
 
@@ -120,7 +121,9 @@ class RealStage final : public Stage {
     mesh.self = {static_cast<std::uint16_t>(node)};
     mesh.nodes = static_cast<int>(nodes_.size());
     mesh.base_port = ports_.mesh();
-    const auto links = link::Config::for_grid(mesh.self, mesh.nodes, mesh.nodes);
+    auto links = link::Config::for_grid(mesh.self, mesh.nodes, mesh.nodes);
+    links.silence = silence_;
+    links.ping = silence_ / 2;
     FileStore store(folder_ / ("store." + std::to_string(node)));
     Log log(log_path(node));
     net::SystemRandom random;
@@ -145,6 +148,7 @@ class RealStage final : public Stage {
   }
 
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+  const base::Duration silence_;
   const Folder folder_;
   const net_test::Ports ports_;
   std::vector<Node> nodes_;
@@ -152,8 +156,8 @@ class RealStage final : public Stage {
 
 }  // namespace
 
-std::unique_ptr<Stage> real_stage(int nodes) {
-  return std::make_unique<RealStage>(nodes);
+std::unique_ptr<Stage> real_stage(int nodes, std::chrono::milliseconds silence) {
+  return std::make_unique<RealStage>(nodes, silence);
 }
 
 }  // namespace ovid::worlds_test

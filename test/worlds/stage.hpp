@@ -1,6 +1,7 @@
 #pragma once
 // Two or more nodes, each with a Player as its agent, in one of the two worlds (real or simulated).
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <vector>
@@ -33,7 +34,10 @@ class Stage {
 };
 
 /// With ZeroMQ: separate processes, sockets on free ports of this machine, and files as stores.
-std::unique_ptr<Stage> real_stage(int nodes = 2);
+/// The default failure timeout is one that a busy machine does not trigger. Pings are sent at half
+/// of it.
+std::unique_ptr<Stage> real_stage(int nodes = 2,
+                                  std::chrono::milliseconds silence = std::chrono::seconds(10));
 std::unique_ptr<Stage> simulated_stage();
 
 }  // namespace ovid::worlds_test
