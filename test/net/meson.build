@@ -21,4 +21,4 @@ net_tests = executable('net_tests',
   'tcp.cpp',
   'unread_replies_test.cpp',
   override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest])
-test('net', net_tests, protocol: 'gtest', suite: 'net', timeout: 120, is_parallel: false)
+test('net', net_tests, protocol: 'gtest', suite: 'net', timeout: 120)

@@ -8,4 +8,4 @@ test('transport',
     'sequences_test.cpp', 'simulated_stage.cpp',
     '../net/ports.cpp', '../net/tcp.cpp',
     override_options: test_options, link_args: test_linker, dependencies: [net_dep, sim_dep, gtest]),
-  protocol: 'gtest', suite: 'net', timeout: 300, is_parallel: false)
+  protocol: 'gtest', suite: 'net', timeout: 300)

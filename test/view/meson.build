@@ -6,6 +6,6 @@ if get_option('b_sanitize') == 'none'
     test('view ' + name, python, args: ['-B', files(name + '_test.py')],
       env: {'OVID': ovid.full_path(), 'SAMPLES': samples.full_path(),
         'SCREENSHOTS': meson.current_build_dir()},
-      depends: [ovid, samples], suite: 'view', timeout: 300, is_parallel: false)
+      depends: [ovid, samples], suite: name == 'million' ? 'long' : 'view', timeout: 300)
   endforeach
 endif
