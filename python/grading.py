@@ -1,14 +1,19 @@
 #!/usr/bin/env python3
-"""Run scripts through master.py and compare what they print with what is expected.
+"""Run test scripts through master.py and compare their output with the expected output.
 
-Builds first (./build of the process folder, if there is one), then gives every NAME.input of DIR
-to this folder's master.py and compares its output with NAME.output; white space around the whole
-output does not count, nor does a byte order mark in NAME.output or CR at the ends of all its lines.
-If there is one *.json in DIR, it is the configuration whose boxes the scripts start.
-Prints `NAME correct` or `NAME wrong`, and for a wrong one the difference, the reports of the master
-and the last lines that each node logged.
+Runs the implementation's ./build, if any, then feeds each NAME.input in DIR to master.py and
+compares the output with NAME.output. Leading and trailing whitespace is ignored, as are a byte
+order mark and CRLF line endings in NAME.output. If DIR contains exactly one *.json file, the
+scripts start the boxes of that configuration. Prints `NAME correct` or `NAME wrong`; a failure
+includes a diff and the last log lines of the master and of each node.
 
-exit status: 0 all correct, 1 something is wrong or does not build, 2 usage
+With --process, each script runs in a fresh copy of the built directory; ./stopall is never run.
+Scripts listed in DIR/extras.txt go beyond the lab's requirements: they are counted separately and
+do not affect the exit status.
+
+example: grading.py --lab paxos --process ~/my-paxos --lab-timing
+
+exit status: 0 all required scripts passed, 1 a script or the build failed, 2 usage error
 """
 import argparse
 import contextlib
@@ -20,10 +25,10 @@ import signal
 import subprocess
 import sys
 import time
-from typing import Iterator, List, Optional, Set, Tuple
+from typing import Dict, Iterator, List, Optional, Set, Tuple
 
-from lab import (arguments, boxes, checkout, child, labs, namespace, picture, text, tool,
-                 verdict)
+from lab import (arguments, boxes, checkout, child, labs, namespace, picture, submission, text,
+                 tool, verdict)
 from lab.script import Refused, parse
 from lab.side_by_side import SideBySide, one_by_one
 
@@ -51,8 +56,8 @@ class Grader:
         self._pictures: Optional[pathlib.Path] = options.pictures
         where = ["--config", options.config] if options.config else ["--base-port",
                                                                      options.base_port]
-        self._command = [sys.executable, str(checkout.PYTHON_DIR / "master.py"), "--process",
-                         str(options.process), *options.lab_options, *map(str, where)]
+        self._command = [sys.executable, str(checkout.PYTHON_DIR / "master.py"),
+                         *options.lab_options, *map(str, where)]
         if options.lab_timing:
             self._command.append("--lab-timing")
         self._taken: Set[checkout.Address] = set()
@@ -79,10 +84,13 @@ class Grader:
         recordings = folder / "recordings"
         environment = picture.recording_to(recordings) if self._pictures else dict(os.environ)
         environment[boxes.DATA_DIR] = str(folder / "data")
+        process = self._options.process
+        if not self._options.in_place:
+            process = submission.fresh_copy(process, folder / "copy")
+        command = [*self._command, "--process", str(process), "--log-dir", str(logs)]
         with script.open("rb") as stdin, output.open("wb") as out, words.open("wb") as err:
-            master = subprocess.Popen([*self._command, "--log-dir", str(logs)],
-                                      stdin=stdin, stdout=out, stderr=err, start_new_session=True,
-                                      env=environment,
+            master = subprocess.Popen(command, stdin=stdin, stdout=out, stderr=err,
+                                      start_new_session=True, env=environment,
                                       preexec_fn=child.dies_with_parent(signal.SIGTERM))
             try:
                 status: Optional[int] = master.wait(self._timeout)
@@ -167,10 +175,30 @@ def ports_of(script: bytes, options: argparse.Namespace) -> Set[checkout.Address
     return {(host, port) for host, port in ports if port <= checkout.PORT_MAX}
 
 
+def has_interpreter(program: pathlib.Path) -> bool:
+    """Prints an error if it has not."""
+    error = submission.missing_interpreter(program)
+    if error:
+        tool.show(f"grading: {program} cannot be run: {error}")
+    return not error
+
+
+def read_extras(directory: pathlib.Path) -> Dict[str, str]:
+    """For each extra script, what it requires beyond the lab."""
+    try:
+        lines = (directory / "extras.txt").read_text("utf-8-sig", "replace").splitlines()
+    except FileNotFoundError:
+        return {}
+    rows = (line.partition(":") for line in lines if not line.startswith("#"))
+    return {name.strip(): reason.strip() for name, _, reason in rows}
+
+
 def build(process_dir: pathlib.Path) -> bool:
     """Run ./build if there is one; its output is printed only if it fails."""
-    if not os.access(process_dir / "build", os.X_OK):
+    if not os.access(process_dir / "build", os.X_OK) or (process_dir / "build").is_dir():
         return True
+    if not has_interpreter(process_dir / "build"):
+        return False
     try:
         result = subprocess.run(["./build"], cwd=process_dir, stdin=subprocess.DEVNULL,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
@@ -186,8 +214,9 @@ def build(process_dir: pathlib.Path) -> bool:
 class Progress:
     """Which script is running: a line that rewrites itself on a terminal, else plain lines."""
 
-    def __init__(self, total: int) -> None:
+    def __init__(self, total: int, extras: Dict[str, str]) -> None:
         self._total, self._count, self.wrong = total, 0, 0
+        self._extras, self._extras_run, self._extras_wrong = extras, 0, 0
         self._terminal = os.isatty(2)
 
     def begin(self, name: str) -> None:
@@ -200,8 +229,14 @@ class Progress:
     def end(self, name: str, wrong: List[str]) -> None:
         if self._terminal:
             self._write("\r\033[K")
-        self.wrong += bool(wrong)
-        tool.show("\n    ".join([f"{name} {'wrong' if wrong else 'correct'}", *wrong]))
+        line = f"{name} {'wrong' if wrong else 'correct'}"
+        if name in self._extras:
+            line += f" (extra: {self._extras[name] or 'not required'})"
+            self._extras_run += 1
+            self._extras_wrong += bool(wrong)
+        else:
+            self.wrong += bool(wrong)
+        tool.show("\n    ".join([line, *wrong]))
 
     def _write(self, words: str) -> None:
         """Ignores errors: standard error may be closed."""
@@ -211,7 +246,11 @@ class Progress:
             pass
 
     def summary(self) -> str:
-        return f"{self._count - self.wrong} correct, {self.wrong} wrong"
+        required = f"{self._count - self._extras_run - self.wrong} correct, {self.wrong} wrong"
+        if not self._extras_run:
+            return required
+        return (f"extras: {self._extras_run - self._extras_wrong} correct, "
+                f"{self._extras_wrong} wrong\n{required}")
 
 
 def add_arguments(parser: arguments.Parser) -> None:
@@ -222,6 +261,10 @@ def add_arguments(parser: arguments.Parser) -> None:
     boxes.add_arguments(parser)
     parser.add_argument("--lab-timing", action="store_true",
                         help="let master.py sleep as the lab's own master does")
+    parser.add_argument("--strict", action="store_true",
+                        help="require the extra scripts too (the default without --process)")
+    parser.add_argument("--in-place", action="store_true",
+                        help="do not copy the --process directory; scripts then share its files")
     parser.add_argument("--only", metavar="PATTERN", default="*",
                         help="run the scripts whose NAME matches, such as 'crash*'")
     parser.add_argument("--repeat", metavar="N", type=arguments.integer(1, 1_000_000), default=1,
@@ -249,8 +292,11 @@ def parse_arguments() -> argparse.Namespace:
     beside = list(options.dir.glob("*.json"))
     if options.config is None and len(beside) == 1:
         options.config = beside[0]
+    options.strict |= options.process is None
     labs.settle(parser, options)
     boxes.settle(parser, options)
+    # Ovid's own nodes write only to OVID_DATA_DIR, which is new for each script.
+    options.in_place |= options.process in (options.lab.folder, boxes.PROCESS_DIR)
     options.scripts = sorted(path for path in options.dir.glob("*.input")
                              if fnmatch.fnmatchcase(path.stem, options.only))
     if not options.scripts:
@@ -284,9 +330,10 @@ def verdicts(options: argparse.Namespace, progress: Progress
 
 
 def grade_all(options: argparse.Namespace) -> int:
-    if not build(options.process):
+    if not build(options.process) or not has_interpreter(options.process / "process"):
         return 1
-    progress = Progress(len(options.scripts) * options.repeat)
+    progress = Progress(len(options.scripts) * options.repeat,
+                        {} if options.strict else read_extras(options.dir))
     with contextlib.closing(verdicts(options, progress)) as found:
         for name, wrong in found:
             progress.end(name, wrong)

@@ -22,5 +22,6 @@ chat_sets     compares expected and actual output of Lab 2
 checkout      this checkout: folders, version, free ports
 namespace     network namespaces
 side_by_side  scripts of a grader, several at a time
+submission    copies of the directory under test; missing interpreters
 verdict       compares expected and actual output, shows differences
 """

@@ -67,6 +67,8 @@ def want_descriptors() -> None:
 
 def how_it_ended(status: int) -> str:
     """Text for a status (negative: a signal)."""
+    if status == 127:
+        return "exit status 127 (interpreter, command or library not found)"
     if status >= 0:
         return f"exit status {status}"
     try:

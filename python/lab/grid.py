@@ -16,6 +16,7 @@ from .loop import Loop, now
 from .node import Node
 from .picture import RECORD_DIR
 from .script import NodeId, invalid_pid, invalid_port
+from .submission import missing_interpreter
 from .tool import reason
 from .words import Words
 
@@ -88,7 +89,8 @@ class Grid:
             return Node(self._folder, node_id, [str(word) for word in which], port, words)
         except (OSError, subprocess.SubprocessError) as error:
             words.close()
-            self._report.say(f"node {node_id} cannot be started: {reason(error)}")
+            why = missing_interpreter(self._folder / "process") or reason(error)
+            self._report.say(f"node {node_id} cannot be started: {why}")
             raise invalid_pid(node_id) from None
 
     def _words_of(self, node_id: NodeId) -> Words:

@@ -13,7 +13,7 @@ import tempfile
 import traceback
 from typing import Callable, Deque, Iterable, Iterator, List, Tuple
 
-from . import child, namespace, tool
+from . import child, namespace, submission, tool
 
 # What is wrong with a script, as lines; nothing if it is correct. Everything it writes to goes to
 # the folder.
@@ -25,7 +25,7 @@ class Folder:
     """A temporary folder that is removed at the end with all its contents."""
 
     def __init__(self) -> None:
-        self.path = pathlib.Path(tempfile.mkdtemp(prefix="ovid-grading-"))
+        self.path = pathlib.Path(tempfile.mkdtemp(prefix=submission.SCRATCH_PREFIX))
 
     def remove(self) -> None:
         shutil.rmtree(self.path, ignore_errors=True)

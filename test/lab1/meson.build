@@ -3,5 +3,5 @@
 configure_file(input: 'process.in', output: 'process', configuration: {'ovid': ovid.full_path()})
 test('grading threephase', python,
   args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
-    '--process', meson.current_build_dir(), '--jobs', '8'],
+    '--process', meson.current_build_dir(), '--strict', '--jobs', '8'],
   depends: ovid, suite: 'system', is_parallel: false, timeout: 300)

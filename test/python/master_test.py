@@ -116,7 +116,7 @@ class RefusalTest(MasterTest):
         self.write_program(self.nodes / "process", "#!/no/such/interpreter\n")
         output, words = self.run_script(self.starts(1) + b"0 alive\n")
         self.assertEqual(output, [b"Invalid pid: 0"] * 2)
-        self.assertIn("cannot be started", words)
+        self.assertIn("cannot be started: interpreter '/no/such/interpreter' not found", words)
 
 
 class PatienceTest(MasterTest):
