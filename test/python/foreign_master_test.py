@@ -33,8 +33,8 @@ class ForeignMasterTest(RealNodesTest):
                                 env={**os.environ, "OVID_HOME": sys.base_prefix})
 
     def test_those_of_2016_and_2017_read_lines(self) -> None:
-        for _ in range(2):
-            self.assertEqual(self.talk("python", commands_test.FOREIGN_MASTER),
+        for folder in ("python", "python/chatroom"):
+            self.assertEqual(self.talk(folder, commands_test.FOREIGN_MASTER),
                              "alive 0,1\nmessages hello, world\nalive 0\n")
 
     def test_those_of_2018_and_2019_read_lengths(self) -> None:
