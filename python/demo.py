@@ -16,6 +16,9 @@ import tempfile
 import time
 from typing import Dict, Iterable, List, Tuple
 
+# python3 -I and PYTHONSAFEPATH leave the directory of the script out of the module search path.
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+
 from lab import arguments, checkout, child, picture, tool
 
 NODES = 3
@@ -87,7 +90,7 @@ class Master:
         self._received = b""
         with self._words.open("wb") as words:
             self._process = subprocess.Popen(
-                [sys.executable, str(checkout.PYTHON_DIR / "master.py"), "--process",
+                [*checkout.MASTER_COMMAND, "--process",
                  str(process_dir), "--log-dir", str(self._logs), "--base-port", str(base_port)],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=words, bufsize=0,
                 env=picture.recording_to(folder / "recordings"),

@@ -27,6 +27,9 @@ import sys
 import time
 from typing import Dict, Iterator, List, Optional, Set, Tuple
 
+# python3 -I and PYTHONSAFEPATH leave the directory of the script out of the module search path.
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+
 from lab import (arguments, boxes, checkout, child, labs, namespace, picture, submission, text,
                  tool, verdict)
 from lab.script import Refused, parse
@@ -56,8 +59,7 @@ class Grader:
         self._pictures: Optional[pathlib.Path] = options.pictures
         where = ["--config", options.config] if options.config else ["--base-port",
                                                                      options.base_port]
-        self._command = [sys.executable, str(checkout.PYTHON_DIR / "master.py"),
-                         *options.lab_options, *map(str, where)]
+        self._command = [*checkout.MASTER_COMMAND, *options.lab_options, *map(str, where)]
         if options.lab_timing:
             self._command.append("--lab-timing")
         self._taken: Set[checkout.Address] = set()

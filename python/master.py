@@ -45,6 +45,9 @@ import pathlib
 import sys
 from typing import Container, Iterator, Optional
 
+# python3 -I and PYTHONSAFEPATH leave the directory of the script out of the module search path.
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+
 from lab import arguments, boxes, checkout, child, labs, tool
 from lab.actions import Actions
 from lab.grid import ANSWER_SECONDS, Grid

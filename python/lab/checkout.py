@@ -3,12 +3,15 @@ import errno
 import pathlib
 import re
 import socket
+import sys
 from typing import Tuple
 
 Address = Tuple[str, int]  # where a program listens: numeric address and port
 
 PYTHON_DIR = pathlib.Path(__file__).resolve().parent.parent
 REPOSITORY = PYTHON_DIR.parent
+MASTER_COMMAND = [sys.executable, *(["-I"] if sys.flags.isolated else []),
+                  *(["-B"] if sys.dont_write_bytecode else []), str(PYTHON_DIR / "master.py")]
 HOST = "127.0.0.1"
 PORT_MAX = 65535
 

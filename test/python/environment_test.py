@@ -85,6 +85,18 @@ class LogTest(EnvironmentTest):
             self.assertRegex(words, rf"^master.py: --log-dir: {folder}: .*\n$")
 
 
+class SearchPathTest(EnvironmentTest):
+    def test_the_tools_run_in_isolated_mode_and_with_a_safe_path(self) -> None:
+        self.add("a")
+        (self.folder / "argparse.py").write_text("raise SystemExit('PYTHONPATH was used')\n")
+        for python in (("env", f"PYTHONPATH={self.folder}", sys.executable, "-IB"),
+                       ("env", "PYTHONSAFEPATH=1", sys.executable)):
+            output, _ = self.run_program(*python, GRADING, self.scripts, "--process", self.nodes,
+                                         status=0)
+            self.assertEqual(output, "a correct\n1 correct, 0 wrong\n")
+            self.assertIn("ovid ", self.run_program(*python, DEMO, "--version", status=0)[0])
+
+
 class StreamTest(EnvironmentTest):
     def test_a_full_output_is_reported(self) -> None:
         self.add("a")
