@@ -209,6 +209,7 @@ local function frames_at(tvb, at)
     if there < head then return frames, tvb:len(), DESEGMENT_ONE_MORE_SEGMENT end
     local size = head == 9 and tvb(at + 1, 8):uint64():tonumber() or tvb(at + 1, 1):uint()
     if size > FRAME_BYTES_MAX then return nil end
+    size = math.floor(size)  -- tonumber() returns a float in Lua 5.4; offsets must be integers
     local more, first = flags % 2 == 1, at + head
     local there_to = math.min(first + size, tvb:len())
     frames[#frames + 1] = {all = tvb(at, there_to - at), contents = tvb(first, there_to - first),

@@ -13,6 +13,8 @@ import zmtp
 
 DISSECTOR = pathlib.Path(__file__).resolve().parent.parent.parent / "share" / "ovid.lua"
 SKIPPED = 77  # Meson's status for a skipped test
+NOBODY = 65534
+BOOLEANS = ("ovid.asks", "ovid.zmtp.more")  # 1 and 0 in Wireshark 4.0, True and False in 4.4
 HOST = bytes([127, 0, 0, 1])
 RAW_IP = 101  # the packets of a file begin with the IP header
 PSH_ACK = 0x18
@@ -81,6 +83,21 @@ class Connection:
                            HOST) + tcp
 
 
+def unprivileged(home: pathlib.Path) -> dict:
+    """Popen options for tshark. Wireshark 4.4 loads no personal scripts as root, so root hands the
+    home directory to `nobody`, provided that user exists and can reach it."""
+    if os.geteuid() != 0:
+        return {}
+    options = {"user": NOBODY, "group": NOBODY, "extra_groups": []}
+    try:
+        subprocess.run(["test", "-d", home], check=True, **options)
+        for path in (home, *home.rglob("*")):
+            os.chown(path, NOBODY, NOBODY)
+    except (OSError, subprocess.SubprocessError):
+        return {}
+    return options
+
+
 class CableTest(unittest.TestCase):
     """Wireshark is installed for a user whose home is a folder of the test."""
 
@@ -98,7 +115,8 @@ class CableTest(unittest.TestCase):
             environment.pop(name, None)
         done = subprocess.run(["tshark", *(str(each) for each in arguments)], env=environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, timeout=120, check=False)
+                              stderr=subprocess.PIPE, timeout=120, check=False,
+                              **unprivileged(self.home))
         self.assertEqual(done.returncode, status, done.stderr.decode())
         return done.stdout.decode()
 
@@ -119,7 +137,8 @@ class CableTest(unittest.TestCase):
         self.assertEqual(once, twice)
         rows = [line.split("\t") for line in once.splitlines()]
         self.assertEqual([row for row in rows if row[0]], [], "errors in the dissector")
-        return [row[1:] for row in rows]
+        return [[value.replace("True", "1").replace("False", "0") if field in BOOLEANS else value
+                 for field, value in zip(fields, row[1:])] for row in rows]
 
     def infos(self, capture: "Capture | bytes | pathlib.Path", **how: object) -> List[str]:
         return [row[0] for row in self.read(capture, "_ws.col.Info", **how)]
