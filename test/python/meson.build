@@ -1,5 +1,5 @@
 # The Python programs: with fake nodes on ports of their own; master and demo with the real one too.
-foreach part : ['arguments', 'boxes', 'build_folder', 'commands', 'environment', 'grading', 'labs',
+foreach part : ['alerts', 'arguments', 'boxes', 'build_folder', 'commands', 'environment', 'grading', 'labs',
     'later_labs', 'ownership', 'script', 'stopall', 'submission', 'text', 'verdict']
   test('python ' + part.replace('_', ' '), python, args: ['-B', files(part + '_test.py')],
     suite: 'system', timeout: 180)

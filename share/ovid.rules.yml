@@ -1,0 +1,43 @@
+# Prometheus alerting rules for `ovid metrics`; see docs/metrics.md. The scrape job is named ovid.
+# A large grid exports no `peer` label, so the rules must hold with and without it.
+groups:
+  - name: ovid
+    rules:
+      - alert: NodeDown
+        expr: max without (node) (ovid_outage_seconds) > 30
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ with $labels.peer }}Node {{ . }}{{ else }}A node{{ end }} has been unreachable
+            for more than 30 s
+
+      # One crash ends a session at every survivor, so take the maximum over them, not the sum.
+      - alert: SessionsEnd
+        expr: >-
+          max without (node) (sum without (reason) (increase(ovid_ended_sessions_total[10m]))) > 5
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            A node lost more than 5 sessions{{ with $labels.peer }} with node {{ . }}{{ end }}
+            in 10 minutes
+
+      # Without a survivor, no node reports an outage. A frozen node keeps its last uptime.
+      - alert: AllNodesDown
+        expr: >-
+          up{job="ovid"} == 1 unless on (job, instance)
+          (ovid_uptime_seconds unless ovid_uptime_seconds == ovid_uptime_seconds offset 2m)
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: No node is reporting statistics
+
+      - alert: ExporterDown
+        expr: up{job="ovid"} == 0 or absent(up{job="ovid"})
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Prometheus cannot scrape `ovid metrics`
