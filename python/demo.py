@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Show three nodes of the chatroom: they meet, talk, lose one of them, and get it back.
+"""Run a three-node chatroom through startup, broadcasts, a crash and a restart.
 
-Gives master.py one line after the other, shows each with the answer, and says what it means. What
-is shown is what happened: if an answer is not what the story says, the demo ends with status 1.
+Sends commands to master.py and prints each with its actual reply. Exits with status 1 if a reply
+is not the expected one.
 """
 import argparse
 import contextlib
@@ -102,7 +102,7 @@ class Master:
         try:
             self._process.stdin.write(line.encode() + b"\n")
         except BrokenPipeError:
-            raise Failed(f"no `{line}`: {self._ended()}") from None
+            raise Failed(f"cannot send `{line}`: {self._ended()}") from None
 
     def ask(self, line: str) -> str:
         """Give a line that has one answer, and wait for it."""
@@ -111,10 +111,10 @@ class Master:
         while b"\n" not in self._received:
             left = self._end - time.monotonic()
             if left <= 0 or not select.select([self._process.stdout], [], [], left)[0]:
-                raise Failed(f"no answer to `{line}`: the demo's {SECONDS_MAX:g} s are over")
+                raise Failed(f"no reply to `{line}` within {SECONDS_MAX:g} s")
             data = self._process.stdout.read(65536)
             if not data:
-                raise Failed(f"no answer to `{line}`: {self._ended()}")
+                raise Failed(f"no reply to `{line}`: {self._ended()}")
             self._received += data
         answer, _, self._received = self._received.partition(b"\n")
         return answer.decode("utf-8", "replace")
@@ -154,8 +154,8 @@ class Master:
         try:
             status = self._process.wait(ENDING_SECONDS_MAX)
         except subprocess.TimeoutExpired:
-            return "master.py neither reads nor answers"
-        return f"master.py has ended, {child.how_it_ended(status)}"
+            return "master.py is not responding"
+        return f"master.py terminated, {child.how_it_ended(status)}"
 
 
 class Story:
@@ -172,16 +172,16 @@ class Story:
 
     def _meet(self) -> None:
         self._page.step("Three nodes start",
-                        "Each is a process that knows its number and that there are three. The",
+                        "Each is a process that knows its own id and the number of nodes. The",
                         "nodes find each other without a server.")
         for node in range(NODES):
             took = self._settle(f"{node} start {NODES} {MASTER_PORT + node}", asked=node)
         self._everybody("alive", range(NODES), "alive 0,1,2",
-                        f"All see all, {took:.0f} ms after the last one was started:")
+                        f"Fully connected, {took:.0f} ms after the last one started:")
 
     def _talk(self) -> None:
-        self._page.step("They talk",
-                        "A broadcast reaches every node, its sender too; get shows a node's log.")
+        self._page.step("They broadcast",
+                        "A broadcast reaches every node, including its sender; get prints the log.")
         log = []
         for node, text in enumerate(("Good morning!", "Coffee?", "Yes please.")):
             log.append(text)
@@ -190,20 +190,19 @@ class Story:
 
     def _lose(self) -> None:
         self._page.step("Node 1 crashes",
-                        "SIGKILL: the node cannot announce its end. The others have to notice it.")
+                        "SIGKILL: the node gives no warning, so its peers must detect the failure.")
         took = self._settle("1 crash", asked=0)
         self._everybody("alive", (0, 2), "alive 0,2",
-                        f"Both survivors have noticed within {took:.0f} ms, and continue without "
-                        "it:")
+                        f"Both survivors detected the crash within {took:.0f} ms:")
         self._broadcast(2, "Where is 1?", {0: 4, 2: 4})
 
     def _return(self) -> None:
         self._page.step("Node 1 comes back",
-                        "Same number, same port, but a new incarnation: its log is empty, and no",
-                        "message to its former incarnation reaches it.")
+                        "Same id and port, but a new incarnation: its log is empty, and no",
+                        "message sent to the previous incarnation reaches it.")
         took = self._settle(f"1 start {NODES} {MASTER_PORT + 1}", asked=1)
         self._everybody("alive", range(NODES), "alive 0,1,2",
-                        f"All see all again, {took:.0f} ms after its start:")
+                        f"Fully connected again, {took:.0f} ms after the restart:")
         self._answer("1 get", "messages ")
         self._broadcast(1, "I am back.", {0: 5, 1: 1, 2: 5})
         self._answer("1 get", "messages I am back.")
@@ -227,7 +226,7 @@ class Story:
         line = f"{node} count"
         word, _, number = self._master.ask(line).partition(" ")
         if word != "count" or not number.isdigit():
-            raise Failed(f"the answer to `{line}` was `{word} {number}`")
+            raise Failed(f"the reply to `{line}` was `{word} {number}`")
         return int(number)
 
     def _everybody(self, verb: str, nodes: Iterable[int], expected: str, result: str = "") -> None:
@@ -245,7 +244,7 @@ class Story:
     def _show(self, line: str, answer: str, expected: str) -> None:
         self._page.told(line, answer)
         if answer != expected:
-            raise Failed(f"the answer to `{line}` should have been `{expected}`")
+            raise Failed(f"the reply to `{line}` should have been `{expected}`")
 
     def _broadcast(self, node: int, text: str, counts: Dict[int, int]) -> None:
         """Send, and wait until each of these nodes has so many messages in its log."""
@@ -275,8 +274,8 @@ def complain(*lines: str) -> int:
 def show(options: argparse.Namespace, page: Page) -> int:
     taken = taken_ports(options.base_port)
     if taken:
-        return complain(f"another program uses port {', '.join(map(str, taken))}.",
-                        "`ss -ltnp` shows which; python/stopall ends nodes of this checkout; "
+        return complain(f"another program is using port {', '.join(map(str, taken))}.",
+                        "`ss -ltnp` identifies it; python/stopall kills this checkout's nodes; "
                         f"{arguments.BASE_PORT}=20000 ./demo uses 20000-20002 instead of "
                         f"{options.base_port}-{options.base_port + NODES - 1}.")
     page.title(f"Ovid {checkout.version()}: a chatroom of three nodes, without a server")
@@ -292,15 +291,15 @@ def show(options: argparse.Namespace, page: Page) -> int:
             master.stop()
     left = taken_ports(options.base_port)
     if left:
-        return complain(f"the nodes have ended, but the ports {left} are still in use")
+        return complain(f"the nodes have exited, but the ports {left} are still in use")
     page.step("The end",
-              "All nodes have ended, and their ports are free again. To try it yourself, run",
-              "`python3 python/master.py` and type the lines that you saw; ./check runs",
-              "every test.")
+              "All nodes have exited, and their ports are free again. To try it yourself, run",
+              "`python3 python/master.py` and type the commands above; ./check runs",
+              "the tests.")
     if no_picture:
-        page.tell("", f"There is no picture of it: {no_picture}")
+        page.tell("", f"Cannot draw the diagram: {no_picture}")
     else:
-        page.tell("", "What the nodes did, message by message, for a browser:",
+        page.tell("", "Open the message diagram of this run in a browser:",
                   os.path.relpath(PICTURE))
     return 0
 
@@ -308,7 +307,7 @@ def show(options: argparse.Namespace, page: Page) -> int:
 def parse_arguments() -> argparse.Namespace:
     parser = arguments.Parser("demo.py", __doc__)
     parser.add_argument("--process", metavar="DIR", default=str(checkout.PYTHON_DIR),
-                        help="folder with the executable `process` (default: this program's)")
+                        help="directory containing the executable `process` (default: python/)")
     arguments.add_base_port(parser)
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
     options = parser.parse_args()

@@ -76,8 +76,7 @@ class Grader:
             return [f"not run: {found}"]
         if taken:
             which = self._options.config or f"--base-port or {arguments.BASE_PORT}"
-            return [f"not run: other programs use the ports {taken}; {which} can choose others for "
-                    "the nodes among themselves"]
+            return [f"not run: ports in use: {taken}; change the mesh ports with {which}"]
         return self._run(script, expected, folder)
 
     def _run(self, script: pathlib.Path, expected: List[bytes], folder: pathlib.Path) -> List[str]:
@@ -102,9 +101,9 @@ class Grader:
                 end_master(master)
         wrong = []
         if status is None:
-            wrong.append(f"not finished after {self._timeout:g} s")
+            wrong.append(f"timed out after {self._timeout:g} s")
         elif status != 0:
-            wrong.append(f"the master ended, {child.how_it_ended(status)}")
+            wrong.append(f"the master failed, {child.how_it_ended(status)}")
         actual = output.read_bytes()
         found = [self._options.lab.differences(meaning, actual) for meaning in expected]
         if all(found):
@@ -141,7 +140,7 @@ def end_master(master: "subprocess.Popen[bytes]") -> None:
             master.wait()
     left = child.end_descendants()
     if left:
-        tool.say("grading", f"processes cannot be ended: {left}")
+        tool.say("grading", f"cannot kill processes: {left}")
 
 
 def evidence(words: pathlib.Path, logs: pathlib.Path) -> List[str]:
@@ -257,12 +256,12 @@ class Progress:
 
 def add_arguments(parser: arguments.Parser) -> None:
     parser.add_argument("dir", metavar="DIR", nargs="?", type=pathlib.Path,
-                        help="folder of the scripts (default: those of the lab in "
+                        help="script directory (default: the lab's scripts in "
                              f"{checkout.REPOSITORY / 'test'})")
     labs.add_arguments(parser)
     boxes.add_arguments(parser)
     parser.add_argument("--lab-timing", action="store_true",
-                        help="let master.py sleep as the lab's own master does")
+                        help="use the fixed delays of the course's master")
     parser.add_argument("--strict", action="store_true",
                         help="require the extra scripts too (the default without --process)")
     parser.add_argument("--in-place", action="store_true",
@@ -270,15 +269,14 @@ def add_arguments(parser: arguments.Parser) -> None:
     parser.add_argument("--only", metavar="PATTERN", default="*",
                         help="run the scripts whose NAME matches, such as 'crash*'")
     parser.add_argument("--repeat", metavar="N", type=arguments.integer(1, 1_000_000), default=1,
-                        help="run everything N times")
+                        help="run each script N times")
     parser.add_argument("--jobs", metavar="N", type=arguments.integer(1, JOBS_MAX), default=1,
-                        help="run N scripts at a time, each in a network namespace of its own; "
-                             "with --lab-timing at most half as many as processors")
+                        help="run N scripts in parallel, each in its own network namespace; "
+                             "for Lab 0 with --lab-timing, at most half the CPU count")
     parser.add_argument("--pictures", metavar="DIR", type=pathlib.Path,
-                        help="draw what the nodes did in each wrong script: DIR/NAME.html, for a "
-                             "browser")
+                        help="write a message diagram of each failed script to DIR/NAME.html")
     parser.add_argument("--timeout", metavar="S", type=arguments.seconds(0.001, 1e6),
-                        help=f"seconds for one script (default: {TIMEOUT_SECONDS:g}; with "
+                        help=f"timeout per script in seconds (default: {TIMEOUT_SECONDS:g}; with "
                              f"--lab-timing {LAB_TIMEOUT_SECONDS:g})")
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
 
@@ -290,7 +288,7 @@ def parse_arguments() -> argparse.Namespace:
     if options.dir is None:
         options.dir = labs.LABS[options.lab].scripts
     if not options.dir.is_dir():
-        parser.error(f"no folder {options.dir}")
+        parser.error(f"no such directory: {options.dir}")
     beside = list(options.dir.glob("*.json"))
     if options.config is None and len(beside) == 1:
         options.config = beside[0]
@@ -307,8 +305,8 @@ def parse_arguments() -> argparse.Namespace:
     # Masters of the later labs mostly sleep, for seconds.
     if (options.lab_timing and options.lab is labs.LABS["chatroom"]
             and options.jobs > max(1, processors // 2)):
-        parser.error(f"--jobs {options.jobs}: with --lab-timing 1..{max(1, processors // 2)} here, "
-                     f"half as many as processors ({processors})")
+        parser.error(f"--jobs {options.jobs}: expected 1..{max(1, processors // 2)} with "
+                     f"--lab-timing (half of {processors} CPUs)")
     if options.timeout is None:
         options.timeout = LAB_TIMEOUT_SECONDS if options.lab_timing else TIMEOUT_SECONDS
     return options
@@ -321,7 +319,7 @@ def verdicts(options: argparse.Namespace, progress: Progress
     runs = itertools.chain.from_iterable(itertools.repeat(options.scripts, options.repeat))
     refused = namespace.refusal() if options.jobs > 1 else ""
     if refused:
-        tool.say("grading", f"no network namespaces here ({refused}): one script after the other")
+        tool.say("grading", f"network namespaces unavailable ({refused}); running sequentially")
     if refused or options.jobs == 1:
         yield from one_by_one(grader.grade, runs, progress.begin)
         return

@@ -5,10 +5,10 @@ here=$(readlink -f -- "$0") && here=${here%/*}
 # shellcheck source-path=SCRIPTDIR source=lab/checkout.sh
 . "$here/lab/checkout.sh"
 one_option "usage: killall.sh [--help | --version]
-Ends every master and grader (python processes whose script is this folder's master.py or
-grading.py; SIGTERM, after 2 s SIGKILL) and then every node of this checkout (as stopall does).
-Never ends the programs that started it. Exit status 0 once all are gone; a process that cannot be
-examined or ended is named, and the exit status is 1." "$@"
+Terminates this checkout's master.py and grading.py processes (SIGTERM, then SIGKILL after 2 s),
+then kills its nodes as stopall does. Never signals its own ancestors or a process that is not known
+to belong to this checkout. Reports any candidate that it cannot inspect or kill, and then exits
+with status 1." "$@"
 
 # script_of <pid>: the real path of the script that a python process runs; empty if there is none,
 # `?/<name>` if it is relative to a working directory that cannot be read.

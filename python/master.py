@@ -1,43 +1,37 @@
 #!/usr/bin/env python3
-"""Read a script of commands from standard input, run chatroom nodes, and print their answers.
-The scripts of --lab threephase and --lab paxos have other verbs: see docs/labs.md.
+"""Run a script from standard input: start chatroom nodes, send commands and print the replies.
+For the commands of --lab threephase and --lab paxos, see docs/labs.md.
 
-  <id> start <n> <port>    start ./process <id> <n> <port>; ports 10000..65535, n 1..1000
-  <id> get                 ask the node; its answer is printed exactly as it was sent:
-  <id> alive                 `messages m1,m2`, `alive 0,2`, `count 5`
-  <id> count
-  <id> broadcast <text>    everything after one space; there is no answer
-  <id> crash               SIGKILL of the node's process group
-  <id> pause, resume       SIGSTOP and SIGCONT of the group
-  sleep <ms>               at most 3600000
-  exit                     or the end of the script: all nodes are ended, exit status 0
+  <id> start <n> <port>    run ./process <id> <n> <port>; port 10000..65535, n 1..1000
+  <id> get                 print the node's reply verbatim, such as `messages m1,m2`
+  <id> alive               likewise: `alive 0,2`
+  <id> count               likewise: `count 5`
+  <id> broadcast <text>    broadcast the rest of the line; only an error reply is printed
+  <id> crash               send SIGKILL to the node's process group
+  <id> pause, resume       send SIGSTOP or SIGCONT to the group
+  sleep <ms>               wait; at most 3600000
+  exit                     kill all nodes and exit; implied by the end of the script
 
-With --config FILE the nodes are the boxes of a configuration, and <id> is the name of a box:
-  127.0.0.1:5000 start <port>     start ./process FILE 127.0.0.1:5000 <port>
-  127.0.0.1:5000 alive            its answer has names too: `alive 127.0.0.1:5000,127.0.0.1:5001`
+With --config FILE, the nodes are the boxes of that configuration and <id> is a box name:
+  127.0.0.1:5000 start <port>     run ./process FILE 127.0.0.1:5000 <port>
+  127.0.0.1:5000 alive            lists names: `alive 127.0.0.1:5000,127.0.0.1:5001`
 
-Blank lines are ignored. Lines may end with LF or CR LF; the last one needs no line end. The script
-may be UTF-8, with or without a byte order mark, or UTF-16 with one.
+A script is UTF-8, or UTF-16 with a byte order mark, with LF or CRLF line endings. Blank lines are
+ignored. An invalid command is not sent; it prints one of:
+  Invalid port: <port>     the port is not in 10000..65535, or is in use
+  Invalid pid: <id>        the node is unknown, not running, or in the wrong state: start or resume
+                           of a running node; get, alive, count or pause of a paused one
+  Invalid command: <line>  any other error
 
-If a command is wrong, nothing is sent to a node, and one of these lines is printed:
-  Invalid port: <port>     the port is not a number, is outside 10000..65535, or is in use
-  Invalid pid: <id>        the node was never started, has ended, or its id is outside 0..n-1 or no
-                           box of the configuration; or the command does not fit: start of a node
-                           that runs, resume of one that is not paused, get, alive, count or pause
-                           of one that is paused
-  Invalid command: <line>  anything else
-If a node answers a broadcast with an error, this answer is printed when it arrives.
+After start and resume, the master waits up to 3 s for the running nodes to agree on membership.
+After crash and pause, it waits up to 1 s for them to detect the failure. Timeouts and unexpected
+node exits are reported on standard error, and the script continues. With --lab-timing it sleeps
+instead, 3 s after start and 1 s after crash, pause and resume, and fails after 120 s.
 
-After start and resume, master.py waits up to 3 s until all running nodes agree on who is alive.
-After crash and pause, it waits up to 1 s until no other node shows this node as alive. If the time
-is over before, or if a node does not answer within 10 s, this is reported on standard error and the
-script continues. With --lab-timing it sleeps instead, 3 s after each start and 1 s after each
-crash, pause and resume, and gives up after 120 s with exit status 1.
+example: master.py < test/lab0/message.input
 
-A node that ends by itself is reported on standard error, with its status and its last lines.
-
-SIGINT, SIGTERM and SIGHUP end all nodes and this program (exit status 128 + signal number), unless
-they were ignored when it was started.
+exit status: 0 success, 1 failure, 2 usage error, 128 + signal number after SIGINT, SIGTERM or
+SIGHUP (all nodes are killed first; a signal ignored at startup stays ignored)
 """
 import argparse
 import contextlib
@@ -120,19 +114,18 @@ def run_script(actions: Actions, language: Language, loop: Loop, report: Report,
 def parse_arguments() -> argparse.Namespace:
     parser = arguments.Parser("master.py", __doc__)
     parser.add_argument("debug", nargs="?", choices=["debug"],
-                        help="print on standard error every line sent and received (of the "
-                             "program's own polling only answers that changed), what it waits "
-                             "for, and what the nodes log")
+                        help="trace requests, replies, waits and node logs on standard error; "
+                             "unchanged replies to polling are omitted")
     parser.add_argument("--lab-timing", action="store_true",
-                        help="sleep as the lab's own master does; 120 s for the whole script")
+                        help="use the fixed delays and the 120 s limit of the course's master")
     labs.add_arguments(parser)
     boxes.add_arguments(parser)
     parser.add_argument("--answer-seconds", metavar="S", default=ANSWER_SECONDS,
                         type=arguments.seconds(0.001, 1e6),
-                        help="maximum time for a node to answer, or to read what is sent "
+                        help="timeout for a node to read a request or to reply "
                              "(default: %(default)g)")
     parser.add_argument("--log-dir", metavar="DIR", type=pathlib.Path,
-                        help="append what node <id> logs to DIR/node-<id>.log")
+                        help="append the output of each node to DIR/node-<id>.log")
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
     options = parser.parse_args()
     labs.settle(parser, options)
@@ -153,7 +146,7 @@ def run(options: argparse.Namespace, grid: Grid, loop: Loop, report: Report) -> 
     except Stopped as stopped:
         return 128 + stopped.signum
     except OutOfTime:
-        report.say(f"gave up: {LAB_SECONDS_MAX:g} s have passed")
+        report.say(f"timed out after {LAB_SECONDS_MAX:g} s")
         return 1
     except Unreadable as found:
         report.say(f"script: {found}")

@@ -80,10 +80,10 @@ def durable_for_a_while() -> Iterator[None]:
 def add_arguments(parser: arguments.Parser) -> None:
     """What is started as a node, and where nodes listen for each other."""
     parser.add_argument("--config", metavar="FILE", type=pathlib.Path,
-                        help="the nodes are the boxes of this configuration")
+                        help="start the boxes of this configuration instead of numbered nodes")
     parser.add_argument("--process", metavar="DIR",
-                        help="folder with the executable `process` (default: this program's; with "
-                             "a configuration, the folder `ovid` in it; for later labs, theirs)")
+                        help="directory containing the executable `process` (default: Ovid's "
+                             "implementation of the lab)")
     arguments.add_base_port(parser)
 
 
@@ -97,7 +97,7 @@ def settle(parser: arguments.Parser, options: argparse.Namespace) -> None:
         arguments.settle_base_port(parser, options)
         return
     if options.base_port is not None:
-        parser.error(f"--base-port: {options.config} says where the boxes listen")
+        parser.error(f"--base-port: {options.config} already sets the box addresses")
     try:
         options.config = pathlib.Path(os.path.abspath(options.config))
         options.boxes = read(options.config)

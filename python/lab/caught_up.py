@@ -56,7 +56,7 @@ class CaughtUp:
     def all_settled(self) -> None:
         """Wait until every node that runs says so; it has then read all that was sent to it."""
         if not self.sleeps:
-            self._conditions.agree(_SETTLED_SECONDS_MAX, "after a line")
+            self._conditions.agree(_SETTLED_SECONDS_MAX, "after a command")
 
     @property
     def recognizing(self) -> bool:
@@ -73,5 +73,4 @@ class CaughtUp:
             self._asked = None  # it has ended; the next one is asked
         elif not (asked.answer or b"").startswith(b"settled"):
             self.sleeps = asked.done = True
-            self._report.say("the nodes do not know the verb `settled`; sleeping as the lab's master "
-                             "does")
+            self._report.say("the nodes do not support `settled`; using fixed delays")

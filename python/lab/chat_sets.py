@@ -56,11 +56,11 @@ def _breaches(rule: Rule, lines: List[str], first: int) -> List[str]:
     mandatory, optional = (_texts(str(rule[kind])) for kind in ("mandatory", "optional"))
     for number, line in enumerate(lines, first):
         if line != lines[0]:
-            found.append(f"line {number} is not the same as line {first}")
+            found.append(f"line {number} differs from line {first}")
         elif number == first:
             texts = _texts(line)
-            found += [f"line {number} lacks {text}" for text in sorted(mandatory - texts)]
-            found += [f"line {number} has {text}, which it may not have"
+            found += [f"line {number} is missing {text}" for text in sorted(mandatory - texts)]
+            found += [f"line {number} contains unexpected {text}"
                       for text in sorted(texts - mandatory - optional)]
     return found
 

@@ -52,9 +52,9 @@ look() {
     { read -r self _; } 2>/dev/null </proc/self/stat || self=''
     programs=$(find /proc/[0-9]*/exe -maxdepth 0 -printf '%h %l\n' 2>/dev/null | sed 's|^/proc/||')
     if [ "$self" != $$ ] || ! has_line_of $$; then
-        programs='' hidden="/proc does not show this process, nor any node"
+        programs='' hidden="/proc does not show this process"
     elif hides_others; then
-        hidden="/proc hides the processes of other users (hidepid), nodes or not"
+        hidden="/proc hides the processes of other users (hidepid)"
     fi
 }
 
@@ -165,13 +165,13 @@ await_end() {
 }
 
 # end_nodes: SIGKILL for the nodes of this checkout; waits until they are gone. False, with a line
-# for each reason, if it could not look everywhere or one is still there.
+# for each reason, if it cannot list all processes or one is still there.
 end_nodes() {
     look
     found=$(nodes) ended=0
     list=$(printf '%s\n' "$found" | sed '/^?/d')
     signal_all KILL "$list"
-    [ -z "$hidden" ] || complain "could not look everywhere: $hidden"
+    [ -z "$hidden" ] || complain "cannot list all processes: $hidden"
     name_unseen "may be a node of this checkout" "$found"
     await_end "$list" 300 || complain "still running after 3 s (process, start time): $left"
     return "$ended"
@@ -197,7 +197,7 @@ end_lab() {
 # name_unseen <what it may be> <lines>: complains about those that begin with `? <pid>`.
 name_unseen() {
     for pid in $(printf '%s\n' "$2" | sed -n 's/^? \([0-9]*\).*/\1/p'); do
-        complain "cannot look at process $pid of user $(stat -c %U "/proc/$pid"), which $1"
+        complain "cannot inspect process $pid of user $(stat -c %U "/proc/$pid"), which $1"
     done
 }
 

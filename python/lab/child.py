@@ -160,7 +160,7 @@ def end_descendants() -> str:
         if reaped_all if left is None else not left:
             return ""
         if time.monotonic() > end:
-            return ", ".join(map(str, left)) if left else "which ones cannot be told without /proc"
+            return ", ".join(map(str, left)) if left else "ids unknown without /proc"
         time.sleep(0.001)
 
 

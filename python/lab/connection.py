@@ -98,7 +98,7 @@ class Connection:
         self._sock.close()
         self._unsent.clear()
         if any(self._partial):
-            self._debug(f"{self._name} -> (a line without its end)",
+            self._debug(f"{self._name} -> (incomplete line)",
                                b"".join(self._partial))
         for request in self._pending:
             request.done = True

@@ -101,7 +101,7 @@ class Grid:
             return Words.passed_on() if self._logs_to_stderr else Words.kept()
         except OSError as error:
             self.lost_words = True
-            self._report.say(f"node {node_id} is not started: its output cannot be stored: "
+            self._report.say(f"node {node_id} was not started: its output cannot be stored: "
                              f"{reason(error)}")
             raise invalid_pid(node_id) from None
 
@@ -109,15 +109,15 @@ class Grid:
         """Send a question and wait for its answer, which the request has unless it is missing."""
         node = self.addressed(node_id)
         if node.paused:
-            self._report.say(f"node {node_id} is paused and cannot answer")
+            self._report.say(f"node {node_id} is paused and cannot reply")
             raise invalid_pid(node_id)
         connection = self.connected(node)
         request = connection.ask(line, shown=True)
-        self._report.debug(f"waiting for the answer of node {node_id}")
+        self._report.debug(f"waiting for a reply from node {node_id}")
         self._await_answer(node, request)
         if not request.done:
             verb = line.split(b" ", 1)[0].decode()
-            self._report.say(f"node {node_id} did not answer `{verb}`; continuing")
+            self._report.say(f"node {node_id} did not reply to `{verb}`; continuing")
         elif request.answer is None:
             self._lost(node)
         return request
@@ -132,7 +132,7 @@ class Grid:
             if left <= 0:
                 connection.close()
                 self._report.say(f"node {node_id} has not read for {self.answer_seconds:g} s; "
-                                 "its connection is closed")
+                                 "closing its connection")
                 return
             self._turn(node, left)
         if connection.closed:
@@ -168,7 +168,7 @@ class Grid:
         if os.environ.get(RECORD_DIR):
             Node.stop([node for node in self._nodes.values() if not node.paused])
         for node in Node.end_all(list(self._nodes.values())):
-            self._report.say(f"process group {node.group} of node {node.id} cannot be ended")
+            self._report.say(f"cannot kill process group {node.group} of node {node.id}")
         self._nodes.clear()
 
     def awake(self) -> List[Node]:
@@ -191,7 +191,7 @@ class Grid:
         for node in list(self._nodes.values()):
             status = node.exit_status()
             if status is not None:
-                how = f"node {node.id} ended by itself, {how_it_ended(status)}"
+                how = f"node {node.id} exited unexpectedly, {how_it_ended(status)}"
                 if node.told_to_crash:
                     self._report.debug(how)
                 else:
@@ -210,7 +210,7 @@ class Grid:
         """End the node if it still runs, and forget it."""
         del self._nodes[node.id]
         for _ in Node.end_all([node]):
-            self._report.say(f"process group {node.group} of node {node.id} cannot be ended")
+            self._report.say(f"cannot kill process group {node.group} of node {node.id}")
 
     def connect(self, node: Node) -> bool:
         """Whether there is a connection, after one attempt if there was none."""

@@ -64,10 +64,10 @@ LABS = {
 
 def add_arguments(parser: arguments.Parser) -> None:
     parser.add_argument("--lab", choices=list(LABS), default="chatroom",
-                        help="whose language the scripts are written in (default: %(default)s)")
+                        help="the lab that the scripts are written for (default: %(default)s)")
     parser.add_argument("--dialect", choices=DIALECTS, default="",
-                        help="speak and sleep as the lab's master of that year: since 2018, an "
-                             f"answer is <length>-<text>, before a line (default: as in {_DIALECT})")
+                        help="use the reply framing and delays of that year's master: lines until "
+                             f"2017, then <length>-<text> (default: {_DIALECT})")
 
 
 def settle(parser: arguments.Parser, options: argparse.Namespace) -> None:
@@ -78,7 +78,7 @@ def settle(parser: arguments.Parser, options: argparse.Namespace) -> None:
     options.lab_options = ["--lab", options.lab, *(["--dialect", options.dialect]
                                                    if options.dialect else [])]
     if options.config and options.lab != "chatroom":
-        parser.error(f"--lab {options.lab}: its nodes are not boxes of a configuration")
+        parser.error(f"--lab {options.lab} cannot be combined with a configuration")
     options.lab = LABS[options.lab]
     if options.process is None and not options.config:
         options.process = str(options.lab.folder)

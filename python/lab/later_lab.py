@@ -39,7 +39,7 @@ class LaterLab:
         """A line that answers no question. Masters print it, unless it answers one of Ovid's own, or is
         an error, which the nodes of these labs never tell their own masters."""
         if self._caught_up.recognizing:
-            self._report.debug_line(f"node {node.id}, a stranger's answer:", line.strip())
+            self._report.debug_line(f"node {node.id}, unrecognized reply:", line.strip())
         elif line.startswith(b"error "):
             self._report.say(f"node {node.id}: {line.strip().decode('utf-8', 'replace')}")
         else:
@@ -81,7 +81,7 @@ class LaterLab:
         """A node that was told to crash does so in time; if not, it is ended."""
         if not self._grid.wait(lambda: node.exit_status() is not None, _CRASH_SECONDS_MAX):
             self.incomplete = True
-            self._report.say(f"node {node.id} has not crashed within {_CRASH_SECONDS_MAX:g} s")
+            self._report.say(f"node {node.id} did not crash within {_CRASH_SECONDS_MAX:g} s")
         if node in self._grid.awake():
             self._grid.remove(node)
 

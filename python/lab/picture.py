@@ -18,7 +18,7 @@ def recording_to(folder: pathlib.Path) -> Dict[str, str]:
 def draw(recordings: pathlib.Path, page: pathlib.Path) -> str:
     """Draw them all on one page; returns why that is impossible, or nothing."""
     if not recordings.is_dir():
-        return "the nodes have recorded nothing"
+        return "the nodes wrote no recordings"
     ovid = checkout.REPOSITORY / "build" / "ovid"
     try:
         page.parent.mkdir(parents=True, exist_ok=True)

@@ -62,7 +62,7 @@ class Conditions:
                    lambda: node.exit_status() is not None)
 
     def went(self, node: Node) -> None:
-        self._debug(f"waiting until no node shows node {node.id}")
+        self._debug(f"waiting for all nodes to detect the failure of node {node.id}")
 
         def unseen(view: Set[NodeId], _awake: Set[NodeId]) -> bool:
             return node.id not in view
@@ -70,22 +70,22 @@ class Conditions:
         views = self._poll_until(unseen, LOSS_SECONDS, lambda: False)
         if views is not None:
             showing = [i for i, view in views.items() if view is None or node.id in view]
-            self._say(f"after {LOSS_SECONDS:g} s node {node.id} is still shown by (or no answer "
-                      f"from) {_names(showing)}; continuing")
+            self._say(f"failure of node {node.id} not confirmed by {_names(showing)} within "
+                      f"{LOSS_SECONDS:g} s; continuing")
 
     def agree(self, seconds: float, when: str, hopeless: Callable[[], bool] = lambda: False
               ) -> None:
         """Wait until each running node shows all of them and nobody else."""
         running = _names(other.id for other in self._awake())
-        self._debug(f"waiting until {running} agree on who is alive")
+        self._debug(f"waiting until {running} agree on membership")
 
         def complete(view: Set[NodeId], awake: Set[NodeId]) -> bool:
             return view == awake
 
         views = self._poll_until(complete, seconds, hopeless)
         if views is not None:
-            seen = "; ".join(f"{i} shows {_names(view)}" if view is not None
-                             else f"{i} gives no answer" for i, view in views.items())
+            seen = "; ".join(f"{i} reports {_names(view)}" if view is not None
+                             else f"{i} does not reply" for i, view in views.items())
             self._say(f"no agreement {seconds:g} s {when} ({seen}); continuing")
 
     def _poll_until(self, fits: Callable[[Set[NodeId], Set[NodeId]], bool], seconds: float,

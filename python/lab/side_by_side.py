@@ -30,7 +30,7 @@ class Folder:
     def remove(self) -> None:
         shutil.rmtree(self.path, ignore_errors=True)
         if self.path.exists():
-            tool.say("grading", f"cannot be removed: {self.path}")
+            tool.say("grading", f"cannot remove {self.path}")
 
 
 def graded(grade: Grade, script: pathlib.Path) -> List[str]:
@@ -135,7 +135,7 @@ class _Job:
         try:
             self._finish(json.loads(b"".join(self._heard)))
         except ValueError:
-            self._finish([f"not finished: its grader ended, {child.how_it_ended(ended)}"])
+            self._finish([f"not finished: grader process failed, {child.how_it_ended(ended)}"])
 
     def kill(self) -> None:
         if self._pid and not self.done:

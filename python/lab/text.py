@@ -57,7 +57,7 @@ class Lines:
                 return first
         zeros = [byte == 0 for byte in first[:_BYTES_TO_TELL]]
         if zeros in ([False, True] * 2, [True, False] * 2):
-            raise Unreadable("the text is UTF-16 without a byte order mark; save it as UTF-8")
+            raise Unreadable("the file is UTF-16 without a byte order mark; save it as UTF-8")
         return first
 
     def _decoded(self, data: bytes, final: bool) -> bytes:
@@ -66,7 +66,7 @@ class Lines:
         try:
             return self._decoder.decode(data, final).encode("utf-8")
         except UnicodeError as error:
-            raise Unreadable(f"the text begins as {self._encoding.upper()} and is not: "
+            raise Unreadable(f"invalid {self._encoding.upper()}: "
                              f"{getattr(error, 'reason', error)}") from None
 
     def _split(self, data: bytes) -> List[bytes]:

@@ -76,7 +76,8 @@ class ThreePhase(LaterLab):
                 lambda: request.done or self._announcements[node.id] > before,
                 self._grid.answer_seconds):
             self.incomplete = True
-            self._report.say(f"node {node.id} did not answer `{command.verb.decode()}`; continuing")
+            self._report.say(
+                f"node {node.id} did not reply to `{command.verb.decode()}`; continuing")
         if request.done:
             self._see_crashes(node, request)
 

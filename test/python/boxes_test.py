@@ -88,7 +88,7 @@ class BoxesTest(BoxesCase):
     def test_reports_and_logs_name_the_box(self) -> None:
         logs = self.folder / "logs"
         _, words = self.run_boxes("b broadcast !die\nb get\n", "--log-dir", str(logs))
-        self.assertIn(f"node {self.names[1]} ended by itself, exit status 3", words)
+        self.assertIn(f"node {self.names[1]} exited unexpectedly, exit status 3", words)
         self.assertEqual((logs / f"node-{self.names[0]}.log").read_text(),
                          f"fake node {self.names[0]}: ready\n")
 
@@ -102,7 +102,7 @@ class BoxesTest(BoxesCase):
         a, b, _ = self.names
         start = f"{a} start {self.ports[0]}\n{b} start {self.ports[1]}\n"
         _, words = self.run_script(start.encode(), "--config", str(self.file))
-        self.assertIn(f"after the start of node {b} ({a} shows {a},{b}; {b} shows {b})", words)
+        self.assertIn(f"after the start of node {b} ({a} reports {a},{b}; {b} reports {b})", words)
 
     def test_durable_values_last_until_the_end_of_the_script(self) -> None:
         process = (self.nodes / "process").read_text().replace(
@@ -120,7 +120,7 @@ class BoxesTest(BoxesCase):
         for options, reason in ((["--config", str(self.file)], "has no agents"),
                                 (["--config", "/nonexistent"], "No such file"),
                                 (["--config", str(self.file), "--base-port", "20000"],
-                                 "says where the boxes listen")):
+                                 "already sets the box addresses")):
             _, words = self.run_script(b"", *options, status=2)
             self.assertRegex(words, f"^master.py: --[^\n]*{reason}[^\n]*\n$")
 
@@ -168,7 +168,7 @@ class GradingTest(BoxesCase):
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             other.bind(("127.0.0.2", port))
             other.listen()
-            self.assertIn(f"other programs use the ports [{port}]; {self.file} can choose others",
+            self.assertIn(f"ports in use: [{port}]; change the mesh ports with {self.file}",
                           self.grade(status=1))
 
 

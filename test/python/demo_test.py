@@ -61,7 +61,7 @@ class DemoTest(fixture.ProcessTest):
         self.assertNotIn("\033", output)
         place = -1
         for words in ("Three nodes start", "2 start 3 10002", "2 alive   alive 0,1,2\n",
-                      "They talk", "1 get     messages Good morning!,Coffee?,Yes please.\n",
+                      "They broadcast", "1 get     messages Good morning!,Coffee?,Yes please.\n",
                       "crashes", "2 alive   alive 0,2\n", "comes back", "1 alive   alive 0,1,2\n",
                       "1 get     messages \n", "1 get     messages I am back.\n", "The end"):
             place = output.find(words, place + 1)
@@ -80,7 +80,7 @@ class DemoTest(fixture.ProcessTest):
     def test_nodes_that_do_not_start_are_reported_with_their_output(self) -> None:
         self.write_program(self.nodes / "process", "#!/bin/sh\necho no luck >&2\nexit 3\n")
         _, errors = self.demo(status=1)
-        self.assertRegex(errors, r"(?s)the answer to .*exit status 3.*no luck")
+        self.assertRegex(errors, r"(?s)the reply to .*exit status 3.*no luck")
         self.assertNotIn("Traceback", errors)
 
     def test_no_result_is_shown_if_nodes_did_not_start(self) -> None:
@@ -90,16 +90,16 @@ class DemoTest(fixture.ProcessTest):
         self.assertLess(time.monotonic() - began, 5)
         self.assertIn("0 start 3 10000", output)
         self.assertNotIn("1 start", output)
-        self.assertNotIn("All see all", output)
-        self.assertIn("node 0 ended by itself, exit status 3: no luck", errors)
+        self.assertNotIn("Fully connected", output)
+        self.assertIn("node 0 exited unexpectedly, exit status 3: no luck", errors)
 
     def test_no_result_is_shown_if_nodes_do_not_see_each_other(self) -> None:
         self.write_program(self.nodes / "process", f"#!/bin/sh\nexec '{self.folder}/ovid' node "
                            '"$@" --base-port $((4000 + 10 * $1))\n')
         output, errors = self.demo(status=1)
         self.assertIn("0 alive   alive 0\n", output)
-        self.assertNotIn("All see all", output)
-        self.assertIn("the answer to `0 alive` should have been `alive 0,1,2`", errors)
+        self.assertNotIn("Fully connected", output)
+        self.assertIn("the reply to `0 alive` should have been `alive 0,1,2`", errors)
 
     def test_a_node_that_ends_during_the_demo_is_not_waited_for(self) -> None:
         """Node 2 ends when it has received something; node 1 returns only after that."""
@@ -115,9 +115,10 @@ echo out of paper >&2
 exit 4
 """)
         output, errors = self.demo(status=1)
-        self.assertIn("All see all,", output)
-        self.assertNotIn("All see all again", output)
-        self.assertRegex(errors, "(?s)demo: .*node 2 ended by itself, exit status 4: out of paper")
+        self.assertIn("Fully connected,", output)
+        self.assertNotIn("Fully connected again", output)
+        self.assertRegex(errors,
+                         "(?s)demo: .*node 2 exited unexpectedly, exit status 4: out of paper")
 
     def test_another_base_port(self) -> None:
         self.write_program(self.nodes / "process", f"#!/bin/sh\nexec '{self.folder}/ovid' node "
@@ -149,7 +150,7 @@ exit 4
     def test_on_a_terminal_it_has_colours_and_an_interrupt_leaves_nothing(self) -> None:
         for signum, status in ((signal.SIGINT, 130), (signal.SIGTERM, 143), (signal.SIGHUP, 129)):
             with self.subTest(signum=signum):
-                process, seen = self.demo_on_terminal(until=b"They talk")
+                process, seen = self.demo_on_terminal(until=b"They broadcast")
                 self.assertTrue(re.search(rb"\033\[\d+m", seen))
                 self.assertEqual(len(fixture.processes_with(str(self.folder / "ovid"))), 3)
                 process.send_signal(signum)
@@ -158,7 +159,7 @@ exit 4
                 self.assertEqual(fixture.processes_with(str(self.folder)), [])
 
     def test_nothing_is_left_when_it_is_killed(self) -> None:
-        process, _ = self.demo_on_terminal(until=b"They talk")
+        process, _ = self.demo_on_terminal(until=b"They broadcast")
         process.kill()
         process.wait()
         self.await_no_process()

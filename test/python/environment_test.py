@@ -75,7 +75,7 @@ class LogTest(EnvironmentTest):
                 output, words = self.master(f"1 start 2 {other}\n1 alive\n", "--log-dir", logs,
                                             status=1)
                 self.assertEqual(output, "Invalid pid: 0\nalive 1\n")
-                self.assertEqual(words, "master: node 0 is not started: its output cannot be "
+                self.assertEqual(words, "master: node 0 was not started: its output cannot be "
                                  f"stored: {logs}/node-0.log: {reason}\n")
 
     def test_a_folder_that_cannot_be_made_is_a_usage_error(self) -> None:
@@ -217,7 +217,7 @@ class KernelTest(EnvironmentTest):
         self.assertIn("caf\\udce9 wrong", output)
         self.assertEqual(self.run_program(sys.executable, GRADING, "/caf\udce9", status=2,
                                           env=bare)[1],
-                         "grading.py: no folder /caf\\udce9; see --help\n")
+                         "grading.py: no such directory: /caf\\udce9; see --help\n")
 
     @unittest.skipUnless(allowed("unshare", "-m", "umount", "-l", "/proc"), "needs privileges")
     def test_without_proc_everything_is_ended_too(self) -> None:

@@ -68,7 +68,7 @@ class GradingTest(GraderCase):
     def test_the_time_limit_ends_master_and_nodes(self) -> None:
         self.add("slow", "0 alive\nsleep 100000\n", "alive 0")
         output, _ = self.grade("--timeout", 0.5, status=1)
-        self.assertIn("not finished after 0.5 s", output)
+        self.assertIn("timed out after 0.5 s", output)
 
     def test_orphans_of_foreign_nodes_are_ended(self) -> None:
         self.write_program(self.nodes / "process", f"""#!/bin/sh
@@ -99,7 +99,7 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
         self.nodes = pathlib.Path("/nonexistent")
         self.assertIn("no executable", self.grade(status=2)[1])
         self.scripts = pathlib.Path("/nonexistent")
-        self.assertIn("no folder", self.grade(status=2)[1])
+        self.assertIn("no such directory", self.grade(status=2)[1])
         self.assertRegex(self.grade("--version")[0], r"^ovid ")
         self.assertIn("--lab-timing", self.grade("--help")[0])
 
@@ -122,8 +122,8 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
         self.add("bad_output", "0 alive\n", "")
         (self.scripts / "bad_output.output").write_bytes("alive 0\n".encode("utf-16-be"))
         output, _ = self.grade(status=1)
-        for line in ("bad_script wrong\n    not run: the text is UTF-16 without",
-                     "bad_output wrong\n    no expected output: the text is UTF-16 without",
+        for line in ("bad_script wrong\n    not run: the file is UTF-16 without",
+                     "bad_output wrong\n    no expected output: the file is UTF-16 without",
                      "good correct", "1 correct, 2 wrong"):
             self.assertIn(line, output)
 
@@ -144,7 +144,7 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
             output = grading.communicate(timeout=fixture.SECONDS_MAX)[0].decode()
             self.assertLess(time.monotonic() - began, 2.5)
         self.assertEqual(grading.returncode, 1)
-        self.assertEqual(output.count(f"not run: other programs use the ports [{base_port}]"), 3)
+        self.assertEqual(output.count(f"not run: ports in use: [{base_port}]"), 3)
 
     def test_signals_leave_nothing(self) -> None:
         self.add("slow", "0 alive\nsleep 100000\n", "alive 0")
@@ -277,14 +277,14 @@ kill -KILL "$(ps -o ppid= -p "$PPID")"
 exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
 """)
         output, _ = self.grade(status=1)
-        self.assertIn("a wrong\n    not finished: its grader ended, killed by SIGKILL", output)
+        self.assertIn("a wrong\n    not finished: grader process failed, killed by SIGKILL", output)
 
     def test_lab_timing_allows_half_the_processors(self) -> None:
         self.add("good", "", "")
         processors = len(os.sched_getaffinity(0))
         words = self.grade("--lab-timing", "--jobs", processors // 2 + 1 if processors > 1 else 2,
                            status=2)[1]
-        self.assertRegex(words, r"^grading.py: --jobs \d+: with --lab-timing 1\.\.\d+ .*\n$")
+        self.assertRegex(words, r"^grading.py: --jobs \d+: expected 1\.\.\d+ .*\n$")
 
     def test_without_namespaces_one_script_runs_after_the_other(self) -> None:
         for name in ("a", "b"):
@@ -294,8 +294,8 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
         output, words = grading.communicate(timeout=60)
         self.assertEqual(output, b"a correct\nb correct\n2 correct, 0 wrong\n")
         self.assertEqual(words.decode().splitlines()[:2], [
-            "grading: no network namespaces here (Operation not permitted): one script after the "
-            "other", "[1/2] a"])
+            "grading: network namespaces unavailable (Operation not permitted); running "
+            "sequentially", "[1/2] a"])
 
     @unittest.skipUnless(os.geteuid() == 0 and shutil.which("setpriv"), "needs root and setpriv")
     def test_without_the_privilege_a_user_namespace_is_used(self) -> None:

@@ -48,8 +48,8 @@ class SetRuleTest(unittest.TestCase):
         self.assertEqual(self.wrong(b"x\n\nb,a\nb,a\n", b"x\n\n" + self.RULE), "")
 
     def test_everything_else_is_named(self) -> None:
-        for actual, what in ((b"a,b\nb,a", "line 2 is not the same as line 1"),
-                             (b"a,c\na,c", "lacks b"), (b"a,b,d\na,b,d", "has d"),
+        for actual, what in ((b"a,b\nb,a", "line 2 differs from line 1"),
+                             (b"a,c\na,c", "is missing b"), (b"a,b,d\na,b,d", "unexpected d"),
                              (b"a,b", "1 lines from line 1 on instead of 2"), (b"", "0 lines"),
                              (b"a,b\na,b\na,b", "3 lines instead of 2")):
             self.assertIn(what, self.wrong(actual))
@@ -96,7 +96,7 @@ class LabsTest(MasterTest):
             begin = time.monotonic()
             output, words = self.run_lab("paxos", script, "--dialect", "2016", stranger=stranger)
             self.assertEqual(output, [b"a"])
-            self.assertIn("do not know the verb `settled`", words)
+            self.assertIn("do not support `settled`", words)
             self.assertGreater(time.monotonic() - begin, 2.0)
             for file in (self.nodes / "state").glob("*/decided"):
                 file.unlink()

@@ -81,7 +81,7 @@ class EndTest(MasterTest):
             signal.signal(signal.SIGCHLD, signal.SIG_IGN),
             signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])))
         self.ask(master, self.starts(1) + b"0 broadcast !die\n0 get\n", b"Invalid pid: 0\n")
-        self.assertIn(b"ended by itself, exit status 3", self.end_of(master)[1])
+        self.assertIn(b"exited unexpectedly, exit status 3", self.end_of(master)[1])
 
 
 class LastWordsTest(MasterTest):
@@ -99,15 +99,15 @@ class LastWordsTest(MasterTest):
         process = "echo starting; echo port 3000 is taken >&2; exit 1\n"
         for options in ((), ("--log-dir", str(logs)), ("--log-dir", str(logs))):
             self.assertEqual(self.words_of(process, *options),
-                             "master: node 0 ended by itself, exit status 1:\n"
+                             "master: node 0 exited unexpectedly, exit status 1:\n"
                              "master:   starting\nmaster:   port 3000 is taken\n")
         self.assertEqual(self.words_of("kill -9 $$\n", "--log-dir", str(logs)),
-                         "master: node 0 ended by itself, killed by SIGKILL\n",
+                         "master: node 0 exited unexpectedly, killed by SIGKILL\n",
                          "what another node said before is not its last word")
 
     def test_one_line_is_reported_in_one_line_without_control_characters(self) -> None:
         self.assertEqual(self.words_of("printf 'red \\033[31m\\377' >&2; exit 2\n"),
-                         "master: node 0 ended by itself, exit status 2: red \\x1b[31m\\xff\n")
+                         "master: node 0 exited unexpectedly, exit status 2: red \\x1b[31m\\xff\n")
 
     def test_of_much_output_the_end_is_reported(self) -> None:
         words = self.words_of("seq 1000000 >&2; echo the last >&2; exit 5\n")
@@ -142,8 +142,8 @@ class LastWordsTest(MasterTest):
         (self.nodes / "process").unlink()
         shutil.copy(fixture.PYTHON_DIR / "process", self.nodes / "process")
         _, words = self.run_script(self.starts(1))
-        self.assertRegex(words, r"^master: node 0 ended by itself, exit status 1: process: no "
-                         r".*/build/ovid; run .*/build first\n$")
+        self.assertRegex(words, r"^master: node 0 exited unexpectedly, exit status 1: process: "
+                         r"build/ovid not found; run /.*\n$")
 
     def test_a_real_port_that_is_taken_is_named(self) -> None:
         ovid = os.environ.get("OVID")
@@ -157,7 +157,7 @@ class LastWordsTest(MasterTest):
             other.bind(("127.0.0.1", base_port))
             other.listen()
             _, words = self.run_script(self.starts(1), "--base-port", str(base_port))
-        self.assertIn("node 0 ended by itself, exit status 1: ovid: mesh port "
+        self.assertIn("node 0 exited unexpectedly, exit status 1: ovid: mesh port "
                       f"{base_port} on 127.0.0.1 is taken", words)
 
     def test_no_answer_is_waited_for_when_the_node_is_gone_and_a_child_of_it_is_not(self) -> None:

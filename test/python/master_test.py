@@ -99,7 +99,7 @@ class RefusalTest(MasterTest):
         output, words = self.run_script(
             self.starts(2) + b"0 broadcast !die\n0 get\n0 get\n1 alive\n")
         self.assertEqual(output, [b"Invalid pid: 0", b"Invalid pid: 0", b"alive 1"])
-        self.assertIn("node 0 ended by itself, exit status 3", words)
+        self.assertIn("node 0 exited unexpectedly, exit status 3", words)
 
     def test_half_an_answer_is_no_answer(self) -> None:
         output, words = self.run_script(self.starts(1) + b"0 broadcast !half\n0 get\n0 alive\n")
@@ -124,7 +124,7 @@ class PatienceTest(MasterTest):
         output, words = self.run_script(
             self.starts(1) + b"0 broadcast !mute\n0 get\n0 crash\n0 get", "--answer-seconds", "0.2")
         self.assertEqual(output, [b"Invalid pid: 0"])
-        self.assertIn("did not answer `get`", words)
+        self.assertIn("did not reply to `get`", words)
 
     def test_a_late_answer_is_not_taken_for_the_next_one(self) -> None:
         output, _ = self.run_script(
@@ -136,7 +136,8 @@ class PatienceTest(MasterTest):
         output, words = self.run_script(
             b"0 start 1 %d\n1 start 2 %d\n0 alive\n" % tuple(self.ports[:2]))
         self.assertEqual(output, [b"alive 0"])
-        self.assertIn("no agreement 3 s after the start of node 1 (0 shows 0; 1 shows 0,1)", words)
+        self.assertIn("no agreement 3 s after the start of node 1 (0 reports 0; 1 reports 0,1)",
+                      words)
 
     def test_lab_timing_sleeps_and_gives_up(self) -> None:
         short = ("import sys, master; master.LAB_SECONDS_MAX = 1.0; sys.argv[0] = 'master.py'; "
@@ -145,7 +146,7 @@ class PatienceTest(MasterTest):
                             env={**os.environ, "PYTHONPATH": str(fixture.PYTHON_DIR)})
         output, words = master.communicate(self.starts(1) + b"0 alive\n", timeout=60)
         self.assertEqual((master.returncode, output), (1, b""))
-        self.assertIn(b"gave up", words)
+        self.assertIn(b"timed out", words)
         self.await_no_process()
 
 
@@ -164,7 +165,7 @@ class ScriptTest(MasterTest):
     def test_a_script_that_cannot_be_read_is_named(self) -> None:
         output, words = self.run_script("0 get\n".encode("utf-16-le"), status=1)
         self.assertEqual(output, [])
-        self.assertEqual(words, "master: script: the text is UTF-16 without a byte order mark; "
+        self.assertEqual(words, "master: script: the file is UTF-16 without a byte order mark; "
                          "save it as UTF-8\n")
 
     def test_leading_zeros_do_not_count(self) -> None:
@@ -194,7 +195,7 @@ class OptionTest(MasterTest):
         output, words = self.run_script(self.starts(1) + b"0 broadcast hello\n0 get\n", "debug")
         self.assertEqual(output, [b"messages hello"])
         for text in ("node 0 <- broadcast hello", "node 0 <- get", "node 0 -> messages hello",
-                     "waiting until 0 agree", "waiting for the answer of node 0",
+                     "waiting until 0 agree", "waiting for a reply from node 0",
                      "fake node 0: ready"):
             self.assertIn(text, words)
 

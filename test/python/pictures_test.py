@@ -60,7 +60,7 @@ class PicturesTest(fixture.ProcessTest):
 
     def test_the_demo_works_without_a_picture(self) -> None:
         self.break_draw()
-        self.assertTrue(self.run_program("demo.py").endswith("no picture of it: no ink\n"))
+        self.assertTrue(self.run_program("demo.py").endswith("draw the diagram: no ink\n"))
 
 
 if __name__ == "__main__":

@@ -82,7 +82,7 @@ class StopallLooksTest(commands_test.CheckoutTest):
         own = self.launch("./process", 0, 3, 10003, user=self.OWNER, group=self.OWNER)
         output = self.stopall(*self.as_user(self.OWNER), status=1)
         for node in nodes:
-            self.assertIn(f"cannot look at process {node.pid} of user ", output)
+            self.assertIn(f"cannot inspect process {node.pid} of user ", output)
         for process in (*spared, own):
             self.assertNotIn(f"process {process.pid} ", output)
         self.assertFalse(fixture.runs(own.pid))
@@ -100,7 +100,7 @@ class StopallLooksTest(commands_test.CheckoutTest):
                                user=self.OTHER)]
         output = self.stopall(*self.as_user(self.OWNER), status=1, name="killall.sh")
         for driver in drivers:
-            self.assertIn(f"cannot look at process {driver.pid} of user ", output)
+            self.assertIn(f"cannot inspect process {driver.pid} of user ", output)
         self.assertEqual(self.stopall(name="killall.sh"), "")
         self.assertFalse([driver for driver in drivers if fixture.runs(driver.pid)])
 
@@ -112,7 +112,7 @@ class StopallLooksTest(commands_test.CheckoutTest):
             for name in ("stopall", "killall.sh"):
                 output = self.stopall(*unshare, "sh", "-c", f'{hide} && exec "$0"', status=1,
                                       name=name)
-                self.assertIn(f"{name}: could not look everywhere: /proc does not show", output)
+                self.assertIn(f"{name}: cannot list all processes: /proc does not show", output)
         self.assertTrue(fixture.runs(node.pid))
 
     def test_the_proc_of_another_namespace_is_not_used(self) -> None:

@@ -56,9 +56,9 @@ class LinesTest(unittest.TestCase):
     def test_what_cannot_be_read_is_named(self) -> None:
         for data, found in (("0 get\n".encode("utf-16-le"), "UTF-16 without a byte order mark"),
                             ("0 get\n".encode("utf-16-be"), "UTF-16 without a byte order mark"),
-                            ("0 get\n".encode("utf-16") + b"x", "begins as UTF-16"),
-                            (codecs.BOM_UTF16_LE + b"\x00\xd8a\x00", "begins as UTF-16"),
-                            (codecs.BOM_UTF32_LE + b"\xff" * 8, "begins as UTF-32")):
+                            ("0 get\n".encode("utf-16") + b"x", "invalid UTF-16"),
+                            (codecs.BOM_UTF16_LE + b"\x00\xd8a\x00", "invalid UTF-16"),
+                            (codecs.BOM_UTF32_LE + b"\xff" * 8, "invalid UTF-32")):
             with self.assertRaisesRegex(text.Unreadable, found):
                 text.lines_of(data)
 
