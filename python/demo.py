@@ -23,9 +23,9 @@ from lab import arguments, checkout, child, picture, tool
 
 NODES = 3
 MASTER_PORT = 10000
-SECONDS_MAX = 13.0
+SECONDS_MAX = 60.0
 READING_SECONDS = 1.2
-HEARING_SECONDS_MAX = 2.0
+HEARING_SECONDS_MAX = 20.0
 ENDING_SECONDS_MAX = 2.0
 PICTURE = checkout.REPOSITORY / "build" / "demo.html"
 
@@ -86,7 +86,6 @@ class Master:
 
     def __init__(self, process_dir: pathlib.Path, folder: pathlib.Path, base_port: int) -> None:
         self._logs, self._words = folder / "nodes", folder / "words"
-        self._end = time.monotonic() + SECONDS_MAX
         self._received = b""
         with self._words.open("wb") as words:
             self._process = subprocess.Popen(
@@ -108,8 +107,9 @@ class Master:
         """Give a line that has one answer, and wait for it."""
         self.do(line)
         assert self._process.stdout
+        end = time.monotonic() + SECONDS_MAX
         while b"\n" not in self._received:
-            left = self._end - time.monotonic()
+            left = end - time.monotonic()
             if left <= 0 or not select.select([self._process.stdout], [], [], left)[0]:
                 raise Failed(f"no reply to `{line}` within {SECONDS_MAX:g} s")
             data = self._process.stdout.read(65536)

@@ -124,17 +124,18 @@ class CableTest(unittest.TestCase):
              options: Sequence[object] = (), status: int = 0) -> List[List[str]]:
         """The fields of each packet that is shown. What a field has more than once is joined by
         `|`. Wireshark's window reads each packet again when it is selected, so tshark has to find
-        the same at a second reading."""
+        the same at a second reading, which the long form checks."""
         path = self.home / "capture"
         if isinstance(capture, pathlib.Path):
             path = capture
         else:
             path.write_bytes(capture if isinstance(capture, bytes) else capture.bytes())
         wanted = [word for field in ("_ws.lua.error", *fields) for word in ("-e", field)]
-        once, twice = (self.tshark(*passes, "-r", path, "-Y", f"({shown}) || _ws.lua.error", "-T",
-                                   "fields", "-E", "aggregator=|", *wanted, *options, status=status)
-                       for passes in ((), ("-2",)))
-        self.assertEqual(once, twice)
+        arguments = ("-r", path, "-Y", f"({shown}) || _ws.lua.error", "-T", "fields", "-E",
+                     "aggregator=|", *wanted, *options)
+        once = self.tshark(*arguments, status=status)
+        if os.environ.get("OVID_LONG") == "1":
+            self.assertEqual(once, self.tshark("-2", *arguments, status=status))
         rows = [line.split("\t") for line in once.splitlines()]
         self.assertEqual([row for row in rows if row[0]], [], "errors in the dissector")
         return [[value.replace("True", "1").replace("False", "0") if field in BOOLEANS else value

@@ -1,7 +1,10 @@
 # The nodes of this build through a `process` that lies beside it; test/python has tests of
-# python/threephase/process. Alone, because the scripts wait for no more than seconds.
+# python/threephase/process.
 configure_file(input: 'process.in', output: 'process', configuration: {'ovid': ovid.full_path()})
-test('grading threephase', python,
-  args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
-    '--process', meson.current_build_dir(), '--strict', '--jobs', '8'],
-  depends: ovid, suite: 'system', is_parallel: false, timeout: 300)
+# Two scripts that start with b cover total failure; those with t try each order of recovery.
+foreach name, part : {'': ['system', '[!t]*'], ' long': ['long', 't*']}
+  test('grading threephase' + name, python,
+    args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
+      '--process', meson.current_build_dir(), '--strict', '--jobs', '4', '--only', part[1]],
+    depends: ovid, suite: part[0], timeout: 300)
+endforeach

@@ -59,7 +59,7 @@ class ProgramTest(fixture.ProcessTest):
                    (REPOSITORY / "test" / "fuzz" / "run", "--seconds", "1..31536000"),
                    (REPOSITORY / "test" / "fuzz" / "run", "--jobs", "1..1000")]
         for program, option, bounds in options:
-            for typed in ("0", "+5", "99999999"):
+            for typed in ("0", "+5", "99999999") if fixture.LONG else ("0",):
                 with self.subTest(program=program.name, option=option, typed=typed):
                     words = self.refusal(program, option, typed)
                     for part in (option, f"`{typed}`", bounds):

@@ -321,7 +321,7 @@ for port in ports:
             talks.append(socket.create_connection(("127.0.0.1", port)).makefile("rwb", 0))
             break
         except ConnectionRefusedError:
-            time.sleep(0.003)
+            time.sleep(0.02)
 def ask(i, line):
     talks[i].write(line + b"\\n")
     return talks[i].readline().decode()
@@ -330,7 +330,7 @@ def await_answer(i, line, wanted):
         answer = ask(i, line)
         if answer.rstrip().endswith(wanted):
             break
-        time.sleep(0.003)
+        time.sleep(0.02)
     return answer
 await_answer(1, b"alive", "alive 0,1")
 print(await_answer(0, b"alive", "alive 0,1"), end="")

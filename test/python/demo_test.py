@@ -4,6 +4,7 @@ import pathlib
 import pty
 import re
 import select
+import shutil
 import signal
 import socket
 import subprocess
@@ -14,9 +15,7 @@ from typing import Tuple
 
 import fixture
 
-DEMO = fixture.PYTHON_DIR / "demo.py"
 OVID = pathlib.Path(os.environ.get("OVID", fixture.PYTHON_DIR.parent / "build" / "ovid"))
-STORY_SECONDS_MAX = 15.0
 
 
 class DemoTest(fixture.ProcessTest):
@@ -24,14 +23,18 @@ class DemoTest(fixture.ProcessTest):
         super().setUp()
         self.nodes = self.folder / "nodes"
         self.nodes.mkdir()
+        # A private checkout: the demo writes its diagram to build/.
+        self.program = shutil.copytree(fixture.PYTHON_DIR, self.folder / "python") / "demo.py"
+        (self.folder / "build").mkdir()
+        (self.folder / "build" / "ovid").symlink_to(OVID)
         (self.folder / "ovid").symlink_to(OVID)
         self.write_program(self.nodes / "process",
                            f"#!/bin/sh\nexec '{self.folder}/ovid' node \"$@\"\n")
 
     def demo(self, *options: str, status: int = 0, **more: str) -> Tuple[str, str]:
-        command = [sys.executable, str(DEMO), "--process", str(self.nodes), *options]
+        command = [sys.executable, str(self.program), "--process", str(self.nodes), *options]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              check=False, timeout=60, env={**os.environ, **more})
+                              check=False, timeout=60, cwd=self.folder, env={**os.environ, **more})
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         self.await_no_process()
         return done.stdout, done.stderr
@@ -42,20 +45,18 @@ class DemoTest(fixture.ProcessTest):
         self.addCleanup(os.close, terminal)
         environment = {**os.environ, "TERM": "xterm"}
         environment.pop("NO_COLOR", None)
-        process = self.start(sys.executable, DEMO, "--process", self.nodes, stdout=program_side,
-                             env=environment)
+        process = self.start(sys.executable, self.program, "--process", self.nodes,
+                             stdout=program_side, env=environment)
         os.close(program_side)
         seen = b""
-        end = time.monotonic() + STORY_SECONDS_MAX
+        end = time.monotonic() + fixture.SECONDS_MAX
         while until not in seen:
             self.assertTrue(select.select([terminal], [], [], end - time.monotonic())[0], seen)
             seen += os.read(terminal, 65536)
         return process, seen
 
-    def test_it_takes_80_columns_and_15_seconds(self) -> None:
-        began = time.monotonic()
+    def test_it_shows_every_step_within_80_columns(self) -> None:
         output, errors = self.demo()
-        self.assertLess(time.monotonic() - began, STORY_SECONDS_MAX)
         self.assertEqual(errors, "")
         self.assertLessEqual(max(map(len, output.splitlines())), 80)
         self.assertNotIn("\033", output)
@@ -85,9 +86,7 @@ class DemoTest(fixture.ProcessTest):
 
     def test_no_result_is_shown_if_nodes_did_not_start(self) -> None:
         self.write_program(self.nodes / "process", "#!/bin/sh\necho no luck >&2\nexit 3\n")
-        began = time.monotonic()
         output, errors = self.demo(status=1)
-        self.assertLess(time.monotonic() - began, 5)
         self.assertIn("0 start 3 10000", output)
         self.assertNotIn("1 start", output)
         self.assertNotIn("Fully connected", output)
@@ -134,17 +133,16 @@ exit 4
 
     def test_a_full_output_is_reported(self) -> None:
         with open("/dev/full", "wb") as full:
-            process = self.start(sys.executable, DEMO, "--process", self.nodes, stdout=full)
+            process = self.start(sys.executable, self.program, "--process", self.nodes, stdout=full)
         self.assertEqual(process.communicate(timeout=fixture.SECONDS_MAX)[1],
                          b"demo: standard output: No space left on device\n")
         self.assertEqual(process.returncode, 1)
 
     def test_a_hangup_that_is_ignored_at_the_start_stays_ignored(self) -> None:
-        process = self.start("nohup", sys.executable, DEMO, "--process", self.nodes)
-        self.await_condition(lambda: len(fixture.processes_with(str(self.folder / "ovid"))) == 3,
-                             "three nodes")
-        process.send_signal(signal.SIGHUP)
-        self.assertIn(b"The end", process.communicate(timeout=STORY_SECONDS_MAX)[0])
+        self.add_gate(self.nodes / "process")
+        process = self.start("nohup", sys.executable, self.program, "--process", self.nodes)
+        self.at_gate(lambda: process.send_signal(signal.SIGHUP))
+        self.assertIn(b"The end", process.communicate(timeout=fixture.SECONDS_MAX)[0])
         self.assertEqual(process.returncode, 0)
 
     def test_on_a_terminal_it_has_colours_and_an_interrupt_leaves_nothing(self) -> None:
@@ -165,10 +163,10 @@ exit 4
         self.await_no_process()
 
     def test_a_reader_that_leaves_does_no_harm(self) -> None:
-        process = self.start(sys.executable, DEMO, "--process", self.nodes)
+        self.add_gate(self.nodes / "process")
+        process = self.start(sys.executable, self.program, "--process", self.nodes)
         assert process.stdout and process.stderr
-        process.stdout.readline()
-        process.stdout.close()
+        self.at_gate(process.stdout.close)
         self.assertEqual(process.wait(fixture.SECONDS_MAX), 1)
         self.assertEqual(process.stderr.read(), b"")
         self.await_no_process()

@@ -219,19 +219,20 @@ class KernelTest(EnvironmentTest):
                                           env=bare)[1],
                          "grading.py: no such directory: /caf\\udce9; see --help\n")
 
-    @unittest.skipUnless(allowed("unshare", "-m", "umount", "-l", "/proc"), "needs privileges")
+    @unittest.skipUnless(allowed("unshare", "-m", "mount", "-t", "tmpfs", "none", "/proc"),
+                         "needs root for a mount namespace")
     def test_without_proc_everything_is_ended_too(self) -> None:
         self.add("a")
         (self.scripts / "b.input").write_text(self.start_line + "0 alive\nsleep 100000\n")
         (self.scripts / "b.output").write_text("alive 0\n")
-        command = ["unshare", "-m", "sh", "-c", 'umount -l /proc; exec "$@"', "sh", sys.executable,
-                   GRADING, self.scripts, "--process", self.nodes, "--timeout", 2]
+        command = ["unshare", "-m", "sh", "-c", 'mount -t tmpfs none /proc; exec "$@"', "sh",
+                   sys.executable, GRADING, self.scripts, "--process", self.nodes, "--timeout", 2]
         for jobs in (1, 2):
             # The nodes tell from /proc who is alive; so alone they are not, and do not start.
             output, _ = self.run_program(*command, "--jobs", jobs, status=1)
             self.assertIn("0 correct, 2 wrong", output)
 
-    @unittest.skipUnless(allowed("unshare", "-p", "-f", "true"), "needs privileges")
+    @unittest.skipUnless(allowed("unshare", "-p", "-f", "true"), "needs root for a PID namespace")
     def test_a_proc_that_counts_differently_is_not_believed(self) -> None:
         """Process 1 of a namespace with the old /proc: its children are not those of init."""
         done = subprocess.run(
@@ -244,14 +245,14 @@ class KernelTest(EnvironmentTest):
 
 class HangupTest(EnvironmentTest):
     def test_a_grader_whose_parent_ignores_a_hangup_continues(self) -> None:
-        (self.scripts / "a.input").write_text(self.start_line + "0 alive\nsleep 1000\n0 count\n")
+        (self.scripts / "a.input").write_text(self.start_line + "0 alive\n0 count\n")
         (self.scripts / "a.output").write_text("alive 0\ncount 0\n")
+        self.add_gate(self.nodes / "process")
         for jobs in (1, 2):
             with self.subTest(jobs=jobs):
                 grading = self.start("nohup", sys.executable, GRADING, self.scripts, "--process",
                                      self.nodes, "--jobs", jobs, start_new_session=True)
-                self.await_condition(lambda: fixture.processes_with(f"{self.nodes}/state"), "node")
-                os.killpg(grading.pid, signal.SIGHUP)
+                self.at_gate(lambda: os.killpg(grading.pid, signal.SIGHUP))
                 output = grading.communicate(timeout=fixture.SECONDS_MAX)[0]
                 self.assertEqual(output, b"a correct\n1 correct, 0 wrong\n")
                 self.assertEqual(grading.returncode, 0)

@@ -14,7 +14,8 @@ from typing import Callable, List
 HERE = pathlib.Path(__file__).resolve().parent
 PYTHON_DIR = HERE.parent.parent / "python"
 FAKE_NODE = HERE / "fake_node.py"
-SECONDS_MAX = 10.0
+SECONDS_MAX = 60.0  # only a hang takes this long
+LONG = os.environ.get("OVID_LONG") == "1"
 
 sys.dont_write_bytecode = True
 os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
@@ -97,7 +98,7 @@ class ProcessTest(unittest.TestCase):
         while not holds():
             if time.monotonic() > end:
                 self.fail(f"not within {SECONDS_MAX:g} s: {what}")
-            time.sleep(0.002)
+            time.sleep(0.01)
 
     def await_no_process(self) -> None:
         self.await_condition(lambda: not processes_with(str(self.folder)), "no process is left")
@@ -117,6 +118,17 @@ class ProcessTest(unittest.TestCase):
         self.write_program(folder / "process", "#!/bin/sh\nexec "
                            f"'{sys.executable}' -S -E '{FAKE_NODE}' '{folder}/state' \"$@\"\n")
         return folder
+
+    def add_gate(self, process: pathlib.Path) -> None:
+        """Makes each start of node 0 block until at_gate() releases it."""
+        gate = f"'{self.folder}/gate'"
+        process.write_text(process.read_text().replace(
+            "exec ", f'[ "$1" != 0 ] || : >{gate}\nwhile [ -e {gate} ]; do sleep 0.02; done\nexec '))
+
+    def at_gate(self, action: Callable[[], None]) -> None:
+        self.await_condition((self.folder / "gate").exists, "node 0 starts")
+        action()
+        (self.folder / "gate").unlink()
 
     def write_program(self, path: pathlib.Path, text: str) -> None:
         path.write_text(text)

@@ -7,7 +7,6 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 import unittest
 from typing import Tuple
 
@@ -130,19 +129,23 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
     def test_a_port_of_another_program_is_named_and_waited_for_once(self) -> None:
         for name in ("a", "b", "c"):
             self.add(name, "0 alive\n", "alive 0")
-        short = ("import sys, grading; grading._PORT_SECONDS_MAX = 1.0; sys.argv[0] = 'grading.py';"
-                 "sys.exit(grading.main())")
+        # A second wait for the port would never end.
+        short = """import sys, grading
+grading._PORT_SECONDS_MAX, end = 0.1, grading.Progress.end
+def after_a_script(*arguments):
+    grading._PORT_SECONDS_MAX = 1e6
+    end(*arguments)
+grading.Progress.end = after_a_script
+sys.exit(grading.main())"""
         base_port = fixture.free_ports(2)[1]
         with socket.socket() as other:
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             other.bind(("127.0.0.1", base_port))
             other.listen()
-            began = time.monotonic()
             grading = self.start(sys.executable, "-c", short, self.scripts, "--process", self.nodes,
                                  "--base-port", base_port,
                                  env={**os.environ, "PYTHONPATH": str(fixture.PYTHON_DIR)})
             output = grading.communicate(timeout=fixture.SECONDS_MAX)[0].decode()
-            self.assertLess(time.monotonic() - began, 2.5)
         self.assertEqual(grading.returncode, 1)
         self.assertEqual(output.count(f"not run: ports in use: [{base_port}]"), 3)
 

@@ -38,9 +38,26 @@ def start(node, n, port):
     unwritable = os.open(os.devnull, os.O_RDONLY)
     nodes[node] = subprocess.Popen(["./process", node, n, ports[int(port)]], stdout=unwritable,
                                    stderr=unwritable, preexec_fn=None if year == "2016" else os.setsid)
-    time.sleep(1)
-    talks[node] = socket.create_connection(("127.0.0.1", int(ports[int(port)])))
+    while True:
+        try:
+            talks[node] = socket.create_connection(("127.0.0.1", int(ports[int(port)])))
+            break
+        except ConnectionRefusedError:
+            assert nodes[node].poll() is None
+            time.sleep(0.02)
     threading.Thread(target=read, args=(node, talks[node]), daemon=True).start()
+    settle()
+
+def settle():
+    """Replaces the masters' fixed delays. Polls on separate connections."""
+    running = sorted(node for node in nodes if nodes[node].poll() is None)
+    for node in running:
+        with socket.create_connection(talks[node].getpeername()) as probe:
+            while True:
+                probe.sendall(b"settled\\n")
+                if probe.recv(1024).decode().strip().endswith("settled " + ",".join(running)):
+                    break
+                time.sleep(0.02)
 
 for line in script:
     node, verb, *rest = line.split()
@@ -51,9 +68,10 @@ for line in script:
     more = "\\nget song" if verb == "crash" else ""  # unread, it would reset the connection
     talks[node].sendall((" ".join([verb, *rest]) + more + "\\n").encode())
     if verb == "crash":
-        time.sleep(1)
+        nodes[node].wait()
+        settle()
         continue
-    for attempt in range(1000):
+    for attempt in range(5000):
         if len(heard) > before:
             break
         time.sleep(0.01)

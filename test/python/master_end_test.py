@@ -7,13 +7,13 @@ import shutil
 import signal
 import socket
 import sys
-import time
 import unittest
 
 import fixture
 from masters import MASTER, MasterTest
 
 INTERRUPTED = 128 + signal.SIGINT
+NO_TIMEOUT = ("--answer-seconds", "1e6")  # a master that waits for a dead node then hangs
 
 
 class EndTest(MasterTest):
@@ -88,10 +88,8 @@ class LastWordsTest(MasterTest):
     def words_of(self, process: str, *options: str) -> str:
         """The report about a node that does not start."""
         self.write_program(self.nodes / "process", "#!/bin/sh\n" + process)
-        began = time.monotonic()
-        output, words = self.run_script(self.starts(1) + b"0 alive\n", *options)
+        output, words = self.run_script(self.starts(1) + b"0 alive\n", *NO_TIMEOUT, *options)
         self.assertEqual(output, [b"Invalid pid: 0"])
-        self.assertLess(time.monotonic() - began, 5, "the wait ends with the child")
         return words
 
     def test_a_node_that_does_not_start_is_reported_with_its_last_lines(self) -> None:
@@ -167,16 +165,14 @@ while [ ! -e '{self.folder}/go' ]; do sleep 0.01; done
 echo leaving >&2
 exit 6
 """)
-        master = self.interactive(1)
+        master = self.interactive(1, *NO_TIMEOUT)
         master.stdin.write(b"0 broadcast !mute\n0 get\n")
         master.stdin.flush()
         fake = fixture.processes_with(f"{self.nodes}/state")[-1]
         self.await_condition(lambda: "mood mute" in pathlib.Path(f"/proc/{fake}/fd/2").read_text(),
                              "the node is mute")
         (self.folder / "go").touch()
-        began = time.monotonic()
         self.assertEqual(master.stdout.readline(), b"Invalid pid: 0\n")
-        self.assertLess(time.monotonic() - began, 5)
         self.assertIn(b"exit status 6", self.end_of(master)[1])
 
 

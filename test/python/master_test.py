@@ -122,14 +122,14 @@ class RefusalTest(MasterTest):
 class PatienceTest(MasterTest):
     def test_a_silent_node_delays_the_script_only_so_long(self) -> None:
         output, words = self.run_script(
-            self.starts(1) + b"0 broadcast !mute\n0 get\n0 crash\n0 get", "--answer-seconds", "0.2")
+            self.starts(1) + b"0 broadcast !mute\n0 get\n0 crash\n0 get", "--answer-seconds", "3")
         self.assertEqual(output, [b"Invalid pid: 0"])
         self.assertIn("did not reply to `get`", words)
 
     def test_a_late_answer_is_not_taken_for_the_next_one(self) -> None:
         output, _ = self.run_script(
             self.starts(1) + b"0 broadcast a\n0 broadcast !late\n0 count\n0 get\n",
-            "--answer-seconds", "0.2")
+            "--answer-seconds", "3")
         self.assertEqual(output, [b"count 1", b"messages a"])
 
     def test_disagreement_is_reported_and_the_script_continues(self) -> None:

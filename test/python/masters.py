@@ -29,9 +29,9 @@ class MasterTest(fixture.ProcessTest):
         self.await_no_process()
         return output.split(b"\n")[:-1], words.decode()
 
-    def interactive(self, count: int) -> "subprocess.Popen[bytes]":
+    def interactive(self, count: int, *options: str) -> "subprocess.Popen[bytes]":
         """A master that has started nodes and waits for more lines."""
-        master = self.start_master()
+        master = self.start_master(*options)
         master.stdin.write(self.starts(count) + b"0 alive\n")
         master.stdin.flush()
         expected = b"alive " + b",".join(b"%d" % i for i in range(count)) + b"\n"

@@ -1,22 +1,10 @@
-# The Python programs: with fake nodes on ports of their own; master and demo with the real one too.
-foreach part : ['alerts', 'arguments', 'boxes', 'build_folder', 'commands', 'environment', 'grading', 'labs',
-    'later_labs', 'ownership', 'script', 'stopall', 'submission', 'text', 'verdict']
-  test('python ' + part.replace('_', ' '), python, args: ['-B', files(part + '_test.py')],
-    suite: 'system', timeout: 180)
+# The Python tools, with fake nodes and with the real one. -v names each skipped case and the reason.
+foreach part : ['alerts', 'arguments', 'boxes', 'build_folder', 'commands', 'demo', 'environment',
+    'foreign_master', 'grading', 'labs', 'later_labs', 'later_masters', 'master', 'master_end',
+    'ownership', 'pictures', 'script', 'stopall', 'submission', 'text', 'verdict']
+  test('python ' + part.replace('_', ' '), python, args: ['-B', files(part + '_test.py'), '-v'],
+    env: {'OVID': ovid.full_path()}, depends: ovid,
+    suite: part == 'build_folder' ? 'long' : 'system', timeout: 300)
 endforeach
-foreach part : ['master', 'master_end']
-  test('python ' + part.replace('_', ' '), python, args: ['-B', files(part + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 240)
-endforeach
-test('python foreign master', python, args: ['-B', files('foreign_master_test.py')],
-  env: {'OVID': ovid.full_path()}, depends: ovid,
-  suite: 'system', is_parallel: false, timeout: 120)
-test('python later masters', python, args: ['-B', files('later_masters_test.py')],
-  env: {'OVID': ovid.full_path()}, depends: ovid,
-  suite: 'system', is_parallel: false, timeout: 180)
-test('python demo', python, args: ['-B', files('demo_test.py')],
-  env: {'OVID': ovid.full_path()}, depends: ovid,
-  suite: 'system', is_parallel: false, timeout: 180)
-test('python pictures', python, args: ['-B', files('pictures_test.py')],
-  env: {'OVID': ovid.full_path()}, depends: ovid,
-  suite: 'system', is_parallel: false, timeout: 180)
+test('python arguments long', python, args: ['-B', files('arguments_test.py')],
+  env: {'OVID_LONG': '1'}, suite: 'long', timeout: 300)

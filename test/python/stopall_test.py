@@ -108,7 +108,7 @@ class StopallLooksTest(commands_test.CheckoutTest):
         unshare = self.need_namespaces("-m")
         self.put_ovid(self.checkout)
         node = self.launch("./process", 0, 3, 10000)
-        for hide in ("umount -l /proc", "mount -t tmpfs none /proc"):
+        for hide in ("while umount -l /proc 2>/dev/null; do :; done", "mount -t tmpfs none /proc"):
             for name in ("stopall", "killall.sh"):
                 output = self.stopall(*unshare, "sh", "-c", f'{hide} && exec "$0"', status=1,
                                       name=name)
