@@ -172,7 +172,7 @@ class Story:
 
     def _meet(self) -> None:
         self._page.step("Three nodes start",
-                        "Each is a process that knows its own id and the number of nodes. The",
+                        "Each is a process that knows its id and the number of nodes. The",
                         "nodes find each other without a server.")
         for node in range(NODES):
             took = self._settle(f"{node} start {NODES} {MASTER_PORT + node}", asked=node)
@@ -181,7 +181,7 @@ class Story:
 
     def _talk(self) -> None:
         self._page.step("They broadcast",
-                        "A broadcast reaches every node, including its sender; get prints the log.")
+                        "Broadcasts reach every node, including the sender; get prints the log.")
         log = []
         for node, text in enumerate(("Good morning!", "Coffee?", "Yes please.")):
             log.append(text)
@@ -190,7 +190,7 @@ class Story:
 
     def _lose(self) -> None:
         self._page.step("Node 1 crashes",
-                        "SIGKILL: the node gives no warning, so its peers must detect the failure.")
+                        "SIGKILL: there is no warning, so its peers must detect the failure.")
         took = self._settle("1 crash", asked=0)
         self._everybody("alive", (0, 2), "alive 0,2",
                         f"Both survivors detected the crash within {took:.0f} ms:")
@@ -293,8 +293,8 @@ def show(options: argparse.Namespace, page: Page) -> int:
     if left:
         return complain(f"the nodes have exited, but the ports {left} are still in use")
     page.step("The end",
-              "All nodes have exited, and their ports are free again. To try it yourself, run",
-              "`python3 python/master.py` and type the commands above; ./check runs",
+              "All nodes have exited, and their ports are free. To try it yourself, run",
+              "`python3 python/master.py` and enter the commands above; ./check runs",
               "the tests.")
     if no_picture:
         page.tell("", f"Cannot draw the diagram: {no_picture}")
