@@ -76,6 +76,13 @@ def start_time(pid: int) -> int:
 class ProcessTest(unittest.TestCase):
     """A test with a temporary folder, which also marks the processes that belong to the test."""
 
+    def run(self, result: unittest.TestResult) -> None:
+        """Reports a skipped case in the form that ./check lists in its summary."""
+        before = len(result.skipped)
+        super().run(result)
+        for _, reason in result.skipped[before:]:
+            print(f"skipped: {self.id().rpartition('.')[2]}: {reason}", flush=True)
+
     def setUp(self) -> None:
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="ovid-test-")).resolve()
         self.addCleanup(shutil.rmtree, self.folder)
