@@ -45,3 +45,5 @@ endif
 completions = get_option('datadir') / 'bash-completion' / 'completions'
 install_data('ovid.bash', rename: 'ovid', install_dir: completions)
 install_symlink('ovid-bench', pointing_to: 'ovid', install_dir: completions)
+
+install_data('ovid.rules.yml', install_dir: get_option('datadir') / 'ovid')
