@@ -12,7 +12,6 @@ drivers_net_files = files(
   'master_door.cpp',
   'mesh.cpp',
   'monitor.cpp',
-  'process_id.cpp',
   'question.cpp',
   'replies.cpp',
   'reply_stream.cpp',

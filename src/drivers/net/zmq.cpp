@@ -7,7 +7,6 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/check.hpp"
 #include "drivers/net/keep_alive.hpp"
-#include "drivers/net/process_id.hpp"
 #include "ovid/base/ids.hpp"
 
 namespace ovid::net {
@@ -23,7 +22,6 @@ void cannot_start(const zmq::error_t& error) {
 }
 
 zmq::context_t make_context() try {
-  remember_process_id();
   zmq::context_t context(1);
   // For each peer a DEALER and the two ends of its monitor; a few for the node itself.
   context.set(zmq::ctxopt::max_sockets, 3 * base::kNodesMax + 64);
