@@ -13,8 +13,11 @@
 
 #include <sys/types.h>
 
+#include "drivers/disk/descriptor.hpp"
+
 namespace ovid::bench {
 
+using disk::Descriptor;
 using Clock = std::chrono::steady_clock;
 using Seconds = std::chrono::duration<double>;
 

@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "bench/child.hpp"
-#include "bench/descriptor.hpp"
 
 namespace ovid::bench {
 

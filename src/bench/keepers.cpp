@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "bench/child.hpp"
-#include "bench/descriptor.hpp"
 #include "bench/sqlite_keeper.hpp"
 #include "drivers/disk/durable_log.hpp"
 

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 
 #include "bench/batches.hpp"
-#include "bench/descriptor.hpp"
+#include "bench/child.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -78,18 +78,14 @@ Signals::Signals() {
   std::signal(SIGXFSZ, SIG_IGN);  // or may not grow any more
   for (const int signal : kLeaveACore)
     if (handler_of(signal) == SIG_IGN) std::signal(signal, SIG_DFL);
-  descriptor_ = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-  if (descriptor_ < 0)
+  descriptor_ = disk::Descriptor(signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK));
+  if (!descriptor_)
     throw base::CannotStart(fmt::format("no descriptor for signals: {}", std::strerror(errno)));
-}
-
-Signals::~Signals() {
-  close(descriptor_);
 }
 
 bool Signals::end_node(observe::Stream& stream) {
   std::array<signalfd_siginfo, 8> come{};
-  const ssize_t bytes = read(descriptor_, come.data(), sizeof come);
+  const ssize_t bytes = read(descriptor(), come.data(), sizeof come);
   const std::size_t count = bytes > 0 ? static_cast<std::size_t>(bytes) / sizeof come[0] : 0;
   for (std::size_t i = 0; i < count; ++i) {
     const int signal = static_cast<int>(come[i].ssi_signo);

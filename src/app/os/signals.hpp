@@ -7,6 +7,7 @@
 #include <map>
 
 #include "core/observe/stream.hpp"
+#include "drivers/disk/descriptor.hpp"
 
 namespace ovid::app {
 
@@ -17,12 +18,9 @@ class Signals {
   /// Make it before the first thread starts, so that all threads block the signals. Throws
   /// CannotStart.
   Signals();
-  ~Signals();
-  Signals(const Signals&) = delete;
-  Signals& operator=(const Signals&) = delete;
 
   /// Readable when a signal has come.
-  int descriptor() const { return descriptor_; }
+  int descriptor() const { return descriptor_.number(); }
   /// Reads the signals that have arrived. True if one of them ends the node; the others are
   /// ignored. Reports all of them to the stream.
   bool end_node(observe::Stream& stream);
@@ -32,7 +30,7 @@ class Signals {
   static void give_back();
 
  private:
-  int descriptor_ = -1;
+  disk::Descriptor descriptor_;
   std::map<int, std::uint64_t> ignored_;  // how many of each
 };
 

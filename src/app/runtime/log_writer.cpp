@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "core/base/cannot_start.hpp"
+#include "drivers/disk/descriptor.hpp"
 
 namespace ovid::app {
 namespace {
@@ -33,21 +34,18 @@ struct LogWriter::Queue {
   class Event {
    public:
     Event() : descriptor_(eventfd(0, EFD_CLOEXEC)) {
-      if (descriptor_ < 0)
+      if (!descriptor_)
         throw base::CannotStart(fmt::format("no descriptor for the log: {}", std::strerror(errno)));
     }
-    ~Event() { ::close(descriptor_); }
-    Event(const Event&) = delete;
-    Event& operator=(const Event&) = delete;
 
-    void set() const { eventfd_write(descriptor_, 1); }
+    void set() const { eventfd_write(descriptor_.number(), 1); }
     void wait() const {
       eventfd_t count = 0;
-      while (eventfd_read(descriptor_, &count) != 0 && errno == EINTR) {
+      while (eventfd_read(descriptor_.number(), &count) != 0 && errno == EINTR) {
       }
     }
     bool wait_until(std::chrono::steady_clock::time_point end) const {
-      pollfd item{descriptor_, POLLIN, 0};
+      pollfd item{descriptor_.number(), POLLIN, 0};
       for (;;) {
         const auto left = std::chrono::ceil<std::chrono::milliseconds>(
             std::max(end - std::chrono::steady_clock::now(), std::chrono::nanoseconds{}));
@@ -57,7 +55,7 @@ struct LogWriter::Queue {
     }
 
    private:
-    const int descriptor_;
+    const disk::Descriptor descriptor_;
   };
 
   struct Line {

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "core/base/cannot_start.hpp"
+#include "drivers/disk/descriptor.hpp"
 
 namespace ovid::app {
 
@@ -24,11 +24,8 @@ class Mailbox {
 
   /// Throws CannotStart if there is no descriptor left.
   Mailbox() : descriptor_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-    if (descriptor_ < 0) throw base::CannotStart("no descriptor for the terminal");
+    if (!descriptor_) throw base::CannotStart("no descriptor for the terminal");
   }
-  ~Mailbox() { ::close(descriptor_); }
-  Mailbox(const Mailbox&) = delete;
-  Mailbox& operator=(const Mailbox&) = delete;
 
   /// `bytes`: of the texts in it.
   void push(Letter letter, std::size_t bytes) {
@@ -40,7 +37,7 @@ class Mailbox {
       else
         waiting_.letters.push_back(std::move(letter));
     }
-    eventfd_write(descriptor_, 1);
+    eventfd_write(descriptor(), 1);
   }
   /// No more will come.
   void close() {
@@ -48,7 +45,7 @@ class Mailbox {
       const std::lock_guard lock(mutex_);
       waiting_.closed = true;
     }
-    eventfd_write(descriptor_, 1);
+    eventfd_write(descriptor(), 1);
   }
 
   struct Taken {
@@ -61,15 +58,15 @@ class Mailbox {
     const std::lock_guard lock(mutex_);
     const bool closed = waiting_.closed;
     eventfd_t count = 0;
-    if (!closed) eventfd_read(descriptor_, &count);
+    if (!closed) eventfd_read(descriptor(), &count);
     bytes_ = 0;
     return std::exchange(waiting_, Taken{.closed = closed});
   }
   /// Readable (POLLIN) when there is something to take, and for good once closed.
-  int descriptor() const { return descriptor_; }
+  int descriptor() const { return descriptor_.number(); }
 
  private:
-  const int descriptor_;
+  const disk::Descriptor descriptor_;
   std::mutex mutex_;  // for all that follows
   Taken waiting_;
   std::size_t bytes_ = 0;

@@ -71,10 +71,6 @@ void fail(const std::string& what) {
   throw std::system_error(errno, std::generic_category(), "cannot " + what);
 }
 
-Descriptor::~Descriptor() {
-  if (number_ >= 0) close(number_);
-}
-
 Folder::Folder(std::string path) : path_(std::move(path)), folder_(open_folder(path_)) {}
 
 Folder Folder::make(const std::string& path) {

@@ -13,7 +13,6 @@
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 namespace ovid::net {
 namespace {
@@ -68,28 +67,19 @@ class SocketAddress {
   socklen_t size_ = 0;
 };
 
-/// Returns -1, and leaves errno as it is.
-int close_failed(int descriptor) {
-  const int error = errno;
-  close(descriptor);
-  errno = error;
-  return -1;
-}
-
 /// A descriptor with a number of at least `number_min` that is bound to the address; -1 with errno.
 /// Connections that were closed do not matter.
-int bind_at(const Address& address, int number_min) {
+disk::Descriptor bind_at(const Address& address, int number_min) {
   const SocketAddress here(address);
-  const int first = socket(here.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (first < 0) return -1;
-  const int moved = fcntl(first, F_DUPFD_CLOEXEC, number_min);
-  const int descriptor = moved >= 0 ? moved : first;
-  if (moved >= 0) close(first);
+  disk::Descriptor tcp(socket(here.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!tcp) return {};
+  if (disk::Descriptor moved{fcntl(tcp.number(), F_DUPFD_CLOEXEC, number_min)})
+    tcp = std::move(moved);
   const int on = 1;
-  if (setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-      bind(descriptor, here.data(), here.size()) == 0)
-    return descriptor;
-  return close_failed(descriptor);
+  if (setsockopt(tcp.number(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+      bind(tcp.number(), here.data(), here.size()) == 0)
+    return tcp;
+  return {};
 }
 
 int error_of(int socket) {
@@ -127,16 +117,12 @@ void abort_connection(int socket) {
 }
 
 int listen_at(const Address& address, int backlog, int number_min) {
-  const int descriptor = bind_at(address, number_min);
-  if (descriptor < 0 || listen(descriptor, backlog) == 0) return descriptor;
-  return close_failed(descriptor);
+  disk::Descriptor tcp = bind_at(address, number_min);
+  return tcp && listen(tcp.number(), backlog) == 0 ? tcp.release() : -1;
 }
 
 bool is_port_taken(const Address& address) {
-  const int descriptor = bind_at(address, 0);
-  if (descriptor < 0) return errno == EADDRINUSE;
-  close(descriptor);
-  return false;
+  return !bind_at(address, 0) && errno == EADDRINUSE;
 }
 
 bool is_connected(int socket) {
@@ -145,13 +131,12 @@ bool is_connected(int socket) {
 
 int begin_connection(const Address& to) {
   const SocketAddress address(to);
-  const int descriptor = socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (descriptor < 0) return -1;
-  int error = ::connect(descriptor, address.data(), address.size()) == 0 ? 0 : errno;
-  if (error == 0 || error == EINPROGRESS) error = answer_of(descriptor);
-  if (error == 0) return descriptor;
+  disk::Descriptor tcp(socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!tcp) return -1;
+  int error = ::connect(tcp.number(), address.data(), address.size()) == 0 ? 0 : errno;
+  if (error == 0 || error == EINPROGRESS) error = answer_of(tcp.number());
   errno = error;
-  return close_failed(descriptor);
+  return error == 0 ? tcp.release() : -1;
 }
 
 bool send_all(int socket, std::string_view text) {
@@ -165,26 +150,19 @@ bool send_all(int socket, std::string_view text) {
   return true;
 }
 
-Probe::Probe(Probe&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
-
 Probe::Outcome Probe::begin(const Address& to) {
   end();
-  descriptor_ = begin_connection(to);
-  if (descriptor_ < 0) return errno == ECONNREFUSED ? Outcome::Refused : Outcome::Other;
-  if (!is_connected(descriptor_)) return Outcome::Pending;
+  descriptor_ = disk::Descriptor(begin_connection(to));
+  if (!descriptor_) return errno == ECONNREFUSED ? Outcome::Refused : Outcome::Other;
+  if (!is_connected(descriptor())) return Outcome::Pending;
   end();
   return Outcome::Other;
 }
 
 Probe::Outcome Probe::read() {
-  const int error = answer_of(descriptor_);
+  const int error = answer_of(descriptor());
   end();
   return error == ECONNREFUSED ? Outcome::Refused : Outcome::Other;
-}
-
-void Probe::end() {
-  if (descriptor_ >= 0) close(descriptor_);
-  descriptor_ = -1;
 }
 
 }  // namespace ovid::net

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "core/base/cannot_start.hpp"
+#include "drivers/disk/descriptor.hpp"
 
 namespace ovid::net {
 
@@ -51,11 +52,6 @@ bool send_all(int socket, std::string_view text);
 /// descriptor.
 class Probe {
  public:
-  Probe() = default;
-  ~Probe() { end(); }
-  Probe(Probe&& other) noexcept;
-  Probe& operator=(Probe&&) = delete;
-
   enum class Outcome {
     Refused,  ///< no process listens there
     Pending,  ///< not known yet: read() when the descriptor is writable
@@ -65,12 +61,12 @@ class Probe {
   Outcome begin(const Address& to);
   /// The outcome of an attempt that was pending. It is over then.
   Outcome read();
-  void end();
-  bool pending() const { return descriptor_ >= 0; }
-  int descriptor() const { return descriptor_; }
+  void end() { descriptor_ = {}; }
+  bool pending() const { return descriptor() >= 0; }
+  int descriptor() const { return descriptor_.number(); }
 
  private:
-  int descriptor_ = -1;
+  disk::Descriptor descriptor_;
 };
 
 }  // namespace ovid::net

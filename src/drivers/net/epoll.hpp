@@ -4,15 +4,14 @@
 #include <cstdint>
 #include <vector>
 
+#include "drivers/disk/descriptor.hpp"
+
 namespace ovid::net {
 
 /// Owns an epoll descriptor; always edge-triggered.
 class Epoll {
  public:
   Epoll();
-  ~Epoll();
-  Epoll(const Epoll&) = delete;
-  Epoll& operator=(const Epoll&) = delete;
 
   /// Reports `tag` whenever the descriptor becomes readable, until it is closed.
   void watch(int descriptor, std::uint64_t tag);
@@ -20,11 +19,11 @@ class Epoll {
   void watch_writable(int descriptor, std::uint64_t tag);
   /// The tags that have become ready; does not wait.
   const std::vector<std::uint64_t>& ready();
-  int descriptor() const { return descriptor_; }
+  int descriptor() const { return descriptor_.number(); }
 
  private:
   void add(int descriptor, std::uint32_t events, std::uint64_t tag);
-  int descriptor_;
+  disk::Descriptor descriptor_;
   std::vector<std::uint64_t> ready_;
 };
 

@@ -5,7 +5,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "core/base/check.hpp"
 #include "core/wire/body.hpp"
@@ -288,14 +287,13 @@ void Mesh::over(link::Receiver& to, base::NodeId id, Report what) {
 bool Mesh::drop_own(base::NodeId id, int descriptor) {
   if (!is_own_connection(descriptor)) return false;
   Peer& peer = peers_[id.value];
-  const int copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
-  const bool own = copy >= 0 && is_own_connection(copy);
+  const disk::Descriptor copy(fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
+  const bool own = copy && is_own_connection(copy.number());
   if (own) {
-    abort_connection(copy);
+    abort_connection(copy.number());
     zmq_disconnect(peer.sockets->dealer.handle(), peer.endpoint.c_str());
     stream_.tell(observe::ConnectedToItself{id, peer.endpoint, ++own_connections_});
   }
-  if (copy >= 0) close(copy);
   return own;
 }
 

@@ -8,7 +8,6 @@
 
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "core/base/numbers.hpp"
 
@@ -56,17 +55,15 @@ std::vector<std::optional<std::string>> ask(const std::vector<Address>& where,
   while (answers.size() < where.size()) {
     // All are asked before the first answer is read. Within a machine a connection is made at once,
     // and its buffers have room for a line.
-    std::vector<int> sockets;
+    std::vector<disk::Descriptor> sockets;
     const std::size_t end = std::min(answers.size() + kAtOnce, where.size());
     for (std::size_t i = answers.size(); i < end; ++i) {
-      sockets.push_back(begin_connection(where[i]));
-      if (sockets.back() >= 0) send(sockets.back(), line.data(), line.size(), MSG_NOSIGNAL);
+      sockets.emplace_back(begin_connection(where[i]));
+      if (sockets.back()) send(sockets.back().number(), line.data(), line.size(), MSG_NOSIGNAL);
     }
     const Clock::time_point until = Clock::now() + patience;
-    for (const int socket : sockets) {
-      answers.push_back(socket < 0 ? "" : read_answer(socket, until));
-      if (socket >= 0) close(socket);
-    }
+    for (const disk::Descriptor& socket : sockets)
+      answers.push_back(socket ? read_answer(socket.number(), until) : "");
   }
   return answers;
 }

@@ -29,10 +29,6 @@ Person::Person(base::NodeId self, int nodes, const net::Address& door, NewsQueue
   if (!console_) console_ = std::make_unique<PlainConsole>(news.descriptor(), on_news);
 }
 
-Person::~Person() {
-  if (door_ >= 0) close(door_);
-}
-
 void Person::talk() {
   if (is_terminal_) console_->print(view_.welcome());
   const Clock::time_point gathered = Clock::now() + kGatheringMax;
@@ -83,7 +79,7 @@ bool Person::obey(const std::string& line) {
 bool Person::say(std::string_view text) {
   unsettled_.emplace_back(text);
   ++unheard_;
-  return net::send_all(door_, fmt::format("broadcast {}\n", text));
+  return net::send_all(door_.number(), fmt::format("broadcast {}\n", text));
 }
 
 }  // namespace ovid::app

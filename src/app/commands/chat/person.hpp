@@ -19,7 +19,6 @@ class Person {
  public:
   /// `door` is the node's master port, which is open. The queue is borrowed.
   Person(base::NodeId self, int nodes, const net::Address& door, NewsQueue& news);
-  ~Person();
   Person(const Person&) = delete;
   Person& operator=(const Person&) = delete;
 
@@ -34,7 +33,7 @@ class Person {
   const base::NodeId self_;
   NewsQueue& news_;
   ChatView view_;
-  const int door_;                     // a connection
+  const disk::Descriptor door_;        // a connection
   std::deque<std::string> unsettled_;  // what was said here and not settled yet
   int unheard_ = 0;                    // of that, what the chatroom has not got yet
   bool is_terminal_;
