@@ -3,24 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <csignal>
-#include <cstdlib>
 #include <cstring>
-#include <exception>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <system_error>
-#include <thread>
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 namespace ovid::bench {
@@ -35,11 +27,6 @@ constexpr std::size_t kLastLines = 3;
 /// Maximum time between a closed connection and the end of its process.
 constexpr std::chrono::seconds kEnding{1};
 constexpr std::chrono::milliseconds kGlance{100};
-
-std::string how_it_ended(const siginfo_t& child) {
-  if (child.si_code == CLD_EXITED) return fmt::format("exit status {}", child.si_status);
-  return fmt::format("killed by signal {} ({})", child.si_status, strsignal(child.si_status));
-}
 
 /// The last lines that are not empty, in their order.
 std::vector<std::string> last_lines(const std::string& text) {
@@ -56,110 +43,60 @@ std::vector<std::string> last_lines(const std::string& text) {
 
 }  // namespace
 
-Channel::~Channel() {
-  if (descriptor_ >= 0) close(descriptor_);
-}
-
 void Channel::say(std::int64_t value) const {
-  if (::send(descriptor_, &value, sizeof value, MSG_NOSIGNAL) != sizeof value)
+  if (::send(descriptor(), &value, sizeof value, MSG_NOSIGNAL) != sizeof value)
     fail("a measured process has ended");
 }
 
 std::int64_t Channel::hear() const {
-  pollfd waiting{descriptor_, POLLIN, 0};
-  const auto patience = std::chrono::milliseconds(kPatience);
-  const int ready = poll(&waiting, 1, static_cast<int>(patience.count()));
+  if (!has_word(kPatience)) throw BenchError("a measured process does not answer");
   std::int64_t value = 0;
-  if (ready == 0) throw BenchError("a measured process does not answer");
-  if (ready < 0 || ::recv(descriptor_, &value, sizeof value, 0) != sizeof value)
+  if (::recv(descriptor(), &value, sizeof value, 0) != sizeof value)
     throw BenchError("a measured process has ended");
   return value;
 }
 
 bool Channel::has_word(std::chrono::milliseconds patience) const {
-  pollfd waiting{descriptor_, POLLIN, 0};
+  pollfd waiting{descriptor(), POLLIN, 0};
   return poll(&waiting, 1, static_cast<int>(patience.count())) > 0;
 }
 
-Child Child::fork_off(std::array<int, 2> ends, Sessions sessions,
-                      const std::function<void(int descriptor)>& work) {
-  const int words = memfd_create("words", MFD_CLOEXEC);
-  if (words < 0) fail("memfd_create");
-  const pid_t parent = getpid();
-  const pid_t pid = fork();
-  if (pid < 0) fail("fork");
-  if (pid > 0) {
-    if (ends[1] >= 0) close(ends[1]);
-    return {pid, ends[0], words};
-  }
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(1);
-  if (sessions == Sessions::Own) setsid();
-  if (ends[0] >= 0) close(ends[0]);
-  dup2(words, STDERR_FILENO);
-  work(ends[1]);
-  _exit(0);
-}
+Child::Child(Sessions sessions, Channel channel, const std::function<void()>& body)
+    : channel_(std::move(channel)),
+      errors_(memfd_create("stderr", MFD_CLOEXEC)),
+      process_({app::ChildProcess::kDevNull, app::ChildProcess::kDevNull, errors_.number(),
+                sessions == Sessions::Own},
+               [&] {
+                 channel_ = Channel(-1);  // closes the parent's end
+                 body();
+               }) {}
 
 Child Child::run(const std::vector<std::string>& command, Sessions sessions) {
-  return fork_off({-1, -1}, sessions, [&](int) {
-    const int null = open("/dev/null", O_RDWR);
-    for (const int stream : {STDIN_FILENO, STDOUT_FILENO}) dup2(null, stream);
-    std::vector<char*> words;
-    // execv takes char* and does not write.
-    for (const std::string& word : command) words.push_back(const_cast<char*>(word.c_str()));
-    words.push_back(nullptr);
-    execv(words[0], words.data());
-    dprintf(STDERR_FILENO, "%s cannot be run: %s\n", words[0], std::strerror(errno));
-    _exit(127);
-  });
+  return {sessions, Channel(-1), [&] { app::exec_program(command.front(), command); }};
 }
 
 Child Child::run(const std::function<void(const Channel& parent)>& work, Sessions sessions) {
   std::array<int, 2> ends{};
   // Packets: each number arrives whole.
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) fail("socketpair");
-  return fork_off(ends, sessions, [&](int descriptor) {
-    try {
-      work(Channel(descriptor));
-    } catch (const std::exception& error) {
-      dprintf(STDERR_FILENO, "%s\n", error.what());
-      _exit(1);  // the parent notices that the channel is closed
-    }
-  });
-}
-
-Child::~Child() {
-  if (words_ >= 0) close(words_);
-  if (pid_ < 0) return;
-  kill(pid_, SIGKILL);
-  while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
-  }
+  const Channel to_parent(ends[1]);
+  return {sessions, Channel(ends[0]), [&] { work(to_parent); }};
 }
 
 std::optional<std::string> Child::ended() const {
-  siginfo_t child{};
-  // Not reaped, so that the process id is not reused before this object is destroyed.
-  if (waitid(P_PID, static_cast<id_t>(pid_), &child, WEXITED | WNOHANG | WNOWAIT) != 0 ||
-      child.si_pid == 0)
-    return std::nullopt;
-  return how_it_ended(child) + last_output();
+  const auto exit = process_.wait_for({});
+  return exit ? std::optional(exit->text + last_output()) : std::nullopt;
 }
 
 std::string Child::why_gone() const {
-  const auto end = Clock::now() + kEnding;
-  while (Clock::now() < end) {
-    if (const auto how = ended()) return ": " + *how;
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  return "";
+  return process_.wait_for(kEnding) ? ": " + *ended() : "";
 }
 
 std::string Child::last_output() const {
-  const off_t size = lseek(words_, 0, SEEK_END);
+  const off_t size = lseek(errors_.number(), 0, SEEK_END);
   std::string text(kOutputBytes, '\0');
   const off_t from = std::max<off_t>(0, size - static_cast<off_t>(kOutputBytes));
-  const ssize_t got = pread(words_, text.data(), text.size(), from);
+  const ssize_t got = pread(errors_.number(), text.data(), text.size(), from);
   text.resize(static_cast<std::size_t>(std::max<ssize_t>(0, got)));
   const auto lines = last_lines(text);
   return lines.empty() ? "" : fmt::format(": {}", fmt::join(lines, "; "));
@@ -180,15 +117,11 @@ std::int64_t hear(const Child& from, const std::vector<Child>& group) {
   }
 }
 
-void Child::send_signal(int signal) const {
-  kill(pid_, signal);
-}
-
 Seconds Child::processor_time() const {
   // proc(5) counts ticks of 10 ms in stat; schedstat has nanoseconds, but for each thread.
   std::uint64_t total = 0;
   std::error_code gone;
-  const auto folder = std::filesystem::path("/proc") / std::to_string(pid_) / "task";
+  const auto folder = std::filesystem::path("/proc") / std::to_string(process_.pid()) / "task";
   for (const auto& thread : std::filesystem::directory_iterator(folder, gone)) {
     std::uint64_t nanoseconds = 0;
     std::ifstream(thread.path() / "schedstat") >> nanoseconds;
@@ -198,25 +131,11 @@ Seconds Child::processor_time() const {
 }
 
 std::uint64_t Child::resident_bytes() const {
-  std::ifstream file(fmt::format("/proc/{}/statm", pid_));
+  std::ifstream file(fmt::format("/proc/{}/statm", process_.pid()));
   std::uint64_t total = 0;
   std::uint64_t resident = 0;
   file >> total >> resident;
   return resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-}
-
-std::string program_beside(const std::string& name) {
-  return std::filesystem::read_symlink("/proc/self/exe").replace_filename(name).string();
-}
-
-std::string program_in_path(const std::string& name) {
-  const char* const path = std::getenv("PATH");
-  std::istringstream folders(path ? path : "");
-  for (std::string folder; std::getline(folders, folder, ':');) {
-    const std::string program = folder + "/" + name;
-    if (!folder.empty() && access(program.c_str(), X_OK) == 0) return program;
-  }
-  return "";
 }
 
 }  // namespace ovid::bench

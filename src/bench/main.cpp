@@ -16,9 +16,9 @@ using namespace ovid;
 /// Rows go to standard output; with --json to standard error, and the JSON to standard output.
 void run(const bench::Options& options) {
   bench::Choice choice = options.choice;
-  choice.program = bench::program_beside("ovid");
-  choice.nats = bench::program_in_path("nats-server");
-  choice.etcd = bench::program_in_path("etcd");
+  choice.program = app::program_beside("ovid");
+  choice.nats = app::program_in_path("nats-server");
+  choice.etcd = app::program_in_path("etcd");
   bench::Table table(options.json ? stderr : stdout);
   // The user's environment variables must not change the nodes that are measured.
   for (const char* variable : app::kNodeVariables) unsetenv(variable);

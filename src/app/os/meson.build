@@ -1,4 +1,5 @@
 app_os_files = files(
+  'child_process.cpp',
   'clocks.cpp',
   'files.cpp',
   'growing_memory.cpp',

@@ -1,60 +1,30 @@
 #include "app/commands/config/graphviz.hpp"
 
-#include <cerrno>
-#include <cstdio>
-#include <memory>
+#include <system_error>
 
-#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
+
+#include "app/os/child_process.hpp"
+#include "drivers/disk/folder.hpp"
 
 namespace ovid::app {
-namespace {
 
-constexpr rlim_t kProcessorSecondsMax = 10;
-
-using File = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
-
-File temporary_file() {
-  return {std::tmpfile(), std::fclose};
-}
-
-/// In the child. Nobody reads what `dot` complains about: our own layout takes its place.
-[[noreturn]] void become_dot(int input, int output) {
-  const rlimit limit{kProcessorSecondsMax, kProcessorSecondsMax};
-  const int nowhere = open("/dev/null", O_WRONLY);
-  if (setrlimit(RLIMIT_CPU, &limit) == 0 && dup2(input, STDIN_FILENO) >= 0 &&
-      dup2(output, STDOUT_FILENO) >= 0 && dup2(nowhere, STDERR_FILENO) >= 0)
-    execlp("dot", "dot", "-Tsvg", nullptr);
-  _exit(127);
-}
-
-std::string contents_of(std::FILE* file) {
-  std::string contents;
-  char chunk[1 << 16];
-  std::rewind(file);
-  while (const std::size_t size = std::fread(chunk, 1, sizeof chunk, file))
-    contents.append(chunk, size);
-  return contents;
-}
-
-}  // namespace
-
-std::optional<std::string> laid_out(const std::string& graph) {
-  const File input = temporary_file();
-  const File output = temporary_file();
-  if (!input || !output || std::fwrite(graph.data(), 1, graph.size(), input.get()) != graph.size())
+std::optional<std::string> laid_out(const std::string& graph) try {
+  const disk::Descriptor input(memfd_create("graph", MFD_CLOEXEC));
+  const disk::Descriptor output(memfd_create("svg", MFD_CLOEXEC));
+  if (pwrite(input.number(), graph.data(), graph.size(), 0) != std::ssize(graph))
     return std::nullopt;
-  std::rewind(input.get());  // writes the buffer
-  const pid_t child = fork();
-  if (child < 0) return std::nullopt;
-  if (child == 0) become_dot(fileno(input.get()), fileno(output.get()));
-  int status = 0;
-  while (waitpid(child, &status, 0) < 0)
-    if (errno != EINTR) return std::nullopt;
-  if (status != 0) return std::nullopt;
-  return contents_of(output.get());
+  const ChildProcess dot({input.number(), output.number(), ChildProcess::kDevNull}, [] {
+    const rlimit cpu_seconds{10, 10};
+    setrlimit(RLIMIT_CPU, &cpu_seconds);  // fails only if the limit is already lower
+    exec_program(program_in_path("dot"), {"dot", "-Tsvg"});
+  });
+  if (dot.wait().status != 0) return std::nullopt;
+  return std::string(disk::read_file(fmt::format("/proc/self/fd/{}", output.number())).view());
+} catch (const std::system_error&) {
+  return std::nullopt;
 }
 
 }  // namespace ovid::app

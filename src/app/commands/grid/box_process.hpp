@@ -10,7 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include <sys/types.h>
+#include "app/os/child_process.hpp"
+#include "drivers/disk/descriptor.hpp"
 
 namespace ovid::app {
 
@@ -22,44 +23,39 @@ class BoxProcess {
   enum class Output : std::uint8_t { Results, Log };
 
   explicit BoxProcess(std::vector<std::string> command) : command_(std::move(command)) {}
-  ~BoxProcess();
-  BoxProcess(const BoxProcess&) = delete;
-  BoxProcess& operator=(const BoxProcess&) = delete;
 
-  /// With further words at the end of its command. Throws CannotStart. Precondition: it does not
+  /// With further words at the end of its command. Throws system_error. Precondition: it does not
   /// run.
   void start(const std::vector<std::string>& more = {});
-  bool runs() const { return process_ > 0; }
+  bool runs() const { return process_.has_value(); }
 
   /// Blocks while the process reads nothing, at most for a second: then the line is lost.
   bool type(std::string_view line);
-  void end_input();
+  void end_input() { input_ = {}; }
 
   /// Does not block; -1 if it was closed.
-  int descriptor(Output of) const { return outputs_[static_cast<std::size_t>(of)]; }
+  int descriptor(Output of) const { return outputs_[static_cast<std::size_t>(of)].number(); }
   /// The whole lines that have arrived since the last call; at the end also an unfinished one.
   /// Empty if there are none.
   std::string take_lines(Output of);
   /// Nothing more comes from there.
   bool is_over(Output of) const { return descriptor(of) < 0; }
 
-  void send_signal(int signal) const;
+  void send_signal(int signal) const {
+    if (process_) process_->send_signal(signal);
+  }
   /// Waits for its end, but not longer. True if reap() returns at once.
-  bool ends_within(std::chrono::nanoseconds time) const;
-  struct End {
-    std::string how;      ///< for people
-    bool failed = false;  ///< by itself, with an exit status that is not 0
-  };
+  bool ends_within(std::chrono::nanoseconds time) const {
+    return process_ && process_->wait_for(time);
+  }
   /// Waits for the end: call it when both outputs are over, or after a signal that ends it.
-  End reap();
+  ChildProcess::Exit reap();
 
  private:
-  void close_outputs();
-
   const std::vector<std::string> command_;
-  pid_t process_ = -1;
-  int input_ = -1;
-  std::array<int, 2> outputs_{-1, -1};
+  std::optional<ChildProcess> process_;
+  disk::Descriptor input_;
+  std::array<disk::Descriptor, 2> outputs_;
   std::array<std::string, 2> begun_;  // unfinished lines
 };
 

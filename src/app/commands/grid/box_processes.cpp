@@ -113,7 +113,7 @@ void BoxProcesses::read_last_words(std::size_t box) {
 /// After the end of a process.
 void BoxProcesses::bury(std::size_t box) {
   Box& ended = boxes_[box];
-  const auto [how, failed] = ended.process.reap();
+  const auto [status, how] = ended.process.reap();
   const bool lived = Clock::now() - ended.started >= kRestartAfter;
   const bool again = restart_ && ended.wanted && lived;
   if (terminal_ == box && !ended.wanted) {
@@ -124,7 +124,7 @@ void BoxProcesses::bury(std::size_t box) {
     edits_ ? console_->print(text) : print_error(text);
   }
   if (again) start(box);
-  const bool matters = failed && !edits_ && !again;
+  const bool matters = status.value_or(0) != 0 && !edits_ && !again;
   failed_ = failed_ || matters;
   over_ = over_ || (matters && !lived);
   over_ = over_ || std::none_of(boxes_.begin(), boxes_.end(),
@@ -166,8 +166,7 @@ void BoxProcesses::command(std::string_view line) {
   if (found == boxes_.end())
     return console_->print(fmt::format("there is no box {} here\n{}", name, overview()));
   const auto box = static_cast<std::size_t>(found - boxes_.begin());
-  if (found->process.runs() && found->process.ends_within({}))
-    read_last_words(box);  // nobody has noticed its end yet
+  if (found->process.ends_within({})) read_last_words(box);  // nobody has noticed its end yet
   if (verb == "to") {
     if (!found->reads) return console_->print(found->name + " talks to nobody\n");
     terminal_ = box;
@@ -199,7 +198,7 @@ void BoxProcesses::end_all() {
   for (const Box& each : boxes_) each.process.send_signal(SIGTERM);
   const Clock::time_point end = Clock::now() + kEndingMax;
   for (Box& each : boxes_)
-    if (each.process.runs() && each.process.ends_within(end - Clock::now())) each.process.reap();
+    if (each.process.ends_within(end - Clock::now())) each.process.reap();
 }
 
 }  // namespace ovid::app
