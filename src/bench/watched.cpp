@@ -12,16 +12,13 @@
 #include <unistd.h>
 
 #include "analysis/feed/topics.hpp"
-#include "bench/bare_socket.hpp"
+#include "app/runtime/feed_places.hpp"
 #include "bench/grid_rate.hpp"
 #include "core/observe/event.hpp"
 #include "drivers/net/feed_listener.hpp"
 
 namespace ovid::bench {
 namespace {
-
-/// From the port for peers to that of the feed (docs/feed.md).
-constexpr int kFeedPort = 1000;
 
 enum class Texts : std::uint8_t { With, Without };
 
@@ -30,7 +27,7 @@ Child listen_to(const Grid& grid, Texts texts, Sessions sessions) {
   std::map<base::NodeId, std::string> endpoints;
   for (const int node : grid.others())
     endpoints.emplace(base::NodeId{static_cast<std::uint16_t>(node)},
-                      endpoint_at(grid.base_port() + kFeedPort + node));
+                      app::feed_at(grid.base_port() + app::kFeedAbove + node));
   std::vector<std::string> topics;
   for (const std::string_view topic : feed::topics())
     if (texts == Texts::With || topic != observe::RecordText::kName) topics.emplace_back(topic);
