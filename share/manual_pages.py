@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Write a manual page for each program, and for each command of `ovid`, from what --help says.
+"""Write a manual page for each program, and for each command of `ovid`, from its --help-all.
 
 Meson runs this when Ovid is installed: manual_pages.py HELP2MAN MANDIR OVID OVID_BENCH
 """
@@ -14,7 +14,7 @@ from typing import Dict
 def commands(program: str) -> Dict[str, str]:
     """What the program's commands do."""
     text = subprocess.run([program, "--help"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    _, _, listed = text.partition("\nSubcommands:\n")
+    listed = "".join(re.findall(r" commands:\n((?:.+\n)+)", text))
     return dict(re.findall(r"^  (\S+) +(.+)$", listed, re.MULTILINE))
 
 
@@ -22,7 +22,8 @@ def write_page(help2man: str, folder: pathlib.Path, program: str, about: str,
                command: str = "") -> None:
     """Of a program, or of one of its commands."""
     place, name = os.path.split(program)
-    page = subprocess.run([help2man, "--no-info", "--name", about, f"./{name} {command}"],
+    page = subprocess.run([help2man, "--no-info", "--help-option=--help-all", "--name", about,
+                           f"./{name} {command}"],
                           cwd=place, stdout=subprocess.PIPE, text=True, check=True).stdout
     name += f"-{command}" if command else ""
     page = re.sub(r'(?m)^\.TH \S+', f'.TH "{name.upper()}"', page, count=1)
@@ -37,7 +38,8 @@ def main() -> None:
     write_page(help2man, folder, ovid, "messaging for distributed systems")
     write_page(help2man, folder, bench, "measure Ovid and what it is compared with")
     for word, about in commands(ovid).items():
-        write_page(help2man, folder, ovid, about, word)
+        if word != "bench":  # ovid-bench.1 is written above
+            write_page(help2man, folder, ovid, about, word)
 
 
 if __name__ == "__main__":

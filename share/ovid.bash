@@ -7,19 +7,19 @@ _ovid() {
     local program=${COMP_WORDS[0]/#\~/$HOME} word=${COMP_WORDS[COMP_CWORD]}
     local before=${COMP_WORDS[COMP_CWORD - 1]} command='' words
     [ "$COMP_CWORD" -eq 1 ] || command=${COMP_WORDS[1]}
-    # Lines of --help: "  node  run one node", "  -o,--output FILE=x.svg  where", "  --draw all|none".
-    words=$("$program" ${command:+"$command"} --help 2>/dev/null </dev/null |
+    # Lines of the help: "  node  run one node", "  -o, --output FILE  where", "  --draw all|none".
+    words=$("$program" ${command:+"$command"} --help-all 2>/dev/null </dev/null |
         awk -v word="$word" -v before="$before" '
-            /^[A-Z][a-z]+:$/ { section = $1 }
+            /^[A-Z].*:$/ { section = $NF }
             !/^  [^ ]/ { next }
-            section == "Subcommands:" { commands = commands " " $1 }
+            section == "commands:" { commands = commands " " $1 }
             section == "Options:" {
+                sub(/, --/, ",--")
                 gsub(",", " ", $1)
                 options = options " " $1
                 if (index(" " $1 " ", " " before " ") && $2 ~ /\|/) choices = $2
             }
             END {
-                sub(/=.*/, "", choices)
                 gsub(/\|/, " ", choices)
                 print choices ? choices : word ~ /^-/ ? options : commands
             }')

@@ -1,4 +1,5 @@
 app_files = files(
+  'bench_command.cpp',
   'options.cpp',
   'program.cpp',
 )

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <type_traits>
@@ -12,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "app/cli/arguments.hpp"
+#include "app/cli/help.hpp"
 #include "app/commands/labs/paxos_compare.hpp"
 #include "app/commands/labs/paxos_config.hpp"
 
@@ -20,8 +22,7 @@ namespace {
 
 struct Command {
   std::string name;
-  std::string words;  // what follows the name
-  std::string about;
+  Help help;
   std::function<void(CLI::App&)> declare;
   /// After the parser has read the command line; the text is an error.
   std::function<std::variant<Parsed, std::string>(const CLI::App&)> options;
@@ -30,8 +31,8 @@ struct Command {
 /// `options_of` makes options, or an error, of what has been typed; it may ask the parser what that
 /// was.
 template <typename Raw, typename OptionsOf>
-Command command(const char* name, const char* words, const char* about,
-                void (*declare)(CLI::App&, Raw&), OptionsOf options_of) {
+Command command(const char* name, const Help& help, void (*declare)(CLI::App&, Raw&),
+                OptionsOf options_of) {
   const auto raw = std::make_shared<Raw>();
   const auto options = [raw, options_of](const CLI::App& app) {
     if constexpr (std::is_invocable_v<OptionsOf, const CLI::App&, Raw&>)
@@ -39,7 +40,7 @@ Command command(const char* name, const char* words, const char* about,
     else
       return options_of(*raw);
   };
-  return {name, words, about, [raw, declare](CLI::App& app) { declare(app, *raw); },
+  return {name, help, [raw, declare](CLI::App& app) { declare(app, *raw); },
           [options](const CLI::App& app) {
             auto made = options(app);
             if (auto* what = std::get_if<std::string>(&made))
@@ -63,16 +64,7 @@ auto with_kinds(const Surroundings& surroundings) {
   };
 }
 
-/// Those that start nodes or look at running ones.
-std::vector<Command> commands_of_nodes(const Surroundings& surroundings) {
-  const auto node_options = [&surroundings](const CLI::App& node, RawNode& raw) {
-    complete_node(node, surroundings.variable, raw);
-    return node_options_of(raw, surroundings);
-  };
-  const auto chat_options = [&surroundings](const CLI::App& chat, RawNode& raw) {
-    complete_node(chat, surroundings.variable, raw);
-    return chat_options_of(raw, surroundings);
-  };
+std::vector<Command> service_commands(const Surroundings& surroundings) {
   const auto box_options = [&surroundings](const CLI::App& run,
                                            RawBox& raw) -> std::variant<Parsed, std::string> {
     auto made = box_options_of(run, raw, surroundings);
@@ -80,6 +72,26 @@ std::vector<Command> commands_of_nodes(const Surroundings& surroundings) {
     if (const auto* answer = std::get_if<Answer>(&made)) return *answer;
     return std::get<NodeOptions>(std::move(made));
   };
+  return {
+      command("grid",
+              {"FILE [options] [-- options of run]", "run all local boxes of a configuration",
+               "--terminal --restart", "examples/kvs.json -- --data kvs-data"},
+              declare_grid_command, with_kinds<GridOptions>(surroundings)),
+      command("run",
+              {"FILE BOX [options]", "run one box of a configuration",
+               "--data --log --log-level --record --no-input", "examples/kvs.json 127.0.0.1:5001"},
+              declare_run, box_options),
+      command("check",
+              {"FILE [options]", "validate a configuration", "--master-ports", "examples/kvs.json"},
+              declare_check, with_kinds<CheckOptions>(surroundings)),
+      command("plan",
+              {"FILE [options]", "show a configuration as a table and a diagram", "--output",
+               "examples/kvs.json -o kvs.svg"},
+              declare_plan, with_kinds<PlanOptions>(surroundings)),
+  };
+}
+
+std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
   const auto doctor_options = [&surroundings](const CLI::App& doctor, RawDoctor& raw) {
     complete_node(doctor, surroundings.variable, raw.node);
     raw.kinds = surroundings.kinds;
@@ -94,30 +106,30 @@ std::vector<Command> commands_of_nodes(const Surroundings& surroundings) {
     return as_typed(options);
   };
   return {
-      command("node", "<id> <n> <master-port> [options]",
-              "run one node of a grid until SIGTERM or SIGINT", declare_node, node_options),
-      command("chat", "<id> <n> [options]", "run a node of a chatroom, and speak at it",
-              declare_chat, chat_options),
-      command("run", "FILE BOX [options]", "run one box of a configuration", declare_run,
-              box_options),
-      command("grid", "FILE [options] [-- options of run]",
-              "run all boxes of a configuration that belong to this machine", declare_grid_command,
-              with_kinds<GridOptions>(surroundings)),
-      command("watch", "[id...] [options]", "print what happens in running nodes", declare_watch,
-              watch_options),
-      command("top", "[id...] [options]", "show a running grid on one screen", declare_top,
-              with_feeds),
-      command("metrics", "[id...] [options]", "serve figures of running nodes to Prometheus",
+      command("watch",
+              {"[id...] [options]", "print the events of running nodes",
+               "--config --nodes --base-port --kind --json --for", "0 2 --kind session"},
+              declare_watch, watch_options),
+      command("top",
+              {"[id...] [options]", "show live statistics of a grid",
+               "--config --nodes --base-port --once", "--config examples/kvs.json"},
+              declare_top, with_feeds),
+      command("metrics",
+              {"[id...] [options]", "export metrics to Prometheus",
+               "--config --nodes --base-port --port", "--nodes 3 --port 9600"},
               declare_metrics, with_feeds),
-      command("doctor", "[options]", "find out why nodes do not see each other", declare_doctor,
-              doctor_options),
-      command("record", "[id...] [options]", "record what happens in running nodes", declare_record,
-              with_feeds),
+      command("doctor",
+              {"[options]", "diagnose why nodes do not connect",
+               "--config --nodes --base-port --json", "--nodes 3"},
+              declare_doctor, doctor_options),
+      command("record",
+              {"[id...] [options]", "record the events of running nodes",
+               "--config --nodes --base-port --output --seconds", "--seconds 10 -o run.ovr"},
+              declare_record, with_feeds),
   };
 }
 
-/// Those that simulate nodes, or read and write files.
-std::vector<Command> commands_of_files(const Surroundings& surroundings) {
+std::vector<Command> testing_commands(const Surroundings& surroundings) {
   const auto sim_options = [&surroundings](RawSim& raw) {
     raw.kinds = surroundings.kinds;
     raw.program = surroundings.program;
@@ -128,34 +140,80 @@ std::vector<Command> commands_of_files(const Surroundings& surroundings) {
     return replay_options_of(raw);
   };
   return {
-      command("sim", "[FILE] [options]", "run grids in the deterministic simulator", declare_sim,
-              sim_options),
-      command("check", "FILE [options]", "find the mistakes in a configuration", declare_check,
-              with_kinds<CheckOptions>(surroundings)),
-      command("plan", "FILE [options]", "show a configuration as a table and a picture",
-              declare_plan, with_kinds<PlanOptions>(surroundings)),
-      command("paxos-config", "F CLIENTS manual|script",
-              "print a configuration with replicas, clients and a controller", declare_paxos_config,
-              [](RawPaxosConfig& raw) { return paxos_config_of(raw); }),
-      command("paxos-compare", "FILE...", "find out whether the logs of replicas agree",
-              declare_paxos_compare, [](RawPaxosCompare& raw) { return paxos_compare_of(raw); }),
-      command("data", "DIR [options]", "look at what nodes have made durable", declare_data,
-              data_options_of),
-      command("show", "FILE...", "print what recordings tell", declare_show, as_typed<ShowOptions>),
-      command("draw", "FILE... [options]", "make a picture of recordings", declare_draw,
-              draw_options_of),
-      command("replay", "FILE [options]", "repeat a simulated node for a debugger", declare_replay,
-              replay_options),
-      command("linearizable", "FILE [options]", "decide whether clients saw one consistent store",
+      command("sim",
+              {"[FILE] [options]", "run grids in the deterministic simulator",
+               "--seeds --seconds --nodes --faults --record --trace",
+               "examples/kvs.json --seeds 1..20"},
+              declare_sim, sim_options),
+      command("replay",
+              {"FILE [options]", "replay one simulated node, for debugging", "--node --at",
+               "run.ovr --node 2"},
+              declare_replay, replay_options),
+      command("linearizable",
+              {"FILE [options]", "check a history for linearizability",
+               "--model --config --seconds --output", "history.edn -o violation.svg"},
               declare_linearizable, with_kinds<LinearizableOptions>(surroundings)),
+      command<BenchOptions>(
+          "bench", {"[figures] [options]", "run the benchmarks (ovid-bench)", "", "latency"},
+          [](CLI::App&, BenchOptions&) {}, as_typed<BenchOptions>),
   };
 }
 
-std::vector<Command> commands(const Surroundings& surroundings) {
-  std::vector<Command> all = commands_of_nodes(surroundings);
-  for (Command& each : commands_of_files(surroundings)) all.push_back(std::move(each));
-  return all;
+std::vector<Command> inspection_commands() {
+  return {
+      command("show", {"FILE...", "print recordings as text", "", "run.ovr"}, declare_show,
+              as_typed<ShowOptions>),
+      command("draw",
+              {"FILE... [options]", "draw recordings as a space-time diagram",
+               "--output --window --svg", "run.ovr -o run.html"},
+              declare_draw, draw_options_of),
+      command("data",
+              {"DIR [options]", "inspect, verify or compact a data directory",
+               "--verify --dump --compact", "ovid-data --verify"},
+              declare_data, data_options_of),
+  };
 }
+
+std::vector<Command> lab_commands(const Surroundings& surroundings) {
+  const auto node_options = [&surroundings](const CLI::App& node, RawNode& raw) {
+    complete_node(node, surroundings.variable, raw);
+    return node_options_of(raw, surroundings);
+  };
+  const auto chat_options = [&surroundings](const CLI::App& chat, RawNode& raw) {
+    complete_node(chat, surroundings.variable, raw);
+    return chat_options_of(raw, surroundings);
+  };
+  return {
+      command("node",
+              {"<id> <n> <master-port> [options]", "run one node of a grid until SIGTERM or SIGINT",
+               "--base-port --host --agent --data --log-level --record", "0 3 10000"},
+              declare_node, node_options),
+      command("chat",
+              {"<id> <n> [options]", "join a chatroom from the terminal",
+               "--base-port --host --peer", "0 2"},
+              declare_chat, chat_options),
+      command("paxos-config",
+              {"F CLIENTS manual|script", "generate a configuration for the Paxos lab", "",
+               "1 2 manual"},
+              declare_paxos_config, paxos_config_of),
+      command("paxos-compare", {"FILE...", "check that replica logs agree", "", "1.log 2.log"},
+              declare_paxos_compare, paxos_compare_of),
+  };
+}
+
+/// Every heading ends in "commands", by which completion and manual pages recognize it.
+std::vector<std::pair<std::string, std::vector<Command>>> command_groups(
+    const Surroundings& surroundings) {
+  return {{"Service commands", service_commands(surroundings)},
+          {"Monitoring commands", monitoring_commands(surroundings)},
+          {"Inspection commands", inspection_commands()},
+          {"Chat and lab commands", lab_commands(surroundings)},
+          {"Testing commands", testing_commands(surroundings)}};
+}
+
+constexpr Help kProgramHelp{"COMMAND [options]",
+                            "Ovid: build, simulate and run distributed services on ZeroMQ",
+                            "--help --version", "grid examples/kvs.json"};
 
 /// In the order in which the parser takes them: the last one first.
 std::vector<std::string> arguments_of(int argc, const char* const* argv) {
@@ -166,42 +224,34 @@ std::vector<std::string> arguments_of(int argc, const char* const* argv) {
   return arguments;
 }
 
-std::string usage_of(const Command& command, const std::string& program) {
-  return fmt::format("{0} {1} {2} (more: {0} {1} --help)", program, command.name, command.words);
-}
-
-/// Of a command line that begins with no command.
-Answer unknown(const std::string& word, const std::string& usage) {
-  if (word == "bench")
-    return usage_error("ovid", "the benchmark is another program, ovid-bench",
-                       "ovid-bench [figures] [options] (more: ovid-bench --help)");
-  return usage_error("ovid", "unknown command: " + word, usage);
-}
-
 }  // namespace
 
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings) {
   const std::string word = argc > 1 ? argv[1] : "";
-  CLI::App app("Ovid: a messaging layer for distributed systems, and a chatroom",
-               surroundings.program);
+  if (word == "bench" && argv[argc - 1] != std::string_view("--version"))
+    return BenchOptions{std::vector<std::string>(argv + 2, argv + argc)};
+  CLI::App app("", surroundings.program);
   app.require_subcommand(1);
-  app.set_version_flag("--version", "ovid " OVID_VERSION);
-  const std::vector<Command> all = commands(surroundings);
-  const Command* chosen = nullptr;
-  for (const Command& each : all) {
-    CLI::App* parser = app.add_subcommand(each.name, each.about);
-    parser->set_version_flag("--version", "ovid " OVID_VERSION);
-    each.declare(*parser);
-    if (each.name == word) chosen = &each;
-  }
-  if (!chosen && argc > 1 && !word.starts_with('-'))
-    return unknown(word, usage_of(all.front(), surroundings.program));
-  const std::string usage = usage_of(chosen ? *chosen : all.front(), surroundings.program);
+  add_help(app, kProgramHelp, "ovid " OVID_VERSION);
+  const auto groups = command_groups(surroundings);
+  std::map<std::string, const Command*> commands;
+  for (const auto& [heading, group] : groups)
+    for (const Command& each : group) {
+      CLI::App& parser = *app.add_subcommand(each.name)->group(heading);
+      each.declare(parser);
+      add_help(parser, each.help, "ovid " OVID_VERSION);
+      commands[each.name] = &each;
+    }
+  const bool is_known = commands.contains(word);
+  const std::string usage =
+      fmt::format("{0} {1} (more: {0} --help)", surroundings.program + (is_known ? " " + word : ""),
+                  (is_known ? commands.at(word)->help : kProgramHelp).arguments);
+  if (!is_known && argc > 1 && !word.starts_with('-'))
+    return usage_error("ovid", "unknown command: " + word, usage);
   try {
     app.parse(arguments_of(argc, argv));
     const CLI::App* parser = app.get_subcommands().front();
-    const auto is_parsed = [&](const Command& each) { return each.name == parser->get_name(); };
-    auto options = std::find_if(all.begin(), all.end(), is_parsed)->options(*parser);
+    auto options = commands.at(parser->get_name())->options(*parser);
     if (const auto* what = std::get_if<std::string>(&options))
       return usage_error("ovid", *what, usage);
     return std::get<Parsed>(std::move(options));

@@ -3,6 +3,7 @@
 
 #include <variant>
 
+#include "app/bench_command.hpp"
 #include "app/cli/answer.hpp"
 #include "app/cli/surroundings.hpp"
 #include "app/commands/config/check_command.hpp"
@@ -27,7 +28,7 @@ namespace ovid::app {
 using Parsed =
     std::variant<NodeOptions, SimOptions, DataOptions, ShowOptions, DrawOptions, ReplayOptions,
                  DoctorOptions, WatchOptions, TopOptions, RecordOptions, MetricsOptions,
-                 CheckOptions, PlanOptions, GridOptions, LinearizableOptions, Answer>;
+                 CheckOptions, PlanOptions, GridOptions, LinearizableOptions, BenchOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

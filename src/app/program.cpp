@@ -138,6 +138,7 @@ struct Serve {
 
   int operator()(const Answer& answer) const { return give(answer); }
   int operator()(const NodeOptions& options) const { return run(options); }
+  int operator()(const BenchOptions& options) const { run_bench(options); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
   int operator()(const DataOptions& options) const { return ended(run_data(options)); }
   int operator()(const ShowOptions& options) const { return ended(run_show(options)); }

@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/cli/arguments.hpp"
+#include "app/cli/help.hpp"
 #include "ovid/base/ids.hpp"
 
 namespace ovid::bench {
@@ -40,9 +40,21 @@ app::Take take_path(std::string& path, bool (*is)(const std::filesystem::path&),
   };
 }
 
+/// A repeated option extends the list: `--nodes 3 --nodes 8` means `--nodes 3,8`.
+app::Take take_lists(std::vector<int>& values, int max) {
+  return [&values, max](const std::string& called, const std::vector<std::string>& texts) {
+    values.clear();
+    for (const std::string& text : texts) {
+      std::vector<int> more;
+      app::take_integers(more, 1, max)(called, {text});
+      if (more != values) values.insert(values.end(), more.begin(), more.end());
+    }
+  };
+}
+
 void declare(CLI::App& command, Choice& choice) {
   const auto add_list = [&](const char* name, std::vector<int>& values, int max, const char* text) {
-    app::add(command, name, fmt::format("1..{},...", max), app::take_integers(values, 1, max), text)
+    app::add(command, name, fmt::format("1..{},...", max), take_lists(values, max), text)
         .shown_default(fmt::format("{}", fmt::join(values, ",")));
   };
   add_list("--nodes", choice.nodes, base::kNodesMax, "sizes of the grid");
@@ -85,20 +97,20 @@ void declare(CLI::App& command, Choice& choice) {
 std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
   Options options;
   std::vector<std::string> figures;
-  CLI::App command(
-      "measure the chatroom, and bare libzmq, plain TCP and NATS core (if nats-server is in PATH) "
-      "in "
-      "the same run",
-      "ovid-bench");
-  command.set_version_flag("--version", "ovid-bench " OVID_VERSION);
-  command
-      .add_option("figures", figures,
-                  "what to measure (default: everything); one, all: broadcasts of one node, of all "
-                  "nodes; watch: what listeners and recordings cost; service: requests to the "
-                  "key-value store; commits: replicated services")
-      ->check(CLI::IsMember(&kFigures));
+  CLI::App command("", "ovid-bench");
+  app::add_texts(
+      command, "figures", "NAME", figures,
+      "benchmarks to run (default: every one). one, all: broadcasts from one node or from all; "
+      "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
+      "services; also latency, start, crash, stop, idle, get, store");
+  command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");
+  app::add_help(command,
+                {"[figures] [options]",
+                 "benchmark Ovid against bare libzmq, plain TCP and, if installed, NATS and etcd",
+                 "--nodes --bytes --rounds --against --json", "one latency --nodes 3,8"},
+                "ovid-bench " OVID_VERSION);
   try {
     command.parse(argc, argv);
   } catch (const CLI::ParseError& stopped) {

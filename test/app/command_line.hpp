@@ -48,7 +48,7 @@ inline void expect_refused(const std::string& line, const std::string& what,
   EXPECT_TRUE(answer.text.ends_with('\n')) << answer.text;
   EXPECT_NE(answer.text.find(what), std::string::npos) << line << " -> " << answer.text;
   const bool is_command = !line.empty() && answer.text.find("unknown command") == std::string::npos;
-  const std::string command = is_command ? line.substr(0, line.find(' ')) : "node";
+  const std::string command = is_command ? line.substr(0, line.find(' ')) : "COMMAND";
   EXPECT_NE(answer.text.find("usage: ovid " + command + " "), std::string::npos) << answer.text;
 }
 

@@ -152,7 +152,7 @@ TEST(NodeOptions, AMasterPortAmongTheMeshPortsIsRefused) {
 }
 
 TEST(NodeOptions, HelpHasEveryOptionOfANodeWithItsUnit) {
-  const std::string help = answer_to("node --help").text;
+  const std::string help = answer_to("node --help-all").text;
   for (const char* option : {"--base-port", "--host", "--log-level", "--silence-ms", "--ping-ms",
                              "--hello-ms", "--retry-ms-max", "--mute-ms", "--connect-ms-max",
                              "--handshake-ms-max", "--unacked-mib-max", "MiB", "id", "master-port"})

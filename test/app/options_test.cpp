@@ -82,12 +82,9 @@ TEST(Options, TheCommandWatchListensToOneGrid) {
   expect_refused("watch --for ever", "--for ever is not a time such as 10s or 500ms");
 }
 
-TEST(Options, TheCommandBenchNamesTheOtherProgram) {
-  const Answer answer = answer_to("bench one --nodes 3");
-  EXPECT_EQ(answer.exit_code, 2);
-  EXPECT_EQ(answer.text,
-            "ovid: the benchmark is another program, ovid-bench; usage: ovid-bench [figures] "
-            "[options] (more: ovid-bench --help)\n");
+TEST(Options, TheCommandBenchPassesItsArgumentsOn) {
+  EXPECT_EQ(std::get<BenchOptions>(parsed("bench one --nodes 3")).arguments,
+            (std::vector<std::string>{"one", "--nodes", "3"}));
 }
 
 TEST(Options, AnErrorIsOneLineWhateverTheArgumentsContain) {

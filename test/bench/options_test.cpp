@@ -52,6 +52,7 @@ TEST(BenchOptions, EveryOptionSetsItsValue) {
                                    "--rounds", "6", "--pairs", "7", "--trials", "8", "--against",
                                    "/dev/null", "--sessions", "shared"});
   EXPECT_EQ(choice.nodes, (std::vector{10, 8}));
+  EXPECT_EQ(choice_of({"--nodes", "3,8", "--nodes", "16"}).nodes, (std::vector{3, 8, 16}));
   EXPECT_EQ(choice.bytes, std::vector{5});
   EXPECT_EQ(choice.deliveries, 1000);
   EXPECT_EQ(choice.rounds, 6);
@@ -72,7 +73,6 @@ TEST(BenchOptions, AWrongValueIsNamedAndRefused) {
   expect_refused({"one", "speed"}, "latency");  // the message lists the measurements that exist
   expect_refused({"--nodes", "3,0"}, "--nodes 3,0 is not a list of whole numbers in 1..1000");
   expect_refused({"--deliveries", "999"}, "1000..1099511627776");
-  expect_refused({"--nodes", "3,8", "--nodes", "16"}, "--nodes is given twice: 3,8 and 16");
   expect_refused({"--against", "/no/such/program"}, "/no/such/program");
   expect_refused({"--sessions", "mine"}, "--sessions mine is not one of own, shared");
   expect_refused({"--what"}, "--what");
@@ -88,7 +88,7 @@ TEST(BenchOptions, NumbersHaveOneSpelling) {
 }
 
 TEST(BenchOptions, HelpAndVersionAreAnsweredWithSuccess) {
-  const app::Answer help = answer_to({"--help"});
+  const app::Answer help = answer_to({"--help-all"});
   EXPECT_EQ(help.exit_code, 0);
   for (const char* part :
        {"Usage: ovid-bench", "figures", "--sessions", "--against", "--json", "NATS"})

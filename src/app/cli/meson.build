@@ -3,6 +3,7 @@ app_cli_files = files(
   'arguments.cpp',
   'console.cpp',
   'editing_console.cpp',
+  'help.cpp',
   'results.cpp',
   'surroundings.cpp',
 )
