@@ -1,6 +1,7 @@
 drivers_disk_files = files(
   'durable_log.cpp',
   'folder.cpp',
+  'mapped_write.cpp',
   'recordings.cpp',
   'tape.cpp',
   'worker.cpp',

@@ -12,6 +12,7 @@
 
 #include "core/base/little_endian.hpp"
 #include "core/record/format.hpp"
+#include "drivers/disk/mapped_write.hpp"
 
 namespace ovid::disk {
 namespace {
@@ -36,6 +37,11 @@ std::uint64_t word_of(const char* from) {
   return word;
 }
 
+[[noreturn]] void fail_mapped_write() {
+  errno = EIO;  // SIGBUS does not carry the cause
+  fail("write the recording (disk full, or file truncated)");
+}
+
 }  // namespace
 
 Tape::Tape(Descriptor file, std::size_t segments_max)
@@ -44,19 +50,20 @@ Tape::Tape(Descriptor file, std::size_t segments_max)
       memory_(map(file_.number(), bytes_max_)) {}
 
 Tape::~Tape() {
-  const bool is_last = end_ == reserved_ && end_ > 0;
-  if (is_last)
+  const bool can_shrink = !failed_ && end_ == reserved_ && end_ > 0 && try_mapped_write([this] {
     base::put(memory_ + begin_ + record::kSizeAt, static_cast<std::uint32_t>(at_ - begin_));
+  });
   munmap(memory_, bytes_max_);
-  if (is_last && ftruncate(file_.number(), static_cast<off_t>(at_)) != 0) {
+  if (can_shrink && ftruncate(file_.number(), static_cast<off_t>(at_)) != 0) {
     // The file stays longer than it need be.
   }
 }
 
 void Tape::begin_segment(std::string_view beginning) {
+  if (failed_) fail_mapped_write();
   const std::size_t begin = end_ == bytes_max_ ? 0 : end_;
   if (begin == reserved_) {
-    // A hole that is written through a mapping ends the process if the disk is full.
+    // Usually detects a full disk while the previous segment can still be closed.
     int error = EINTR;
     while (error == EINTR)
       error = posix_fallocate(file_.number(), static_cast<off_t>(begin), kSegmentBytes);
@@ -71,12 +78,15 @@ void Tape::begin_segment(std::string_view beginning) {
   // One call instead of a page fault for each 4 KiB. Older kernels refuse it, which does no harm.
   madvise(to, kSegmentBytes, MADV_POPULATE_WRITE);
 #endif
-  // What was there before is no segment any more.
-  publish(to + record::kNumberAt, std::uint64_t{0});
-  publish(to, word_of(beginning.data()));
-  beginning.copy(to + record::kHeaderAt, beginning.size(), record::kHeaderAt);
-  to[beginning.size()] = '\0';  // no entry yet
-  publish(to + record::kNumberAt, word_of(beginning.data() + record::kNumberAt));
+  failed_ = !try_mapped_write([&] {
+    // What was there before is no segment any more.
+    publish(to + record::kNumberAt, std::uint64_t{0});
+    publish(to, word_of(beginning.data()));
+    beginning.copy(to + record::kHeaderAt, beginning.size(), record::kHeaderAt);
+    to[beginning.size()] = '\0';  // no entry yet
+    publish(to + record::kNumberAt, word_of(beginning.data() + record::kNumberAt));
+  });
+  if (failed_) fail_mapped_write();
   begin_ = begin;
   at_ = begin + beginning.size();
   end_ = begin + kSegmentBytes;
@@ -94,11 +104,14 @@ void Tape::append_last(std::string_view entry) {
 bool Tape::put(std::string_view entry, std::size_t left) {
   if (at_ + entry.size() + left >= end_) return false;
   char* const to = memory_ + at_;
-  entry.copy(to + 1, entry.size(), 1);
-  to[entry.size()] = '\0';  // the end, for now
-  publish(to, entry.front());
-  at_ += entry.size();
-  return true;
+  const bool written = try_mapped_write([&] {
+    entry.copy(to + 1, entry.size(), 1);
+    to[entry.size()] = '\0';  // the end, for now
+    publish(to, entry.front());
+  });
+  if (written) at_ += entry.size();
+  failed_ = failed_ || !written;
+  return written;
 }
 
 }  // namespace ovid::disk

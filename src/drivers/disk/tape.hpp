@@ -25,9 +25,9 @@ class Tape {
   Tape& operator=(const Tape&) = delete;
 
   /// Begins a segment of kSegmentBytes, in place of the oldest if there are as many as may be.
-  /// Throws std::system_error if the disk is full.
+  /// Throws std::system_error if the disk is full, or if any write has failed.
   void begin_segment(std::string_view beginning);
-  /// False if the segment has no room for the entry, or none has begun.
+  /// False if the segment has no room for the entry, none has begun, or the write failed.
   bool append(std::string_view entry);
   /// There is always room for it, but not for two.
   void append_last(std::string_view entry);
@@ -44,6 +44,7 @@ class Tape {
   std::size_t begin_ = 0;     // of the present segment
   std::size_t at_ = 0;        // where its next entry goes
   std::size_t end_ = 0;       // of its space; 0: there is none yet
+  bool failed_ = false;       // a write through the mapping has failed
 };
 
 }  // namespace ovid::disk
