@@ -5,6 +5,7 @@
 
 #include "app/cli/arguments.hpp"
 #include "app/cli/surroundings.hpp"
+#include "drivers/disk/descriptor.hpp"
 
 namespace ovid::app {
 
@@ -26,8 +27,13 @@ std::string feed_in(const std::string& folder, const GridName& grid, int node);
 /// files.
 std::string feed_folder(const Environment& variable);
 /// Makes the folder of this endpoint, which only its user can enter; nothing for a port. Throws
-/// CannotStart if it cannot be made, or belongs to somebody else.
+/// CannotStart if it cannot be made, belongs to somebody else, or the socket path is too long.
+/// Subscribers call it too, so that no other user can create the directory while they wait.
 void make_feed_folder(const std::string& endpoint);
+/// The same for a publisher. Also throws if a process listens on the socket file, which libzmq
+/// would silently replace. Returns a lock against concurrent claims: hold it until the endpoint is
+/// bound.
+[[nodiscard]] disk::Descriptor claim_feed(const std::string& endpoint);
 
 /// What can be typed for `--feed`, and whether it is in a file.
 inline const Choices<bool> kFeeds{{"tcp", false}, {"ipc", true}};

@@ -38,7 +38,7 @@ std::unique_ptr<net::Feed> open_feed(zmq::context_t& context, base::NodeId self,
     // libzmq takes the number modulo 65536.
     if (port_of(options.endpoint).value_or(0) > kFeedPortMax)
       throw base::CannotStart(fmt::format("{} is no address", options.endpoint));
-    make_feed_folder(options.endpoint);
+    const disk::Descriptor lock = claim_feed(options.endpoint);
     return std::make_unique<net::Feed>(context, self, options.endpoint, chronicle);
   } catch (const std::exception& error) {  // also if there is no descriptor left
     if (options.chosen) throw;

@@ -29,7 +29,7 @@ struct FeedChoice {
 
 void declare_feeds(CLI::App& command, FeedChoice& choice);
 /// Sets what was not given from the environment variables of nodes, and reads the configuration if
-/// there is one. Stops the parsing if that cannot be used.
+/// there is one. Stops the parsing if that cannot be used. Throws as make_feed_folder does.
 void complete_feeds(const CLI::App& command, const Surroundings& surroundings, FeedChoice& choice);
 
 }  // namespace ovid::app
