@@ -5,6 +5,8 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
+#include "core/base/ip_address.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -27,6 +29,7 @@ std::optional<std::string> address_of(const std::string& host, int family) {
 }  // namespace
 
 std::optional<std::string> address_of(const std::string& host) {
+  if (base::is_ambiguous_ipv4(host)) return std::nullopt;
   if (auto ipv4 = address_of(host, AF_INET)) return ipv4;
   auto ipv6 = address_of(host, AF_INET6);
   const std::string prefix = kIpv4InIpv6;

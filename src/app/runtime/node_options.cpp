@@ -9,6 +9,7 @@
 #include <arpa/inet.h>
 #include <fmt/format.h>
 
+#include "core/base/ip_address.hpp"
 #include "core/base/numbers.hpp"
 #include "core/wire/body.hpp"
 #include "core/wire/hello.hpp"
@@ -90,8 +91,10 @@ bool is_address(const std::string& host) {
 
 Take take_address(std::string& host) {
   return [&host](const std::string& called, const std::vector<std::string>& texts) {
-    for (const std::string& text : texts)
+    for (const std::string& text : texts) {
       if (!is_address(text)) refuse(called, text, "is not an IPv4 address");
+      if (base::is_multicast_or_broadcast(text)) refuse(called, text, "is not a unicast address");
+    }
     take_text(host)(called, texts);
   };
 }
@@ -151,6 +154,8 @@ std::string complaint_about_peers(const RawNode& raw) {
       return fmt::format("--peer {} is not <id of a peer, 0..{}>=<IPv4 address>:<port, 1..{}>",
                          text, raw.nodes - 1, kPortMax);
     const auto& [id, address] = *peer;
+    if (base::is_multicast_or_broadcast(address.host))
+      return fmt::format("--peer {} is not a unicast address", text);
     const auto [first, is_new] = found.try_emplace(id, address, text);
     const net::Address& before = first->second.first;
     if (!is_new && (before.host != address.host || before.port != address.port))

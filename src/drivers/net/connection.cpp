@@ -121,6 +121,17 @@ int listen_at(const Address& address, int backlog, int number_min) {
   return tcp && listen(tcp.number(), backlog) == 0 ? tcp.release() : -1;
 }
 
+/// connect(2) on a datagram socket only looks up the route, and needs SO_BROADCAST for this kind.
+bool is_subnet_broadcast(const Address& address) {
+  const SocketAddress to(address);
+  const disk::Descriptor udp(socket(to.family(), SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  const auto connects = [&](int broadcast) {
+    setsockopt(udp.number(), SOL_SOCKET, SO_BROADCAST, &broadcast, sizeof broadcast);
+    return ::connect(udp.number(), to.data(), to.size()) == 0;
+  };
+  return !connects(0) && errno == EACCES && connects(1);
+}
+
 bool is_port_taken(const Address& address) {
   return !bind_at(address, 0) && errno == EADDRINUSE;
 }

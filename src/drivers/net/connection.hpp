@@ -37,6 +37,9 @@ void abort_connection(int socket);
 /// ZMQ_USE_FD; -1 with errno if that is not possible.
 int listen_at(const Address& address, int backlog, int number_min);
 
+/// True for the broadcast address of an attached subnet. Sends nothing.
+bool is_subnet_broadcast(const Address& address);
+
 /// True if some process listens there. False also if the port cannot be bound for another reason,
 /// which binding it will tell.
 bool is_port_taken(const Address& address);

@@ -31,6 +31,8 @@ zmq::context_t make_context() try {
 }
 
 void bind_or_throw(zmq::socket_t& socket, const Address& here, const char* purpose) {
+  if (is_subnet_broadcast(here))
+    throw base::CannotStart(fmt::format("{} host {} is not a unicast address", purpose, here.host));
   socket.set(zmq::sockopt::ipv6, here.is_ipv6());
   const std::string endpoint = "tcp://" + text_of(here);
   if (zmq_bind(socket.handle(), endpoint.c_str()) != 0) cannot_bind(here, purpose, zmq_errno());
