@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/ip_address.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "ovid/base/ids.hpp"
@@ -63,6 +64,9 @@ std::optional<Spelling> spelling_of(const Json& box, Complaints& complaints) {
     spelling.host = spelling.host.substr(1, spelling.host.size() - 2);
   }
   if (!is_written_right(spelling)) return complain(shown + " names no host", kExamples);
+  if (base::is_ambiguous_ipv4(spelling.host))
+    return complain(shown + " is not a valid IPv4 address",
+                    "four decimal numbers from 0 to 255 without leading zeros");
   return spelling;
 }
 
@@ -101,6 +105,10 @@ const BoxReader::Found* BoxReader::read(const Json& box, const std::string& agen
     complaints.add(box.line, "box",
                    fmt::format("this machine knows no host {}", base::shown(spelling->host)),
                    "an address, or a name that can be resolved");
+    return nullptr;
+  }
+  if (base::is_multicast_or_broadcast(*address)) {
+    complaints.add(box.line, "box", *address + " is not a unicast address", kExamples);
     return nullptr;
   }
   Found*& found = by_address_[{*address, spelling->port}];
