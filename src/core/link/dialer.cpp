@@ -84,8 +84,9 @@ void Dialer::refused() {
 }
 
 void Dialer::not_made(base::Time now, const Config& config) {
+  const bool timed_out = now - attempt_at_ >= limits(config).connect / 2;
   if (too_short(limits(config).connect, now, config)) count(connect_doublings_);
-  failed(Failure::NotMade);
+  failed(timed_out ? Failure::NotMade : Failure::Unreachable);
 }
 
 void Dialer::lost(base::Time now, const Config& config) {
@@ -126,6 +127,8 @@ std::string Dialer::failure() const {
       return "connecting, " + attempts;
     case Failure::Refused:
       return "refused, " + attempts;
+    case Failure::Unreachable:
+      return "unreachable, " + attempts;
     case Failure::NotMade:
       return "no connection in time, " + attempts;
     case Failure::NoHandshake:

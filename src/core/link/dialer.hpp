@@ -64,7 +64,7 @@ class Dialer {
   std::string failure() const;
 
  private:
-  enum class Failure : std::uint8_t { None, Refused, NotMade, NoHandshake, Lost };
+  enum class Failure : std::uint8_t { None, Refused, Unreachable, NotMade, NoHandshake, Lost };
   void failed(Failure why);
   bool too_short(base::Duration limit, base::Time now, const Config& config) const;
 

@@ -32,10 +32,6 @@ constexpr int kReconnectNever = 24 * 3600 * 1000;
 /// Connections may be pending when all nodes start at once. The kernel's own limit applies as well.
 constexpr int kBacklog = 1024;
 
-/// If an attempt fails later than this, the reason may be that the host does not exist: without an
-/// answer to ARP, the kernel gives up after three seconds (arp(7), mcast_solicit).
-constexpr milliseconds kRefusalMax{1000};
-
 /// The numbers of descriptors that peers need, and others but those of many clients.
 constexpr int kDescriptorsPerPeer = 8;
 constexpr int kDescriptorsBesides = 100;
@@ -298,12 +294,14 @@ bool Mesh::drop_own(base::NodeId id, int descriptor) {
 }
 
 /// libzmq reports that an attempt has failed, but not why: refused, reset, no route, no descriptor
-/// left. If a session may depend on it, the node makes a plain TCP connection to learn the reason.
+/// left. The node makes a plain TCP connection to learn the reason.
 void Mesh::judge_failure(link::Receiver& to, base::NodeId id) {
   Peer& peer = peers_[id.value];
   const auto took = Clock::now() - peer.attempt_at;
   if (took >= peer.connect_max) return over(to, id, Report::Unreachable);
-  if (!peer.met && took < kRefusalMax) return refused(to, id);
+  // Loopback is known to work after one refusal, which spares a large grid most probes.
+  if (!peer.met && peer.has_refused && peer.address.host.starts_with("127."))
+    return refused(to, id);
   switch (peer.probe.begin(peer.address)) {
     case Probe::Outcome::Pending:
       return epoll_.watch_writable(peer.probe.descriptor(), kProbe | id.value);
@@ -316,6 +314,7 @@ void Mesh::judge_failure(link::Receiver& to, base::NodeId id) {
 
 void Mesh::refused(link::Receiver& to, base::NodeId id) {
   peers_[id.value].met = false;
+  peers_[id.value].has_refused = true;
   over(to, id, Report::Refused);
 }
 

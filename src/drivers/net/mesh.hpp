@@ -100,10 +100,11 @@ class Mesh final : public link::Transport {
     Clock::time_point attempt_at;
     std::chrono::milliseconds connect_max{};  // of the attempt
     Attempt attempt = Attempt::None;
-    bool active = false;  // the monitor may have more to report of the attempt
-    bool full = false;    // refused a message; to be reported when writable again
-    bool met = false;     // a connection was made since the last refusal
-    Probe probe{};        // whether the port listens, after a failed attempt
+    bool active = false;       // the monitor may have more to report of the attempt
+    bool full = false;         // refused a message; to be reported when writable again
+    bool met = false;          // a connection was made since the last refusal
+    bool has_refused = false;  // at least once
+    Probe probe{};             // whether the port listens, after a failed attempt
   };
 
   void listen();
