@@ -45,14 +45,14 @@ std::vector<std::string> last_lines(const std::string& text) {
 
 void Channel::say(std::int64_t value) const {
   if (::send(descriptor(), &value, sizeof value, MSG_NOSIGNAL) != sizeof value)
-    fail("a measured process has ended");
+    fail("a measured process exited");
 }
 
 std::int64_t Channel::hear() const {
-  if (!has_word(kPatience)) throw BenchError("a measured process does not answer");
+  if (!has_word(kPatience)) throw BenchError("a measured process is not responding");
   std::int64_t value = 0;
   if (::recv(descriptor(), &value, sizeof value, 0) != sizeof value)
-    throw BenchError("a measured process has ended");
+    throw BenchError("a measured process exited");
   return value;
 }
 
@@ -107,8 +107,8 @@ std::int64_t hear(const Child& from, const std::vector<Child>& group) {
   while (!from.channel().has_word(kGlance)) {
     for (const Child& each : group)
       if (const auto how = each.ended())
-        throw BenchError(fmt::format("a measured process has ended: {}", *how));
-    if (Clock::now() > end) throw BenchError("a measured process does not answer");
+        throw BenchError(fmt::format("a measured process exited: {}", *how));
+    if (Clock::now() > end) throw BenchError("a measured process is not responding");
   }
   try {
     return from.channel().hear();

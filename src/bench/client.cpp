@@ -48,9 +48,9 @@ std::string Client::hear() {
       return answer;
     }
     searched = heard_.size();
-    if (!ready(descriptor(), POLLIN)) throw BenchError("a node says nothing");
+    if (!ready(descriptor(), POLLIN)) throw BenchError("timed out waiting for a node");
     const ssize_t got = recv(descriptor(), piece.data(), piece.size(), 0);
-    if (got <= 0) throw BenchError("a node has ended" + node_->why_gone());
+    if (got <= 0) throw BenchError("a node exited" + node_->why_gone());
     heard_.append(piece.data(), static_cast<std::size_t>(got));
   }
 }
@@ -58,7 +58,7 @@ std::string Client::hear() {
 std::size_t Client::write_some(std::string_view bytes) const {
   const std::size_t before = bytes.size();
   if (!send_some(connection_, bytes))
-    throw BenchError("a node ended while commands were sent to it" + node_->why_gone());
+    throw BenchError("a node exited while commands were sent to it" + node_->why_gone());
   return before - bytes.size();
 }
 

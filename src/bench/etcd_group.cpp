@@ -137,7 +137,7 @@ class EtcdMember {
   std::unique_ptr<Call> next() {
     void* tag = nullptr;
     bool ok = false;
-    if (!queue_.Next(&tag, &ok)) throw BenchError("gRPC has ended");
+    if (!queue_.Next(&tag, &ok)) throw BenchError("gRPC has shut down");
     return std::unique_ptr<Call>(static_cast<Call*>(tag));
   }
   /// Whether it is up and leads (StatusResponse: 1 header, with 2 member_id; 4 leader).

@@ -10,7 +10,7 @@
 namespace ovid::bench {
 
 Folder::Folder(const std::string& in) : path_(in + "/ovid-bench-XXXXXX") {
-  if (!mkdtemp(path_.data())) throw BenchError("cannot make a folder in " + in);
+  if (!mkdtemp(path_.data())) throw BenchError("cannot create a directory in " + in);
 }
 
 Folder::~Folder() {

@@ -90,7 +90,7 @@ void Grid::check_all() const {
     const Place& place = nodes_[static_cast<std::size_t>(node)];
     for (const Child& process : place.process)
       if (const auto how = place.crashed ? std::nullopt : process.ended())
-        throw BenchError(fmt::format("node {} has ended: {}", node, *how));
+        throw BenchError(fmt::format("node {} exited: {}", node, *how));
   }
 }
 

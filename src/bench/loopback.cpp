@@ -66,7 +66,7 @@ int free_ports(int count) {
       all = static_cast<bool>(bound_to(port));
     if (all) return first;
   }
-  throw BenchError(fmt::format("no {} neighbouring free ports", count));
+  throw BenchError(fmt::format("no {} consecutive free ports", count));
 }
 
 Descriptor listen_on(int port) {
@@ -96,7 +96,7 @@ Descriptor connect_to(int port, const Child& process) {
   for (;;) {
     if (Descriptor tcp = connect_to(port)) return tcp;
     if (const auto how = process.ended())
-      throw BenchError(fmt::format("the process for port {} has ended: {}", port, *how));
+      throw BenchError(fmt::format("the process for port {} exited: {}", port, *how));
     if (Clock::now() > end) throw BenchError(fmt::format("no process listens on port {}", port));
     std::this_thread::sleep_for(kRetry);
   }

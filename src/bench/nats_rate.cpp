@@ -88,7 +88,7 @@ class NatsClient final : public Member {
   }
 
   [[noreturn]] static void fail() {
-    throw BenchError("nats-server has ended a connection, as it does when a client is too slow");
+    throw BenchError("nats-server closed a connection, as it does when a client is too slow");
   }
 
   const Descriptor connection_;

@@ -57,8 +57,8 @@ void declare(CLI::App& command, Choice& choice) {
     app::add(command, name, fmt::format("1..{},...", max), take_lists(values, max), text)
         .shown_default(fmt::format("{}", fmt::join(values, ",")));
   };
-  add_list("--nodes", choice.nodes, base::kNodesMax, "sizes of the grid");
-  add_list("--bytes", choice.bytes, kBytesMax, "sizes of a record's text in a broadcast");
+  add_list("--nodes", choice.nodes, base::kNodesMax, "grid sizes");
+  add_list("--bytes", choice.bytes, kBytesMax, "broadcast payload sizes");
   app::add(command, "--deliveries", fmt::format("{}..{}", kDeliveriesMin, kDeliveriesMax),
            app::take_integer(choice.deliveries, kDeliveriesMin, kDeliveriesMax),
            "deliveries in a round of broadcasts; fewer if a log would exceed 128 MiB")
@@ -66,7 +66,7 @@ void declare(CLI::App& command, Choice& choice) {
   app::add_integer(command, "--rounds", choice.rounds, 1, 10000,
                    "rounds of broadcasts, of `get` and of restarts");
   app::add_integer(command, "--pairs", choice.pairs, 1, 10000,
-                   "pairs of latency runs, and turns of the store");
+                   "pairs of latency runs, and rounds of `store`");
   app::add_integer(command, "--trials", choice.trials, 1, 10000, "number of crashes and of stops");
   app::add(
       command, "--seconds", fmt::format("1..{}", kSecondsMax),
@@ -80,16 +80,16 @@ void declare(CLI::App& command, Choice& choice) {
   app::add(command, "--sessions", "own|shared",
            app::take_choice(choice.sessions, app::Choices<Sessions>{{"own", Sessions::Own},
                                                                     {"shared", Sessions::Shared}}),
-           "a session of its own for each process, as masters start nodes, or one for all; Linux "
-           "divides the processors between sessions")
+           "one session per process, as lab masters use, or one for all; Linux shares the CPU "
+           "between sessions first")
       .shown_default("own");
   app::add(command, "--data", "DIR",
-           take_path(choice.folder, std::filesystem::is_directory, "is no folder"),
-           "the folder where durable values are written and removed again")
+           take_path(choice.folder, std::filesystem::is_directory, "is not a directory"),
+           "directory for temporary stores")
       .shown_default(choice.folder);
   app::add(command, "--against", "FILE",
            take_path(choice.against, std::filesystem::exists, "does not exist"),
-           "another `ovid` program, whose broadcasts are measured in turn with this one");
+           "another ovid executable to compare broadcast rates with");
 }
 
 }  // namespace

@@ -173,7 +173,7 @@ PaxosGroup::PaxosGroup(std::string folder, Replicated what, const CommitPlan& pl
 
 Commits PaxosGroup::commits() const {
   const Commits commits = hear_commits(processes_);
-  if (const auto how = leader_->ended()) throw BenchError("the leader has ended: " + *how);
+  if (const auto how = leader_->ended()) throw BenchError("the leader exited: " + *how);
   return commits;
 }
 

@@ -85,7 +85,7 @@ class FanOut final : public Member {
     });
   }
 
-  [[noreturn]] static void fail() { throw BenchError("a connection of plain TCP has ended"); }
+  [[noreturn]] static void fail() { throw BenchError("a plain TCP connection was closed"); }
 
   const Part part_;
   const Descriptor listener_;

@@ -35,14 +35,14 @@ double transaction_us(const std::string& program, const std::string& folder, Ses
   Client& coordinator = grid.client(0);
   const auto end = Clock::now() + kPatience;
   while (answer_to(coordinator, "settled") != "settled 0,1,2") {
-    if (Clock::now() > end) throw BenchError("three processes have not found each other");
+    if (Clock::now() > end) throw BenchError("timed out waiting for the three nodes to connect");
     std::this_thread::sleep_for(kBetween);
   }
   std::vector<double> times;
   for (int i = 0; i < kBefore + kTransactions; ++i) {
     const auto began = Clock::now();
     const std::string answer = answer_to(coordinator, fmt::format("add song{} url", i));
-    if (answer != "ack commit") throw BenchError("a transaction was answered by " + answer);
+    if (answer != "ack commit") throw BenchError("unexpected reply to a transaction: " + answer);
     if (i >= kBefore) times.push_back(Seconds(Clock::now() - began).count());
   }
   return 1e6 * median(times);

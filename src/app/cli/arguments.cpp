@@ -41,7 +41,7 @@ template <typename Integer>
 Take take_any_integer(Integer& value, Integer min, Integer max) {
   return take(
       value, [=](const std::string& text) { return base::read_integer(text, min, max); },
-      fmt::format("is not a whole number in {}..{}", min, max));
+      fmt::format("is not an integer in {}..{}", min, max));
 }
 
 }  // namespace
@@ -76,7 +76,7 @@ Take take_real(double& value, double min, double max) {
 Take take_integers(std::vector<int>& values, int min, int max) {
   return take(
       values, [=](const std::string& text) { return base::read_integers(text, min, max); },
-      fmt::format("is not a list of whole numbers in {}..{}, separated by commas", min, max));
+      fmt::format("is not a list of integers in {}..{}, separated by commas", min, max));
 }
 
 Take take_text(std::string& value) {

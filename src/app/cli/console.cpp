@@ -59,7 +59,7 @@ std::optional<std::string> PlainConsole::read_line() {
           if (!line.empty()) lines_.emplace_back(line);
           return true;
         },
-        [this] { print("a line was longer than 1 MiB and was left out\n"); });
+        [this] { print("skipped a line longer than 1 MiB\n"); });
   }
   if (lines_.empty()) return std::nullopt;
   std::string line = std::move(lines_.front());

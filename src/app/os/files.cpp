@@ -19,7 +19,7 @@ std::string read_file(const std::string& path, std::string& bytes, std::size_t b
   char chunk[1 << 16];
   while (const std::size_t size = std::fread(chunk, 1, sizeof chunk, file.get())) {
     bytes.append(chunk, size);
-    if (bytes.size() > bytes_max) return fmt::format("it has more than {} MiB", bytes_max >> 20);
+    if (bytes.size() > bytes_max) return fmt::format("larger than {} MiB", bytes_max >> 20);
   }
   return std::ferror(file.get()) ? std::strerror(errno) : "";
 }

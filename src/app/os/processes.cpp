@@ -110,10 +110,9 @@ std::string text_of(const net::PortTaken& taken) {
   const std::string holder = holder_of(taken.address);
   if (holder.empty()) return taken.what();
   const net::Address mesh{taken.address.host, taken.address.port - kFeedAbove};
-  return fmt::format("{} by {}{}", taken.what(), holder,
-                     holder_of(mesh) == holder
-                         ? ", perhaps for its feed; then it can do without (--no-feed)"
-                         : "");
+  return fmt::format(
+      "{} by {}{}", taken.what(), holder,
+      holder_of(mesh) == holder ? ", perhaps for its feed, which --no-feed disables" : "");
 }
 
 std::string holder_of(const net::Address& address) {

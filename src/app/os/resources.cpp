@@ -104,8 +104,8 @@ void try_threads() {
   for (const pthread_t thread : threads) pthread_join(thread, nullptr);
   pthread_attr_destroy(&attributes);
   if (error != 0)
-    throw base::CannotStart(fmt::format("a node needs {} threads besides its first, got {}: {}",
-                                        kThreads, threads.size(), std::strerror(error)));
+    throw base::CannotStart(fmt::format("a node needs {} additional threads, got {}: {}", kThreads,
+                                        threads.size(), std::strerror(error)));
 }
 
 /// Whether so much memory can be allocated now.

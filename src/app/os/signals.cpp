@@ -80,7 +80,7 @@ Signals::Signals() {
     if (handler_of(signal) == SIG_IGN) std::signal(signal, SIG_DFL);
   descriptor_ = disk::Descriptor(signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK));
   if (!descriptor_)
-    throw base::CannotStart(fmt::format("no descriptor for signals: {}", std::strerror(errno)));
+    throw base::CannotStart(fmt::format("cannot create a signalfd: {}", std::strerror(errno)));
 }
 
 bool Signals::end_node(observe::Stream& stream) {

@@ -35,7 +35,8 @@ struct LogWriter::Queue {
    public:
     Event() : descriptor_(eventfd(0, EFD_CLOEXEC)) {
       if (!descriptor_)
-        throw base::CannotStart(fmt::format("no descriptor for the log: {}", std::strerror(errno)));
+        throw base::CannotStart(
+            fmt::format("cannot create an eventfd for the log: {}", std::strerror(errno)));
     }
 
     void set() const { eventfd_write(descriptor_.number(), 1); }
@@ -158,7 +159,7 @@ LogWriter::LogWriter(int descriptor, LogFormat format, base::NodeId self)
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   pthread_attr_destroy(&attributes);
   if (error != 0)
-    throw base::CannotStart(fmt::format("no thread for the log: {}", std::strerror(error)));
+    throw base::CannotStart(fmt::format("cannot start the log thread: {}", std::strerror(error)));
 }
 
 LogWriter::~LogWriter() {

@@ -24,7 +24,7 @@ class Mailbox {
 
   /// Throws CannotStart if there is no descriptor left.
   Mailbox() : descriptor_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-    if (!descriptor_) throw base::CannotStart("no descriptor for the terminal");
+    if (!descriptor_) throw base::CannotStart("cannot create an eventfd for the terminal");
   }
 
   /// `bytes`: of the texts in it.

@@ -37,14 +37,14 @@ std::unique_ptr<net::Feed> open_feed(zmq::context_t& context, base::NodeId self,
   try {
     // libzmq takes the number modulo 65536.
     if (port_of(options.endpoint).value_or(0) > kFeedPortMax)
-      throw base::CannotStart(fmt::format("{} is no address", options.endpoint));
+      throw base::CannotStart(fmt::format("{} is not a valid address", options.endpoint));
     const disk::Descriptor lock = claim_feed(options.endpoint);
     return std::make_unique<net::Feed>(context, self, options.endpoint, chronicle);
   } catch (const std::exception& error) {  // also if there is no descriptor left
     if (options.chosen) throw;
-    stream.tell(observe::OptionRemark{
-        fmt::format("no feed: {}{}; --feed-port chooses another port, --no-feed none", error.what(),
-                    holder_at(options.endpoint))});
+    stream.tell(observe::OptionRemark{fmt::format(
+        "no feed: {}{}; use --feed-port to choose a port, or --no-feed to disable the feed",
+        error.what(), holder_at(options.endpoint))});
     return nullptr;
   }
 }

@@ -52,19 +52,18 @@ struct Wait {
 };
 constexpr std::array<Wait, 6> kWaits{{
     {"--silence-ms", &RawNode::silence_ms, 20, 60000, &link::Config::silence,
-     "a peer from which nothing was received for so many ms is down"},
+     "failure timeout: a peer that is silent for this long is considered down"},
     {"--hello-ms", &RawNode::hello_ms, 1, 10000, &link::Config::hello,
-     "ms until a connected peer that does not answer is greeted again; doubles each time, up to 8 "
-     "times the value"},
+     "hello retransmission interval; backs off to 8 times this value"},
     {"--retry-ms-max", &RawNode::retry_ms_max, 1, 60000, &link::Config::retry_max,
-     "longest pause in ms between two attempts to connect to an absent peer"},
+     "maximum delay between connection attempts"},
     {"--mute-ms", &RawNode::mute_ms, 10, 60000, &link::Config::mute,
-     "ms until a connection on which a peer does not answer is closed and made again; doubles each "
-     "time, up to 8 times the value"},
+     "hello timeout: reconnect if a connected peer does not reply; backs off to 8 times this "
+     "value"},
     {"--connect-ms-max", &RawNode::connect_ms_max, 10, 60000, &link::Config::connect_max,
-     "ms until an attempt to connect is given up"},
+     "connect timeout"},
     {"--handshake-ms-max", &RawNode::handshake_ms_max, 10, 60000, &link::Config::handshake_max,
-     "ms until a connection without a ZMTP handshake is closed"},
+     "ZMTP handshake timeout"},
 }};
 
 /// The defaults for a grid with so many nodes on this machine.
@@ -79,7 +78,8 @@ Take take_grid(std::string& grid) {
     for (const std::string& text : texts)
       if (!wire::is_grid_name(text))
         refuse(called, text,
-               fmt::format("is not 0 to {} of A-Z a-z 0-9 . _ -", wire::kGridNameBytesMax));
+               fmt::format("is not 0 to {} characters from A-Z a-z 0-9 . _ -",
+                           wire::kGridNameBytesMax));
     take_text(grid)(called, texts);
   };
 }
@@ -120,14 +120,14 @@ void declare_arguments(CLI::App& node, RawNode& raw) {
   add(node, "id", "0..n-1", take_integer(raw.id, 0, base::kNodesMax - 1), "this node's id")
       .required();
   add(node, "n", fmt::format("1..{}", base::kNodesMax), take_integer(raw.nodes, 1, base::kNodesMax),
-      "size of the grid")
+      "number of nodes in the grid")
       .required();
   add(node, "master-port", fmt::format("{}..{}", kMasterPortMin, kPortMax),
-      take_integer(raw.master_port, kMasterPortMin, kPortMax), "TCP port for clients' text lines")
+      take_integer(raw.master_port, kMasterPortMin, kPortMax), "TCP port for clients")
       .required();
   declare_grid(node, raw);
   add(node, "--master-host", "ADDRESS", take_address(raw.master_host),
-      "IPv4 address to listen on for clients, whatever --host is: a client needs no password")
+      "IPv4 address to listen on for clients, independent of --host; clients are not authenticated")
       .shown_default(raw.master_host);
 }
 
@@ -181,7 +181,7 @@ std::string complaint(const RawNode& raw, const Surroundings& surroundings) {
   const auto given = ephemeral_part({raw.base_port, last}, surroundings);
   if (given && !raw.ephemeral_ok)
     return fmt::format(
-        "--base-port {}: ports {}..{} touch the ephemeral ports {}..{}, where a connection to an "
+        "--base-port {}: ports {}..{} overlap the ephemeral ports {}..{}, where a connection to an "
         "absent peer can end up connected to itself; {}; --ephemeral-ok accepts them",
         raw.base_port, raw.base_port, last, surroundings.ephemeral.first,
         surroundings.ephemeral.last, how_to_reserve(*given, surroundings));
@@ -189,7 +189,7 @@ std::string complaint(const RawNode& raw, const Surroundings& surroundings) {
     return fmt::format("master-port {} is one of the mesh ports {}..{}", raw.master_port,
                        raw.base_port, last);
   if (raw.feed.port > 0 && (raw.feed.none || raw.feed.in_file))
-    return fmt::format("--feed-port {} and {} exclude each other", raw.feed.port,
+    return fmt::format("--feed-port {} and {} are mutually exclusive", raw.feed.port,
                        raw.feed.none ? "no feed" : "--feed ipc");
   if (raw.nodes_here > raw.nodes)
     return fmt::format("--nodes-here {} is more than the grid's {}", raw.nodes_here, raw.nodes);
@@ -230,33 +230,31 @@ void declare_grid(CLI::App& command, RawNode& raw) {
   add_integer(command, "--base-port", raw.base_port, kPortMin, kPortMax,
               "node i listens for its peers on base-port + i (or OVID_BASE_PORT)");
   add(command, "--host", "ADDRESS", take_address(raw.host),
-      "IPv4 address to listen on for peers and to find them at")
+      "IPv4 address of this node and, unless --peer is given, of its peers")
       .shown_default(raw.host);
   add(
       command, "--peer", "ID=ADDRESS:PORT",
       [&raw](const std::string&, const std::vector<std::string>& texts) { raw.peers = texts; },
-      "address of a peer that is not at host:base-port + id, for example behind a relay; once for "
-      "each such peer");
+      "address of a peer that is not at host:base-port + id, for example behind a relay; "
+      "repeatable");
   add_flag(command, "--ephemeral-ok", raw.ephemeral_ok,
-           "accept ports that the kernel gives to outgoing connections (or OVID_EPHEMERAL_OK=1)");
+           "allow ports in the kernel's ephemeral range (or OVID_EPHEMERAL_OK=1)");
   add(command, "--grid", "NAME", take_grid(raw.grid),
-      fmt::format("name of the grid; nodes of other grids are not peers. 0 to {} of A-Z a-z 0-9 "
-                  ". _ - (or OVID_GRID)",
+      fmt::format("name of the grid; nodes of other grids are not peers. 0 to {} characters from "
+                  "A-Z a-z 0-9 . _ - (or OVID_GRID)",
                   wire::kGridNameBytesMax));
 }
 
 void declare_node(CLI::App& node, RawNode& raw) {
   declare_chatroom(node, raw);
   add(node, "--agent", "chatroom|echo|three-phase-commit|paxos", take_choice(raw.agent, kAgents),
-      "what the node does; echo answers each line with the number of lines that it has ever "
-      "answered; three-phase-commit replicates a playlist (docs/three-phase-commit.md); paxos is "
-      "a chat with one order (docs/paxos.md); all but the chatroom need --data")
+      "agent to host; echo: a durable request counter; three-phase-commit: a replicated playlist; "
+      "paxos: a totally ordered chat; all but chatroom require --data")
       .shown_default("chatroom");
-  add_text(node, "--data", "DIR", raw.data,
-           "folder for what agents make durable: node i keeps its store in DIR/i");
+  add_text(node, "--data", "DIR", raw.data, "data directory; node i keeps its store in DIR/i");
   add(node, "--answers", "lines|length", take_choice(raw.answers, kAnswers),
-      "how clients get answers: as lines, or as <length>-<text> (or OVID_DIALECT, the year of the "
-      "lab's master: 2016, 2017, 2018, 2019)")
+      "reply framing: lines, or <length>-<text> (or OVID_DIALECT, the year of the lab's master: "
+      "2016, 2017, 2018, 2019)")
       .shown_default("lines");
 }
 
@@ -267,41 +265,37 @@ void declare_chatroom(CLI::App& node, RawNode& raw) {
 
 void declare_running(CLI::App& node, RawNode& raw) {
   add(node, "--log-level", "trace|debug|info|warning|error",
-      take_choice(raw.log.severity, kSeverities),
-      "the lowest severity that is logged to standard error; trace: every message and every line")
+      take_choice(raw.log.severity, kSeverities), "minimum severity logged to standard error")
       .shown_default("info");
   add(node, "--log-format", "text|json", take_choice(raw.log.format, kLogFormats),
-      "the log as text or as one JSON object a line (or OVID_LOG_FORMAT)")
+      "plain text, or one JSON object per line (or OVID_LOG_FORMAT)")
       .shown_default("text");
   add_text(node, "--record", "FILE", raw.recording.file,
-           "record what happens in this file, up to the last moment even if the node is killed; "
-           "ovid draw makes a picture of it (or OVID_RECORD_DIR=DIR: a new file in DIR for each "
-           "process)");
+           "record events to FILE, for ovid show and ovid draw (or OVID_RECORD_DIR=DIR: a new file "
+           "in DIR for each process)");
   add_integer(node, "--record-mb", raw.record_mb, 1, 65536,
-              "MiB that a recording may take; then the oldest part is replaced");
+              "maximum recording size in MiB; the oldest events are overwritten");
   add(node, "--feed", "tcp|ipc", take_choice(raw.feed.in_file, kFeeds),
-      "where programs can listen to the node's events: a port of 127.0.0.1, or a socket file that "
-      "only this user can open")
+      "event feed transport: a TCP port on 127.0.0.1, or a Unix socket private to this user")
       .shown_default("tcp");
   add_integer(node, "--feed-port", raw.feed.port, 0, kPortMax,
-              "that port; 0: 1000 above the node's mesh port, if it is free");
+              "event feed port; 0: mesh port + 1000, if it is free");
   add_flag(node, "--no-feed", raw.feed.none, "do not publish events (or OVID_NO_FEED=1)");
   for (const Wait& wait : kWaits)
     add_integer(
         node, wait.name, raw.*wait.value, wait.min, wait.max,
         fmt::format("{}; the default grows with the grid: {} ms for 100 nodes, {} ms for 1000",
                     wait.text, ms_of(wait, 100), ms_of(wait, 1000)));
+  add_integer(node, "--nodes-here", raw.nodes_here, 0, base::kNodesMax,
+              "number of nodes on this machine, which scales the default timeouts; 0: all");
   add_integer(
-      node, "--nodes-here", raw.nodes_here, 0, base::kNodesMax,
-      "how many of the grid's nodes run on this machine; fewer allow shorter waits; 0: all");
-  add_integer(node, "--silence-ms-max", raw.silence_ms_max, 0, 60000,
-              "up to so many ms the silence limit of a peer grows by itself on a path that has "
-              "long round trips or loses packets, at least silence-ms; 0: 3000, but silence-ms if "
-              "--host is a loopback address and there is no --peer");
+      node, "--silence-ms-max", raw.silence_ms_max, 0, 60000,
+      "upper bound of the adaptive failure timeout on slow or lossy links, at least silence-ms; 0: "
+      "3000, but silence-ms if --host is a loopback address and there is no --peer");
   add_integer(node, "--ping-ms", raw.ping_ms, 0, 30000,
-              "ms between two pings to a peer, at most half of silence-ms; 0: half of it");
+              "heartbeat interval, at most half of silence-ms; 0: half of it");
   add_integer(node, "--unacked-mib-max", raw.unacked_mib_max, 1, 65536,
-              "MiB of unacknowledged records per peer at which clients' lines are no longer read");
+              "stop reading client requests once a peer has this many MiB unacknowledged");
 }
 
 void declare_chat(CLI::App& chat, RawNode& raw) {
@@ -378,11 +372,11 @@ std::variant<NodeOptions, std::string> node_options_of(const RawNode& raw,
                   [&](const auto& peer) { return is_ephemeral(peer.second.port); });
   const PortRange door{raw.master_port, raw.master_port};
   if (const auto shared = ephemeral_part(door, surroundings); shared && !raw.ephemeral_ok)
-    options.remarks.push_back(fmt::format(
-        "master port {} is one of the ephemeral ports {}..{}: while no node listens there, any "
-        "program's connection can take it; {}",
-        raw.master_port, surroundings.ephemeral.first, surroundings.ephemeral.last,
-        how_to_reserve(*shared, surroundings)));
+    options.remarks.push_back(
+        fmt::format("master port {} is one of the ephemeral ports {}..{}: while no node listens "
+                    "there, any program's connection can take it; {}",
+                    raw.master_port, surroundings.ephemeral.first, surroundings.ephemeral.last,
+                    how_to_reserve(*shared, surroundings)));
   return options;
 }
 

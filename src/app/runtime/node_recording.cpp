@@ -84,7 +84,7 @@ bool NodeRecording::begin_segment(const observe::Stamp& first) {
     tape_->append_last(encoder_.encode_closed());
     tape_.reset();
     chronicle_.give(*this, observe::Kinds::of<observe::NodeFailed>());  // none costs anything now
-    tell_(fmt::format("recording {} ends here: {}", path_, error.what()));
+    tell_(fmt::format("recording {} stopped: {}", path_, error.what()));
     return false;
   }
 }

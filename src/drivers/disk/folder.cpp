@@ -22,7 +22,7 @@ constexpr mode_t kLockMode = 0666;
 
 Descriptor open_folder(const std::string& path) {
   Descriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (folder.number() < 0) fail("open the folder " + path);
+  if (folder.number() < 0) fail("open the directory " + path);
   return folder;
 }
 
@@ -39,10 +39,10 @@ void make_folder(const std::string& path) {
   if (access(path.c_str(), F_OK) == 0) return;
   if (mkdir(path.c_str(), kFolderMode) != 0) {
     if (errno == EEXIST) return;
-    fail("make the folder " + path);
+    fail("create the directory " + path);
   }
   const std::string parent = parent_of(path);
-  if (fsync(open_folder(parent).number()) != 0) fail("sync the folder " + parent);
+  if (fsync(open_folder(parent).number()) != 0) fail("sync the directory " + parent);
 }
 
 /// `name` is relative to the folder, and `path` is for people.
@@ -102,7 +102,7 @@ std::optional<pid_t> Folder::lock(Access access) {
   if (fcntl(lock_.number(), F_SETLK, &wanted) == 0) return std::nullopt;
   if (errno != EACCES && errno != EAGAIN) fail(fmt::format("lock {}/{}", path_, kLockName));
   if (fcntl(lock_.number(), F_GETLK, &wanted) != 0)
-    fail(fmt::format("ask who has locked {}/{}", path_, kLockName));
+    fail(fmt::format("query the lock on {}/{}", path_, kLockName));
   if (wanted.l_type == F_UNLCK) return lock(access);  // it has just ended
   return std::max(wanted.l_pid, 0);
 }
@@ -110,11 +110,11 @@ std::optional<pid_t> Folder::lock(Access access) {
 std::vector<std::string> Folder::names() const {
   std::vector<std::string> names;
   const std::unique_ptr<DIR, CloseFolder> folder(opendir(path_.c_str()));
-  if (!folder) fail("read the folder " + path_);
+  if (!folder) fail("read the directory " + path_);
   for (errno = 0; const dirent* each = readdir(folder.get()); errno = 0)
     if (each->d_name != std::string_view(kLockName) && each->d_name[0] != '.')
       names.emplace_back(each->d_name);
-  if (errno != 0) fail("read the folder " + path_);
+  if (errno != 0) fail("read the directory " + path_);
   std::sort(names.begin(), names.end());
   return names;
 }
@@ -135,7 +135,7 @@ FileBytes read_file(const std::string& path) {
 
 std::string in_use(const std::string& path, pid_t process) {
   return process > 0 ? fmt::format("{} is in use by process {}", path, process)
-                     : fmt::format("{} is in use by a process of another container", path);
+                     : fmt::format("{} is in use by a process in another container", path);
 }
 
 }  // namespace ovid::disk

@@ -20,7 +20,7 @@ constexpr mode_t kRecordingMode = 0666;  // less the umask
 /// system also ends that for processes that are killed.
 int make(const std::string& path) {
   const int file = open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, kRecordingMode);
-  if (file < 0 && errno != EEXIST) fail("make the recording " + path);
+  if (file < 0 && errno != EEXIST) fail("create the recording " + path);
   // Waits at most for somebody who is trying it out. Without it, a living process looks crashed.
   while (file >= 0 && flock(file, LOCK_EX) != 0 && errno == EINTR) continue;
   return file;
@@ -50,7 +50,7 @@ Recording make_recording(const std::string& path) {
   const mode_t type = type_of(path);
   if (type != 0 && type != S_IFREG) {
     errno = type == S_IFDIR ? EISDIR : EINVAL;
-    fail("make the recording " + path);
+    fail("create the recording " + path);
   }
   // The old file is not made empty, because another node may have mapped it.
   for (;;) {

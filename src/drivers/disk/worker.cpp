@@ -14,7 +14,7 @@ namespace {
 
 Descriptor make_event() {
   Descriptor event(eventfd(0, EFD_CLOEXEC));
-  if (event.number() < 0) fail("make an eventfd for the store");
+  if (event.number() < 0) fail("create an eventfd for the store");
   return event;
 }
 

@@ -78,7 +78,7 @@ std::string endpoint_of(int descriptor) {
 
 std::string why_not(const std::string& endpoint, int error) {
   if (error == EADDRINUSE) return endpoint + " is taken";
-  if (error == EINVAL) return endpoint + " is no address";
+  if (error == EINVAL) return endpoint + " is not a valid address";
   return fmt::format("{}: {}", endpoint, zmq_strerror(error));
 }
 

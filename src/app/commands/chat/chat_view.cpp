@@ -15,10 +15,10 @@ namespace {
 
 constexpr const char* kCommands =
     "What you type is sent to all nodes, except:\n"
-    "/who    who is here, and since when\n"
-    "/alive  the same as numbers\n"
-    "/log    what was said since you came\n"
-    "/quit   leave; so do Ctrl-D and Ctrl-C\n"
+    "/who    list the nodes and when they joined\n"
+    "/alive  list the ids of connected nodes\n"
+    "/log    show the messages since you joined\n"
+    "/quit   leave (also Ctrl-D or Ctrl-C)\n"
     "A line that begins with // is sent with one slash.\n";
 
 std::string time_of(std::chrono::system_clock::time_point at) {
@@ -28,18 +28,18 @@ std::string time_of(std::chrono::system_clock::time_point at) {
 const char* reason_of(base::EndCause cause) {
   switch (cause) {
     case base::EndCause::Refused:
-      return "its process has ended";
+      return "process exited";
     case base::EndCause::Silent:
-      return "it does not answer";
+      return "not responding";
     case base::EndCause::NewIncarnation:
-      return "it was started again";
+      return "restarted";
     case base::EndCause::PeerLeft:
-      return "it has lost this node";
+      return "it closed the session";
     case base::EndCause::Gap:
     case base::EndCause::QueueFull:
       return "it is too slow";
     case base::EndCause::Unheard:
-      return "it does not hear this node";
+      return "it receives nothing from this node";
   }
   return "?";
 }
@@ -62,7 +62,7 @@ std::string complaint(const Settled& text) {
   std::string line;
   if (!text.absent.empty()) line = "not delivered to " + list_of(text.absent);
   if (!text.unsure.empty())
-    line += (line.empty() ? "" : ", ") + ("perhaps not delivered to " + list_of(text.unsure));
+    line += (line.empty() ? "" : ", ") + ("possibly not delivered to " + list_of(text.unsure));
   return line.empty() ? line : fmt::format("{}: {}", line, base::shown(text.text));
 }
 
@@ -75,7 +75,7 @@ ChatView::ChatView(base::NodeId self, int nodes)
 
 std::string ChatView::welcome() const {
   return fmt::format(
-      "You are node {} of {}. Type a text and press Enter to send it to all, or /help.\n",
+      "You are node {} of {}. Type a message and press Enter to send it to everyone, or /help.\n",
       self_.value, nodes_.size());
 }
 
@@ -92,7 +92,7 @@ std::string ChatView::show(const TimedNews& timed) {
   return std::visit(base::Match{
                         [&](const Came& came) {
                           nodes_[came.who.value] = {true, at};
-                          return fmt::format("{} node {} came\n", time_of(at), came.who.value);
+                          return fmt::format("{} node {} joined\n", time_of(at), came.who.value);
                         },
                         [&](const Left& left) {
                           nodes_[left.who.value] = {false, at, left.cause};
@@ -127,7 +127,7 @@ std::string ChatView::answer(std::string_view command) const {
   if (command == "/log") {
     std::string all;
     for (const std::string& line : log_) all += line;
-    return all.empty() ? "nothing was said yet\n" : all;
+    return all.empty() ? "no messages yet\n" : all;
   }
   if (command == "/help") return kCommands;
   return fmt::format("unknown command: {}\n{}", base::shown(command), kCommands);
@@ -144,8 +144,8 @@ std::string ChatView::missing() const {
     if (!nodes_[id].here && !nodes_[id].since)
       ids.push_back(base::NodeId{static_cast<std::uint16_t>(id)});
   if (ids.empty()) return "";
-  return fmt::format("not here yet: {}. If {}, \"ovid doctor\" says why you do not see {}",
-                     list_of(ids), ids.size() == 1 ? "it runs" : "they run",
+  return fmt::format("not here yet: {}. If {}, \"ovid doctor\" explains why you cannot see {}",
+                     list_of(ids), ids.size() == 1 ? "it is running" : "they are running",
                      ids.size() == 1 ? "it" : "them");
 }
 
@@ -157,9 +157,9 @@ std::string ChatView::who() const {
     if (who == self_)
       text += fmt::format("{}\n", name_of(who));
     else if (!node.since)
-      text += fmt::format("{} was not here yet\n", id);
+      text += fmt::format("{} has not joined yet\n", id);
     else if (node.here)
-      text += fmt::format("{} is here since {}\n", id, time_of(*node.since));
+      text += fmt::format("{} joined at {}\n", id, time_of(*node.since));
     else
       text += fmt::format("{} left at {}: {}\n", id, time_of(*node.since), reason_of(node.cause));
   }

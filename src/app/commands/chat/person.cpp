@@ -52,7 +52,7 @@ bool Person::show_news() {
     }
   }
   if (taken.lost > 0) {
-    text += fmt::format("{} news were lost, because nobody read them in time\n", taken.lost);
+    text += fmt::format("{} notifications dropped: the output was not read in time\n", taken.lost);
     unsettled_.clear();  // it may have been about them
     unheard_ = 0;
   }

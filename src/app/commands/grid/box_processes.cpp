@@ -120,7 +120,7 @@ void BoxProcesses::bury(std::size_t box) {
     over_ = true;  // its person has left
   } else {
     const std::string text =
-        fmt::format("{} has ended: {}{}\n", ended.name, how, again ? "; it is started again" : "");
+        fmt::format("{} exited: {}{}\n", ended.name, how, again ? "; restarting" : "");
     edits_ ? console_->print(text) : print_error(text);
   }
   if (again) start(box);
@@ -134,7 +134,7 @@ void BoxProcesses::bury(std::size_t box) {
 void BoxProcesses::obey(std::string_view line) {
   if (line.starts_with('/') && !line.starts_with("//")) return command(line.substr(1));
   if (line.starts_with('/')) line.remove_prefix(1);
-  if (!terminal_) return console_->print("nobody here talks to a person\n");
+  if (!terminal_) return console_->print("no local box has an interactive agent\n");
   Box& box = boxes_[*terminal_];
   if (box.controls && line == "exit") {
     over_ = true;
@@ -143,7 +143,7 @@ void BoxProcesses::obey(std::string_view line) {
   if (box.controls && (line.starts_with("start ") || line.starts_with("kill ")))
     return command(line);
   if (!box.process.runs() || !box.process.type(line))
-    console_->print(fmt::format("{} does not read that\n", box.name));
+    console_->print(fmt::format("{} is not reading input\n", box.name));
 }
 
 void BoxProcesses::command(std::string_view line) {
@@ -153,22 +153,22 @@ void BoxProcesses::command(std::string_view line) {
   const bool is_known = verb == "start" || verb == "restart" || verb == "kill" || verb == "to";
   if (!is_known) {
     return console_->print(
-        "/up            what runs\n"
-        "/kill BOX      end a box as a crash would; its port is enough\n"
-        "/start BOX     start it again; if a number follows, with this share of lost messages\n"
-        "/restart BOX   both\n"
-        "/to BOX        what is typed goes there from now on; a second / at the beginning of a\n"
-        "               line is left out\n");
+        "/up            list the boxes and their state\n"
+        "/kill BOX      kill a box with SIGKILL; BOX is its address or port\n"
+        "/start BOX     start a box; an optional number sets its message loss rate\n"
+        "/restart BOX   kill a box and start it again\n"
+        "/to BOX        send further input to this box\n"
+        "A line that begins with // is sent with one slash.\n");
   }
   const auto found = std::find_if(boxes_.begin(), boxes_.end(), [name = name](const Box& each) {
     return each.name == name || (!name.empty() && each.name.ends_with(fmt::format(":{}", name)));
   });
   if (found == boxes_.end())
-    return console_->print(fmt::format("there is no box {} here\n{}", name, overview()));
+    return console_->print(fmt::format("unknown box {}\n{}", name, overview()));
   const auto box = static_cast<std::size_t>(found - boxes_.begin());
   if (found->process.ends_within({})) read_last_words(box);  // nobody has noticed its end yet
   if (verb == "to") {
-    if (!found->reads) return console_->print(found->name + " talks to nobody\n");
+    if (!found->reads) return console_->print(found->name + " has no interactive agent\n");
     terminal_ = box;
     return;
   }
@@ -179,7 +179,7 @@ void BoxProcesses::command(std::string_view line) {
     read_last_words(box);
   }
   if (verb == "kill") return;
-  if (found->process.runs()) return console_->print(found->name + " runs already\n");
+  if (found->process.runs()) return console_->print(found->name + " is already running\n");
   start(box, loss.empty() ? std::vector<std::string>()
                           : std::vector<std::string>{"--loss", std::string(loss)});
 }
@@ -188,8 +188,8 @@ std::string BoxProcesses::overview() const {
   std::string text;
   for (const Box& each : boxes_) {
     const bool is_terminal = terminal_ && &boxes_[*terminal_] == &each;
-    text += fmt::format("{} {}{}\n", each.name, each.process.runs() ? "runs" : "does not run",
-                        is_terminal ? ", and gets what is typed" : "");
+    text += fmt::format("{} {}{}\n", each.name, each.process.runs() ? "is running" : "is stopped",
+                        is_terminal ? " and receives input" : "");
   }
   return text;
 }

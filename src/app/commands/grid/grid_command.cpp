@@ -48,7 +48,7 @@ int check_masters(const GridOptions& options, const config::Configuration& grid,
     if (here.contains(grid.boxes[i].host))
       ports.push_back(options.master_port + static_cast<int>(i));
   if (!ports.empty() && ports.back() > kMasterPortMax) {
-    print_error(fmt::format("ovid: --masters {}: the last box would listen at {}\n",
+    print_error(fmt::format("ovid: --masters {}: the last box would need port {}\n",
                             options.master_port, ports.back()));
     return 2;
   }
@@ -60,15 +60,12 @@ int check_masters(const GridOptions& options, const config::Configuration& grid,
 }  // namespace
 
 void declare_grid_command(CLI::App& grid, GridOptions& options) {
-  add_text(grid, "file", "FILE", options.file, "a configuration").required();
-  add_text(
-      grid, "--terminal", "BOX", options.terminal,
-      "what is typed goes to this box; the default is the first whose agents talk to a person");
-  add_integer(
-      grid, "--masters", options.master_port, 0, kMasterPortMax,
-      "the first box listens there for a master of the labs, the next one at the next port, "
-      "and so on; 0: none");
-  add_flag(grid, "--restart", options.restart, "start boxes again that end by themselves");
+  add_text(grid, "file", "FILE", options.file, "configuration file").required();
+  add_text(grid, "--terminal", "BOX", options.terminal,
+           "box that receives standard input (default: the first with an interactive agent)");
+  add_integer(grid, "--masters", options.master_port, 0, kMasterPortMax,
+              "box i listens for a lab master on this port + i; 0: disabled");
+  add_flag(grid, "--restart", options.restart, "restart boxes that exit");
   add_texts(grid, "options", "OPTIONS", options.run_options,
             "options for each box, after --: see ovid run");
 }
@@ -81,7 +78,7 @@ int run_grid(const GridOptions& options) {
   if (!options.terminal.empty()) {
     wanted = find_box(grid, options.terminal);
     if (!wanted) {
-      print_error(fmt::format("ovid: {} has no box {}; there are {}\n", options.file,
+      print_error(fmt::format("ovid: {} has no box {}; expected one of {}\n", options.file,
                               options.terminal, names_of_boxes(grid)));
       return 2;
     }

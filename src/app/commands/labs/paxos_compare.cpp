@@ -22,7 +22,7 @@ struct Agreed {
 }  // namespace
 
 void declare_paxos_compare(CLI::App& command, RawPaxosCompare& raw) {
-  add_texts(command, "file", "FILE", raw.files, "logs that replicas have written").required();
+  add_texts(command, "file", "FILE", raw.files, "replica log files").required();
 }
 
 std::variant<Answer, std::string> paxos_compare_of(const RawPaxosCompare& raw) {

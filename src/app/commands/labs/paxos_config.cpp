@@ -44,13 +44,13 @@ std::string agent(int id, const char* type, int port, const std::string& attribu
 
 void declare_paxos_config(CLI::App& command, RawPaxosConfig& raw) {
   add(command, "failures", "F", take_integer(raw.failures, 0, kFailuresMax),
-      "replicas that may be lost; there are 2 F + 1")
+      "failures to tolerate; the group has 2F + 1 replicas")
       .required();
   add(command, "clients", "CLIENTS", take_integer(raw.clients, 1, kClientsMax), "number of clients")
       .required();
   add(command, "mode", "manual|script",
       take_choice(raw.mode, Choices<std::string>{{"manual", "manual"}, {"script", "script"}}),
-      "who writes texts: the controller, or each client")
+      "source of messages: the controller (manual) or each client (script)")
       .required();
 }
 
@@ -59,12 +59,11 @@ std::variant<Answer, std::string> paxos_config_of(const RawPaxosConfig& raw) {
   const std::vector<int> clients = numbers(kFirstClient, raw.clients);
   std::vector<std::string> agents;
   for (const int id : replicas)
-    agents.push_back(
-        agent(id, "paxos_replica", paxos::Controller::kReplicaPorts + id,
-              fmt::format("\"myid\": {0}, \"replicas\": {1}, \"clients\": {2}, \"output\": "
-                          "\"tmp/replica_{0}.output\"",
-                          id, replicas, clients),
-              routes(replicas, 1) + ", " + routes(clients, 1)));
+    agents.push_back(agent(id, "paxos_replica", paxos::Controller::kReplicaPorts + id,
+                           fmt::format("\"myid\": {0}, \"replicas\": {1}, \"clients\": {2}, "
+                                       "\"output\": \"tmp/replica_{0}.output\"",
+                                       id, replicas, clients),
+                           routes(replicas, 1) + ", " + routes(clients, 1)));
   for (const int id : clients)
     agents.push_back(agent(
         id, "paxos_client", paxos::Controller::kClientPorts + id,

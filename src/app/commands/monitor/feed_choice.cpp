@@ -34,22 +34,24 @@ void declare_feeds(CLI::App& command, FeedChoice& choice) {
                                   const std::vector<std::string>& texts) {
     for (const std::string& text : texts) {
       const auto id = base::read_integer(text, 0, base::kNodesMax - 1);
-      if (!id) refuse(called, text, fmt::format("is not a node's id, 0..{}", base::kNodesMax - 1));
+      if (!id) refuse(called, text, fmt::format("is not a node id, 0..{}", base::kNodesMax - 1));
       choice.ids.push_back(*id);
     }
   };
   add(command, "id", fmt::format("0..{}", base::kNodesMax - 1), take_ids,
-      "the nodes to listen to; none: all")
+      "nodes to subscribe to (default: all)")
       .takes(0, base::kNodesMax);
-  add_integer(command, "--nodes", choice.nodes, 1, base::kNodesMax, "size of the grid, or more");
+  add_integer(command, "--nodes", choice.nodes, 1, base::kNodesMax,
+              "number of nodes, or an upper bound");
   add_integer(command, "--base-port", choice.grid.base_port, kPortMin, kPortMax,
-              "as the nodes were told (or OVID_BASE_PORT)");
-  add(command, "--feed", "tcp|ipc", take_choice(choice.in_files, kFeeds), "as the nodes were told")
+              "base port of the grid (or OVID_BASE_PORT)");
+  add(command, "--feed", "tcp|ipc", take_choice(choice.in_files, kFeeds),
+      "feed transport of the nodes")
       .shown_default("tcp");
   add_text(command, "--grid", "NAME", choice.grid.name,
-           "as the nodes were told (or OVID_GRID); matters for --feed ipc only");
+           "grid name (or OVID_GRID); used only with --feed ipc");
   add_text(command, "--config", "FILE", choice.file,
-           "the nodes are the boxes of this configuration, in the order of their names");
+           "subscribe to the boxes of this configuration; node ids follow the order of box names");
 }
 
 void complete_feeds(const CLI::App& command, const Surroundings& surroundings, FeedChoice& choice) {

@@ -10,7 +10,7 @@ void FeedNews::tell(const net::FeedListener::Change& change) {
   if (change.there) seen_.insert(change.node);
   if (!change.there && !all_exist_ && !seen_.contains(change.node)) {
     if (--missing_ == 0 && seen_.empty())
-      print_error("ovid: no node publishes its events here; waiting for one\n");
+      print_error("ovid: no event feed found; waiting for a node\n");
     return;
   }
   print_error(fmt::format("ovid: node {}: {}\n", change.node.value,

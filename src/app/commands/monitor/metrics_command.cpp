@@ -27,7 +27,7 @@ namespace ovid::app {
 void declare_metrics(CLI::App& metrics, MetricsOptions& options) {
   declare_feeds(metrics, options.feeds);
   add_integer(metrics, "--port", options.port, 1, 65535,
-              "where Prometheus collects them: http://127.0.0.1:PORT/metrics");
+              "port of the scrape endpoint: http://127.0.0.1:PORT/metrics");
 }
 
 #ifdef OVID_HAS_PROMETHEUS
@@ -77,10 +77,9 @@ class Shared : public prometheus::Collectable {
       news.tell(each);
     }
     if (metrics_.per_node_only() && !was_per_node_only)
-      print_error(
-          fmt::format("ovid: more than {} series: from now on one for each node, without "
-                      "peers and reasons\n",
-                      feed::Metrics::kSeriesMax));
+      print_error(fmt::format(
+          "ovid: more than {} series: aggregating per node, without the peer and reason labels\n",
+          feed::Metrics::kSeriesMax));
   }
 
   std::vector<prometheus::MetricFamily> Collect() const override {

@@ -34,7 +34,7 @@ int print_once(net::FeedListener& listener) {
   const Clock::time_point end = Clock::now() + kOnceMax;
   while ((overview.nodes() == 0 || !overview.complete()) && Clock::now() < end)
     update(listener, overview, 50ms);
-  if (overview.nodes() == 0) throw base::CannotStart("no node publishes its figures");
+  if (overview.nodes() == 0) throw base::CannotStart("no node is publishing statistics");
   print_result(overview.head({}) + '\n');
   for (const auto& row : overview.rows({})) print_result(row.text + '\n');
   return 0;
@@ -44,7 +44,7 @@ int print_once(net::FeedListener& listener) {
 
 void declare_top(CLI::App& top, TopOptions& options) {
   declare_feeds(top, options.feeds);
-  add_flag(top, "--once", options.once, "print one table and end; needs no terminal");
+  add_flag(top, "--once", options.once, "print one table and exit; needs no terminal");
 }
 
 int run_top(const TopOptions& options) {

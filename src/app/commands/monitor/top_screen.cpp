@@ -27,19 +27,19 @@ constexpr int kLinesBelow = 10;
 
 const std::vector<std::string> kHelp{
     "up, down, k, j   select a node; its links are shown below",
-    "s, S             sort by the next column, or by the one before",
-    "/                show only rows that contain a text; Enter ends it",
+    "s, S             sort by the next or previous column",
+    "/                filter rows by a string; Enter confirms",
     "q                quit",
     "?                close this help",
     "",
     "links            to each node: + in a session, ~ connecting, - down, . itself",
-    "out/s, in/s      messages of agents per second, to and from all peers",
+    "out/s, in/s      agent messages per second, to and from all peers",
     "Bout, Bin        bytes per second",
     "rtt              longest round trip to a peer in ms",
-    "queue            messages that wait for a connection",
-    "unack            messages that are not acknowledged, with those",
-    "lost             messages whose fate is unknown, because their session has ended",
-    "drop             messages that were not valid, or for nodes that were not up",
+    "queue            messages queued for sending",
+    "unack            unacknowledged messages, including queued ones",
+    "lost             messages in doubt: unacknowledged when their session ended",
+    "drop             invalid messages, and messages to nodes that were down",
 };
 
 void print(int line, const std::string& text, attr_t how = A_NORMAL) {

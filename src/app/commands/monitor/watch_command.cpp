@@ -40,7 +40,7 @@ Take take_kinds(std::vector<std::string>& kinds) {
     for (const std::string& text : texts)
       if (feed::kinds_of(text) == observe::Kinds())
         refuse(called, text,
-               fmt::format("is not the beginning of any of {}", fmt::join(feed::topics(), ", ")));
+               fmt::format("is not a prefix of any of {}", fmt::join(feed::topics(), ", ")));
     kinds = texts;
   };
 }
@@ -58,7 +58,7 @@ Take take_time(milliseconds& time) {
       const bool in_ms = text.ends_with("ms");
       const std::size_t unit = in_ms ? 2 : text.ends_with('s') ? 1 : 0;
       const auto value = base::read_real(text.substr(0, text.size() - unit), 0, 1e9);
-      if (!value) refuse(called, text, "is not a time such as 10s or 500ms");
+      if (!value) refuse(called, text, "is not a duration such as 10s or 500ms");
       time = milliseconds(static_cast<std::int64_t>(*value * (in_ms ? 1 : 1000)));
     }
   };
@@ -155,17 +155,18 @@ std::vector<std::string> subscriptions_of(const WatchOptions& options) {
 void declare_watch(CLI::App& watch, WatchOptions& options) {
   declare_feeds(watch, options.feeds);
   add(watch, "--kind", "NAME", take_kinds(options.kinds),
-      "only events whose kind begins so; once for each; default: all but text_of_record and "
-      "figures");
+      "only event kinds with this prefix; repeatable (default: all but text_of_record and "
+      "figures_*)");
   add(watch, "--peer", "ID", take_peer(options.peer), "only events about this peer");
-  add_text(watch, "--text", "TEXT", options.text, "only lines that contain this");
-  add_flag(watch, "--json", options.json, "print one JSON object a line");
+  add_text(watch, "--text", "TEXT", options.text, "only lines containing TEXT");
+  add_flag(watch, "--json", options.json, "print one JSON object per line");
   add(watch, "--color", "auto|always|never", take_choice(options.colors, kColors),
       "auto: on a terminal, unless NO_COLOR is set")
       .shown_default("auto");
-  add(watch, "--for", "TIME", take_time(options.longest), "end after this time, for example 10s");
+  add(watch, "--for", "TIME", take_time(options.longest),
+      "exit after this duration, for example 10s");
   add_integer(watch, "--count", options.count, 0, 1'000'000'000,
-              "end after so many events; 0: do not");
+              "exit after this many events; 0: no limit");
 }
 
 void complete_watch(const CLI::App& watch, const Surroundings& surroundings,
