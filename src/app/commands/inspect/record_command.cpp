@@ -106,8 +106,8 @@ int run_record(const RecordOptions& options) {
   zmq::context_t context = net::make_context();
   std::signal(SIGINT, note_signal);
   std::signal(SIGTERM, note_signal);
-  Collection collection(options.output, options.feeds.nodes);
   net::FeedListener listener(context, options.feeds.endpoints(), subscriptions());
+  Collection collection(options.output, options.feeds.nodes);
   const Clock::time_point began = Clock::now();
   const auto is_over = [&] {
     const std::chrono::duration<double> passed = Clock::now() - began;

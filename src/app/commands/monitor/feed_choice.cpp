@@ -26,6 +26,7 @@ std::map<base::NodeId, std::string> FeedChoice::endpoints() const {
   };
   for (const int id : ids) add(id);
   for (int id = 0; ids.empty() && id < nodes; ++id) add(id);
+  for (const auto& [node, endpoint] : endpoints) make_feed_folder(endpoint);
   return endpoints;
 }
 
@@ -62,15 +63,13 @@ void complete_feeds(const CLI::App& command, const Surroundings& surroundings, F
     take_integer(choice.grid.base_port, kPortMin, kPortMax)(kBasePort, {text});
   if (is_open(command, "--grid")) choice.grid.name = variable("OVID_GRID");
   choice.folder = feed_folder(variable);
-  if (!choice.file.empty()) {
-    const auto file = read_configuration(choice.file, surroundings.kinds);
-    if (std::holds_alternative<Unusable>(file)) refuse("--config", choice.file, "cannot be used");
-    const auto& grid = std::get<config::Configuration>(file);
-    choice.nodes = static_cast<int>(grid.boxes.size());
-    choice.grid.name = box::grid_name(grid);
-    choice.in_files = true;
-  }
-  for (const auto& [node, endpoint] : choice.endpoints()) make_feed_folder(endpoint);
+  if (choice.file.empty()) return;
+  const auto file = read_configuration(choice.file, surroundings.kinds);
+  if (std::holds_alternative<Unusable>(file)) refuse("--config", choice.file, "cannot be used");
+  const auto& grid = std::get<config::Configuration>(file);
+  choice.nodes = static_cast<int>(grid.boxes.size());
+  choice.grid.name = box::grid_name(grid);
+  choice.in_files = true;
 }
 
 }  // namespace ovid::app

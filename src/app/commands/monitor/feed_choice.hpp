@@ -24,12 +24,13 @@ struct FeedChoice {
   std::string folder{};   ///< for those files
   std::string file{};     ///< a configuration, whose boxes are the nodes; empty: none
 
+  /// Creates and validates the directory of socket files; throws as make_feed_folder does.
   std::map<base::NodeId, std::string> endpoints() const;
 };
 
 void declare_feeds(CLI::App& command, FeedChoice& choice);
 /// Sets what was not given from the environment variables of nodes, and reads the configuration if
-/// there is one. Stops the parsing if that cannot be used. Throws as make_feed_folder does.
+/// there is one. Stops the parsing if that cannot be used.
 void complete_feeds(const CLI::App& command, const Surroundings& surroundings, FeedChoice& choice);
 
 }  // namespace ovid::app
