@@ -15,7 +15,7 @@ std::string shown(ChatView& view, const News& news) {
 
 TEST(ChatView, ShowsWhoSaidWhat) {
   ChatView view(kMe, 3);
-  EXPECT_EQ(view.answer("/log"), "nothing was said yet\n");
+  EXPECT_EQ(view.answer("/log"), "no messages yet\n");
   EXPECT_EQ(shown(view, Said{base::NodeId{2}, "hello"}), "2: hello\n");
   EXPECT_EQ(shown(view, Said{kMe, "hi"}), "1 (you): hi\n");
   const std::string log = view.answer("/log");
@@ -35,7 +35,7 @@ TEST(ChatView, SaysWhoHasNotGotAText) {
   EXPECT_EQ(shown(view, Settled{"hi"}), "");
   EXPECT_EQ(shown(view, Settled{"hi", {a, b}, {}}), "not delivered to 0, 2: hi\n");
   EXPECT_EQ(shown(view, Settled{"hi", {a}, {c}}),
-            "not delivered to 0, perhaps not delivered to 3: hi\n");
+            "not delivered to 0, possibly not delivered to 3: hi\n");
 }
 
 TEST(ChatView, ShortensLongListsOfNodes) {
@@ -49,10 +49,11 @@ TEST(ChatView, ShortensLongListsOfNodes) {
 TEST(ChatView, SaysWhomItMissesAndWhatExplainsIt) {
   ChatView view(kMe, 3);
   EXPECT_EQ(shown(view, Missed{}),
-            "not here yet: 0, 2. If they run, \"ovid doctor\" says why you do not see them\n");
+            "not here yet: 0, 2. If they are running, \"ovid doctor\" explains why you cannot see "
+            "them\n");
   shown(view, Came{base::NodeId{0}});
   EXPECT_EQ(shown(view, Missed{}),
-            "not here yet: 2. If it runs, \"ovid doctor\" says why you do not see it\n");
+            "not here yet: 2. If it is running, \"ovid doctor\" explains why you cannot see it\n");
   shown(view, Came{base::NodeId{2}});
   shown(view, Left{base::NodeId{2}, base::EndCause::Refused});
   EXPECT_EQ(shown(view, Missed{}), "") << "that it left has been said";
@@ -61,13 +62,13 @@ TEST(ChatView, SaysWhomItMissesAndWhatExplainsIt) {
 TEST(ChatView, KnowsWhoIsHere) {
   ChatView view(kMe, 3);
   EXPECT_EQ(view.answer("/alive"), "alive 1\n");
-  EXPECT_EQ(view.answer("/who"), "0 was not here yet\n1 (you)\n2 was not here yet\n");
-  EXPECT_EQ(shown(view, Came{base::NodeId{0}}), "node 0 came\n");
+  EXPECT_EQ(view.answer("/who"), "0 has not joined yet\n1 (you)\n2 has not joined yet\n");
+  EXPECT_EQ(shown(view, Came{base::NodeId{0}}), "node 0 joined\n");
   EXPECT_FALSE(view.everybody_is_here());
   shown(view, Came{base::NodeId{2}});
   EXPECT_TRUE(view.everybody_is_here());
   EXPECT_EQ(shown(view, Left{base::NodeId{2}, base::EndCause::Refused}),
-            "node 2 left: its process has ended\n");
+            "node 2 left: process exited\n");
   EXPECT_EQ(view.answer("/alive"), "alive 0,1\n");
   EXPECT_NE(view.answer("/who").find("\n2 left at "), std::string::npos) << view.answer("/who");
 }

@@ -28,7 +28,7 @@ TEST(EphemeralPorts, ThatAreReservedAreNotEphemeral) {
   expect_refused("node 0 3 10000", "--base-port 3000", all);
   all.reserved = read_ports("80,3000-3002\n");
   EXPECT_EQ(options_of("node 0 3 10000", all).mesh.base_port, 3000);
-  expect_refused("node 0 4 10000", "ports 3000..3003 touch", all);
+  expect_refused("node 0 4 10000", "ports 3000..3003 overlap", all);
   all.reserved = read_ports("3000,3001,3002");
   options_of("node 0 3 10000", all);
   all.reserved = read_ports("3000,3002");

@@ -147,7 +147,7 @@ class BenchTest(unittest.TestCase):
 
     def test_a_server_that_drops_a_client_is_told(self) -> None:
         done = self.bench("one", *SMALL, "--nodes", "2", status=1, path=self.nats_server(slow=True))
-        self.assertIn("nats-server has ended a connection", done.stderr)
+        self.assertIn("nats-server closed a connection", done.stderr)
         self.assertEqual(len(done.stderr.splitlines()), 1, done.stderr)
 
     def test_processes_have_sessions_of_their_own_unless_they_shall_share_one(self) -> None:
@@ -256,7 +256,7 @@ class BenchTest(unittest.TestCase):
     def test_a_node_that_ends_ends_the_wait_and_its_last_words_are_shown(self) -> None:
         words = self.failure(self.program("echo nothing of interest >&2\n\n"
                                           "echo 'the port is taken' >&2\nexit 7\n"), "one")
-        self.assertIn("has ended: exit status 7: nothing of interest; the port is taken", words)
+        self.assertIn("exited: exit status 7: nothing of interest; the port is taken", words)
         self.assertIn("killed by signal 9", self.failure(self.program("kill -9 $$\n"), "one"))
 
     def test_a_program_that_cannot_be_run_is_told(self) -> None:
@@ -267,12 +267,12 @@ class BenchTest(unittest.TestCase):
     def test_a_node_that_ends_while_another_one_is_asked_is_noticed(self) -> None:
         words = self.failure(self.program(f'[ "$2" = 0 ] && exec \'{OVID}\' "$@"\n'
                                           "echo 'no node for me' >&2\nexit 3\n"), "one")
-        self.assertIn("node 1 has ended: exit status 3: no node for me", words)
+        self.assertIn("node 1 exited: exit status 3: no node for me", words)
 
     def test_a_node_that_ends_later_is_reported_with_its_last_lines(self) -> None:
         program = self.program(f"exec '{sys.executable}' -c '{LEAVING_NODE}' \"$@\"\n")
         words = self.failure(program, "one")
-        self.assertRegex(words, "a node (has ended|ended while commands were sent)")
+        self.assertRegex(words, "a node exited")
         self.assertIn("exit status 9: out of paper", words)
 
 

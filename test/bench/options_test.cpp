@@ -71,7 +71,7 @@ TEST(BenchOptions, ProcessesHaveSessionsOfTheirOwnByDefault) {
 TEST(BenchOptions, AWrongValueIsNamedAndRefused) {
   expect_refused({"speed"}, "speed");
   expect_refused({"one", "speed"}, "latency");  // the message lists the measurements that exist
-  expect_refused({"--nodes", "3,0"}, "--nodes 3,0 is not a list of whole numbers in 1..1000");
+  expect_refused({"--nodes", "3,0"}, "--nodes 3,0 is not a list of integers in 1..1000");
   expect_refused({"--deliveries", "999"}, "1000..1099511627776");
   expect_refused({"--against", "/no/such/program"}, "/no/such/program");
   expect_refused({"--sessions", "mine"}, "--sessions mine is not one of own, shared");

@@ -249,7 +249,7 @@ class ServicesTest(boxed.BoxesTest):
 
         def is_over() -> bool:
             say(running, "/up\n")
-            return [answer(running) for _ in self.boxes[:2]][1].endswith("does not run")
+            return [answer(running) for _ in self.boxes[:2]][1].endswith("is stopped")
 
         self.assertTrue(grid.eventually(is_over))
         say(running, f"/start {self.boxes[1]}\nget a\n")
@@ -266,7 +266,7 @@ class ServicesTest(boxed.BoxesTest):
         self.assertEqual(ended.stderr.count("master port"), 2, ended.stderr)
         ended = self.pipe(["grid", str(self.file), "--masters", "65535"], "")
         self.assertEqual((ended.returncode, ended.stderr),
-                         (2, "ovid: --masters 65535: the last box would listen at 65536\n"))
+                         (2, "ovid: --masters 65535: the last box would need port 65536\n"))
 
     def test_of_two_people_in_a_box_the_first_has_the_terminal(self) -> None:
         agents = store([self.boxes[0]] * 2)
@@ -286,7 +286,7 @@ class ServicesTest(boxed.BoxesTest):
             person.type(b"hello\r")
             self.assertTrue(person.shows(f"{self.boxes[1]} | name0 > hello".encode()), person.shown)
             person.type(f"/to {self.boxes[2]}\r/up\r".encode())
-            self.assertTrue(person.shows(f"{self.boxes[2]} runs, and gets what is typed".encode()))
+            self.assertTrue(person.shows(f"{self.boxes[2]} is running and receives input".encode()))
             self.assertTrue(person.answers(b"\x1b[A\x1b[A\x1b[A\r", b"name2 > hello"), person.shown)
             person.type(b"\x04")
             self.assertEqual(person.end(), 0)

@@ -23,7 +23,7 @@ class ChatTest(grid.SystemTest):
         chat = Terminal(self.arguments(), *size)
         self.addCleanup(chat.close)
         self.assertTrue(self.g.all_see([0, 1, 2], who=[0, 1]))
-        self.assertTrue(chat.shows(b"node 0 came") and chat.shows(b"node 1 came"), chat.shown)
+        self.assertTrue(chat.shows(b"node 0 joined") and chat.shows(b"node 1 joined"), chat.shown)
         return chat
 
     def pipe(self, text: bytes) -> "subprocess.CompletedProcess[bytes]":
@@ -67,7 +67,7 @@ class ChatTest(grid.SystemTest):
         chat.type(b"/alive\r")
         self.assertTrue(chat.shows(b"alive 0,1,2\r\n"), chat.shown)
         self.g.kill(1)
-        self.assertTrue(chat.shows(b"node 1 left: its process has ended\r\n"), chat.shown)
+        self.assertTrue(chat.shows(b"node 1 left: process exited\r\n"), chat.shown)
         chat.type(b"/who\r")
         self.assertTrue(chat.shows(b"1 left at "), chat.shown)
         chat.type(b"still there?\r")
@@ -91,7 +91,7 @@ class ChatTest(grid.SystemTest):
         chat = Terminal(self.arguments())
         self.addCleanup(chat.close)
         self.assertTrue(chat.shows(b"You are node 2 of 3. "), chat.shown)
-        self.assertTrue(chat.shows(b'not here yet: 1. If it runs, "ovid doctor" says why'),
+        self.assertTrue(chat.shows(b'not here yet: 1. If it is running, "ovid doctor" explains'),
                         chat.shown)
 
     def test_a_pipe_is_said_to_everybody_before_the_chat_ends(self) -> None:

@@ -181,7 +181,7 @@ class FeedTest(grid.SystemTest):
         node = grid.Node(["node", "0", "1", str(master), "--base-port", str(mesh)])
         self.addCleanup(node.close)
         self.assertTrue(grid.eventually(
-            lambda: f"no feed: tcp://127.0.0.1:{mesh + 1000} is no address" in "".join(node.log())))
+            lambda: f"no feed: tcp://127.0.0.1:{mesh + 1000} is not a valid address" in "".join(node.log())))
         with socket.create_connection((grid.HOST, master)):
             self.assertTrue(node.running())
 
@@ -193,7 +193,7 @@ class FeedTest(grid.SystemTest):
         self.assertEqual(second.returncode, 1)
         self.assertIn(f"mesh port {port} on 127.0.0.1 is taken by process {nodes.nodes[0].pid} (",
                       second.stderr)
-        self.assertIn(", perhaps for its feed; then it can do without (--no-feed)", second.stderr)
+        self.assertIn(", perhaps for its feed, which --no-feed disables", second.stderr)
 
     def watch(self, nodes: grid.Grid, *options: str) -> "subprocess.Popen[str]":
         command = [grid.OVID, "watch", "--base-port", str(nodes.ports.base), *options]
@@ -220,7 +220,7 @@ class FeedTest(grid.SystemTest):
         nodes = self.grid(1, start=[])
         watch = self.watch(nodes, "--for", "1s")
         self.assertEqual(watch.communicate(timeout=grid.PATIENCE),
-                         ("", "ovid: no node publishes its events here; waiting for one\n"))
+                         ("", "ovid: no event feed found; waiting for a node\n"))
         with socket.create_server((grid.HOST, nodes.ports.base + 1000)):  # accepts and says nothing
             watch = self.watch(nodes, "0", "--for", "3s")
             self.assertEqual(watch.communicate(timeout=grid.PATIENCE)[1],

@@ -106,7 +106,7 @@ class LimitsTest(grid.SystemTest):
         if not os.access(grid.OVID, os.X_OK) or not self.can_be_run_by_others():
             self.skipTest(f"{grid.OVID} cannot be run by other users")
         outcomes = [self.as_nobody(processes) for processes in range(1, 6)]
-        self.assert_from_some_on("needs 3 threads besides its first, got [012]: ", outcomes)
+        self.assert_from_some_on("needs 3 additional threads, got [012]: ", outcomes)
 
     @staticmethod
     def can_be_run_by_others() -> bool:

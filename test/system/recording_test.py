@@ -166,7 +166,7 @@ class Recording(grid.SystemTest):
         self.talk(g, until=remarks)
         self.assertEqual(g.client(0).ask(b"alive"), b"alive 0")
         self.assertEqual(len(remarks()), 1)
-        self.assertIn(f"recording {self.file} ends here", remarks()[0])
+        self.assertIn(f"recording {self.file} stopped", remarks()[0])
         self.assertIn("end of the recording", shown(self.file)[-1])
 
     def test_running_nodes_are_recorded_and_what_cannot_be_known_is_said(self) -> None:
@@ -199,7 +199,7 @@ class Recording(grid.SystemTest):
         node = self.node("node", "0", "1", "10001", "--record", str(self.folder / "no" / "x.ovr"))
         self.assertEqual(node.wait(), 1)
         self.assertEqual(len(node.log()), 1)
-        self.assertIn("cannot make the recording", node.log()[0])
+        self.assertIn("cannot create the recording", node.log()[0])
 
     def test_what_is_no_recording_is_named_in_one_line(self) -> None:
         self.file.write_text("<html>", encoding="ascii")

@@ -135,7 +135,7 @@ FileBytes read_file(const std::string& path) {
 
 std::string in_use(const std::string& path, pid_t process) {
   return process > 0 ? fmt::format("{} is in use by process {}", path, process)
-                     : fmt::format("{} is in use by a process in another container", path);
+                     : fmt::format("{} is in use by a process of another container", path);
 }
 
 }  // namespace ovid::disk
