@@ -9,7 +9,7 @@ namespace {
 
 using net::Heard;
 
-std::string name_of(const std::string& grid) {
+std::string grid_label(const std::string& grid) {
   return grid.empty() ? "a grid without a name" : fmt::format("the grid \"{}\"", grid);
 }
 
@@ -137,7 +137,7 @@ class NodeDoctor {
     if (node.mesh.nodes != plan.nodes)
       add(fmt::format("for a grid of {} nodes, not of {}", node.mesh.nodes, plan.nodes));
     if (node.grid != all_.plan.grid)
-      add(fmt::format("for {}, not for {}", name_of(node.grid), name_of(all_.plan.grid)));
+      add(fmt::format("for {}, not for {}", grid_label(node.grid), grid_label(all_.plan.grid)));
     if (node.mesh.base_port != plan.base_port && !has_own_address())
       add(fmt::format("with base port {}, not {}", node.mesh.base_port, plan.base_port));
     if (how.empty()) return std::nullopt;
