@@ -1,0 +1,73 @@
+"""--help, --help-all, what is generated from them, and `ovid bench`."""
+import json
+import pathlib
+import re
+import shutil
+import sys
+
+import sandbox
+
+BENCH = pathlib.Path(sandbox.OVID).with_name("ovid-bench")
+
+
+def options_in(text):
+    return set(re.findall(r"(?m)^  (?:-\w, )?(--[\w-]+)", text))
+
+
+class Help(sandbox.Case):
+    def commands(self):
+        groups = re.findall(r" commands:\n((?:.+\n)+)", self.ovid("--help"))
+        self.assertGreater(len(groups), 1)
+        return re.findall(r"(?m)^  (\S+)", "".join(groups))
+
+    def test_every_command_has_a_short_help_with_an_example(self):
+        for command in self.commands():
+            with self.subTest(command):
+                short, full = self.ovid(command, "--help"), self.ovid(command, "--help-all")
+                self.assertLess(options_in(short), options_in(full))
+                self.assertLessEqual(len(options_in(short)), 10)
+                self.assertLessEqual(max(map(len, full.splitlines())), 80)
+                example = re.search(rf"Examples:\n  ovid.{command} (.*)", short)[1]
+                own_options = re.findall(r"--[\w-]+", example.split(" -- ")[0])
+                self.assertLessEqual(set(own_options), options_in(short))
+
+    def complete(self, *words):
+        script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _ovid; echo "${COMPREPLY[@]}"'
+        return self.ovid("-c", script, sandbox.ROOT / "share/ovid.bash", sandbox.OVID, *words,
+                         program="bash").split()
+
+    def test_completion_offers_all_commands_and_options(self):
+        self.assertEqual(self.complete(""), self.commands())
+        self.assertEqual(self.complete("node", "--mute"), ["--mute-ms"])
+        self.assertEqual(self.complete("draw", "--ou"), ["--output"])
+        self.assertEqual(self.complete("node", "--feed", ""), ["tcp", "ipc"])
+
+    def test_manual_pages_list_all_options(self):
+        self.require("help2man", "--version")
+        self.env["MESON_INSTALL_DESTDIR_PREFIX"] = str(self.directory)
+        self.ovid(sandbox.ROOT / "share/manual_pages.py", "help2man", ".", sandbox.OVID, BENCH,
+                  program=sys.executable)
+        for command in self.commands():
+            page = (self.directory / f"man1/ovid-{command}.1").read_text().replace("\\-", "-")
+            for option in options_in(self.ovid(command, "--help-all")):
+                self.assertIn(option, page)
+
+    def test_bench_accepts_the_command_line_of_the_first_release(self):
+        output = self.ovid(*"bench start --nodes 1 --nodes 2 --bytes 8,9 --deliveries 1000".split(),
+                           *"--rounds 1 --pairs 1 --trials 1 --json".split(),
+                           "--against", sandbox.OVID)
+        self.assertTrue(json.JSONDecoder().raw_decode(output)[0])
+        self.assertEqual(re.findall(r"n=(\d)", output), ["1", "2"])
+        self.assertIn("speed", self.ovid("bench", "speed", status=2))
+        self.assertEqual(self.ovid("bench", "--version"), self.ovid("--version"))
+
+    def test_bench_falls_back_on_path(self):
+        alone = shutil.copy(sandbox.OVID, self.directory)
+        self.env["PATH"] = str(self.directory)
+        self.assertIn("ovid-bench is neither", self.ovid("bench", program=alone, status=1))
+        self.env["PATH"] = str(BENCH.parent)
+        self.assertIn("Usage: ovid-bench", self.ovid("bench", "--help", program=alone))
+
+
+if __name__ == "__main__":
+    sandbox.main()
