@@ -5,6 +5,8 @@
 #include <optional>
 #include <string>
 
+#include <fmt/format.h>
+
 #include "analysis/feed/json.hpp"
 #include "core/observe/text.hpp"
 

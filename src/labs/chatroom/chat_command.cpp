@@ -1,6 +1,7 @@
 #include "labs/chatroom/chat_command.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "core/wire/master_line.hpp"
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "app/commands/doctor/machine_diagnosis.hpp"
 #include "app/commands/doctor/node_diagnosis.hpp"

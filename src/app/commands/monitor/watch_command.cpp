@@ -7,6 +7,7 @@
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "analysis/feed/gaps.hpp"
@@ -80,7 +81,7 @@ const char* color_of(base::Severity severity) {
 }
 
 /// "18:00:00.123456 node 0 peer 2 session_ended: down: silent for 600.2 ms ..."
-std::string line_of(const feed::Told& told) {
+std::string watch_line(const feed::Told& told) {
   const auto time = std::chrono::floor<std::chrono::microseconds>(told.stamp.wall);
   const auto peer = observe::peer_of(told.event);
   return fmt::format("{:%T}.{:06} node {}{} {}: {}",
@@ -102,7 +103,7 @@ class Watch {
     tell_gap(*told);
     const auto peer = observe::peer_of(told->event);
     if (options_.peer && (!peer || peer->value != *options_.peer)) return false;
-    const std::string line = options_.json ? object : line_of(*told);
+    const std::string line = options_.json ? object : watch_line(*told);
     if (line.find(options_.text) == std::string::npos) return false;
     const std::string color = colors_ ? color_of(observe::severity_of(told->event)) : "";
     print_result(color.empty() ? line + '\n' : fmt::format("{}{}\x1b[0m\n", color, line));
