@@ -159,7 +159,7 @@ struct Serve {
   static int ended(int status) { return with_results_written(status); }
 };
 
-int fail(const char* why) {
+int fail_program(const char* why) {
   Signals::give_back();
   std::fprintf(stderr, "ovid: %s\n", why);
   return 1;
@@ -169,7 +169,7 @@ int fail(const char* why) {
 
 /// Before the program makes objects, which throw if there is no memory.
 [[gnu::constructor(101)]] void look_for_memory() {
-  if (!can_throw()) _exit(fail("out of memory"));
+  if (!can_throw()) _exit(fail_program("out of memory"));
 }
 
 int program(int argc, char** argv, AgentKinds kinds) {
@@ -179,13 +179,13 @@ int program(int argc, char** argv, AgentKinds kinds) {
     around.program = program_invocation_short_name;
     return std::visit(Serve{around}, parse(argc, argv, around));
   } catch (const net::PortTaken& taken) {
-    return fail(text_of(taken).c_str());
+    return fail_program(text_of(taken).c_str());
   } catch (const base::CannotStart& error) {
-    return fail(error.what());
+    return fail_program(error.what());
   } catch (const std::system_error& error) {  // no /proc, no thread
-    return fail(error.what());
+    return fail_program(error.what());
   } catch (const std::bad_alloc&) {
-    return fail("out of memory");
+    return fail_program("out of memory");
   }
 }
 

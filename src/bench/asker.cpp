@@ -76,7 +76,7 @@ class Asker final : public agent::Agent {
   bool done_ = false;
 };
 
-std::string configuration(int port) {
+std::string asker_configuration(int port) {
   return fmt::format(
       R"({{"1": {{"type": "kvs", "box": "{}", "routes": {{"{}": {{"2": 1}}}}}},
   "2": {{"type": "asker", "box": "{}", "routes": {{"{}": {{"1": 1}}}}}}}})",
@@ -90,7 +90,7 @@ AskedStore::AskedStore(std::string folder, Sessions sessions)
 
 std::vector<Child> AskedStore::start(Asks asks, int waiting) const {
   const std::string file = folder_ + "/boxes.json";
-  std::ofstream(file) << configuration(port_);
+  std::ofstream(file) << asker_configuration(port_);
   std::vector<Child> boxes;
   for (const int self : {1, 0})
     boxes.push_back(Child::run(

@@ -19,18 +19,18 @@
 namespace ovid::bench {
 namespace {
 
-constexpr int kReplicas = 3;
+constexpr int kCommitReplicas = 3;
 constexpr int kMany = 256;
-constexpr int kSyncs = 1000;
+constexpr int kCommitSyncs = 1000;
 
 /// Microseconds of one sync while two other processes sync in the same folder, and the 99th
 /// percentile.
 std::pair<double, double> sync_beside_others(const Folder& folder, Sessions sessions) {
   std::vector<Child> all;
-  for (int i = 0; i < kReplicas; ++i)
+  for (int i = 0; i < kCommitReplicas; ++i)
     all.push_back(Child::run(
         [path = folder.make(fmt::format("syncs{}", i))](const Channel& parent) {
-          const std::vector<double> times = plain_syncs(path, 1, kSyncs);
+          const std::vector<double> times = plain_syncs(path, 1, kCommitSyncs);
           parent.say(static_cast<std::int64_t>(1e9 * median(times)));
           parent.say(static_cast<std::int64_t>(1e9 * quantile(times, 0.99)));
           parent.hear();
@@ -50,7 +50,7 @@ struct Seen {
         p99(row(figure + ", time, p99", of, "us")) {}
 
   static Row row(const std::string& figure, const char* of, const char* unit) {
-    return {figure, of, kReplicas, int{kValueBytes}, unit, {}};
+    return {figure, of, kCommitReplicas, int{kValueBytes}, unit, {}};
   }
   void add(const Commits& commits) {
     rate.samples.push_back(commits.per_s);

@@ -32,7 +32,7 @@ link::Config checked() {
   return config;
 }
 
-std::vector<node::Hosted> make_chatroom(base::NodeId) {
+std::vector<node::Hosted> make_checked_chatroom(base::NodeId) {
   return node::alone("chatroom", std::make_unique<agents::Chatroom>());
 }
 
@@ -41,7 +41,7 @@ class TheCheckers : public ::testing::Test, protected SmallWorld {
  protected:
   TheCheckers() : SmallWorld(2) {
     for (const base::NodeId id : {kFirst, kSecond}) {
-      add(config_of(id), make_chatroom).start();
+      add(config_of(id), make_checked_chatroom).start();
       checkers_.sessions.started(id, host(id).incarnation());
     }
     run(50ms);

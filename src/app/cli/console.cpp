@@ -12,7 +12,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::size_t kReadBytes = std::size_t{64} << 10;
+constexpr std::size_t kConsoleReadBytes = std::size_t{64} << 10;
 
 void write_all(std::string_view text) {
   while (!text.empty()) {
@@ -46,7 +46,7 @@ bool Console::wait(int input, Clock::time_point end) {
 }
 
 std::optional<std::string> PlainConsole::read_line() {
-  std::string piece(kReadBytes, '\0');
+  std::string piece(kConsoleReadBytes, '\0');
   while (lines_.empty() && !ended_) {
     if (!wait_for_input()) return std::nullopt;
     const ssize_t count = read(STDIN_FILENO, piece.data(), piece.size());

@@ -52,11 +52,11 @@ class EditingConsole final : public Console {
         editor_(el_init("ovid", stdin, stdout, stderr)),
         history_(history_init()) {
     HistEvent event{};
-    history(history_, &event, H_SETSIZE, kHistoryMax);
-    history(history_, &event, H_SETUNIQUE, 1);
+    ::history(history_, &event, H_SETSIZE, kHistoryMax);
+    ::history(history_, &event, H_SETUNIQUE, 1);
     el_set(editor_, EL_CLIENTDATA, this);
     el_set(editor_, EL_EDITOR, "emacs");
-    el_set(editor_, EL_HIST, history, history_);
+    el_set(editor_, EL_HIST, ::history, history_);
     el_set(
         editor_, EL_PROMPT, +[](EditLine*) { return const_cast<char*>(kPrompt); });
     el_set(
@@ -84,7 +84,7 @@ class EditingConsole final : public Console {
     std::string text(line, static_cast<std::size_t>(bytes));
     if (text.ends_with('\n')) text.pop_back();
     HistEvent event{};
-    if (!text.empty()) history(history_, &event, H_ENTER, text.c_str());
+    if (!text.empty()) ::history(history_, &event, H_ENTER, text.c_str());
     last_width_ = width_of(kPrompt) + width_of(text);
     return text;
   }

@@ -20,7 +20,7 @@
 namespace ovid::app {
 namespace {
 
-constexpr int kPortMax = 65535;
+constexpr int kBoxPortMax = 65535;
 constexpr int kDelayMsMax = 60'000;
 
 /// "5..50" in ms, or "5"; nullopt if it is neither.
@@ -72,7 +72,7 @@ std::optional<std::size_t> find_box(const config::Configuration& grid, const std
   const auto named = place_of([&](const config::Box& each) { return each.name == text; });
   const std::size_t colon = text.rfind(':');
   if (named || colon == std::string::npos) return named;
-  const auto port = base::read_integer(text.substr(colon + 1), 1, kPortMax);
+  const auto port = base::read_integer(text.substr(colon + 1), 1, kBoxPortMax);
   const auto host = address_of(text.substr(0, colon));
   return place_of(
       [&](const config::Box& each) { return host && each.host == *host && each.port == port; });
@@ -97,7 +97,7 @@ void declare_run(CLI::App& run, RawBox& raw) {
   add_text(run, "file", "FILE", raw.file, "a configuration (ovid check says whether it is right)")
       .required();
   add_text(run, "box", "BOX", raw.box, "the address of a box that the file names").required();
-  add_integer(run, "--master", raw.node.master_port, 0, kPortMax,
+  add_integer(run, "--master", raw.node.master_port, 0, kBoxPortMax,
               "TCP port for a master that speaks the protocol of the labs; 0: none");
   add_text(run, "--data", "DIR", raw.data,
            "folder for what agents make durable; made when an agent needs it")

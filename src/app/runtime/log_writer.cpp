@@ -23,7 +23,7 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Less than the usual 8 MiB, because every node has this thread.
-constexpr std::size_t kStackBytes = std::size_t{128} << 10;
+constexpr std::size_t kWriterStackBytes = std::size_t{128} << 10;
 
 }  // namespace
 
@@ -151,7 +151,7 @@ LogWriter::LogWriter(int descriptor, LogFormat format, base::NodeId self)
   sigfillset(&all);
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
-  pthread_attr_setstacksize(&attributes, kStackBytes);
+  pthread_attr_setstacksize(&attributes, kWriterStackBytes);
   pthread_sigmask(SIG_SETMASK, &all, &before);
   auto share = std::make_unique<std::shared_ptr<Queue>>(queue_);  // for the thread
   const int error = pthread_create(&thread_, &attributes, write_all, share.get());

@@ -17,7 +17,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 /// So many connections at a time need no higher limit of descriptors.
-constexpr std::size_t kAtOnce = 200;
+constexpr std::size_t kQuestionsAtOnce = 200;
 
 /// The answer, if all of it is there: a line, or `<length>-<text>`.
 std::optional<std::string> whole(std::string_view heard) {
@@ -56,7 +56,7 @@ std::vector<std::optional<std::string>> ask(const std::vector<Address>& where,
     // All are asked before the first answer is read. Within a machine a connection is made at once,
     // and its buffers have room for a line.
     std::vector<disk::Descriptor> sockets;
-    const std::size_t end = std::min(answers.size() + kAtOnce, where.size());
+    const std::size_t end = std::min(answers.size() + kQuestionsAtOnce, where.size());
     for (std::size_t i = answers.size(); i < end; ++i) {
       sockets.emplace_back(begin_connection(where[i]));
       if (sockets.back()) send(sockets.back().number(), line.data(), line.size(), MSG_NOSIGNAL);

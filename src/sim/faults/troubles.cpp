@@ -6,7 +6,7 @@ namespace {
 using namespace std::chrono_literals;
 
 /// The end of actions without for_ms: later than any run.
-constexpr base::Duration kForever = 1000000s;
+constexpr base::Duration kTroubleForever = 1000000s;
 
 }  // namespace
 
@@ -22,7 +22,7 @@ void Troubles::add(base::NodeId a, base::NodeId b, base::Time until) {
 
 void Troubles::add(const Action& action, const std::vector<Action>& all, base::Time now) {
   const base::Time until =
-      now + limits_.after_trouble + (action.lasting > 0s ? action.lasting : kForever);
+      now + limits_.after_trouble + (action.lasting > 0s ? action.lasting : kTroubleForever);
   switch (action.verb) {
     case Verb::Crash:
     case Verb::PowerCut:
@@ -76,7 +76,7 @@ void Troubles::add(const Action& action, const std::vector<Action>& all, base::T
 
 bool Troubles::may_still_end(base::NodeId a, base::NodeId b, base::Time now) const {
   const auto soon_over = [&](base::Time trouble) {
-    return trouble > now && trouble < base::Time(kForever);
+    return trouble > now && trouble < base::Time(kTroubleForever);
   };
   return soon_over(until(a, b)) || soon_over(until(a)) || soon_over(until(b));
 }

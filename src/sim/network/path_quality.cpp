@@ -15,17 +15,17 @@ namespace {
 
 enum Place : std::size_t { kRate, kDelay, kQueue, kLoss };
 
-struct Setting {
+struct PathSetting {
   std::string_view key;
   double min, max;
   bool whole;
 };
 
 /// By Place. A path that loses more than half of its packets is closer to a blocked one.
-constexpr std::array<Setting, 4> kSettings{{{"rate_kbit", 1, 1e7, true},
-                                            {"delay_ms", 0, 10'000, false},
-                                            {"queue_kib", 1, 1e6, true},
-                                            {"loss_percent", 0, 50, false}}};
+constexpr std::array<PathSetting, 4> kPathSettings{{{"rate_kbit", 1, 1e7, true},
+                                                    {"delay_ms", 0, 10'000, false},
+                                                    {"queue_kib", 1, 1e6, true},
+                                                    {"loss_percent", 0, 50, false}}};
 
 }  // namespace
 
@@ -44,7 +44,7 @@ base::Duration PathQuality::slowest() const {
 std::string text_of(const PathQuality& quality) {
   std::string text;
   const auto add = [&text](Place place, auto value) {
-    text += fmt::format("{}{}={}", text.empty() ? "" : " ", kSettings[place].key, value);
+    text += fmt::format("{}{}={}", text.empty() ? "" : " ", kPathSettings[place].key, value);
   };
   if (quality.rate_bits_per_s != 0) add(kRate, quality.rate_bits_per_s / 1000);
   if (quality.delay != base::Duration{} || quality == PathQuality())
@@ -55,12 +55,12 @@ std::string text_of(const PathQuality& quality) {
 }
 
 QualitySettings::Taken QualitySettings::take(std::string_view key, std::string_view value) {
-  const auto* setting = std::find_if(kSettings.begin(), kSettings.end(),
-                                     [key](const Setting& each) { return each.key == key; });
-  if (setting == kSettings.end()) return Taken::Unknown;
+  const auto* setting = std::find_if(kPathSettings.begin(), kPathSettings.end(),
+                                     [key](const PathSetting& each) { return each.key == key; });
+  if (setting == kPathSettings.end()) return Taken::Unknown;
   const auto read = base::read_real(value, setting->min, setting->max);
   if (!read || (setting->whole && std::floor(*read) != *read)) return Taken::Wrong;
-  auto& known = values_[static_cast<std::size_t>(setting - kSettings.begin())];
+  auto& known = values_[static_cast<std::size_t>(setting - kPathSettings.begin())];
   if (known.value_or(*read) != *read) return Taken::Contradiction;
   known = read;
   return Taken::Yes;
@@ -83,7 +83,7 @@ PathQuality QualitySettings::quality() const {
 
 std::string QualitySettings::all() {
   std::string text;
-  for (const Setting& each : kSettings)
+  for (const PathSetting& each : kPathSettings)
     text += fmt::format("{}{}={}..{}", text.empty() ? "" : " ", each.key, each.min, each.max);
   return text;
 }

@@ -14,7 +14,7 @@ namespace ovid::app {
 namespace {
 
 constexpr int kPortMin = 1024;
-constexpr int kPortMax = 65535 - kFeedAbove - base::kNodesMax;
+constexpr int kFeedPortMax = 65535 - kFeedAbove - base::kNodesMax;
 
 }  // namespace
 
@@ -44,7 +44,7 @@ void declare_feeds(CLI::App& command, FeedChoice& choice) {
       .takes(0, base::kNodesMax);
   add_integer(command, "--nodes", choice.nodes, 1, base::kNodesMax,
               "number of nodes, or an upper bound");
-  add_integer(command, "--base-port", choice.grid.base_port, kPortMin, kPortMax,
+  add_integer(command, "--base-port", choice.grid.base_port, kPortMin, kFeedPortMax,
               "base port of the grid (or OVID_BASE_PORT)");
   add(command, "--feed", "tcp|ipc", take_choice(choice.in_files, kFeeds),
       "feed transport of the nodes")
@@ -60,7 +60,7 @@ void complete_feeds(const CLI::App& command, const Surroundings& surroundings, F
   constexpr const char* kBasePort = "OVID_BASE_PORT";
   const std::string text = variable(kBasePort);
   if (is_open(command, "--base-port") && !text.empty())
-    take_integer(choice.grid.base_port, kPortMin, kPortMax)(kBasePort, {text});
+    take_integer(choice.grid.base_port, kPortMin, kFeedPortMax)(kBasePort, {text});
   if (is_open(command, "--grid")) choice.grid.name = variable("OVID_GRID");
   choice.folder = feed_folder(variable);
   if (choice.file.empty()) return;
