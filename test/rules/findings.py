@@ -52,5 +52,5 @@ def report(found: List[Finding]) -> int:
     """Print the findings; returns the exit status."""
     for finding in found:
         print(finding)
-    print(f"broken in {len(found)} places" if found else "kept everywhere")
+    print(f"violations: {len(found)}" if found else "no violations")
     return 1 if found else 0

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Includes go down only, sources mirror headers, and layers below the drivers are pure.
+"""Includes only go down, sources have headers, and the layers below the drivers do no I/O.
 
-The layers are those of the diagram in README.md; a file's folder is its layer.
+A file's layer is the longest key of MAY_INCLUDE that is a prefix of its directory under src.
 """
 import pathlib
 import re
@@ -11,32 +11,70 @@ import cpp_text
 import findings
 from findings import Finding
 
-_PURE = ("base", "observe", "record", "wire", "store", "link", "agent", "agents", "node", "config",
-         "box", "history", "feed", "view", "three_phase_commit", "paxos")
+_NODE = {"core/agent", "core/link", "core/node", "core/observe", "core/store", "core/wire"}
+_AGENT = {"core/agent", "core/wire"}
 
-# Which layers a layer may include besides itself.
+# The layers that a layer may include, besides itself and core/base.
+_PURE: Dict[str, Set[str]] = {
+    "core/base": set(),
+    "core/agent": set(),
+    "core/observe": set(),
+    "core/store": set(),
+    "core/wire": set(),
+    "core/record": {"core/observe"},
+    "core/link": {"core/observe", "core/wire"},
+    "core/node": {"core/agent", "core/link", "core/observe", "core/wire"},
+    "analysis/feed": {"core/observe"},
+    "analysis/history": set(),
+    "analysis/view": {"core/observe", "core/record"},
+    "wiring/config": set(),
+    "wiring/box": {"core/agent", "wiring/config"},
+    "services/agents": _AGENT,
+    "services/paxos": _AGENT,
+    "services/replication": {*_AGENT, "services/paxos"},
+    "services/kvs": {*_AGENT, "analysis/history", "services/replication", "wiring/config"},
+    "labs/chatroom": _AGENT,
+    "labs/paxos": {*_AGENT, "services/paxos"},
+    "labs/three_phase_commit": _AGENT,
+}
+_BELOW_APP = {*_PURE, "drivers/disk", "drivers/net"}
+_BELOW_COMMANDS = {*_BELOW_APP, "app/cli", "app/os", "app/runtime"}
+_SIM = {"sim", "sim/network"}
+_COMMANDS = {
+    "app/commands/chat": _BELOW_COMMANDS,
+    "app/commands/config": _BELOW_COMMANDS,
+    "app/commands/doctor": _BELOW_COMMANDS,
+    "app/commands/grid": _BELOW_COMMANDS,
+    "app/commands/labs": _BELOW_COMMANDS,
+    "app/commands/monitor": _BELOW_COMMANDS,
+    "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
+    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect"},
+}
 MAY_INCLUDE: Dict[str, Set[str]] = {
-    "base": set(),
-    "observe": {"base"},
-    "record": {"base", "observe"},
-    "wire": {"base"},
-    "store": {"base"},
-    "link": {"base", "observe", "wire"},
-    "agent": {"base"},
-    "agents": {"base", "wire", "agent"},
-    "three_phase_commit": {"base", "agent"},
-    "paxos": {"base", "wire", "agent"},
-    "box": {"base", "agent", "config"},
-    "node": {"base", "observe", "wire", "link", "agent"},
-    "sim": {"base", "observe", "record", "wire", "store", "link", "agent", "node"},
-    "feed": {"base", "observe"},
-    "view": {"base", "observe", "record"},
-    "config": {"base"},
-    "history": {"base"},
-    "disk": {"base", "record", "store"},
-    "net": {"base", "observe", "wire", "store", "link", "agent", "node", "feed", "disk"},
-    "app": {*_PURE, "sim", "disk", "net"},
-    "bench": {*_PURE, "disk", "net", "app"},
+    **_PURE,
+    "sim/network": {"core/link", "core/wire"},
+    "sim": {*_NODE, "core/record", "sim/network"},  # with its checkers and faults
+    "drivers/disk": {"core/record", "core/store"},
+    "drivers/net": {*_NODE, "analysis/feed", "drivers/disk"},
+    "app/os": {"core/observe", "drivers/disk", "drivers/net"},
+    "app/cli": {"core/wire", "app/os"},
+    "app/runtime": {*_BELOW_APP, "app/cli", "app/os"},
+    **_COMMANDS,
+    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS},
+    "bench": {*_BELOW_COMMANDS, "app"},
+}
+
+# Installed headers keep their paths. This is where they belong under src.
+_PUBLIC = {"ovid/agent/": "core/agent/", "ovid/base/": "core/base/",
+           "ovid/config/": "wiring/config/", "ovid/app/program": "app/program",
+           "ovid/app/agent_kinds": "app/runtime/agent_kinds"}
+
+# Single headers that a layer may include although they are above it.
+_EXCEPTIONS = {
+    ("app/cli", "ovid/app/agent_kinds.hpp"),
+    ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
+    ("app/os", "app/runtime/feed_places.hpp"),
+    ("app/runtime", "app/commands/chat/chat.hpp"),
 }
 
 # Headers of clocks, devices, threads, files and sockets, and of containers without an order.
@@ -51,7 +89,10 @@ _IMPURE_NAMES = re.compile(
     r"|\bthread_local\b|\bstd::(jthread|thread|mutex)\b")
 
 # Where these may be included; everywhere else they are out of place.
-_ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "net", re.compile(r"xxh[a-z0-9]+\.h$"): "store"}
+_ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "drivers/net",
+            re.compile(r"xxh[a-z0-9]+\.h$"): "core/store"}
+
+_FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 
 # The sources without a header, one for each program.
 MAINS = ("src/app/main.cpp", "src/bench/main.cpp")
@@ -63,11 +104,11 @@ def check(root: pathlib.Path) -> List[Finding]:
     for path in findings.files(root, ("include", "src"), ".hpp", ".cpp", ".h", ".cc", ".ipp"):
         name = findings.name(root, path)
         source = path.read_text(encoding="utf-8")
-        layer = _layer(name)
-        graph[name] = [f"include/{target}" for _, target, _ in cpp_text.includes(source)]
+        layer = _layer(name.partition("/")[2]) if _FILE.fullmatch(name) else None
+        graph[name] = [("include/" if target.startswith("ovid/") else "src/") + target
+                       for _, target, _ in cpp_text.includes(source)]
         if layer is None:
-            found.append(Finding(name, 1, "lies in no layer: include/ovid/<layer>/x.hpp or "
-                                 "src/<layer>/x.cpp, with a layer of test/rules/layers.py"))
+            found.append(Finding(name, 1, "is in no layer of test/rules/layers.py"))
             continue
         found += _misplaced(root, name)
         for line, target, angled in cpp_text.includes(source):
@@ -81,18 +122,20 @@ def check(root: pathlib.Path) -> List[Finding]:
                     for cycle in _cycles(graph)]
 
 
-def _layer(name: str) -> "str | None":
-    match = re.fullmatch(r"(?:include/ovid/([a-z_]+)/[a-z0-9_]+\.hpp"
-                         r"|src/([a-z_]+)/[a-z0-9_]+\.cpp)", name)
-    layer = match and (match.group(1) or match.group(2))
-    return layer if layer in MAY_INCLUDE else None
+def _layer(included_as: str) -> "str | None":
+    for public, private in _PUBLIC.items():
+        included_as = included_as.replace(public, private)
+    layers = [layer for layer in MAY_INCLUDE if included_as.startswith(layer + "/")]
+    return None if ".." in included_as else max(layers, key=len, default=None)
 
 
 def _misplaced(root: pathlib.Path, name: str) -> Iterator[Finding]:
     """A source without its header."""
-    if name.startswith("src/") and name not in MAINS:
-        header = "include/ovid/" + name[len("src/"):-len("cpp")] + "hpp"
-        if not (root / header).is_file():
+    if name.endswith(".cpp") and name not in MAINS:
+        header = name[:-len("cpp")] + "hpp"
+        places = (header.replace(f"src/{private}", f"include/{public}")
+                  for public, private in _PUBLIC.items())
+        if not any((root / place).is_file() for place in (header, *places)):
             yield Finding(name, 1, f"has no header {header}")
 
 
@@ -102,20 +145,19 @@ def _wrong(layer: str, target: str, angled: bool) -> Iterator[str]:
         if pattern.match(target) and layer != home:
             yield f"<{target}> in {layer}: it belongs to {home} alone"
             return
-    if not target.startswith("ovid/"):
+    other = _layer(target)
+    if other is None:
         if not angled:
-            yield f'"{target}": write it as "ovid/<layer>/x.hpp", or <...> if it is not ours'
+            yield f'"{target}": write it as "<layer>/x.hpp", or <...> if it is not ours'
         elif (layer in _PURE and _IMPURE_HEADERS.match(target)
               and not any(pattern.match(target) for pattern in _ONLY_IN)):
             yield f"<{target}> in {layer}, which is below the drivers"
         return
-    other = target.split("/")[1]
     if angled:
         yield f'<{target}>: own headers are included as "{target}"'
-    if other not in MAY_INCLUDE:
-        yield f'"{target}": there is no layer {other}'
-    elif other != layer and other not in MAY_INCLUDE[layer]:
-        allowed = ", ".join(sorted(MAY_INCLUDE[layer])) or "none"
+    below = {"core/base", *MAY_INCLUDE[layer]}
+    if other != layer and other not in below and (layer, target) not in _EXCEPTIONS:
+        allowed = ", ".join(sorted(below))
         yield f'"{target}": {layer} may not include {other}; the layers below it are: {allowed}'
 
 

@@ -23,20 +23,20 @@ import sizes
 # A repository that keeps every rule. Tests add to it or replace files.
 TIDY = {
     "include/ovid/base/ids.hpp": "#pragma once\n#include <cstdint>\nusing Id = std::uint16_t;\n",
-    "include/ovid/wire/line.hpp": '#pragma once\n#include "ovid/base/ids.hpp"\n',
-    "src/wire/line.cpp": '#include "ovid/wire/line.hpp"\n\n// No system_clock, sleep() here.\n',
-    "include/ovid/link/link.hpp": '#pragma once\n#include "ovid/wire/line.hpp"\n',
+    "src/core/wire/line.hpp": '#pragma once\n#include "ovid/base/ids.hpp"\n',
+    "src/core/wire/line.cpp": '#include "core/wire/line.hpp"\n\n// No system_clock, sleep() here.\n',
+    "src/core/link/link.hpp": '#pragma once\n#include "core/wire/line.hpp"\n',
     "include/ovid/agent/agent.hpp": '#pragma once\n#include "ovid/base/ids.hpp"\n',
-    "include/ovid/agents/chat.hpp": '#pragma once\n#include "ovid/agent/agent.hpp"\n',
-    "include/ovid/node/node.hpp":
-        '#pragma once\n#include <chrono>\n#include "ovid/link/link.hpp"\n'
+    "src/services/agents/chat.hpp": '#pragma once\n#include "ovid/agent/agent.hpp"\n',
+    "src/core/node/node.hpp":
+        '#pragma once\n#include <chrono>\n#include "core/link/link.hpp"\n'
         '#include "ovid/agent/agent.hpp"\n',
-    "include/ovid/net/loop.hpp":
-        '#pragma once\n#include <zmq.hpp>\n#include <chrono>\n#include "ovid/node/node.hpp"\n',
-    "src/net/loop.cpp":
-        '#include "ovid/net/loop.hpp"\nauto now() { return std::chrono::steady_clock::now(); }\n',
+    "src/drivers/net/loop.hpp":
+        '#pragma once\n#include <zmq.hpp>\n#include <chrono>\n#include "core/node/node.hpp"\n',
+    "src/drivers/net/loop.cpp":
+        '#include "drivers/net/loop.hpp"\nauto now() { return std::chrono::steady_clock::now(); }\n',
     "src/app/main.cpp":
-        '#include <fstream>\n#include "ovid/net/loop.hpp"\n#include "ovid/agents/chat.hpp"\n',
+        '#include <fstream>\n#include "drivers/net/loop.hpp"\n#include "services/agents/chat.hpp"\n',
     "README.md": "# Tidy\n\n[source](src/app/main.cpp#L1), [web](https://a.b/c), "
                  "`[no](link)`\n\n```\n[no](link/either)\n```\n",
     "python/tool.py": "print(1)\n",
@@ -77,29 +77,29 @@ class LayersTest(RuleTest):
         graphlib.TopologicalSorter(layers.MAY_INCLUDE).prepare()  # raises if layers need each other
         for layer, below in layers.MAY_INCLUDE.items():
             for other in layers.MAY_INCLUDE:
-                header = f"include/ovid/{layer}/planted.hpp"
-                text = f'#pragma once\n\n#include "ovid/{other}/ids.hpp"\n'
-                allowed = layer == other or other in below
+                header = f"src/{layer}/planted.hpp"
+                text = f'#pragma once\n\n#include "{other}/ids.hpp"\n'
+                allowed = other in (layer, "core/base", *below)
                 with self.subTest(layer=layer, other=other):
                     self.assertEqual(self.found_with(layers.check, {header: text}),
                                      [] if allowed else [f"{header}:3"])
 
     def test_drivers_may_not_use_the_agents_that_app_wires(self) -> None:
-        planted = {"src/net/loop.cpp": '#include "ovid/agents/chat.hpp"\n'}
-        self.assertEqual(self.found_with(layers.check, planted), ["src/net/loop.cpp:1"])
+        planted = {"src/drivers/net/loop.cpp": '#include "services/agents/chat.hpp"\n'}
+        self.assertEqual(self.found_with(layers.check, planted), ["src/drivers/net/loop.cpp:1"])
 
     def test_zmq_is_found_outside_net(self) -> None:
-        for layer in ("base", "link", "node", "sim", "app"):
+        for layer in ("core/base", "core/link", "core/node", "sim", "app"):
             for spelled in ("<zmq.hpp>", "<zmq.h>", '"zmq.hpp"', "<zmq_addon.hpp>"):
-                header = f"include/ovid/{layer}/planted.hpp"
+                header = f"src/{layer}/planted.hpp"
                 with self.subTest(layer=layer, spelled=spelled):
                     self.assertEqual(
                         self.found_with(layers.check, {header: f"#include {spelled}\n"}),
                         [f"{header}:1"])
 
     def test_the_hash_function_is_found_outside_store(self) -> None:
-        for layer, home in (("base", False), ("node", False), ("net", False), ("store", True)):
-            header = f"include/ovid/{layer}/planted.hpp"
+        for layer, home in (("core/base", False), ("core/node", False), ("drivers/net", False), ("core/store", True)):
+            header = f"src/{layer}/planted.hpp"
             with self.subTest(layer=layer):
                 self.assertEqual(
                     self.found_with(layers.check, {header: "#include <xxhash.h>\n"}),
@@ -113,9 +113,9 @@ class LayersTest(RuleTest):
                   "void f() { std::this_thread::sleep_for(second); }", "int a = rand();",
                   "long a = getrandom(&b, 1, 0);", "auto* f = fopen(name, mode);",
                   "thread_local int a;", "std::mutex m;"]
-        for layer in ("base", "wire", "link", "agent", "agents", "node"):
+        for layer in ("core/base", "core/wire", "core/link", "core/agent", "services/agents", "core/node"):
             for line in impure:
-                header = f"include/ovid/{layer}/planted.hpp"
+                header = f"src/{layer}/planted.hpp"
                 with self.subTest(layer=layer, line=line):
                     self.assertEqual(
                         self.found_with(layers.check, {header: f"#pragma once\n{line}\n"}),
@@ -128,9 +128,9 @@ class LayersTest(RuleTest):
         self.assertEqual(self.found_with(layers.check, {"include/ovid/base/planted.hpp": text}), [])
 
     def test_files_that_mirror_nothing_are_found(self) -> None:
-        for name in ("src/wire/planted.cpp", "src/app/planted.cpp", "src/planted.cpp",
-                     "src/wire/deep/planted.cpp", "include/ovid/planted.hpp",
-                     "include/ovid/wire/planted.h", "include/planted.hpp", "src/wire/planted.hpp",
+        for name in ("src/core/wire/planted.cpp", "src/app/planted.cpp", "src/planted.cpp",
+                     "src/core/planted.hpp", "include/ovid/planted.hpp", "src/core/wire/planted.h",
+                     "include/planted.hpp", "include/core/wire/planted.hpp",
                      "src/util/planted.cpp", "include/ovid/helpers/planted.hpp"):
             with self.subTest(name=name):
                 self.assertEqual(self.found_with(layers.check, {name: "\n"}), [f"{name}:1"])
@@ -140,8 +140,8 @@ class LayersTest(RuleTest):
                      '#include <ovid/base/ids.hpp>', '#include "ovid/util/ids.hpp"',
                      '#include "ovid/ids.hpp"'):
             with self.subTest(line=line):
-                self.assertEqual(self.found_with(layers.check, {"src/wire/line.cpp": line}),
-                                 ["src/wire/line.cpp:1"])
+                self.assertEqual(self.found_with(layers.check, {"src/core/wire/line.cpp": line}),
+                                 ["src/core/wire/line.cpp:1"])
 
     def test_a_ring_of_includes_is_found_once(self) -> None:
         ring = {f"include/ovid/base/{a}.hpp": f'#include "ovid/base/{b}.hpp"\n'
@@ -155,10 +155,10 @@ class SizesTest(RuleTest):
     def test_the_largest_that_is_allowed_is_no_finding(self) -> None:
         function = "void f() {\n" + self.BODY * (sizes.FUNCTION_LINES_MAX - 2) + "}\n"
         source = function * 5 + "\n" * (sizes.FILE_LINES_MAX - 5 * sizes.FUNCTION_LINES_MAX)
-        self.assertEqual(self.found_with(sizes.check, {"src/wire/line.cpp": source}), [])
+        self.assertEqual(self.found_with(sizes.check, {"src/core/wire/line.cpp": source}), [])
 
     def test_long_files_are_found(self) -> None:
-        for name in ("src/wire/line.cpp", "include/ovid/base/ids.hpp", "python/tool.py",
+        for name in ("src/core/wire/line.cpp", "include/ovid/base/ids.hpp", "python/tool.py",
                      "python/shell.sh", "python/process", "test/wire/line_test.cpp",
                      "test/wire/grid.hpp", "test/system/tool_test.py"):
             with self.subTest(name=name):
@@ -179,11 +179,11 @@ class SizesTest(RuleTest):
                 ("void f() {\n  auto a = R\"(\n}\n)\";\n", long, "}\n")):
             with self.subTest(head=head):
                 source = f"namespace a {{\n\n{head}{body}{end}\n}}  // namespace a\n"
-                self.assertEqual(self.found_with(sizes.check, {"src/wire/line.cpp": source}),
-                                 ["src/wire/line.cpp:3"])
+                self.assertEqual(self.found_with(sizes.check, {"src/core/wire/line.cpp": source}),
+                                 ["src/core/wire/line.cpp:3"])
         member = f"class A {{\n public:\n  void f() {{\n{deep}  }}\n}};\n"
-        self.assertEqual(self.found_with(sizes.check, {"src/wire/line.cpp": member}),
-                         ["src/wire/line.cpp:3"])
+        self.assertEqual(self.found_with(sizes.check, {"src/core/wire/line.cpp": member}),
+                         ["src/core/wire/line.cpp:3"])
         python = "\n\ndef f():\n" + "    step()\n" * sizes.FUNCTION_LINES_MAX
         for name in ("python/tool.py", "test/system/tool_test.py"):
             self.assertEqual(self.found_with(sizes.check, {name: python}), [f"{name}:3"])
@@ -199,7 +199,7 @@ class SizesTest(RuleTest):
                 ("constexpr A kTable[] = {", "    {1, 2},\n", "};")):
             with self.subTest(head=head):
                 source = f"{head}\n{line * (sizes.FUNCTION_LINES_MAX + 1)}{end}\n"
-                self.assertEqual(self.found_with(sizes.check, {"src/wire/line.cpp": source}), [])
+                self.assertEqual(self.found_with(sizes.check, {"src/core/wire/line.cpp": source}), [])
 
 
 class CppTextTest(unittest.TestCase):
@@ -220,11 +220,11 @@ class FormattingTest(RuleTest):
         self.write(".clang-format", "BasedOnStyle: Google\nSortIncludes: Never\n")
 
     def test_formatted_files_are_no_finding(self) -> None:
-        planted = {"src/net/loop.cpp": "int f() { return 1; }\n"}
+        planted = {"src/drivers/net/loop.cpp": "int f() { return 1; }\n"}
         self.assertEqual(self.found_with(formatting.check, planted), [])
 
     def test_unformatted_files_are_found(self) -> None:
-        for name in ("src/wire/line.cpp", "include/ovid/base/ids.hpp", "test/wire/line_test.cpp"):
+        for name in ("src/core/wire/line.cpp", "include/ovid/base/ids.hpp", "test/wire/line_test.cpp"):
             with self.subTest(name=name):
                 self.assertEqual(
                     self.found_with(formatting.check, {name: "int a;\nint  b;\nint  c;\n"}),
@@ -236,22 +236,21 @@ class FormattingTest(RuleTest):
 
 
 class HeadersTest(RuleTest):
-    def test_a_header_that_includes_what_it_needs_is_no_finding(self) -> None:
-        self.write("include/ovid/base/time.hpp", "#pragma once\nstruct Time {};\n")
-        for text in ("#include <string>\ninline std::string f() { return {}; }\n",
-                     '#include "ovid/base/time.hpp"\nbase::Time now();\n',
-                     "struct Time;\nvoid sleep(Time* time);\n", "enum class What { Time };\n"):
-            with self.subTest(text=text):
-                self.assertEqual(self.found_with(
-                    headers.check, {"include/ovid/wire/a.hpp": "#pragma once\n" + text}), [])
+    def test_nothing_is_found_in_a_tidy_repository(self) -> None:
+        self.assertEqual(headers.check(self.root), [])
 
-    def test_headers_that_need_others_or_come_twice_are_found(self) -> None:
-        self.write("include/ovid/base/time.hpp", "#pragma once\nstruct Time {};\n")
-        for text in ("#pragma once\ninline std::string f() { return {}; }\n",
-                     "#pragma once\nbase::Time now();\n", "struct Missing {};\n"):
+    def test_public_headers_that_are_not_self_contained_are_found(self) -> None:
+        for text in ("#pragma once\nstd::string f();\n", "#pragma once\nId f();\n",
+                     '#pragma once\n#include "core/wire/line.hpp"\n', "struct Unguarded {};\n"):
             with self.subTest(text=text):
-                self.assertEqual(self.found_with(headers.check, {"include/ovid/wire/a.hpp": text}),
-                                 ["include/ovid/wire/a.hpp:1"])
+                self.assertEqual(self.found_with(headers.check, {"include/ovid/base/a.hpp": text}),
+                                 ["include/ovid/base/a.hpp:1"])
+
+    def test_private_headers_are_compiled_on_request(self) -> None:
+        self.write("src/drivers/net/loop.hpp", "#pragma once\nId f();\n")
+        self.assertEqual(headers.check(self.root), [])
+        self.assertEqual([found.path for found in headers.check(self.root, private=True)],
+                         ["src/drivers/net/loop.hpp"])
 
 
 class ScriptsTest(RuleTest):
@@ -298,11 +297,11 @@ class CommandTest(RuleTest):
             return subprocess.run([sys.executable, "-B", layers.__file__, str(self.root)],
                                   stdout=subprocess.PIPE, text=True, check=False)
 
-        self.assertEqual((run().returncode, run().stdout), (0, "kept everywhere\n"))
+        self.assertEqual((run().returncode, run().stdout), (0, "no violations\n"))
         self.write("include/ovid/base/planted.hpp", "#include <thread>\n")
         broken = run()
         self.assertEqual(broken.returncode, 1)
-        self.assertIn("include/ovid/base/planted.hpp:1: <thread> in base", broken.stdout)
+        self.assertIn("include/ovid/base/planted.hpp:1: <thread> in core/base", broken.stdout)
 
 
 if __name__ == "__main__":
