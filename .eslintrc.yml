@@ -1,0 +1,13 @@
+root: true
+extends: eslint:recommended
+env: {browser: true, es2020: true}
+rules:
+  eqeqeq: error
+  no-var: error
+  prefer-const: error
+overrides:
+  # These scripts are concatenated into one page and share their top-level names.
+  - files: src/analysis/view/page/*.js
+    rules:
+      no-undef: 'off'
+      no-unused-vars: [error, {vars: local}]

@@ -1,0 +1,60 @@
+""".ci/lint reports a defect in each kind of new file, and none in exempt files. It needs no Git."""
+import json
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from findings import REPOSITORY
+
+DEFECTS = {
+    "src/a.cpp": ("bool a(int x) { return x == x; }\n", "misc-redundant-expression"),
+    "src/unused.hpp": ("inline bool b(int x) { return x == x; }\n", "misc-redundant-expression"),
+    "test/unbuilt.cpp": ("bool a(int x) { return x == x; }\n", "misc-redundant-expression"),
+    "test/a_test.py": ("import os\n", "F401"),
+    "python/tool": ("#!/usr/bin/env python3\ndef f(x):\n    return x\n", "no-untyped-def"),
+    "script": ("#!/bin/sh\nls $1\n", "SC2086"),
+    "src/a.js": ("missing();\n", "no-undef"),
+}
+
+
+class LintTest(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(tempfile.mkdtemp(prefix="ovid-test-")).resolve()
+        self.addCleanup(shutil.rmtree, self.root)
+        self.write(".ci/lint-exempt.txt", "")
+        for name in (".ci/lint", ".clang-tidy", ".eslintrc.yml", ".flake8"):
+            shutil.copy(REPOSITORY / name, self.root / name)
+        for name, (text, _) in DEFECTS.items():
+            self.write(name, text)
+        self.write("build/a-unity0.cpp", f"#include<{self.root}/src/a.cpp>\n")
+        self.write("build/compile_commands.json",
+                   json.dumps([{"file": "a-unity0.cpp", "command": "c++ -DANSWER=42"}]))
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def lint(self, *paths, status):
+        done = subprocess.run([self.root / ".ci/lint", *paths], cwd=self.root, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout
+
+    def test_every_defect_is_reported(self):
+        for name, (_, finding) in DEFECTS.items():
+            with self.subTest(name):
+                self.assertIn(finding, self.lint(name, status=1))
+
+    def test_exempt_files_are_skipped_even_if_a_new_file_includes_them(self):
+        self.write(".ci/lint-exempt.txt", "\n".join([*DEFECTS, ".ci/lint", "deleted.py"]))
+        self.write("src/new.cpp", '#include "unused.hpp"\nint answer = ANSWER;\n')
+        self.assertEqual(self.lint(status=0), "clang-tidy: passed (files: 1)\n")
+
+    def test_a_missing_file_is_a_usage_error(self):
+        self.assertIn("no such file", self.lint("typo.py", status=2))
+
+
+if __name__ == "__main__":
+    unittest.main()
