@@ -2,20 +2,26 @@ project('ovid', 'cpp',
   version: '0.1.0',
   license: 'MIT',
   meson_version: '>=1.0.0',
-  # Warnings are errors only if ./check has asked for it (-Dwerror=true), because they depend on the
-  # compiler and its flags.
   default_options: [
-    'cpp_std=c++20', 'buildtype=debugoptimized', 'warning_level=3', 'b_ndebug=false',
-    'strip=true',  # what is installed
-    # Twelve sources at a time: most of the time to compile goes into headers that all of them share.
-    'unity=on', 'unity_size=12',
+    'cpp_std=c++20', 'optimization=2', 'debug=false', 'warning_level=3', 'b_ndebug=false',
+    'strip=true',  # on installation
+    'unity=on', 'unity_size=1000',  # one translation unit per target; see src/meson.build
   ])
 
+# Warnings depend on the compiler and its flags, so they are errors only for the combination that
+# CI tests. Deciding that here lets ./demo and ./check share a build. Opt out: -Dcpp_args=-Wno-error.
+cpp = meson.get_compiler('cpp')
+if (cpp.get_id() == 'gcc' and cpp.version() == '12.2.0' and host_machine.cpu_family() == 'x86_64'
+    and get_option('optimization') == '2' and get_option('b_sanitize') == 'none'
+    and get_option('cpp_args').length() == 0)
+  add_project_arguments('-Werror', language: 'cpp')
+endif
+
 add_project_arguments(
-  meson.get_compiler('cpp').get_supported_arguments(
+  cpp.get_supported_arguments(
     '-Wshadow', '-Wconversion', '-Wold-style-cast', '-Wnon-virtual-dtor'),
   language: 'cpp')
-if meson.get_compiler('cpp').get_id() == 'clang'
+if cpp.get_id() == 'clang'
   # It counts more as conversions than g++ does, and sources that are made of files have long strings.
   add_project_arguments('-Wno-sign-conversion', '-Wno-overlength-strings', language: 'cpp')
 endif
@@ -36,7 +42,9 @@ includes = include_directories('include', 'src')
 
 subdir('src')
 # Here and not in src, so that they are build/ovid and, beside it, build/ovid-bench.
-ovid = executable('ovid', 'src/app/main.cpp', dependencies: app_dep, install: true)
-ovid_bench = executable('ovid-bench', 'src/bench/main.cpp', dependencies: bench_dep, install: true)
+ovid = executable('ovid', 'src/app/main.cpp',
+  link_whole: libraries, dependencies: app_dep, install: true)
+ovid_bench = executable('ovid-bench', 'src/bench/main.cpp',
+  link_whole: libraries, dependencies: bench_dep, install: true)
 subdir('share')
 subdir('test')

@@ -21,7 +21,7 @@ if get_option('b_sanitize') == 'none'
   symbols = meson.current_source_dir() / 'libovid.map'
   version = meson.project_version().split('.')
   libovid = shared_library('ovid',
-    link_whole: [core, feed, disk, net, sim_network, sim, view, config, box, history, app],
+    link_whole: libraries,
     link_args: ['-Xlinker', '--version-script=' + symbols, '-Wl,--strip-debug'],
     link_depends: symbols,
     version: meson.project_version(),

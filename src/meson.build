@@ -38,112 +38,32 @@ subdir('sim/network')
 subdir('wiring/box')
 subdir('wiring/config')
 
-three_phase_commit_sources = [labs_three_phase_commit_files]
-paxos_sources = [
-    services_paxos_files,
-    labs_paxos_files,
-    services_replication_files,
-  ]
-# Tests replace single ones of these by others with planted bugs, so they are compiled one by one.
-replaceable_sources = files(
-  'labs/chatroom/chat_log.cpp',
-  'labs/chatroom/chatroom.cpp',
-  'core/link/assembly.cpp',
-  'core/link/detector.cpp',
-  'core/link/fan_out.cpp',
-  'core/link/handshake.cpp',
-  'core/link/link.cpp',
-  'core/link/link_manager.cpp',
-  'core/link/outbox.cpp',
-  'core/link/path_history.cpp',
-  'core/link/session.cpp',
-  'core/link/window.cpp',
-  'core/node/address_prefix.cpp',
-  'core/node/held_effects.cpp',
-  'core/node/node.cpp',
-  'core/node/routes.cpp',
-  'core/node/seat.cpp',
-  'core/node/turn_effects.cpp',
-  'core/store/group_commit.cpp',
-  'core/store/live_values.cpp',
-  'core/store/log.cpp',
-  'core/store/reading.cpp',
-  'core/wire/body.cpp',
-  'core/wire/envelope.cpp',
-  'core/wire/hello.cpp',
-)
-# Everything else below the drivers, without sockets.
-other_core_sources = [
-    core_agent_files,
-    services_agents_files,
-    labs_chatroom_files,
-    core_link_files,
-    core_node_files,
-    core_observe_files,
-    core_record_files,
-    core_store_files,
-    core_wire_files,
-  ]
-core_sources = replaceable_sources + other_core_sources
-replaceable = get_option('b_sanitize') == 'none' ? ['unity=off'] : []
-core_objects = []
-foreach name, sources : {'replaceable': replaceable_sources, 'paxos': paxos_sources,
-    'three_phase_commit': three_phase_commit_sources}
-  part = static_library('ovid_' + name, sources, build_by_default: false,
-    override_options: name == 'replaceable' ? replaceable : [],
-    include_directories: includes, dependencies: [fmt, xxhash])
-  core_objects += part.extract_all_objects(recursive: false)
-endforeach
-core = static_library('ovid_core', other_core_sources, objects: core_objects,
+threads = dependency('threads')
+nlohmann_json = dependency('nlohmann_json', include_type: 'system')
+cli11 = dependency('CLI11', include_type: 'system')
+
+# Each library is one translation unit made of whole directories. Most of the compile time goes
+# into instantiating the same templates, once per unit, so the units are few and large. A program
+# with planted bugs (test/planted) replaces a whole library, and uses the `*_sources` lists for it.
+
+# For code that is not on the path of a message.
+cold = get_option('optimization') == '2' ? ['optimization=1'] : []
+
+core_sources = [
+  core_agent_files,
+  core_link_files,
+  core_node_files,
+  core_observe_files,
+  core_record_files,
+  core_store_files,
+  core_wire_files,
+  labs_chatroom_files,
+]
+core = static_library('ovid_core', core_sources,
   include_directories: includes, dependencies: [fmt, xxhash])
-core_dep = declare_dependency(
-  link_with: core, include_directories: includes, dependencies: fmt)
+core_dep = declare_dependency(link_with: core, include_directories: includes, dependencies: fmt)
 
-# Events for readers outside of the node.
-feed = static_library('ovid_feed',
-  [analysis_feed_files],
-  include_directories: includes,
-  dependencies: [core_dep, dependency('nlohmann_json', include_type: 'system')])
-feed_dep = declare_dependency(link_with: feed, dependencies: core_dep)
-
-# What clients of a store have seen, and whether it is consistent.
-history = static_library('ovid_history',
-  [analysis_history_files],
-  include_directories: includes,
-  dependencies: [fmt, dependency('nlohmann_json', include_type: 'system')])
-history_dep = declare_dependency(link_with: history, include_directories: includes)
-
-# Stores on real files.
-disk = static_library('ovid_disk',
-  [drivers_disk_files],
-  override_options: replaceable,
-  include_directories: includes, dependencies: [core_dep, dependency('threads')])
-disk_dep = declare_dependency(
-  link_with: disk, dependencies: [core_dep, dependency('threads')])
-
-# The driver on ZeroMQ.
-net = static_library('ovid_net',
-  [drivers_net_files],
-  include_directories: includes, dependencies: [disk_dep, feed_dep, zmq])
-net_dep = declare_dependency(link_with: net, dependencies: [disk_dep, feed_dep, zmq])
-
-# The simulator's network and disk, which are of use without the rest.
-sim_network = static_library('ovid_sim_network',
-  [sim_network_files],
-  include_directories: includes, dependencies: fmt)
-sim_network_dep = declare_dependency(link_with: sim_network, dependencies: core_dep)
-
-# The simulator.
-sim = static_library('ovid_sim',
-  [
-    sim_faults_files,
-    sim_files,
-    sim_checkers_files,
-  ],
-  include_directories: includes, dependencies: sim_network_dep)
-sim_dep = declare_dependency(link_with: sim, dependencies: sim_network_dep)
-
-# Pictures of recordings. The page is put together from its files.
+# The page of `ovid draw` is assembled from these files.
 page_files = files(
   'analysis/view/page/arrows.js',
   'analysis/view/page/axis.js',
@@ -174,29 +94,36 @@ page = custom_target('page.cpp',
   input: ['analysis/view/page/join.py', 'analysis/view/page/page.html'], output: 'page.cpp',
   depend_files: page_files,
   command: [import('python').find_installation('python3'), '-B', '@INPUT@', '@OUTPUT@'])
-view = static_library('ovid_view', page,
-  [analysis_view_files],
-  include_directories: includes,
-  dependencies: [core_dep, dependency('nlohmann_json', include_type: 'system')])
-view_dep = declare_dependency(link_with: view, dependencies: core_dep)
+analysis = static_library('ovid_analysis', page, analysis_feed_files, analysis_view_files,
+  override_options: cold, dependencies: [core_dep, nlohmann_json])
+view_dep = declare_dependency(link_with: analysis, dependencies: core_dep)
 
-# Configurations: agents, boxes and routes.
-config_sources = [wiring_config_files]
-nlohmann_json = dependency('nlohmann_json', include_type: 'system')
-config = static_library('ovid_config', config_sources,
-  include_directories: includes, dependencies: [fmt, nlohmann_json])
-config_dep = declare_dependency(
-  link_with: config, include_directories: includes, dependencies: fmt)
+history = static_library('ovid_history', analysis_history_files,
+  dependencies: [core_dep, nlohmann_json])
 
-# Agents in boxes.
-box = static_library('ovid_box',
-  [wiring_box_files],
-  include_directories: includes, dependencies: [core_dep, config_dep])
-box_dep = declare_dependency(link_with: box, dependencies: [core_dep, config_dep])
+drivers_sources = [drivers_disk_files, drivers_net_files]
+drivers = static_library('ovid_drivers', drivers_sources, dependencies: [view_dep, threads, zmq])
+net_dep = declare_dependency(link_with: drivers, dependencies: [view_dep, threads, zmq])
+disk_dep = net_dep
 
-# What the command lines of both programs need.
+sim = static_library('ovid_sim', sim_files, sim_checkers_files, sim_faults_files, sim_network_files,
+  dependencies: core_dep)
+sim_dep = declare_dependency(link_with: sim, dependencies: core_dep)
+
+config = static_library('ovid_config', wiring_config_files,
+  override_options: cold, dependencies: [core_dep, nlohmann_json])
+
+paxos_sources = [services_paxos_files, labs_paxos_files, services_replication_files]
+paxos = static_library('ovid_paxos', paxos_sources, dependencies: core_dep)
+
+three_phase_commit_sources = [labs_three_phase_commit_files]
+three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commit_sources,
+  dependencies: core_dep)
+
+services_sources = [services_agents_files, services_kvs_files, wiring_box_files]
+services = static_library('ovid_services', services_sources, dependencies: [core_dep, xxhash])
+
 version_args = '-DOVID_VERSION="@0@"'.format(meson.project_version())
-cli11 = dependency('CLI11', include_type: 'system')
 
 # Compresses the pages of `ovid draw`.
 zlib = dependency('zlib', include_type: 'system', required: false)
@@ -207,47 +134,34 @@ ncurses = dependency('ncursesw', include_type: 'system', required: false)
 # The web server of `ovid metrics`.
 prometheus = dependency('prometheus-cpp-pull', include_type: 'system', required: false)
 
-# Command line and wiring, without main, so that tests can use them.
-app = static_library('ovid_app',
-  [
-    services_kvs_files,
-    app_runtime_files,
-    app_cli_files,
-    app_commands_grid_files,
-    app_commands_sim_files,
-    app_commands_chat_files,
-    app_commands_config_files,
-    app_os_files,
-    app_commands_inspect_files,
-    app_commands_doctor_files,
-    app_commands_monitor_files,
-    app_files,
-    app_commands_labs_files,
-  ],
-  cpp_args: [
+# The program without its main function, so that tests and libovid can use it.
+app_settings = {
+  'cpp_args': [
     version_args,
     zlib.found() ? '-DOVID_HAS_ZLIB' : [],
     ncurses.found() ? '-DOVID_HAS_NCURSES' : [],
     prometheus.found() ? '-DOVID_HAS_PROMETHEUS' : [],
   ],
-  include_directories: includes,
-  dependencies: [
-    history_dep,
-    net_dep,
-    sim_dep,
-    view_dep,
-    box_dep,
-    config_dep,
-    zlib,
-    dependency('threads'),
-    cli11,
-    libedit,
-    dependency('nlohmann_json', include_type: 'system'),
-    ncurses,
-    prometheus,
-  ])
-app_dep = declare_dependency(link_with: app, dependencies: [
-  box_dep, config_dep, history_dep, net_dep, sim_dep, view_dep])
+  'dependencies': [net_dep, cli11, libedit, ncurses, nlohmann_json, prometheus, zlib],
+}
+runtime = static_library('ovid_runtime', app_os_files, app_runtime_files, kwargs: app_settings)
+commands = static_library('ovid_commands',
+  app_files,
+  app_cli_files,
+  app_commands_chat_files,
+  app_commands_config_files,
+  app_commands_doctor_files,
+  app_commands_grid_files,
+  app_commands_inspect_files,
+  app_commands_labs_files,
+  app_commands_sim_files,
+  app_commands_monitor_files,  # last, because curses.h defines many macros
+  override_options: cold, kwargs: app_settings)
+
+# The linker keeps the first copy of an inline function, so the cold libraries come last.
+libraries = [core, drivers, paxos, services, sim, history, three_phase_commit, runtime,
+  analysis, config, commands]
+app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.
 sqlite = dependency('sqlite3', include_type: 'system', required: false)
@@ -257,13 +171,5 @@ bench = static_library('ovid_bench',
   [bench_files],
   cpp_args: [version_args, sqlite.found() ? '-DOVID_HAS_SQLITE' : [],
     grpc.found() ? '-DOVID_HAS_GRPC' : []],
-  include_directories: includes,
-  dependencies: [
-    app_dep,
-    cli11,
-    sqlite,
-    grpc,
-    dependency('threads'),
-    dependency('nlohmann_json', include_type: 'system'),
-  ])
+  dependencies: [app_dep, cli11, grpc, nlohmann_json, sqlite])
 bench_dep = declare_dependency(link_with: bench, dependencies: app_dep)

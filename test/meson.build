@@ -13,7 +13,13 @@ endif
 property_env = {'RC_PARAMS': 'seed=1'}
 python = import('python').find_installation('python3')
 
-# Suites unit, sim and bench: no sockets, no sleeps; one executable a layer.
+# Every test runs in namespaces of its own. The suite `long` runs only with `--setup all`.
+isolate = [python, '-B', meson.current_source_dir() / 'isolate.py']
+add_test_setup('quick', exe_wrapper: isolate, exclude_suites: ['long', 'lint'], is_default: true)
+add_test_setup('all', exe_wrapper: isolate, exclude_suites: 'lint')
+long_test = {'suite': 'long', 'env': {'OVID_LONG': '1'}, 'timeout': 1800}
+
+# Suites unit, sim and bench, by directory: no sockets, no sleeps.
 unit_tests = {
   'base': [
     'bytes_test.cpp',
@@ -196,28 +202,39 @@ unit_tests = {
     'zoo_test.cpp',
   ],
 }
-# Without optimization, tests are compiled in a third of the time. A linker that is quick matters, too:
-# there are a hundred programs.
-test_options = ['optimization=0']
-test_linker = meson.get_compiler('cpp').get_supported_link_arguments('-fuse-ld=lld')
-foreach layer, names : gtest.found() ? unit_tests : {}
-  sources = layer == 'node' ? files('link/words.cpp') : []
+# Directories that share a program, and thus a translation unit. Any other gets its own.
+unit_program_of = {
+  'base': 'core', 'link': 'core', 'node': 'core', 'store': 'core', 'wire': 'core',
+  'agents': 'services', 'box': 'services', 'config': 'services', 'paxos': 'services',
+  'three_phase_commit': 'services',
+  'feed': 'analysis', 'history': 'analysis', 'observe': 'analysis', 'record': 'analysis',
+  'view': 'analysis',
+}
+unit_programs = {}
+foreach directory, names : gtest.found() ? unit_tests : {}
+  program = unit_program_of.get(directory, directory)
+  sources = unit_programs.get(program, [])
   foreach name : names
-    sources += files(layer / name)
+    sources += files(directory / name)
   endforeach
-  test('unit ' + layer,
-    executable('unit_' + layer, sources,
-      override_options: test_options, link_args: test_linker,
-      dependencies: [layer == 'bench' ? bench_dep : app_dep, gtest, rapidcheck,
-        dependency('nlohmann_json', include_type: 'system')]),
-    env: property_env, protocol: 'gtest', timeout: 120,
-    suite: ['sim', 'bench'].contains(layer) ? layer : 'unit')
+  unit_programs += {program: sources}
+endforeach
+
+test_options = ['optimization=0']  # compiles fastest
+test_linker = cpp.get_supported_link_arguments('-fuse-ld=lld')
+foreach name, sources : unit_programs
+  suite = name in ['sim', 'bench'] ? name : 'unit'
+  program = executable('unit_' + name, sources,
+    override_options: test_options, link_args: test_linker,
+    dependencies: [name == 'bench' ? bench_dep : app_dep, gtest, rapidcheck, nlohmann_json])
+  test('unit ' + name, program, env: property_env, protocol: 'gtest', suite: suite, timeout: 300)
 endforeach
 
 if get_option('b_sanitize') == 'none'  # neither tests what is compiled
   subdir('rules')
   subdir('python')
 endif
+subdir('planted')
 subdir('disk')
 subdir('net')
 subdir('transport')
@@ -232,7 +249,6 @@ subdir('lab1')
 subdir('lab2')
 subdir('boxes')
 subdir('sim')
-plant = files('planted/plant.py')
 subdir('paxos')
 subdir('three_phase_commit')
 subdir('fuzz')

@@ -1,8 +1,10 @@
 # suite bench: tests that the benchmark measures what it claims to measure. To run the
 # benchmark itself: meson test --benchmark.
-test('bench', python, args: ['-B', files('bench_test.py')],
-  env: {'OVID': ovid.full_path(), 'OVID_BENCH': ovid_bench.full_path()}, depends: [ovid, ovid_bench],
-  suite: 'bench', timeout: 300, is_parallel: false)
+bench_env = {'OVID': ovid.full_path(), 'OVID_BENCH': ovid_bench.full_path()}
+test('bench', python, args: ['-B', files('bench_test.py')], depends: [ovid, ovid_bench],
+  env: bench_env, suite: 'bench', timeout: 300)
+test('bench long', python, args: ['-B', files('bench_test.py')], depends: [ovid, ovid_bench],
+  kwargs: long_test + {'env': bench_env + long_test['env']})
 test('bench plot', python, args: ['-B', files('plot_test.py')], suite: 'bench', timeout: 120)
 if get_option('b_sanitize') == 'none'
   idle_feed = executable('idle_feed', 'idle_feed.cpp', dependencies: app_dep)
@@ -16,15 +18,8 @@ benchmark('grids', ovid_bench, args: ['start', 'crash', 'stop', 'idle', 'get'], 
   timeout: 1800)
 
 # The cost of sessions: the rate with acknowledgements relative to the rate without, in 30 pairs.
-if get_option('b_sanitize') == 'none'
-  without = custom_target('unacknowledged.cpp',
-    input: ['unacknowledged.txt', '../../src/core/link/link.cpp'], output: 'unacknowledged.cpp',
-    depend_files: '../sim/mutants/generate.py',
-    command: [python, '-B', files('../sim/mutants/generate.py'), '@INPUT@', '@OUTPUT@'])
-  unacknowledged = executable('ovid_unacknowledged', '../../src/app/main.cpp', without,
-    cpp_args: '-Wno-missing-declarations', dependencies: app_dep)
-  benchmark('sessions', ovid_bench, depends: ovid,
-    args: ['one', '--nodes', '3,8', '--bytes', '32', '--rounds', '30', '--against',
-      unacknowledged],
+if get_option('long_tests')
+  benchmark('sessions', ovid_bench, depends: ovid, env: {'PLANTED_BUG': 'unacknowledged'},
+    args: ['one', '--nodes', '3,8', '--bytes', '32', '--rounds', '30', '--against', ovid_planted],
     timeout: 1800)
 endif

@@ -1,7 +1,5 @@
-# suite faults: real nodes, and faults of processes, machines and networks. One test runs at a time,
-# because the tests measure durations. By default the tests are short. To run them at full length,
-# or with the random choices of an earlier run:
-#   OVID_LONG=1 meson test -C build --suite faults -t 10 --verbose
+# suite faults: real nodes, and faults of processes, machines and networks. To repeat the random
+# choices of an earlier run:
 #   OVID_SEED=7 meson test -C build 'faults connections' --verbose
 faults_env = environment()
 faults_env.set('OVID', ovid.full_path())
@@ -21,24 +19,17 @@ faults_env.set('UNSYNCED', unsynced.full_path())
 foreach name : ['account', 'relay', 'connections', 'kills', 'stop', 'busy', 'veth', 'vanish',
     'handshakes', 'oneself', 'emulator', 'paths', 'strangers', 'store_kills', 'store_disks']
   test('faults ' + name, python, args: ['-B', files(name + '_test.py')],
-    env: faults_env, depends: [ovid, emulator, unsynced], suite: 'faults', timeout: 180, is_parallel: false)
+    env: faults_env, depends: [ovid, emulator, unsynced], suite: 'faults', timeout: 180)
 endforeach
 
-# Tests of the suite itself: it must detect planted bugs, as in test/sim/mutants.
-if get_option('b_sanitize') == 'none'
-  planted = []
-  foreach bug, planted_in : {
-      'forgotten': 'core/link/link.cpp', 'lost': 'core/link/link.cpp', 'stale': 'core/link/link.cpp',
-      'swallowed': 'core/link/link.cpp', 'unlocked': 'drivers/disk/folder.cpp', 'unsynced': 'drivers/disk/writer.cpp'}
-    source = custom_target('planted_' + bug + '.cpp',
-      input: ['planted' / bug + '.txt', '../../src' / planted_in],
-      output: 'planted_' + bug + '.cpp', depend_files: '../sim/mutants/generate.py',
-      command: [python, '-B', files('../sim/mutants/generate.py'), '@INPUT@', '@OUTPUT@'])
-    planted += executable('planted_' + bug, '../../src/app/main.cpp', source,
-      cpp_args: '-w', override_options: ['optimization=1', 'debug=false', 'werror=false'],
-      link_args: test_linker, dependencies: app_dep)
-  endforeach
-  test('faults planted', python,
-    args: ['-B', files('planted_test.py'), meson.current_build_dir()],
-    env: faults_env, depends: [planted, unsynced], suite: 'faults', timeout: 180, is_parallel: false)
+# The suite must detect planted bugs, as the simulator must in test/sim/mutants.
+planted_node = custom_target('planted_node.cpp',
+  input: ['planted.txt', core_sources, drivers_sources], output: 'planted_node.cpp',
+  depend_files: plant, command: [plant_command, core_sources, drivers_sources], build_by_default: true)
+if get_option('long_tests')
+  # Fully optimized, because a benchmark compares it with ovid.
+  ovid_planted = executable('ovid_planted', 'planted_main.cpp', planted_node,
+    kwargs: planted_settings + {'override_options': []})
+  test('faults planted', python, args: ['-B', files('planted_test.py'), ovid_planted],
+    env: faults_env, depends: unsynced, suite: 'long', timeout: 600)
 endif

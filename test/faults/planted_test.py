@@ -1,4 +1,4 @@
-"""Nodes with a planted bug must fail in this suite: planted_test.py <folder with the programs>"""
+"""Nodes with a planted bug must fail in this suite: planted_test.py <ovid_planted>"""
 import os
 import pathlib
 import subprocess
@@ -13,17 +13,16 @@ HELD_BACK = ("connections_test.py "
 UNSYNCED = ("store_kills_test.py "
             "StoreKills.test_what_was_answered_was_on_the_disk_and_not_in_the_page_cache_alone")
 SECOND = "../system/data_test.py Data.test_a_second_process_waits_and_then_names_the_first"
-PROGRAMS = pathlib.Path(sys.argv.pop(1))
+PROGRAM = pathlib.Path(sys.argv.pop(1)).resolve()
 
 
 class Planted(unittest.TestCase):
     def assert_caught(self, bug: str, test: str, complaint: str) -> None:
-        program = PROGRAMS / f"planted_{bug}"
-        self.assertTrue(program.exists())
         file, _, name = test.partition(" ")
         ran = subprocess.run(
             [sys.executable, "-B", str(HERE / file), "--failfast", *name.split()],
-            env={**os.environ, "OVID": str(program), "OVID_LONG": "0"}, stdin=subprocess.DEVNULL,
+            env={**os.environ, "OVID": str(PROGRAM), "PLANTED_BUG": bug, "OVID_LONG": "0"},
+            stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=SECONDS_MAX, check=False)
         told = ran.stdout.decode(errors="replace")
         self.assertEqual(ran.returncode, 1, told)

@@ -11,27 +11,29 @@ fuzz_targets = {
 foreach target, sources : fuzz_targets
   test('fuzz corpus ' + target,
     executable('replay_' + target, sources, 'replay.cpp', link_args: test_linker,
-      dependencies: [sim_network_dep, config_dep, nlohmann_json]),
+      override_options: test_options, link_with: config, dependencies: [sim_dep, nlohmann_json]),
     args: meson.current_source_dir() / 'corpus' / target, suite: 'fuzz', timeout: 120)
 endforeach
 
-# All fuzzers together run for a minute on two processors, in the build with sanitizers. The fuzzers
-# themselves are built in build-fuzz; without clang the test is skipped.
-if get_option('b_sanitize') != 'none'
+# All fuzzers together run for a minute on two processors. They are built in
+# build-fuzz; without clang the test is skipped.
+if get_option('long_tests')
   test('fuzz for a minute', python, args: ['-B', files('run'), '--seconds', '24'],
-    suite: 'fuzz', timeout: 1200, is_parallel: false)
+    suite: 'long', timeout: 1200, is_parallel: false)
 endif
 
 if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_args = ['-fsanitize=fuzzer-no-link', '-fno-sanitize-recover=all']
-  fuzz_core = static_library('fuzz_core', core_sources, config_sources, cpp_args: fuzz_args,
+  fuzz_core = static_library('fuzz_core', core_sources, wiring_config_files, cpp_args: fuzz_args,
     include_directories: includes, dependencies: [fmt, xxhash, nlohmann_json],
     build_by_default: false)
   # The simulated network is compiled without coverage instrumentation: the fuzzer explores the
   # links, not the network around them.
+  fuzz_network = static_library('fuzz_network', sim_network_files,
+    include_directories: includes, dependencies: fmt, build_by_default: false)
   foreach target, sources : fuzz_targets
     executable('fuzz_' + target, sources, cpp_args: fuzz_args, link_args: '-fsanitize=fuzzer',
-      link_with: [sim_network, fuzz_core], include_directories: includes,
+      link_with: [fuzz_network, fuzz_core], include_directories: includes,
       dependencies: [fmt, nlohmann_json], build_by_default: false)
   endforeach
 endif

@@ -1,65 +1,88 @@
 #!/usr/bin/env python3
-"""plant.py BUGS OUTPUT SOURCE...: writes the sources as one, with many bugs that a program can choose.
+"""plant.py BUGS OUTPUT SOURCE...: concatenates the sources, with bugs that are chosen at run time.
 
-BUGS describes them, each like this, with one change or several:
+Each bug in the file BUGS has a name and one or more changes:
 
     == what is wrong
+    seed: 17
+    scenario: disk
+    A description.
     ---- in file.cpp
-    text that must be in this source exactly once
+    text that must occur exactly once in this source, after the changes of the bugs above
     ---- instead
-    text that replaces it, in which BUG is true if this bug is chosen
+    its replacement, in which BUG is true if this bug is chosen
 
-So all of them together cost the compilation of one file. planted.hpp says how a program chooses.
+Seed, scenario and description are optional; see bugs.hpp. A file name that is ambiguous needs its
+directory: store/log.cpp.
 """
+import json
 import pathlib
 import re
 import sys
-from typing import Dict, List
+from typing import Dict, List, NamedTuple
 
 _ENTRY = re.compile(r"^== (.+)\n", re.MULTILINE)
-_CHANGE = re.compile(r"^---- in (\w+\.cpp)\n(.*?)\n---- instead\n(.*?)\n(?=----|\Z)",
-                     re.MULTILINE | re.DOTALL)
-_BEFORE = "namespace ovid::test {\nint planted = 0;\n}\n"
-_AFTER = """
+_FIELD = re.compile(r"^(seed|scenario): (.*)$", re.MULTILINE)
+_CHANGE = re.compile(r"([\w/]+\.cpp)\n(.+?)\n---- instead\n(.*?)\n*", re.DOTALL)
+_HEADER = pathlib.Path(__file__).resolve().with_name("bugs.hpp")
+_TABLE = """#include "{header}"
 namespace ovid::test {{
-extern const std::vector<std::string> kPlanted;
-const std::vector<std::string> kPlanted = {{{names}}};
+int planted = 0;
+const std::vector<PlantedBug> kPlanted = {{{bugs}}};
 }}
 """
+
+
+class Bug(NamedTuple):
+    name: str
+    seed: int = 0
+    scenario: str = ""
 
 
 class BadBug(Exception):
     pass
 
 
-def plant(bugs: str, sources: Dict[str, str]) -> List[str]:
-    """Changes the sources; returns the names of the bugs, the first of which is that there is none."""
-    names = ["none"]
+def _apply(name: str, change: str, condition: str, sources: Dict[str, str]) -> None:
+    parsed = _CHANGE.fullmatch(change)
+    if not parsed:
+        raise BadBug(f"`{name}`: expected a file name, a text and `---- instead`")
+    file, before, after = parsed.groups()
+    paths = [path for path in sources if f"/{path}".endswith(f"/{file}")]
+    if len(paths) != 1:
+        raise BadBug(f"`{name}`: {file} matches {len(paths)} sources; expected 1")
+    if sources[paths[0]].count(before) != 1:
+        raise BadBug(f"`{name}`: not exactly once in {file}: {before}")
+    sources[paths[0]] = sources[paths[0]].replace(before, re.sub(r"\bBUG\b", condition, after))
+
+
+def plant(bugs: str, sources: Dict[str, str]) -> List[Bug]:
+    """Changes the sources and returns the bugs. The first one, "none", is the correct code."""
+    planted = [Bug("none")]
     _, *parts = _ENTRY.split(bugs)
     for name, text in zip(parts[::2], parts[1::2]):
-        changes = _CHANGE.findall(text.strip() + "\n")
-        if not changes:
-            raise BadBug(f"`{name}` changes nothing")
-        for file, before, after in changes:
-            if file not in sources or sources[file].count(before) != 1:
-                raise BadBug(f"`{name}`: not exactly once in {file}: {before}")
-            condition = f"(ovid::test::planted == {len(names)})"
-            sources[file] = sources[file].replace(before, re.sub(r"\bBUG\b", condition, after))
-        names.append(name)
-    return names
+        head, *changes = re.split(r"^---- in ", text, flags=re.MULTILINE)
+        if not re.search(r"\bBUG\b", "".join(changes)):
+            raise BadBug(f"`{name}`: no change depends on BUG")
+        for change in changes:
+            _apply(name, change, f"(ovid::test::planted == {len(planted)})", sources)
+        fields = {"seed": "0", "scenario": "", **dict(_FIELD.findall(head))}
+        if not fields["seed"].isdecimal():
+            raise BadBug(f"`{name}`: the seed is not a number")
+        planted.append(Bug(name, int(fields["seed"]), fields["scenario"]))
+    return planted
 
 
 def main(bugs: str, output: str, *files: str) -> int:
-    sources = {pathlib.Path(each).name: pathlib.Path(each).read_text(encoding="utf-8")
-               for each in files}
+    sources = {each: pathlib.Path(each).read_text(encoding="utf-8") for each in files}
     try:
-        names = plant(pathlib.Path(bugs).read_text(encoding="utf-8"), sources)
+        planted = plant(pathlib.Path(bugs).read_text(encoding="utf-8"), sources)
     except BadBug as bad:
         print(f"{bugs}: {bad}", file=sys.stderr)
         return 1
-    listed = ", ".join(f'"{name}"' for name in names)
+    rows = ",\n".join("{" + ", ".join(map(json.dumps, bug)) + "}" for bug in planted)
     pathlib.Path(output).write_text(
-        _BEFORE + "".join(sources.values()) + _AFTER.format(names=listed), encoding="utf-8")
+        _TABLE.format(header=_HEADER, bugs=rows) + "".join(sources.values()), encoding="utf-8")
     return 0
 
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <exception>
 #include <filesystem>
 #include <fstream>
@@ -18,6 +19,15 @@ namespace ovid::test {
 namespace {
 
 constexpr int kJobs = 2;
+constexpr std::uint64_t kQuickCleanSeeds = 20;
+
+std::optional<std::string> violation_of(std::uint64_t seed, const PlantedRun& run) {
+  try {
+    return run(seed);
+  } catch (const std::exception& error) {
+    return error.what();
+  }
+}
 
 /// By seed, what was broken; a seed that breaks nothing is not there. Unless `all`, it ends soon
 /// after the first one, and every seed below that was tried.
@@ -31,12 +41,7 @@ std::map<std::uint64_t, std::string> broken_in(std::uint64_t last, bool all,
     while (all || !found) {
       const std::uint64_t seed = next++;
       if (seed > last) return;
-      std::optional<std::string> what;
-      try {
-        what = run(seed);
-      } catch (const std::exception& error) {
-        what = error.what();
-      }
+      auto what = violation_of(seed, run);
       if (!what) continue;
       found = true;
       const std::lock_guard lock(mutex);
@@ -63,13 +68,31 @@ std::uint64_t median_until(const std::map<std::uint64_t, std::string>& broken) {
   return *middle;
 }
 
-/// Of the bugs whose names contain `part`.
-bool find_planted(std::uint64_t last, bool all, const std::string& part, const PlantedRun& run) {
+std::uint64_t seed_limit(const PlantedSearch& search) {
+  if (planted != 0) return search.seeds;
+  const std::uint64_t seeds = search.clean_seeds.value_or(search.seeds);
+  const char* full = std::getenv("OVID_LONG");
+  return full && std::string_view(full) == "1" ? seeds : std::min(seeds, kQuickCleanSeeds);
+}
+
+/// Tries the known seed of the active bug, then searches.
+std::map<std::uint64_t, std::string> expose(std::uint64_t last, const PlantedRun& run) {
+  if (const std::uint64_t known = active_bug().seed) {
+    if (const auto what = violation_of(known, run)) return {{known, *what}};
+    fmt::print("{}: the known seed {} is stale; searching\n", active_bug().name, known);
+  }
+  return broken_in(last, false, run);
+}
+
+/// Of the bugs whose names contain `part`. Runs all of `seeds`, or with 0 stops at a violation.
+bool find_planted(std::uint64_t seeds, const std::string& part, const PlantedSearch& search) {
+  const bool all = seeds != 0;
   bool right = true;
   for (planted = 0; planted < static_cast<int>(kPlanted.size()); ++planted) {
-    const std::string& name = kPlanted[static_cast<std::size_t>(planted)];
+    const std::string& name = active_bug().name;
     if ((!all && name.ends_with("(rare)")) || name.find(part) == name.npos) continue;
-    const auto broken = broken_in(last, all, run);
+    const std::uint64_t last = all ? seeds : seed_limit(search);
+    const auto broken = all ? broken_in(last, true, search.run) : expose(last, search.run);
     right = right && broken.empty() == (planted == 0);
     fmt::print("{}: ", name);
     if (broken.empty())
@@ -88,7 +111,7 @@ bool find_planted(std::uint64_t last, bool all, const std::string& part, const P
 bool record_shortest(const std::filesystem::path& folder, const PlantedSearch& search) {
   bool all = true;
   for (planted = 1; planted < static_cast<int>(kPlanted.size()); ++planted) {
-    std::string name = kPlanted[static_cast<std::size_t>(planted)];
+    std::string name = active_bug().name;
     std::string shortest;
     const std::uint64_t patience = 10 * search.seeds;
     for (std::uint64_t seed = 1; seed <= (shortest.empty() ? patience : search.seeds); ++seed) {
@@ -114,12 +137,11 @@ bool record_shortest(const std::filesystem::path& folder, const PlantedSearch& s
 
 int search_planted(int argc, char** argv, const PlantedSearch& search) {
   constexpr std::uint64_t kSeedsMax = 1'000'000;
-  if (argc < 2) return find_planted(search.seeds, false, "", search.run) ? 0 : 1;
+  if (argc < 2) return find_planted(0, "", search) ? 0 : 1;
   const auto seeds = base::numbers::whole<std::uint64_t>(argv[1]);
   if (!seeds) return record_shortest(argv[1], search) ? 0 : 1;
   const std::string part = argc > 2 ? argv[2] : "";
-  return find_planted(std::clamp<std::uint64_t>(*seeds, 1, kSeedsMax), true, part, search.run) ? 0
-                                                                                               : 1;
+  return find_planted(std::clamp<std::uint64_t>(*seeds, 1, kSeedsMax), part, search) ? 0 : 1;
 }
 
 }  // namespace ovid::test

@@ -6,16 +6,12 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <vector>
+
+#include "bugs.hpp"
 
 #include "sim/campaign.hpp"
 
 namespace ovid::test {
-
-/// The bug that is there now: its number in the list, 0 for none. Defined in the planted source.
-extern int planted;
-/// Their names. Defined in the planted source.
-extern const std::vector<std::string> kPlanted;
 
 /// The run of a seed: which promise it breaks, if any.
 using PlantedRun = std::function<std::optional<std::string>(std::uint64_t seed)>;
@@ -26,10 +22,13 @@ struct PlantedSearch {
   PlantedRun run;
   /// The simulated run of a seed, for pictures.
   std::function<sim::CampaignOptions(std::uint64_t seed)> simulated;
+  /// Replaces `seeds` for the correct code. Without OVID_LONG=1, at most 20 are run.
+  std::optional<std::uint64_t> clean_seeds = {};
 };
 
 /// The main function of a program `<name> [SEEDS [TEXT] | FOLDER]`. Without an argument, it prints
-/// for each bug the first seed that shows it; bugs whose names end with "(rare)" are left out.
+/// for each bug a seed that shows it: its known seed, or else the first one. Bugs whose names end
+/// with "(rare)" are left out.
 /// SEEDS: it tries so many for each bug, and prints how many show it, and the median number of
 /// seeds until one does; with TEXT, only for bugs whose names contain it. FOLDER: the shortest
 /// simulated run of each bug goes there, as a recording and as a picture. Returns 0 if each bug was

@@ -1,7 +1,16 @@
 # suite rules: rules for every source file. A rule that cannot be checked here is skipped.
-foreach rule : ['layers', 'sizes', 'formatting', 'scripts', 'links', 'public_headers', 'headers']
-  test('rule ' + rule, python, args: ['-B', files(rule + '.py')], suite: 'rules')
+foreach rule : ['layers', 'sizes', 'formatting', 'scripts', 'links', 'public_headers']
+  test('rule ' + rule, python, args: ['-B', files(rule + '.py')], suite: 'rules', timeout: 120)
 endforeach
+compile_headers = ['-B', files('headers.py'), cpp.cmd_array(), get_option('cpp_args')]
+test('rule headers', python, args: compile_headers, suite: 'rules', timeout: 300)
+test('rule headers long', python, args: compile_headers, kwargs: long_test)
+
+foreach linter : ['clang-tidy', 'eslint', 'flake8', 'mypy', 'shellcheck']
+  test(linter, python, suite: 'lint', timeout: 600,
+    args: [files('../../.ci/lint'), '--only', linter, '--build', meson.project_build_root()])
+endforeach
+test('linters find defects', python, args: ['-B', files('lint_test.py')], suite: 'lint', timeout: 120)
 
 # Planted violations, the commands at the top with stand-ins for apt-get, meson and ninja
 # (stand_ins.py), and clones.

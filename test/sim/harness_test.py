@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
-"""The runner of scripts and the generator of planted bugs report the mistakes that they must
-report."""
+"""The runner of scripts reports the mistakes that it must report."""
 import contextlib
 import io
 import pathlib
@@ -11,9 +10,8 @@ import tempfile
 import unittest
 
 _HERE = pathlib.Path(__file__).parent
-sys.path[:0] = [str(_HERE), str(_HERE / "mutants")]
+sys.path[:0] = [str(_HERE)]
 
-import generate  # noqa: E402
 import script_test  # noqa: E402
 
 _OVID = sys.argv.pop()
@@ -84,23 +82,6 @@ class AScript(unittest.TestCase):
                      "nodes=1 seconds=1\nt=1 explode 0\n----\n"):
             with self.assertRaises(script_test.BadScript, msg=text):
                 self.check(text)
-
-
-class AMutant(unittest.TestCase):
-    def test_is_the_source_with_its_changes(self):
-        changes = generate.changes_of("Wrong.\n---- find\nb\n---- replace\nx\n"
-                                      "---- find\nc\n---- replace\n")
-        self.assertEqual(generate.mutate("a b c", changes), "a x ")
-
-    def test_is_refused_if_its_text_does_not_stand_there_exactly_once(self):
-        for source in ("a", "b b"):
-            with self.assertRaises(generate.BadMutant, msg=source):
-                generate.mutate(source, [("b", "x")])
-
-    def test_is_refused_without_prose_or_a_whole_change(self):
-        for text in ("", "Wrong.\n", "---- find\nb\n---- replace\nx\n", "Wrong.\n---- find\nb\n"):
-            with self.assertRaises(generate.BadMutant, msg=text):
-                generate.changes_of(text)
 
 
 if __name__ == "__main__":

@@ -28,6 +28,7 @@ test('scripts', python, args: ['-B', files('script_test.py'), ovid, scripts],
 # A short campaign: every promise holds, and the same seeds give the same runs.
 test('campaign', python, args: ['-B', files('campaign_test.py'), ovid],
   suite: 'sim', timeout: 900)
+test('campaign long', python, args: ['-B', files('campaign_test.py'), ovid], kwargs: long_test)
 
 # A node of a recorded run, alone.
 test('replay', python, args: ['-B', files('replay_command_test.py'), ovid], suite: 'sim', timeout: 120)
@@ -40,16 +41,18 @@ test('results', python, args: ['-B', files('results_test.py'), ovid],
 # Every command in docs/problems.md is run, and its output is compared with the page.
 test('page', python, args: ['-B', files('page_test.py'), ovid], suite: 'sim', timeout: 300)
 
-# Tests of the programs that run scripts and plant bugs.
+# Tests of the program that runs scripts.
 test('harness', python, args: ['-B', files('harness_test.py'), ovid], suite: 'sim', timeout: 60)
 
 if get_option('b_sanitize') == 'none'
-  # The later labs: what is promised holds in 300 runs each.
+  # The later labs: what is promised holds.
   foreach lab : ['threephase', 'paxos']
-    test('lab ' + lab, ovid, args: ['sim', '--lab', lab, '--seconds', '10', '--seeds', '1..300'],
-      suite: 'sim', timeout: 300)
+    campaign = ['sim', '--lab', lab, '--seconds', '10', '--seeds']
+    test('lab ' + lab, ovid, args: [campaign, '1..20'], suite: 'sim', timeout: 300)
+    test('lab ' + lab + ' long', ovid, args: [campaign, '1..300'], kwargs: long_test)
   endforeach
   # Replicas with a leader: a store whose clients must see it as one, and requests in a log.
   test('agreement', python, args: ['-B', files('agreement_test.py'), ovid], suite: 'sim', timeout: 300)
+  test('agreement long', python, args: ['-B', files('agreement_test.py'), ovid], kwargs: long_test)
   subdir('mutants')
 endif

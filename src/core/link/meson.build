@@ -1,7 +1,17 @@
 core_link_files = files(
+  'assembly.cpp',
   'config.cpp',
+  'detector.cpp',
   'dialer.cpp',
   'excuse.cpp',
+  'fan_out.cpp',
+  'handshake.cpp',
+  'link.cpp',
+  'link_manager.cpp',
+  'outbox.cpp',
+  'path_history.cpp',
   'round_trip.cpp',
+  'session.cpp',
   'told_records.cpp',
+  'window.cpp',
 )

@@ -1,4 +1,6 @@
 labs_chatroom_files = files(
   'chat_command.cpp',
+  'chat_log.cpp',
+  'chatroom.cpp',
   'chatroom_promises.cpp',
 )

@@ -1,0 +1,13 @@
+# Mutation testing; see docs/testing.md. A generated source must contain all sources of the
+# libraries that it replaces, so that the linker takes nothing from them.
+plant = files('plant.py')
+plant_command = [python, '-B', plant, '@INPUT0@', '@OUTPUT@']
+planted_settings = {
+  'cpp_args': '-w',
+  'override_options': cold,
+  'link_args': test_linker,
+  'dependencies': [app_dep, xxhash],
+}
+planted_search = static_library('planted_search', 'planted.cpp',
+  override_options: test_options, dependencies: core_dep, build_by_default: false)
+test('plant', python, args: ['-B', files('plant_test.py')], suite: 'rules')

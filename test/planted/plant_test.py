@@ -1,0 +1,33 @@
+"""plant.py changes exactly what a bug describes, and rejects anything ambiguous."""
+import unittest
+
+import plant
+
+BUG = "== wrong\n---- in log.cpp\nb\n---- instead\nBUG ? x : b\n"
+
+
+class PlantTest(unittest.TestCase):
+    def test_each_bug_gets_its_own_condition(self):
+        sources = {"store/log.cpp": "a b c", "chat_log.cpp": "b"}
+        second = "\n== second\nseed: 7\nscenario: disk\nText.\n---- in store/log.cpp\nc\n"
+        bugs = plant.plant(BUG + second + "---- instead\n!BUG\n", sources)
+        self.assertEqual(bugs, [("none", 0, ""), ("wrong", 0, ""), ("second", 7, "disk")])
+        self.assertEqual(sources, {
+            "store/log.cpp": "a (ovid::test::planted == 1) ? x : b !(ovid::test::planted == 2)",
+            "chat_log.cpp": "b"})
+
+    def test_file_and_text_must_match_exactly_once(self):
+        for sources in ({"log.cpp": "a"}, {"log.cpp": "b b"}, {"other.cpp": "b"},
+                        {"one/log.cpp": "b", "two/log.cpp": "b"}):
+            with self.subTest(sources), self.assertRaises(plant.BadBug):
+                plant.plant(BUG, sources)
+
+    def test_a_malformed_bug_is_rejected(self):
+        for text in ("== wrong\n", BUG + "---- in log.cpp\nx\n", BUG.replace("BUG", "true"),
+                     BUG.replace("wrong", "wrong\nseed: many")):
+            with self.subTest(text), self.assertRaises(plant.BadBug):
+                plant.plant(text, {"log.cpp": "b"})
+
+
+if __name__ == "__main__":
+    unittest.main()
