@@ -1,4 +1,4 @@
-# Reads meson-logs/testlog.txt of one or more builds; prints `<passed> <failed> <skipped>`, the sum
+# Reads one or more test logs of Meson; prints `<passed> <failed> <skipped>`, the sum
 # of the summaries with which Meson ends each. A test that printed the like of it does not count.
 FNR == 1 { add() }
 /^Ok: +[0-9]+ *$/ { passed = $2; failed = skipped = 0 }

@@ -59,17 +59,17 @@ can_be_had() {
 }
 
 # install_packages <section>...: asks for what is missing of these sections, as root or through
-# sudo; touches nothing else. False if something is still missing, unless it is [optional]: that is
-# named.
+# sudo; touches nothing else. False if something is still missing, except from [features] and
+# [optional]: that is named.
 install_packages() {
     if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-        echo "Packages: this is not Debian; what packages.txt lists has to be there already."
+        echo "Packages: this is not Debian; install the equivalents of packages.txt yourself."
         return 0
     fi
     needed='' optional='' number=$(clang_number)
     for section; do
         case $section in
-        optional) optional=$(missing_packages optional) ;;
+        features | optional) optional="$optional $(missing_packages "$section")" ;;
         *) needed="$needed $(missing_packages "$section")" ;;
         esac
     done
@@ -77,13 +77,13 @@ install_packages() {
     needed=$(echo $needed) optional=$(echo $optional)
     # shellcheck disable=SC2086
     if [ -z "$needed$(can_be_had $optional)" ] || install_missing; then
-        [ -z "$needed$optional" ] && echo "Packages: all there." && return
+        [ -z "$needed$optional" ] && echo "Packages: all installed." && return
     elif [ -n "$needed" ]; then
         return 1
     fi
-    [ -z "$optional" ] || optional=$(missing_packages optional)
+    [ -z "$optional" ] || optional=$(missing_packages "$@")
     # shellcheck disable=SC2086,SC2116
-    [ -z "$optional" ] || echo "Packages: going on without" $optional "(optional)."
+    [ -z "$optional" ] || echo "Packages: continuing without" $optional "(optional)."
 }
 
 # install_missing: installs `needed` and what can be had of `optional`; for the latter alone nobody
@@ -94,7 +94,7 @@ install_missing() {
         as_root=sudo
         if ! command -v sudo >/dev/null; then
             [ -n "$needed" ] || return 1
-            echo "Packages are missing; this is not root, and sudo is not there. As root, run:" >&2
+            echo "Packages are missing, and sudo is not available. As root, run:" >&2
             echo "  apt-get update && apt-get install --no-install-recommends $needed" >&2
             return 1
         fi
@@ -104,7 +104,7 @@ install_missing() {
         fi
     fi
     # shellcheck disable=SC2086
-    echo "Packages: installing" $needed $(can_be_had $optional) "(this may take some minutes)"
+    echo "Packages: installing" $needed $(can_be_had $optional) "(this may take a few minutes)"
     log=$(mktemp) || return 1
     # What is optional is left out at last: it must not be in the way of what is needed.
     if install_once "$optional" || { sleep 3 && install_once "$optional"; } ||
@@ -112,7 +112,7 @@ install_missing() {
         rm -f "$log"
         return 0
     fi
-    echo "Packages could not be installed, twice. The end of what apt-get said:" >&2
+    echo "Packages could not be installed in two attempts. Last output of apt-get:" >&2
     tail -n 20 "$log" >&2
     rm -f "$log"
     return 1

@@ -1,13 +1,18 @@
-# Reads meson-logs/testlog.txt; prints `<test> (<why>)` for each test that was skipped, where why is
-# what it has printed as `skipped: <why>`.
-/^=+ [0-9]+\/[0-9]+ =+$/ { tell(); header = 1; why = "" }
+# Reads a test log of Meson. Prints `<test> (<reason>)` for each line `skipped: <reason>` of a test,
+# which may have skipped only some cases, and `<test>` for one that was skipped without a reason.
+/^=+ [0-9]+\/[0-9]+ =+$/ { finish(); header = 1 }
 header && /^test: / { sub(/^test: +/, ""); test = $0 }
-header && /^result: +exit status 77$/ { skipped = 1 }
+header && /^result: +exit status 77$/ { unexplained = 1 }
 /^command: / { header = 0 }
-!header && why == "" && /skipped[:,] / { why = $0; sub(/.*skipped[:,] /, "", why) }
-END { tell() }
+!header && (/^skipped: / || unexplained && /skipped[:,] /) {
+    match($0, /skipped[:,] /)
+    print test " (" substr($0, RSTART + RLENGTH) ")"
+    unexplained = 0
+}
+!header && /^\[  SKIPPED \] .* ms\)$/ { print test " (" $4 ")" }  # a case of GoogleTest
+END { finish() }
 
-function tell() {
-    if (skipped) print test (why == "" ? "" : " (" why ")")
-    skipped = 0
+function finish() {
+    if (unexplained) print test
+    unexplained = 0
 }

@@ -31,12 +31,12 @@ is_ours() {
 reason_to_renew() {
     reason=
     if [ -h "$1" ] && [ ! -d "$1" ]; then
-        reason="leads nowhere"
+        reason="is a dangling symlink"
     elif [ -f "$1/meson-info/meson-info.json" ] && ! is_ours "$1"; then
-        reason="was set up elsewhere (${source:-it does not say where})"
+        reason="was set up elsewhere (${source:-location unknown})"
     elif [ -e "$1/meson-private" ] || [ -e "$1/build.ninja" ]; then
         for file in build.ninja meson-info/meson-info.json meson-private/coredata.dat; do
-            [ -f "$1/$file" ] || reason="was not set up to the end"
+            [ -f "$1/$file" ] || reason="is only partly configured"
         done
     fi
     [ -n "$reason" ]
@@ -52,7 +52,7 @@ given() {
 # that was not set up for this checkout is removed itself: another checkout may build there.
 clear_out() {
     if [ -h "$1" ] && ! belongs_here "$1"; then
-        tell "$1 was a link to $(readlink -- "$1"), which is left alone; it becomes a folder"
+        tell "$1 was a link to $(readlink -- "$1"), which is left alone; replacing the link with a directory"
         rm -f -- "$1"
     elif [ -d "$1" ]; then
         find "$1/" -mindepth 1 -maxdepth 1 ! -name findings -exec rm -rf {} +
@@ -72,7 +72,7 @@ renew() (
     folder=$1 options=$(given "$1")
     shift
     command -v meson >/dev/null || { tell "meson is missing; see packages.txt" && exit 1; }
-    tell "$folder/ $reason; it is set up anew"
+    tell "$folder/ $reason; reconfiguring it"
     clear_out "$folder" || { tell "$folder/ cannot be cleared; remove it" && exit 1; }
     set -f
     IFS='
@@ -114,13 +114,13 @@ outdated() {
     reason=
     for program in $(programs_of "$1/build.ninja"); do
         [ -e "$program" ] || command -v "$program" >/dev/null ||
-            reason="was set up with $program, which is gone"
+            reason="was set up with $program, which no longer exists"
     done
     had=$(sed -n 's/.*"meson_version": {"full": "\([^"]*\)".*/\1/p' "$1/meson-info/meson-info.json")
     has=$(meson --version 3>&- 9>&-)
     [ "${had:-$has}" = "$has" ] || reason="was set up by Meson $had, this is ${has:-missing}"
     [ -n "$reason" ] || ninja -C "$1" -n >/dev/null 2>&1 3>&- 9>&- ||
-        reason="does not know where everything is"
+        reason="refers to missing files"
     [ -n "$reason" ]
 }
 
@@ -142,7 +142,7 @@ build_folder() (
     done
     cd "$repo" && exec 9<"$repo/python" && flock 9 || exit 1
     [ -d "$folder" ] || [ -h "$folder" ] || [ ! -e "$folder" ] ||
-        { tell "$repo/$folder is in the way: it is not a folder" && exit 1; }
+        { tell "$repo/$folder is in the way: it is not a directory" && exit 1; }
     # shellcheck disable=SC2086 # options have no blanks
     set_up "$folder" $options || exit 1
     ninja -C "$folder" "$@" 3>&- 9>&- && exit

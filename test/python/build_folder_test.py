@@ -114,7 +114,7 @@ class BuildFolderTest(commands_test.CheckoutTest):
 
     def test_a_link_that_leads_nowhere_becomes_a_folder(self) -> None:
         (self.checkout / "build").symlink_to(self.folder / "gone")
-        self.assertIn("leads nowhere", self.run_command(self.checkout / "python" / "build"))
+        self.assertIn("is a dangling symlink", self.run_command(self.checkout / "python" / "build"))
         self.assertFalse((self.folder / "gone").exists())
         self.build(self.checkout)
 
@@ -125,17 +125,17 @@ class BuildFolderTest(commands_test.CheckoutTest):
                 self.build(self.checkout)
                 for name in missing:
                     (self.checkout / "build" / name).unlink()
-                self.build(self.checkout, "build/ was not set up to the end")
+                self.build(self.checkout, "build/ is only partly configured")
 
     def test_a_truncated_folder_or_one_of_missing_programs_is_set_up_again(self) -> None:
         ninja = self.checkout / "build" / "build.ninja"
         meson = shutil.which("meson")
         rule = "rule cpp_COMPILER\n command = /opt/gone/c++ $ARGS -c $in\n"
         changes: List[Tuple[str, Callable[[str], str]]] = [
-            ("does not know where everything is", lambda text: text[:len(text) // 2] + "\n$"),
-            ("/opt/gone/meson, which is gone",
+            ("refers to missing files", lambda text: text[:len(text) // 2] + "\n$"),
+            ("/opt/gone/meson, which no longer exists",
              lambda text: text.replace(f"{meson} --internal", "/opt/gone/meson --internal")),
-            ("/opt/gone/c++, which is gone", lambda text: text + rule + "x"),
+            ("/opt/gone/c++, which no longer exists", lambda text: text + rule + "x"),
         ]
         for told, change in changes:
             with self.subTest(told):

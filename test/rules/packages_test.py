@@ -10,7 +10,7 @@ from stand_ins import CommandsTest
 
 class PackagesTest(CommandsTest):
     def test_apt_is_not_called_if_nothing_is_missing(self) -> None:
-        self.assertIn("Packages: all there.\n", self.run_command("demo"))
+        self.assertIn("Packages: all installed.\n", self.run_command("demo"))
         self.assertEqual(self.apt_calls(), [])
 
     def test_what_is_missing_is_installed_and_nothing_else(self) -> None:
@@ -57,7 +57,7 @@ class PackagesTest(CommandsTest):
     def test_where_there_is_no_dpkg_the_build_is_tried(self) -> None:
         (self.tools / "dpkg-query").unlink()
         self.assertIn("not Debian", self.run_command("demo"))
-        self.assertIn("ninja -C build ovid", self.calls())
+        self.assertIn("ninja -C build ovid ovid-bench", self.calls())
 
 
 class OptionalPackagesTest(CommandsTest):
@@ -71,14 +71,26 @@ class OptionalPackagesTest(CommandsTest):
     def test_demo_needs_only_what_building_needs(self) -> None:
         self.not_root()
         self.lack(*self.OPTIONAL, "libgtest-dev")
-        self.assertIn("Packages: all there.\n", self.run_command("demo"))
-        self.assertIn("ninja -C build ovid", self.calls())
+        self.assertIn("Packages: all installed.\n", self.run_command("demo"))
+        self.assertIn("ninja -C build ovid ovid-bench", self.calls())
+
+    def test_demo_installs_the_libraries_of_all_commands_if_it_can(self) -> None:
+        self.lack("prometheus-cpp-dev")
+        self.assertIn("installing prometheus-cpp-dev", self.run_command("demo"))
+        self.lack("prometheus-cpp-dev")
+        self.not_root()
+        self.assertIn("continuing without prometheus-cpp-dev", self.run_command("demo"))
+
+    def test_only_ci_needs_the_linters(self) -> None:
+        self.lack("mypy")
+        self.assertIn("all installed", self.run_command("check"))
+        self.assertIn("installing mypy", self.run_command(".ci/run"))
 
     def test_check_continues_without_what_is_optional_and_names_it(self) -> None:
         self.not_root()
         for missing in (["gnuplot-nox"], ["iproute2", "clang-format-14"], list(self.OPTIONAL)):
             self.lack(*missing)
-            self.assertIn(f"Packages: going on without {' '.join(missing)} (optional).\n",
+            self.assertIn(f"Packages: continuing without {' '.join(missing)} (optional).\n",
                           self.run_command("check", "--fast"))
         self.lack("gnuplot-nox", "libgtest-dev")
         self.assertIn("install --no-install-recommends libgtest-dev\n",
@@ -90,7 +102,7 @@ class OptionalPackagesTest(CommandsTest):
                           'echo "sudo: a password is required" >&2\nexit 1\n')
         self.lack("gnuplot-nox")
         output = self.run_command("check", "--fast")
-        self.assertIn("Packages: going on without gnuplot-nox (optional).\n", output)
+        self.assertIn("Packages: continuing without gnuplot-nox (optional).\n", output)
         self.assertNotIn("could not be installed", output)
         self.assertEqual(self.apt_calls(), ["sudo -n true"])
 
@@ -102,25 +114,25 @@ class OptionalPackagesTest(CommandsTest):
     def test_what_is_optional_does_not_prevent_the_rest(self) -> None:
         self.lack("gnuplot-nox", "libgtest-dev")
         self.write("refused", "gnuplot-nox")
-        self.assertIn("going on without gnuplot-nox", self.run_command("check", "--fast"))
+        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "--fast"))
         self.assertIn("libgtest-dev", (self.tools / "installed").read_text().split())
         self.calls()
         self.write("failures", "first", "second")
-        self.assertIn("going on without gnuplot-nox", self.run_command("check", "--fast"))
+        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "--fast"))
 
     def test_what_a_package_provides_is_enough(self) -> None:
         self.not_root()
         self.write("installed", *(set(self.listed) - {"meson", "g++", "libzmq3-dev"}))
         self.tool("c++", "#!/bin/sh\n")
         self.tool("pkg-config", '#!/bin/sh\n[ "$*" = "--exists libzmq" ]\n')
-        self.assertIn("Packages: all there.\n", self.run_command("demo"))
+        self.assertIn("Packages: all installed.\n", self.run_command("demo"))
 
     def test_any_version_of_clang_is_enough(self) -> None:
         for number in (15, 18, 19):
             self.lack("clang-14", "libclang-rt-14-dev")
             with (self.tools / "installed").open("a") as text:
                 text.write(f"clang-{number}\nlibclang-rt-{number}-dev\n")
-            self.assertIn("Packages: all there.\n", self.run_command("check", "--fast"))
+            self.assertIn("Packages: all installed.\n", self.run_command("check", "--fast"))
         self.not_root()
         self.lack("clang-14")
         with (self.tools / "installed").open("a") as text:
@@ -131,7 +143,7 @@ class OptionalPackagesTest(CommandsTest):
         self.lack(*self.OPTIONAL)
         self.write("unknown", "clang-format-14", "clang-14", "libclang-rt-14-dev")
         self.write("clang", "19")
-        self.assertIn("going on without clang-format-14 (optional).\n",
+        self.assertIn("continuing without clang-format-14 (optional).\n",
                       self.run_command("check", "--fast"))
         self.assertRegex(self.apt_calls()[1],
                          "iproute2 clang-19 libclang-rt-19-dev gnuplot-nox tshark$")

@@ -59,7 +59,8 @@ setup) folder=$2 && shift 2 && mkdir -p "$folder/meson-info" "$folder/meson-priv
         >"$folder/meson-info/meson-info.json"
     { echo "[options]" && for option; do option=${option#-D}
         echo "${option%%=*} = ${option#*=}"; done; } >"$folder/meson-private/cmd_line.txt" ;;
-test) mkdir -p "$3/meson-logs" && cp "$TOOLS/testlog.txt" "$3/meson-logs" ; cat "$TOOLS/testlog.txt"
+test) mkdir -p "$3/meson-logs" && cp "$TOOLS/testlog.txt" "$3/meson-logs/$5-quick.txt"
+    cat "$TOOLS/testlog.txt"
     grep -q '^Fail: *0' "$TOOLS/testlog.txt" ;;
 esac
 """
@@ -127,7 +128,7 @@ class CommandsTest(unittest.TestCase):
 
     def run_command(self, name: str, *options: str, status: int = 0, **variables: str) -> str:
         environment: Dict[str, str] = {"PATH": str(self.tools), "TOOLS": str(self.tools),
-                                       **variables}
+                                       "MESON_TESTTHREADS": "6", **variables}
         done = subprocess.run([str(self.checkout / name), *options], cwd="/", env=environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, check=False, timeout=60)

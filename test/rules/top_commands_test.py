@@ -17,13 +17,13 @@ skipped: there is no clang-format
 ============================================
 
 =================== 2/9 ===================
-test:         a test that prints the like
+test:         page
 result:       exit status 0
 command:      MALLOC_PERTURB_=138 /usr/bin/python3 -B x.py
 ------------------ stdout ------------------
 test:         another
 result:       exit status 77
-skipped: this is only what a test has printed
+skipped: one case: needs root
 ============================================
 
 =================== 3/9 ===================
@@ -35,12 +35,13 @@ command:      MALLOC_PERTURB_=138 /usr/bin/python3 -B plot_test.py
 
 
 class DemoTest(CommandsTest):
-    def test_it_builds_the_node_alone_and_then_runs_the_demo(self) -> None:
+    def test_it_builds_the_programs_and_then_runs_the_demo(self) -> None:
         self.run_command("demo")
         story = f"python3 {self.checkout}/python/demo.py"
-        self.assertEqual(self.calls(), ["meson setup build", "ninja -C build ovid", story])
+        self.assertEqual(self.calls(), ["meson setup build",
+                                        "ninja -C build ovid ovid-bench", story])
         self.run_command("demo")
-        self.assertEqual(self.calls(), ["ninja -C build ovid", story])
+        self.assertEqual(self.calls(), ["ninja -C build ovid ovid-bench", story])
 
     def test_a_base_port_is_passed_on(self) -> None:
         self.run_command("demo")
@@ -53,7 +54,7 @@ class DemoTest(CommandsTest):
     def test_a_wrong_base_port_is_reported_before_anything_is_built(self) -> None:
         for typed in ("", "x", "1023", "65534", "200000", "-3000"):
             with self.subTest(typed=typed):
-                self.assertIn(f"`{typed}` is not a whole number in 1024..65533",
+                self.assertIn(f"`{typed}` is not an integer in 1024..65533",
                               self.run_command("demo", "--base-port", typed, status=2))
         for options in (["--base-port"], ["--base-port", "20000", "x"]):
             self.assertIn("unexpected argument", self.run_command("demo", *options, status=2))
@@ -66,35 +67,41 @@ class DemoTest(CommandsTest):
 
 
 class CheckTest(CommandsTest):
-    STRICT = "-Dwerror=true -Dtests=enabled -Dcpp_args=-g1"
+    OPTIONS = "-Dtests=enabled -Dlong_tests=false"
 
-    TESTING = "--print-errorlogs --timeout-multiplier 4"
+    @staticmethod
+    def stage(name: str, options: str, folder: str = "build") -> str:
+        return (f"meson test -C {folder} --logbase check-{name} --num-processes 6 "
+                f"--print-errorlogs --timeout-multiplier 4 {options}")
 
-    def test_the_quick_suites_are_tested_with_sanitizers_too(self) -> None:
-        output = self.run_command("check")
-        self.assertEqual(self.calls(), [
-            f"meson setup build {self.STRICT}", "ninja -C build",
-            f"meson test -C build --no-rebuild {self.TESTING}",
-            f"meson setup build-asan {self.STRICT} -Db_sanitize=address,undefined -Db_lundef=false "
-            "-Doptimization=g",
-            "ninja -C build-asan build.ninja",
-            f"meson test -C build-asan {self.TESTING} --suite unit --suite net --suite fuzz"])
-        self.assertTrue(output.endswith("check: everything passed\n"))
-        self.assertIn("build-asan  20 passed, 0 failed, 0 skipped", output)
-        self.run_command("check", "--fast")
-        self.assertEqual(self.calls(), ["ninja -C build",
-                                        f"meson test -C build --no-rebuild {self.TESTING}"])
+    def test_by_default_there_is_one_build_and_no_long_test(self) -> None:
+        quick = ["ninja -C build", self.stage("tests", "--no-rebuild --setup quick")]
+        self.assertTrue(self.run_command("check").endswith(" s\ncheck: everything passed\n"))
+        self.assertEqual(self.calls(), [f"meson setup build {self.OPTIONS}", *quick])
+        self.run_command("check", "--fast", OVID_SKIP_HINDERED="1")
+        self.assertEqual(self.calls(), quick)
 
-    def test_on_request_every_suite_is_tested_with_sanitizers(self) -> None:
+    def test_ci_adds_linters_and_sanitized_unit_tests(self) -> None:
+        self.assertIn("sanitizers  20 passed, 0 failed", self.run_command(".ci/run"))
+        linters, setup, *rest = self.calls()[3:]
+        self.assertEqual(linters, self.stage("linters", "--no-rebuild --suite lint"))
+        self.assertIn("-Db_sanitize=address,undefined", setup)
+        self.assertEqual(rest, ["ninja -C build-asan build.ninja",
+                                self.stage("sanitizers", "--suite unit --suite fuzz", "build-asan")])
+
+    def test_all_adds_long_tests_and_every_suite_with_sanitizers(self) -> None:
         self.run_command("check", "--all")
-        self.assertEqual(self.calls()[-2:], [
-            "ninja -C build-asan", f"meson test -C build-asan --no-rebuild {self.TESTING}"])
+        calls = self.calls()
+        self.assertIn("-Dlong_tests=true", calls[0])
+        self.assertIn(self.stage("tests", "--no-rebuild --setup all"), calls)
+        self.assertEqual(calls[-2:], ["ninja -C build-asan",
+                                      self.stage("sanitizers", "--no-rebuild", "build-asan")])
 
-    def test_what_demo_has_set_up_gets_the_options_of_check(self) -> None:
+    def test_the_build_of_demo_keeps_its_compiler_flags(self) -> None:
         self.run_command("demo")
         self.calls()
-        self.run_command("check", "--fast")
-        self.assertEqual(self.calls()[:2], [f"meson configure build {self.STRICT}",
+        self.run_command("check")
+        self.assertEqual(self.calls()[:2], [f"meson configure build {self.OPTIONS}",
                                             "ninja -C build"])
 
     def test_skipped_tests_are_named_with_the_reason(self) -> None:
@@ -104,15 +111,17 @@ class CheckTest(CommandsTest):
         output = self.run_command("check", "--fast")
         self.assertIn("0 failed, 2 skipped in ", output)
         self.assertRegex(output, r"in \d+ s\n  skipped: rule formatting "
-                                 r"\(there is no clang-format\)\n  skipped: bench plot\n"
+                                 r"\(there is no clang-format\)\n"
+                                 r"  skipped: page \(one case: needs root\)\n"
+                                 r"  skipped: bench plot\n"
                                  r"check: everything passed\n$")
 
     def test_failures_are_reported_and_the_rest_still_runs(self) -> None:
         self.tests(passed=19, failed=1)
-        self.assertIn("check: something failed", self.run_command("check", status=1))
-        self.assertEqual(len([call for call in self.calls() if call.startswith("meson test")]), 2)
+        self.assertIn("check: something failed", self.run_command("check", "--ci", status=1))
+        self.assertEqual(len([call for call in self.calls() if call.startswith("meson test")]), 3)
         self.write("broken")
-        self.assertIn("build       does not build", self.run_command("check", status=1))
+        self.assertIn("build       failed to build", self.run_command("check", status=1))
 
     def test_help_and_version_do_nothing_else_and_other_options_are_refused(self) -> None:
         for name in ("check", "demo", ".ci/run"):
@@ -129,12 +138,12 @@ class IntegrationTest(CommandsTest):
         return self.run_command(".ci/run", *options, status=status).splitlines()[-1]
 
     def test_the_last_line_sums_all_runs(self) -> None:
-        self.assertEqual(self.last_line(), "40 passed, 0 failed")
+        self.assertEqual(self.last_line(), "60 passed, 0 failed")
         self.assertEqual(self.last_line("--fast"), "20 passed, 0 failed")
         self.tests(passed=20, skipped=2)
-        self.assertEqual(self.last_line(), "40 passed, 0 failed, 4 skipped")
+        self.assertEqual(self.last_line(), "60 passed, 0 failed, 6 skipped")
         self.tests(passed=20, failed=2, late=1)
-        self.assertEqual(self.last_line(status=1), "40 passed, 6 failed")
+        self.assertEqual(self.last_line(status=1), "60 passed, 9 failed")
 
     def test_no_test_and_no_build_are_failures(self) -> None:
         self.last_line()
