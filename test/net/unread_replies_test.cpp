@@ -127,10 +127,14 @@ TEST_F(UnreadReplies, ThatNobodyAskedForEndAtALimit) {
   EXPECT_EQ(door_.reply_bytes_left(), 0u);
   EXPECT_EQ(log_.count.load(), 1);
   // The stream ends, because the door closes the connection when its queue moves again.
-  std::thread reader([&] { deaf.rest(); });
+  std::atomic<bool> ended{false};
+  std::thread reader([&] {
+    deaf.rest();
+    ended = true;
+  });
   EXPECT_TRUE(eventually([&] {
     turn();
-    return door_.connections() == 0;
+    return ended && door_.connections() == 0;
   }));
   reader.join();
   EXPECT_EQ(door_.take_new(), std::vector<base::ClientId>{client_});

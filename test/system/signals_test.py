@@ -151,12 +151,12 @@ class SignalsTest(grid.SystemTest):
         node = self.started(lambda: resource.setrlimit(resource.RLIMIT_CPU, (1, 2)))
         client = self.g.connect(0)
         while node.running() and "SIGXCPU" not in self.ignored(node):
-            client.send(b"broadcast x\n" * 1000)
+            client.send(b"broadcast x\n" * 20000)
             self.g.client(0).count()
         self.assertEqual(self.g.alive(0), [0])
         try:
             while node.running():
-                client.send(b"broadcast x\n" * 1000)
+                client.send(b"broadcast x\n" * 20000)
                 self.g.client(0).count()
         except ConnectionError:
             pass
