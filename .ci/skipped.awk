@@ -10,6 +10,9 @@ header && /^result: +exit status 77$/ { unexplained = 1 }
     unexplained = 0
 }
 !header && /^\[  SKIPPED \] .* ms\)$/ { print test " (" $4 ")" }  # a case of GoogleTest
+!header && sub(/.*\.\.\. skipped ["']/, "") {  # a case of `unittest -v`
+    if (!listed[test, $0]++) print test " (" substr($0, 1, length($0) - 1) ")"
+}
 END { finish() }
 
 function finish() {

@@ -1,9 +1,9 @@
 # suite bench: tests that the benchmark measures what it claims to measure. To run the
 # benchmark itself: meson test --benchmark.
 bench_env = {'OVID': ovid.full_path(), 'OVID_BENCH': ovid_bench.full_path()}
-test('bench', python, args: ['-B', files('bench_test.py')], depends: [ovid, ovid_bench],
+test('bench', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid, ovid_bench],
   env: bench_env, suite: 'bench', timeout: 300)
-test('bench long', python, args: ['-B', files('bench_test.py')], depends: [ovid, ovid_bench],
+test('bench long', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid, ovid_bench],
   kwargs: long_test + {'env': bench_env + long_test['env']})
 test('bench plot', python, args: ['-B', files('plot_test.py')], suite: 'bench', timeout: 120)
 if get_option('b_sanitize') == 'none'

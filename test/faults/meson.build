@@ -1,25 +1,34 @@
 # suite faults: real nodes, and faults of processes, machines and networks. To repeat the random
 # choices of an earlier run:
 #   OVID_SEED=7 meson test -C build 'faults connections' --verbose
-faults_env = environment()
-faults_env.set('OVID', ovid.full_path())
-faults_env.set('OVID_SANITIZED', get_option('b_sanitize') == 'none' ? '0' : '1')
-faults_env.set('PYTHONPATH', meson.current_source_dir() / '..' / 'system')
+faults_env = {
+  'OVID': ovid.full_path(),
+  'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1',
+  'PYTHONPATH': meson.current_source_dir() / '..' / 'system',
+}
 
 # Part of the network, not of what is tested: always as fast as it can be.
 emulator = executable('emulator', 'emulator.cpp', dependencies: [cli11, fmt],
   override_options: ['optimization=2', 'b_sanitize=none'])
-faults_env.set('EMULATOR', emulator.full_path())
+faults_env += {'EMULATOR': emulator.full_path()}
 
 # Keeps what a node has synced; see the file.
 unsynced = shared_module('unsynced', 'unsynced.cpp',
   override_options: ['b_sanitize=none', 'b_lundef=true'])
-faults_env.set('UNSYNCED', unsynced.full_path())
+faults_env += {'UNSYNCED': unsynced.full_path()}
 
-foreach name : ['account', 'relay', 'connections', 'kills', 'stop', 'busy', 'veth', 'vanish',
+foreach name : ['account', 'relay', 'connections', 'kills', 'stop', 'veth', 'vanish',
     'handshakes', 'oneself', 'emulator', 'paths', 'strangers', 'store_kills', 'store_disks']
-  test('faults ' + name, python, args: ['-B', files(name + '_test.py')],
+  test('faults ' + name, python, args: ['-B', files(name + '_test.py'), '-v'],
     env: faults_env, depends: [ovid, emulator, unsynced], suite: 'faults', timeout: 180)
+endforeach
+
+# The long forms use the default failure timeout, so they run alone.
+foreach name : ['connections', 'kills', 'stop', 'busy', 'veth', 'vanish', 'handshakes', 'paths',
+    'strangers', 'store_kills', 'store_disks']
+  test('faults ' + name + ' long', python, args: ['-B', files(name + '_test.py'), '-v'],
+    depends: [ovid, emulator, unsynced], is_parallel: false,
+    kwargs: long_test + {'env': faults_env + long_test['env']})
 endforeach
 
 # The suite must detect planted bugs, as the simulator must in test/sim/mutants.

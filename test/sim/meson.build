@@ -39,7 +39,8 @@ test('results', python, args: ['-B', files('results_test.py'), ovid],
   suite: 'sim', timeout: 120)
 
 # Every command in docs/problems.md is run, and its output is compared with the page.
-test('page', python, args: ['-B', files('page_test.py'), ovid], suite: 'sim', timeout: 300)
+test('page', python, args: ['-B', files('page_test.py'), ovid, '-v'], suite: 'sim',
+  timeout: 300, priority: 1)
 
 # Tests of the program that runs scripts.
 test('harness', python, args: ['-B', files('harness_test.py'), ovid], suite: 'sim', timeout: 60)
