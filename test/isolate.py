@@ -12,13 +12,7 @@ Where network namespaces are unavailable, a lock serializes the tests, except th
 TEST_USES_PORTS=0 in their environment. Waiting for the lock counts toward Meson's timeout, so
 --jobs prints 1 there.
 
-Meson applies the wrapper through test setups:
-
-    isolate = [python, '-B', meson.current_source_dir() / 'isolate.py']
-    add_test_setup('quick', exe_wrapper: isolate, exclude_suites: 'long', is_default: true)
-    add_test_setup('all', exe_wrapper: isolate)
-
-    meson test -C build --num-processes "$(test/isolate.py --jobs)" [--setup all]
+The test setups in test/meson.build make this the exe_wrapper of every test.
 """
 import contextlib
 import ctypes
