@@ -38,23 +38,20 @@ TEST(Reading, JsonLinesHaveOneOperationEach) {
 }
 
 TEST(Reading, WhatIsWrittenIsReadAgain) {
-  Operation operation{7, Kind::Cas, "a \"key\"\n", "new", {}, true, 12, 34};
-  const auto again = read_line(write_line(operation));
-  ASSERT_TRUE(std::holds_alternative<Operation>(again)) << std::get<std::string>(again);
-  EXPECT_EQ(std::get<Operation>(again), operation);
+  Operation operation{7, Kind::Cas, "a \"key\"\n", "new", {}, true, 12, 34, 1};
+  EXPECT_EQ(std::get<History>(read(write_line(operation))).operations, std::vector{operation});
 }
 
 TEST(Reading, ALogOfJepsenHasEvents) {
-  EXPECT_EQ(
-      operations("INFO  jepsen.util - 0\t:invoke\t:write\t4\n"
-                 "INFO  jepsen.util - 1\t:invoke\t:cas\t[4 2]\n"
-                 "INFO  jepsen.util - 2\t:invoke\t:read\tnil\n"
-                 "INFO  jepsen.util - 0\t:info\t:write\t:timed-out\n"
-                 "INFO  jepsen.util - 1\t:fail\t:cas\t[4 2]\n"
-                 "INFO  jepsen.util - 3\t:invoke\t:read\tnil\n"
-                 "INFO  jepsen.util - 3\t:fail\t:read\t:timed-out\n"
-                 "INFO  jepsen.util - 2\t:ok\t:read\t4\n"),
-      (Lines{"0 put \"4\": unknown 1..", "1 cas \"4\" to \"2\": no 2..5", "2 get: \"4\" 3..8"}));
+  EXPECT_EQ(operations("INFO  jepsen.util - 0\t:invoke\t:write\t4\n"
+                       "INFO  jepsen.util - 1\t:invoke\t:cas\t[4 2]\n"
+                       "INFO  jepsen.util - 2\t:invoke\t:read\tnil\n"
+                       "INFO  jepsen.util - 0\t:info\t:write\t:timed-out\n"
+                       "INFO  jepsen.util - 1\t:fail\t:cas\t[4 2]\n"
+                       "INFO  jepsen.util - 3\t:invoke\t:read\tnil\n"
+                       "INFO  jepsen.util - 3\t:fail\t:read\t:timed-out\n"
+                       "INFO  jepsen.util - 2\t:ok\t:read\t4\n"),
+            (Lines{"0 put \"4\": unknown 1..", "2 get: \"4\" 3..8"}));
 }
 
 TEST(Reading, MapsOfJepsenHaveKeys) {
@@ -68,27 +65,26 @@ TEST(Reading, MapsOfJepsenHaveKeys) {
 TEST(Reading, TheFirstWrongLineIsNamed) {
   const std::string good = R"({"client":1,"operation":"get","value":"a","invoke":5,"return":7})"
                            "\n";
-  EXPECT_EQ(operations(good + "\n{\"client\":"), Lines{"3: is no JSON object"});
+  EXPECT_EQ(operations(good + "\n{\"client\":"), Lines{"3: expected a valid JSON object in UTF-8"});
   EXPECT_EQ(
       operations(good + R"({"client":1,"operation":"get","value":"a","invoke":5,"return":4})"),
       Lines{"2: \"return\" is earlier than \"invoke\""});
   EXPECT_EQ(operations(R"({"client":"x","operation":"get"})"),
-            Lines{"1: \"client\" has to be a whole number"});
-  EXPECT_EQ(operations("\n\n"), Lines{"2: no operations"});
+            Lines{"1: \"client\" must be an integer"});
+  EXPECT_EQ(operations("\n\n"), Lines{"1: the file is empty"});
   EXPECT_EQ(operations("{:process 1, :type :ok, :f :get, :value 1}"),
-            Lines{"1: process 1 ends an operation that it has not begun"});
-  EXPECT_EQ(operations("{:process 1, :type"), Lines{"1: is no map of EDN"});
+            Lines{"1: process 1 completes an operation that it did not invoke"});
+  EXPECT_EQ(operations("{:process 1, :type"), Lines{"1: unclosed '{'"});
   EXPECT_EQ(operations(std::string(1000, '[')).size(), 1U);
 }
 
 TEST(Reading, AModelRefusesOtherOperations) {
   const std::string append = "{:process 1, :type :invoke, :f :append, :key \"0\", :value \"x\"}";
   EXPECT_TRUE(std::holds_alternative<History>(read(append, Model::AppendKv)));
-  EXPECT_EQ(std::get<Damage>(read(append, Model::Kv)).what,
-            "append is no operation of the model kv");
+  EXPECT_EQ(std::get<Damage>(read(append, Model::Kv)).what, "append is not supported by model kv");
   const std::string get = R"({"client":1,"operation":"get","key":"k","invoke":5})";
   EXPECT_EQ(std::get<Damage>(read(get, Model::Register)).what,
-            "has a key, but the model register has only one value");
+            "keys are not supported by model register");
 }
 
 }  // namespace

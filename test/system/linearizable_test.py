@@ -70,6 +70,17 @@ class Linearizable(unittest.TestCase):
             self.assertEqual(done.stderr.count("\n"), 1)
         self.assertEqual(self.command().returncode, 2)
 
+    def test_an_empty_history_is_reported_as_such(self) -> None:
+        self.file.write_text("[{:process :nemesis, :type :info, :f :cut}]", encoding="utf-8")
+        done = self.command(str(self.file))
+        self.assertEqual(done.returncode, 0)
+        self.assertIn("linearizable: the history is empty", done.stdout)
+
+    def test_a_conflict_names_its_lines_when_events_share_one(self) -> None:
+        self.file.write_text("\n[{:process 0 :type :invoke :f :read}"
+                             " {:process 0 :type :ok :f :read :value 1}]", encoding="utf-8")
+        self.assertIn("lines 2 to 2\n", self.command(str(self.file)).stdout)
+
     def test_a_recorded_simulation_has_a_history(self) -> None:
         run = str(self.folder / "run.ovr")
         subprocess.run([os.environ["OVID"], "sim", str(REPOSITORY / "examples" / "kvs.json"),

@@ -1,138 +1,173 @@
 #include "analysis/history/jepsen.hpp"
 
-#include <limits>
+#include <algorithm>
+#include <set>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
+#include "analysis/history/parse_error.hpp"
 #include "core/base/numbers.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::history {
 namespace {
 
-std::optional<Kind> kind_of(const Edn& function) {
-  if (function.is(":read") || function.is(":get")) return Kind::Get;
-  if (function.is(":write") || function.is(":put")) return Kind::Put;
-  if (function.is(":cas")) return Kind::Cas;
-  if (function.is(":append")) return Kind::Append;
-  if (function.is(":delete")) return Kind::Delete;
-  return std::nullopt;
+/// A keyword without its colon. JSON has strings in place of keywords.
+std::string_view keyword_name(const Edn& keyword) {
+  return std::string_view(keyword.text).substr(keyword.text.starts_with(':') ? 1 : 0);
 }
 
 bool is_pair(const Edn& value) {
   return value.kind == Edn::Kind::List && value.items.size() == 2;
 }
 
-/// A text, a number or nil.
-bool read_value(const Edn& from, Value& value) {
-  if (from.kind != Edn::Kind::Text && from.kind != Edn::Kind::Word) return false;
-  if (from.is_keyword()) return false;
-  value = from.is("nil") ? std::nullopt : Value(from.text);
-  return true;
+std::string_view unquoted(std::string_view scalar) {
+  return scalar.starts_with('"') ? scalar.substr(1, scalar.size() - 2) : scalar;
+}
+
+/// Whether two different scalars would be equal without quotes, like "1" and 1.
+bool need_quotes(const std::vector<std::string*>& scalars) {
+  std::set<std::string_view> words;
+  for (const std::string* each : scalars)
+    if (!each->starts_with('"')) words.insert(*each);
+  return std::any_of(scalars.begin(), scalars.end(), [&](const std::string* each) {
+    return each->starts_with('"') && words.contains(unquoted(*each));
+  });
+}
+
+void remove_quotes(const std::vector<std::string*>& scalars) {
+  for (std::string* each : scalars) *each = std::string(unquoted(*each));
+}
+
+/// Whether the store answers "" for a missing key: some read returns "", and none returns nil.
+bool reads_missing_as_empty(const std::vector<Operation>& operations) {
+  const auto is_read = [&](const Value& value) {
+    return std::any_of(operations.begin(), operations.end(), [&](const Operation& each) {
+      return each.kind == Kind::Get && each.returned && each.value == value;
+    });
+  };
+  return is_read("") && !is_read(std::nullopt);
 }
 
 }  // namespace
 
-std::optional<std::string> JepsenReader::read_values(const Event& event, Operation& operation) {
-  const auto kind = kind_of(*event.function);
-  if (!kind) return fmt::format("unknown operation {}", event.function->text);
-  operation.kind = *kind;
-  const Edn* value = event.value;
-  Value key;
-  if (event.key && !read_value(*event.key, key)) return "the key is no text and no number";
-  // Jepsen's "independent" tests write a key and a value as a pair.
-  if (!event.key && is_pair(*value) && (kind != Kind::Cas || is_pair(value->items[1]))) {
-    if (!read_value(value->items[0], key)) return "the key is no text and no number";
-    value = &value->items[1];
-  }
-  operation.key = key.value_or("");
-  const bool is_read = kind == Kind::Cas
-                           ? is_pair(*value) && read_value(value->items[0], operation.old) &&
-                                 read_value(value->items[1], operation.value)
-                           : read_value(*value, operation.value);
-  if (is_read) return std::nullopt;
-  return kind == Kind::Cas ? "the value is not [old new]" : "the value is no text and no number";
+const Edn& JepsenReader::field(const Edn& event, std::string_view keyword) const {
+  if (const Edn* found = event.at(keyword)) return *found;
+  throw ParseError(line_, fmt::format("event has no {}", keyword));
 }
 
-std::optional<std::string> JepsenReader::begin(const Event& event, std::int64_t client,
-                                               std::int64_t number) {
+Value JepsenReader::scalar(const Edn& value) const {
+  if (value.kind == Edn::Kind::Text) return fmt::format("\"{}\"", value.text);
+  if (value.kind != Edn::Kind::Word)
+    throw ParseError(line_, "collections are not supported as keys or values");
+  return value.is("nil") ? std::nullopt : Value(value.text);
+}
+
+Kind JepsenReader::kind_of(const Edn& event) const {
+  const Edn& function = field(event, ":f");
+  if (const auto kind = kind_named(keyword_name(function))) return *kind;
+  throw ParseError(
+      line_,
+      fmt::format("unknown operation {}; expected read, write, get, put, cas, append or delete",
+                  base::shown(function.text)));
+}
+
+Operation JepsenReader::operation_of(const Edn& event) const {
   Operation operation;
-  if (auto wrong = read_values(event, operation)) return wrong;
-  operation.client = client;
-  operation.invoked = number;
-  operation.line = static_cast<std::size_t>(number);
-  if (begun_.emplace(client, std::move(operation)).second) return std::nullopt;
-  return fmt::format("process {} begins an operation before its last one has ended", client);
+  operation.kind = kind_of(event);
+  const Edn* key = event.at(":key");
+  if (event.at(":value") || (operation.kind != Kind::Get && operation.kind != Kind::Delete)) {
+    const bool is_cas = operation.kind == Kind::Cas;
+    const Edn* value = &field(event, ":value");
+    // Jepsen's "independent" tests write a key and a value as a pair.
+    if (!key && is_pair(*value) && (!is_cas || is_pair(value->items[1]))) {
+      key = &value->items[0];
+      value = &value->items[1];
+    }
+    if (is_cas && !is_pair(*value)) throw ParseError(line_, "the value of cas must be [old new]");
+    if (is_cas) operation.old = scalar(value->items[0]);
+    operation.value = scalar(is_cas ? value->items[1] : *value);
+  }
+  if (key) operation.key = scalar(*key).value_or("");
+  if (operation.kind == Kind::Append && !operation.value)
+    throw ParseError(line_, "cannot append nil");
+  return operation;
 }
 
-std::optional<std::string> JepsenReader::end(const Event& event, std::int64_t client,
-                                             std::int64_t number) {
+void JepsenReader::begin(const Edn& event, std::int64_t client) {
+  Operation operation = operation_of(event);
+  operation.client = client;
+  operation.invoked = time_;
+  operation.line = line_;
+  has_appends_ |= operation.kind == Kind::Append;
+  has_keyed_gets_ |= event.at(":key") && keyword_name(field(event, ":f")) == "get";
+  if (const auto [pending, is_new] = begun_.emplace(client, std::move(operation)); !is_new)
+    throw ParseError(
+        line_, fmt::format("process {} invokes an operation while the one on line {} is pending",
+                           client, pending->second.line));
+}
+
+void JepsenReader::end(const Edn& event, std::int64_t client, std::string_view type) {
   const auto begun = begun_.extract(client);
-  if (!begun || kind_of(*event.function) != begun.mapped().kind)
-    return fmt::format("process {} ends an operation that it has not begun", client);
+  if (!begun || kind_of(event) != begun.mapped().kind)
+    throw ParseError(
+        line_, fmt::format("process {} completes an operation that it did not invoke", client));
+  if (type == "fail") return;
   Operation& operation = begun.mapped();
-  // The value of an operation without success may be the reason instead.
-  const bool is_refused = event.type->is(":fail") && operation.kind == Kind::Cas &&
-                          event.value->kind == Edn::Kind::List;
-  if (event.type->is(":ok") || is_refused) {
-    Operation ended;
-    if (auto wrong = read_values(event, ended)) return wrong;
-    if (operation.kind == Kind::Get) operation.value = ended.value;
+  if (type == "ok") {  // otherwise the value may be an error message
+    const Operation ended = operation_of(event);
+    if (operation.kind == Kind::Get) {
+      if (!event.at(":value")) throw ParseError(line_, "successful read has no :value");
+      operation.value = ended.value;
+    }
     if (ended.key != operation.key || ended.value != operation.value || ended.old != operation.old)
-      return fmt::format("process {} ends an operation that it has not begun", client);
-    if (operation.kind == Kind::Cas) operation.done = !is_refused;
-    operation.returned = number;
-  } else if (event.type->is(":fail")) {
-    return std::nullopt;
+      throw ParseError(line_, fmt::format("key or value differs from the invocation on line {}",
+                                          operation.line));
+    if (operation.kind == Kind::Cas) operation.done = true;
+    operation.returned = time_;
+    operation.return_line = line_;
   }
   ended_.emplace(operation.invoked, std::move(operation));
-  return std::nullopt;
 }
 
-std::optional<std::string> JepsenReader::read(const Event& event, std::int64_t number) {
-  if (event.process->is_keyword()) return std::nullopt;  // :nemesis, who makes the trouble
-  const auto client = base::read_integer<std::int64_t>(event.process->text, 0,
-                                                       std::numeric_limits<std::int64_t>::max());
-  if (!client) return fmt::format("{} is no number of a process", event.process->text);
-  if (event.type->is(":invoke")) return begin(event, *client, number);
-  if (event.type->is(":ok") || event.type->is(":fail") || event.type->is(":info"))
-    return end(event, *client, number);
-  return fmt::format("{} is not one of :invoke, :ok, :fail and :info", event.type->text);
-}
-
-std::optional<std::string> JepsenReader::read_log(std::string_view line, std::int64_t number) {
-  constexpr std::string_view kLogger = "jepsen.util";
-  const std::size_t logger = line.find(kLogger);
-  if (logger == std::string_view::npos) {
-    for (const char* level : {"DEBUG", "INFO", "WARN", "ERROR"})
-      if (line.find(level) != std::string_view::npos) return std::nullopt;  // other news
-    return "is no line of a log";
+void JepsenReader::read(const Edn& event, std::size_t line) {
+  line_ = line;
+  if (event.kind != Edn::Kind::Map)
+    throw ParseError(line_, "expected an event: a map with :process, :type, :f and :value");
+  const Edn& process = field(event, ":process");
+  const std::string_view type = keyword_name(field(event, ":type"));
+  time_ = std::max(time_ + 1, static_cast<std::int64_t>(line));
+  const auto client = base::numbers::whole<std::int64_t>(process.text);
+  if (!client || *client < 0) {
+    if (type == "info" || keyword_name(process) == "nemesis") return;
+    throw ParseError(line_,
+                     fmt::format("invalid process {}; expected a non-negative integer or :nemesis",
+                                 base::shown(process.text)));
   }
-  line.remove_prefix(logger + kLogger.size());
-  line.remove_prefix(std::min(line.find_first_not_of(" :-"), line.size()));
-  const auto words = read_edn(line);
-  constexpr std::size_t kWords = 4;  // and perhaps a reason
-  if (!words || words->size() < kWords) return "is not complete: process, type, operation, value";
-  const std::vector<Edn>& all = *words;
-  return read({&all[0], &all[1], &all[2], nullptr, &all[3]}, number);
+  if (type == "invoke") return begin(event, *client);
+  if (type == "ok" || type == "fail" || type == "info") return end(event, *client, type);
+  throw ParseError(
+      line_, fmt::format("unknown type {}; expected invoke, ok, fail or info", base::shown(type)));
 }
 
-std::optional<std::string> JepsenReader::read_map(std::string_view line, std::int64_t number) {
-  const auto values = read_edn(line);
-  if (!values || values->size() != 1 || values->front().kind != Edn::Kind::Map)
-    return "is no map of EDN";
-  const Edn& map = values->front();
-  const Event event{map.at(":process"), map.at(":type"), map.at(":f"), map.at(":key"),
-                    map.at(":value")};
-  if (event.process && event.type && event.function && event.value) return read(event, number);
-  return "lacks one of :process, :type, :f and :value";
-}
-
-std::vector<Operation> JepsenReader::operations() {
+History JepsenReader::history() {
   for (auto& [client, operation] : begun_) ended_.emplace(operation.invoked, std::move(operation));
   std::vector<Operation> all;
-  for (auto& [number, operation] : ended_) all.push_back(std::move(operation));
-  return all;
+  for (auto& [time, operation] : ended_) all.push_back(std::move(operation));
+  std::vector<std::string*> keys;
+  std::vector<std::string*> values;
+  for (Operation& each : all) {
+    keys.push_back(&each.key);
+    if (each.value) values.push_back(&*each.value);
+    if (each.old) values.push_back(&*each.old);
+  }
+  if (!need_quotes(keys)) remove_quotes(keys);
+  if (has_appends_ || !need_quotes(values)) remove_quotes(values);
+  const bool starts_empty = has_appends_ || (has_keyed_gets_ && reads_missing_as_empty(all));
+  return {std::move(all), false, starts_empty};
 }
 
 }  // namespace ovid::history

@@ -1,50 +1,45 @@
 #pragma once
-// Histories as Jepsen (https://jepsen.io) writes them: one line an event, the beginning or the end
-// of an operation of a process. Either a log,
-//
-//   INFO  jepsen.util - 3	:invoke	:cas	[1 2]
-//
-// or maps: {:process 3, :type :ok, :f :append, :key "x", :value "y"}. An operation that ends with
-// :fail had no effect; :info, or no end, means that its outcome is not known.
+// The meaning of a Jepsen (https://jepsen.io) history, whatever its syntax. Each event invokes or
+// completes an operation of a process: {:process 3, :type :ok, :f :append, :key "x", :value "y"}.
+// :fail means that the operation did not take place; :info, or no completion, that its outcome is
+// unknown.
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
-#include <string>
 #include <string_view>
-#include <vector>
 
 #include "analysis/history/edn.hpp"
 #include "analysis/history/operation.hpp"
 
 namespace ovid::history {
 
-/// Joins the events of a history to operations.
+/// Pairs invocations with completions.
 class JepsenReader {
  public:
-  /// Takes a line, and returns what is wrong with it. The number is its time.
-  std::optional<std::string> read_log(std::string_view line, std::int64_t number);
-  std::optional<std::string> read_map(std::string_view line, std::int64_t number);
+  /// Takes the next event, a map that starts on this line. Throws ParseError.
+  void read(const Edn& event, std::size_t line);
+  /// Also true if all events were ignored, as those of the nemesis are.
+  bool has_events() const { return time_ > 0; }
 
-  /// Call once, at the end. In order of invocation.
-  std::vector<Operation> operations();
+  /// Call once, at the end. Operations are in order of invocation.
+  History history();
 
  private:
-  struct Event {
-    const Edn* process;
-    const Edn* type;
-    const Edn* function;
-    const Edn* key;  ///< or nullptr
-    const Edn* value;
-  };
-  static std::optional<std::string> read_values(const Event& event, Operation& operation);
+  const Edn& field(const Edn& event, std::string_view keyword) const;
+  Value scalar(const Edn& value) const;
+  Kind kind_of(const Edn& event) const;
+  Operation operation_of(const Edn& event) const;
+  void begin(const Edn& event, std::int64_t client);
+  void end(const Edn& event, std::int64_t client, std::string_view type);
 
-  std::optional<std::string> read(const Event& event, std::int64_t number);
-  std::optional<std::string> begin(const Event& event, std::int64_t client, std::int64_t number);
-  std::optional<std::string> end(const Event& event, std::int64_t client, std::int64_t number);
-
+  std::size_t line_ = 0;
+  std::int64_t time_ = 0;  // the line number, or more once events have shared a line
+  bool has_appends_ = false;
+  bool has_keyed_gets_ = false;
+  // Until history(), strings keep their quotes, which tells "1" from 1.
   std::map<std::int64_t, Operation> begun_;  // by client
-  std::map<std::int64_t, Operation> ended_;  // by the number of the first line
+  std::map<std::int64_t, Operation> ended_;  // by time of invocation
 };
 
 }  // namespace ovid::history

@@ -1,24 +1,18 @@
 #include "analysis/history/json_lines.hpp"
 
-#include <array>
+#include <algorithm>
 #include <limits>
 #include <utility>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "analysis/history/parse_error.hpp"
+
 namespace ovid::history {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-constexpr std::array<std::pair<std::string_view, Kind>, 7> kKinds = {{{"get", Kind::Get},
-                                                                      {"read", Kind::Get},
-                                                                      {"put", Kind::Put},
-                                                                      {"write", Kind::Put},
-                                                                      {"cas", Kind::Cas},
-                                                                      {"append", Kind::Append},
-                                                                      {"delete", Kind::Delete}}};
 
 /// Takes members of an object, and remembers the first that is wrong.
 class Members {
@@ -29,7 +23,7 @@ class Members {
   std::int64_t integer(const char* name) {
     const Json* member = find(name);
     if (member && member->is_number_integer() && fits(*member)) return member->get<std::int64_t>();
-    refuse(name, "a whole number");
+    refuse(name, "an integer");
     return 0;
   }
   /// A number is taken as the text of its digits.
@@ -37,7 +31,7 @@ class Members {
     const Json* member = find(name);
     if (member && member->is_string()) return member->get<std::string>();
     if (member && member->is_number_integer()) return member->dump();
-    if (!member || !member->is_null()) refuse(name, "a text, a whole number or null");
+    if (!member || !member->is_null()) refuse(name, "a string, an integer or null");
     return std::nullopt;
   }
   bool yes(const char* name) {
@@ -47,15 +41,13 @@ class Members {
     return false;
   }
   Kind kind() {
-    const Value name = value("operation");
-    for (const auto& [word, kind] : kKinds)
-      if (name == word) return kind;
-    refuse("operation", "one of get, put, cas, append and delete");
+    if (const auto kind = kind_named(value("operation").value_or(""))) return *kind;
+    refuse("operation", "get, put, cas, append or delete");
     return Kind::Get;
   }
   const std::string& wrong() const { return wrong_; }
   void refuse(const char* name, const char* expected) {
-    if (wrong_.empty()) wrong_ = fmt::format("\"{}\" has to be {}", name, expected);
+    if (wrong_.empty()) wrong_ = fmt::format("\"{}\" must be {}", name, expected);
   }
 
  private:
@@ -84,7 +76,7 @@ void read_values(Members& members, Operation& operation) {
       return;
     case Kind::Append:
       operation.value = members.value("value");
-      if (!operation.value) members.refuse("value", "a text");
+      if (!operation.value) members.refuse("value", "a string");
       return;
     case Kind::Cas:
       operation.old = members.value("old");
@@ -96,6 +88,81 @@ void read_values(Members& members, Operation& operation) {
       return;
   }
 }
+
+Operation operation_in(const Json& object, std::size_t line) {
+  Members members(object);
+  Operation operation;
+  operation.line = line;
+  operation.client = members.integer("client");
+  operation.kind = members.kind();
+  if (members.has("key")) operation.key = members.value("key").value_or("");
+  operation.invoked = members.integer("invoke");
+  if (members.has("return") && !object["return"].is_null())
+    operation.returned = members.integer("return");
+  read_values(members, operation);
+  if (!members.wrong().empty()) throw ParseError(line, members.wrong());
+  if (operation.returned && *operation.returned < operation.invoked)
+    throw ParseError(line, "\"return\" is earlier than \"invoke\"");
+  return operation;
+}
+
+Edn edn_of(const Json& json) {
+  if (json.is_string()) return {Edn::Kind::Text, json.get<std::string>()};
+  if (json.is_primitive()) return {Edn::Kind::Word, json.is_null() ? "nil" : json.dump()};
+  Edn all{json.is_object() ? Edn::Kind::Map : Edn::Kind::List};
+  for (const auto& each : json.items()) {
+    if (json.is_object()) all.items.push_back({Edn::Kind::Word, fmt::format(":{}", each.key())});
+    all.items.push_back(edn_of(each.value()));
+  }
+  return all;
+}
+
+/// Splits a text into objects and tracks their line numbers, which the JSON library does not.
+class JsonObjects {
+ public:
+  explicit JsonObjects(std::string_view text) : rest_(text) { skip(0); }
+
+  bool more() const { return !rest_.empty(); }
+  bool is_at(char delimiter) const { return rest_.starts_with(delimiter); }
+  std::size_t line() const { return line_; }
+  bool accept(char delimiter) {
+    if (!is_at(delimiter)) return false;
+    skip(1);
+    return true;
+  }
+  Json next() {
+    const std::size_t size = object_size();
+    Json object = Json::parse(rest_.substr(0, size), nullptr, false);
+    if (!object.is_object()) throw ParseError(line_, "expected a valid JSON object in UTF-8");
+    skip(size);
+    return object;
+  }
+
+ private:
+  /// Also skips the whitespace that follows.
+  void skip(std::size_t bytes) {
+    const std::string_view skipped = rest_.substr(0, rest_.find_first_not_of(" \t\r\n", bytes));
+    line_ += static_cast<std::size_t>(std::count(skipped.begin(), skipped.end(), '\n'));
+    rest_.remove_prefix(skipped.size());
+  }
+  std::size_t object_size() const {
+    int depth = 0;
+    bool in_string = false;
+    for (std::size_t at = 0; at < rest_.size(); ++at) {
+      const char c = rest_[at];
+      if (c == '\\') ++at;
+      if (c == '"') in_string = !in_string;
+      if (in_string) continue;
+      if ((c == '{' || c == '[') && ++depth > kNestingMax)
+        throw ParseError(line_, fmt::format("nested more than {} levels deep", kNestingMax));
+      if ((c == '}' || c == ']') && --depth <= 0) return at + 1;
+    }
+    return rest_.size();
+  }
+
+  std::string_view rest_;
+  std::size_t line_ = 1;
+};
 
 Json json_of(const Value& value) {
   return value ? Json(*value) : Json();
@@ -116,22 +183,22 @@ std::string write_line(const Operation& operation) {
   return object.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-std::variant<Operation, std::string> read_line(std::string_view line) {
-  const Json object = Json::parse(line, nullptr, false);
-  if (!object.is_object()) return "is no JSON object";
-  Members members(object);
-  Operation operation;
-  operation.client = members.integer("client");
-  operation.kind = members.kind();
-  if (members.has("key")) operation.key = members.value("key").value_or("");
-  operation.invoked = members.integer("invoke");
-  if (members.has("return") && !object["return"].is_null())
-    operation.returned = members.integer("return");
-  read_values(members, operation);
-  if (!members.wrong().empty()) return members.wrong();
-  if (operation.returned && *operation.returned < operation.invoked)
-    return "\"return\" is earlier than \"invoke\"";
-  return operation;
+void read_json(std::string_view text, std::vector<Operation>& operations, JepsenReader& jepsen) {
+  JsonObjects objects(text);
+  const bool is_array = objects.accept('[');
+  while (objects.more() && !(is_array && objects.is_at(']'))) {
+    const std::size_t line = objects.line();
+    const Json object = objects.next();
+    if (jepsen.has_events() ||
+        (operations.empty() && object.contains("process") && !object.contains("operation")))
+      jepsen.read(edn_of(object), line);
+    else
+      operations.push_back(operation_in(object, line));
+    objects.accept(',');
+  }
+  if (is_array && !objects.accept(']'))
+    throw ParseError(objects.line(), "unexpected end of file; expected ']'");
+  if (objects.more()) throw ParseError(objects.line(), "unexpected text after the JSON array");
 }
 
 }  // namespace ovid::history

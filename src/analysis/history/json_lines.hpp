@@ -1,11 +1,12 @@
 #pragma once
 // Ovid's own format of histories, JSON Lines: one object, one operation, one line. It is described
-// in docs/histories.md.
+// in docs/histories.md. The reader also takes Jepsen's events as JSON.
 
 #include <string>
 #include <string_view>
-#include <variant>
+#include <vector>
 
+#include "analysis/history/jepsen.hpp"
 #include "analysis/history/operation.hpp"
 
 namespace ovid::history {
@@ -13,7 +14,8 @@ namespace ovid::history {
 /// The line of an operation, with its end. Bytes that are not UTF-8 become U+FFFD.
 std::string write_line(const Operation& operation);
 
-/// The operation of a line, or what is wrong with it.
-std::variant<Operation, std::string> read_line(std::string_view line);
+/// Reads a sequence or an array of objects. The first object decides whether they are Ovid's
+/// operations or Jepsen's events. Throws ParseError.
+void read_json(std::string_view text, std::vector<Operation>& operations, JepsenReader& jepsen);
 
 }  // namespace ovid::history

@@ -24,6 +24,14 @@ const char* text_of(Kind kind) {
   return "?";
 }
 
+std::optional<Kind> kind_named(std::string_view name) {
+  if (name == "read") return Kind::Get;
+  if (name == "write") return Kind::Put;
+  for (const Kind kind : {Kind::Get, Kind::Put, Kind::Cas, Kind::Append, Kind::Delete})
+    if (name == text_of(kind)) return kind;
+  return std::nullopt;
+}
+
 std::string text_of(const Value& value) {
   constexpr std::size_t kEndBytes = 12;
   constexpr std::size_t kBytesMax = 2 * kEndBytes + 3;

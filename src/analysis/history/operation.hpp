@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ovid::history {
@@ -17,6 +18,8 @@ enum class Kind : std::uint8_t { Get, Put, Cas, Append, Delete };
 
 /// "get", "put", "cas", "append" or "delete".
 const char* text_of(Kind kind);
+/// The inverse; also accepts "read" and "write".
+std::optional<Kind> kind_named(std::string_view name);
 
 struct Operation {
   std::int64_t client = 0;
@@ -27,12 +30,13 @@ struct Operation {
   /// Cas: whether the value was `old`, and was replaced. Delete: whether there was a value.
   /// Nothing: the client was not told.
   std::optional<bool> done = {};
-  /// Nanoseconds since any moment, or numbers of lines if the history has no times. An operation
-  /// takes effect once, between `invoked` and `returned`. Without `returned`, its outcome is not
-  /// known: it takes effect at any time after `invoked`, or never.
+  /// Nanoseconds since any moment, or positions in the file if the history has no times. An
+  /// operation takes effect once, between `invoked` and `returned`. Without `returned`, its outcome
+  /// is not known: it takes effect at any time after `invoked`, or never.
   std::int64_t invoked = 0;
   std::optional<std::int64_t> returned = {};
-  std::size_t line = 0;  ///< of the file, where it was invoked; 0: unknown
+  std::size_t line = 0;         ///< of the file, where it was invoked; 0: unknown
+  std::size_t return_line = 0;  ///< where it returned, in a history without times
 
   friend bool operator==(const Operation&, const Operation&) = default;
 };

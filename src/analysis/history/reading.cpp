@@ -7,65 +7,60 @@
 #include <fmt/format.h>
 
 #include "analysis/history/jepsen.hpp"
+#include "analysis/history/jepsen_log.hpp"
 #include "analysis/history/json_lines.hpp"
+#include "analysis/history/parse_error.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::history {
 namespace {
 
-enum class Format { JsonLines, JepsenLog, JepsenMaps };
-
-constexpr std::string_view kSpace = " \t\r";
-
-/// By the first line that is not blank.
-std::optional<Format> format_of(std::string_view line) {
-  if (line.find("jepsen.") != std::string_view::npos && !line.starts_with('{') &&
-      !line.starts_with('#'))
-    return Format::JepsenLog;
-  const std::size_t brace = line.find('{');
-  if (brace != 0 && !line.starts_with('#')) return std::nullopt;
-  const std::size_t first = line.find_first_not_of(kSpace, brace + 1);
-  if (first == std::string_view::npos) return std::nullopt;
-  if (line[first] == ':') return Format::JepsenMaps;
-  return line[first] == '"' ? std::optional(Format::JsonLines) : std::nullopt;
+/// Reads maps, at the top level or in vectors or lists. Returns whether there was any of these.
+bool read_edn_events(std::string_view text, JepsenReader& jepsen) {
+  EdnReader reader(text);
+  const auto read_event = [&] {
+    const std::size_t line = reader.line();
+    jepsen.read(reader.next(), line);
+  };
+  if (!reader.more()) return false;
+  while (reader.more()) {
+    if (reader.accept('['))
+      while (!reader.accept(']')) read_event();
+    else if (reader.accept('('))
+      while (!reader.accept(')')) read_event();
+    else
+      read_event();
+  }
+  return true;
 }
 
-class HistoryReader {
- public:
-  /// Returns what is wrong with the line, which is not blank.
-  std::optional<std::string> read(std::string_view line, std::size_t number) {
-    if (!format_ && !(format_ = format_of(line)))
-      return fmt::format("is no operation of a history: {}", base::shown(line));
-    const auto time = static_cast<std::int64_t>(number);
-    switch (*format_) {
-      case Format::JsonLines:
-        return read_json(line, number);
-      case Format::JepsenLog:
-        return jepsen_.read_log(line, time);
-      case Format::JepsenMaps:
-        return jepsen_.read_map(line, time);
+History parse_history(std::string_view text) {
+  const auto starts_with_one_of = [text](std::string_view bytes, std::string_view skipped) {
+    const std::size_t first = text.find_first_not_of(skipped);
+    return first != std::string_view::npos && bytes.find(text[first]) != std::string_view::npos;
+  };
+  std::vector<Operation> operations;
+  JepsenReader jepsen;
+  try {
+    if (starts_with_one_of("\"", " \t\r\n[{")) {
+      read_json(text, operations, jepsen);
+      return jepsen.has_events() ? jepsen.history() : History{std::move(operations)};
     }
-    return std::nullopt;
+    if (starts_with_one_of("{[(#;", " \t\r\n,") && read_edn_events(text, jepsen))
+      return jepsen.history();
+  } catch (const ParseError&) {
+    if (jepsen.has_events() || !operations.empty()) throw;
+    read_jepsen_log(text, jepsen);  // a log may start with a bracket too: "[main] INFO ..."
+    if (!jepsen.has_events()) throw;
+    return jepsen.history();
   }
-
-  History history() {
-    if (format_ == Format::JsonLines) return {std::move(operations_), true, false};
-    return {jepsen_.operations(), false, format_ == Format::JepsenMaps};
-  }
-
- private:
-  std::optional<std::string> read_json(std::string_view line, std::size_t number) {
-    auto one = read_line(line);
-    if (auto* wrong = std::get_if<std::string>(&one)) return std::move(*wrong);
-    operations_.push_back(std::get<Operation>(std::move(one)));
-    operations_.back().line = number;
-    return std::nullopt;
-  }
-
-  std::optional<Format> format_;
-  std::vector<Operation> operations_;
-  JepsenReader jepsen_;
-};
+  read_jepsen_log(text, jepsen);
+  if (jepsen.has_events()) return jepsen.history();
+  if (text.find_first_not_of(" \t\r\n") == std::string_view::npos)
+    throw ParseError(1, "the file is empty");
+  throw ParseError(1, "no operations found; expected JSON, EDN or a Jepsen log: " +
+                          base::shown(text.substr(0, text.find('\n'))));
+}
 
 const char* name_of(Model model) {
   switch (model) {
@@ -101,11 +96,10 @@ std::optional<Damage> misfit(const std::vector<Operation>& operations, Model mod
   const bool has_keys = model == Model::Kv || model == Model::AppendKv;
   for (const Operation& each : operations) {
     if (!allows(model, each.kind))
-      return Damage{each.line, fmt::format("{} is no operation of the model {}", text_of(each.kind),
+      return Damage{each.line, fmt::format("{} is not supported by model {}", text_of(each.kind),
                                            name_of(model))};
     if (!has_keys && !each.key.empty())
-      return Damage{each.line,
-                    fmt::format("has a key, but the model {} has only one value", name_of(model))};
+      return Damage{each.line, fmt::format("keys are not supported by model {}", name_of(model))};
   }
   return std::nullopt;
 }
@@ -113,20 +107,22 @@ std::optional<Damage> misfit(const std::vector<Operation>& operations, Model mod
 }  // namespace
 
 std::variant<History, Damage> read(std::string_view text, std::optional<Model> model) {
-  HistoryReader reader;
-  std::size_t number = 0;
-  while (!text.empty()) {
-    ++number;
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    line.remove_prefix(std::min(line.find_first_not_of(kSpace), line.size()));
-    line = line.substr(0, line.find_last_not_of(kSpace) + 1);
-    if (line.empty()) continue;
-    if (auto what = reader.read(line, number)) return Damage{number, *std::move(what)};
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+    return Damage{1, "the file is encoded in UTF-16; convert it to UTF-8"};
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // byte order mark
+  std::string converted;
+  if (text.find('\r') != std::string_view::npos) {  // a lone CR ends a line too
+    converted = text;
+    for (std::size_t at = 0; at < converted.size(); ++at)
+      if (converted[at] == '\r' && converted[at + 1] != '\n') converted[at] = '\n';
+    text = converted;
   }
-  History history = reader.history();
-  if (history.operations.empty()) return Damage{std::max<std::size_t>(number, 1), "no operations"};
+  History history;
+  try {
+    history = parse_history(text);
+  } catch (const ParseError& error) {
+    return Damage{error.line(), error.what()};
+  }
   if (model) {
     if (auto damage = misfit(history.operations, *model)) return *std::move(damage);
     history.has_appends = model == Model::AppendKv;

@@ -1,6 +1,6 @@
 #pragma once
-// Reads a history in any of three formats, which it recognises: Ovid's own
-// (history/json_lines.hpp), and Jepsen's logs and maps (history/jepsen.hpp).
+// Reads a history and detects its format: Ovid's JSON Lines, or Jepsen's events as EDN, JSON or a
+// log.
 
 #include <cstddef>
 #include <cstdint>
@@ -26,8 +26,8 @@ struct Damage {
   std::string what;
 };
 
-/// Blank lines do not matter. A history has at least one operation, and only those of the model.
-/// Without a model, operations may be of every kind.
+/// The history may be empty, but a text with no sign of one is an error. A model restricts the
+/// operations that it may contain.
 std::variant<History, Damage> read(std::string_view text, std::optional<Model> model = {});
 
 }  // namespace ovid::history

@@ -1,5 +1,6 @@
 #include "app/commands/inspect/linearizable_command.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -67,9 +68,11 @@ std::string name_of(const std::string& key) {
 std::string place_of(const history::Conflict& conflict, bool has_times) {
   const std::int64_t from = conflict.from();
   const std::int64_t to = conflict.to();
-  if (!has_times) return fmt::format("lines {} to {}", from, to);
-  constexpr double kNsInMs = 1e6;
   const std::size_t line = conflict.operations.front().line;
+  std::size_t last_line = line;
+  for (const auto& each : conflict.operations) last_line = std::max(last_line, each.return_line);
+  if (!has_times) return fmt::format("lines {} to {}", line, last_line);
+  constexpr double kNsInMs = 1e6;
   return fmt::format("from {} to {} ns ({:.6g} ms){}", from, to,
                      static_cast<double>(to - from) / kNsInMs,
                      line > 0 ? fmt::format(", invoked in line {}", line) : "");
@@ -121,6 +124,11 @@ void write(const history::History& history, const std::string& path) {
 }
 
 int check(const LinearizableOptions& options, const history::History& history) {
+  if (history.operations.empty()) {
+    print_result(
+        "linearizable: the history is empty (failed operations and nemesis events are ignored)\n");
+    return Linearizable;
+  }
   Bounds bounds(options);
   const history::Outcome outcome =
       history::check(history, [&](std::size_t bytes) { return bounds.leave_room(bytes); });
