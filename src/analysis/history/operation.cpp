@@ -38,8 +38,9 @@ std::string text_of(const Value& value) {
   if (!value) return "nothing";
   const std::string_view text = *value;
   if (text.size() <= kBytesMax) return fmt::format("\"{}\"", base::on_one_line(text));
-  return fmt::format("\"{}...{}\"", base::on_one_line(text.substr(0, kEndBytes)),
-                     base::on_one_line(text.substr(text.size() - kEndBytes)));
+  const std::size_t tail = base::character_boundary(text, text.size() - kEndBytes);
+  return fmt::format("\"{}{}\"", base::on_one_line(base::truncated(text, kEndBytes)),
+                     base::on_one_line(text.substr(tail)));
 }
 
 std::string text_of(const Operation& operation) {

@@ -73,7 +73,11 @@ std::string shiviz_log_of(const Diagram& diagram) {
   VectorClocks clocks(diagram);
   for (std::uint32_t row = 0; row < diagram.rows().size(); ++row) {
     const auto& [at, column, cause_lost, told] = diagram.rows()[row];
-    fmt::format_to(to_log, "{}\nnode{} {{", line_of(*told), diagram.nodes()[column].value);
+    std::string line = line_of(*told);
+    // ShiViz would take a text of the form "word {...}" for a host and its clock.
+    if (const std::size_t gap = line.find(" {"); gap < line.size() && gap == line.find(' '))
+      line.insert(gap, 1, ' ');
+    fmt::format_to(to_log, "{}\nnode{} {{", line, diagram.nodes()[column].value);
     const VectorClocks::Clock& clock = clocks.at(row);
     std::string_view separator;
     for (std::size_t node = 0; node < clock.size(); ++node) {

@@ -28,9 +28,7 @@ constexpr int kStep = 17;   // from one event to the next
 /// Of the first line.
 std::string beginning(std::string_view text) {
   constexpr std::size_t kBytesMax = 40;
-  text = text.substr(0, text.find('\n'));
-  return text.size() <= kBytesMax ? std::string(text)
-                                  : std::string(text.substr(0, kBytesMax)) + " ...";
+  return base::truncated(text.substr(0, text.find('\n')), kBytesMax);
 }
 
 /// What stands beside an event; empty for messages, whose arrows say enough. Nothing for events

@@ -65,7 +65,7 @@ std::string text_of(const Told& told) {
   return std::visit(base::Match{
                         [](const observe::Event& e) { return observe::text_of(e); },
                         [](const record::Unknown& e) { return text(e); },
-                        [](const record::Missing& e) { return text(e); },
+                        [](const record::Missing& e) { return base::on_one_line(text(e)); },
                         [](const Crashed&) -> std::string {
                           return "nothing more was recorded: the process was killed or has crashed";
                         },

@@ -10,18 +10,23 @@ namespace ovid::base {
 
 inline constexpr std::size_t kShownBytesMax = 100;
 
-/// The beginning of a text, control characters as spaces; ends in "..." if it was longer.
-inline std::string shown(std::string_view text) {
-  std::string line(text.substr(0, kShownBytesMax));
-  std::replace_if(
-      line.begin(), line.end(), [](unsigned char c) { return c < 0x20 || c == 0x7f; }, ' ');
-  if (text.size() > kShownBytesMax) line += "...";
-  return line;
+/// The largest offset up to `at` at which the text can be cut without splitting a UTF-8 character.
+inline std::size_t character_boundary(std::string_view text, std::size_t at) {
+  if (at >= text.size()) return text.size();
+  for (int back = 0; back < 3 && at > 0 && (text[at] & 0xc0) == 0x80; ++back) --at;
+  return at;
+}
+
+/// The whole characters within the first `bytes_max` bytes, followed by "..." if there is more.
+inline std::string truncated(std::string_view text, std::size_t bytes_max) {
+  std::string prefix(text.substr(0, character_boundary(text, bytes_max)));
+  if (text.size() > bytes_max) prefix += "...";
+  return prefix;
 }
 
 /// How many bytes the character has with which the text begins: 1..4, or 0 if it is none of UTF-8
 /// (RFC 3629, section 4) or one that controls something (also U+0080..U+009F, and the separators
-/// U+2028 and U+2029).
+/// U+2028 and U+2029) or that XML forbids (U+FFFE and U+FFFF).
 inline std::size_t printable_bytes(std::string_view text) {
   const auto byte = [text](std::size_t at) -> unsigned {
     return at < text.size() ? static_cast<unsigned char>(text[at]) : 0;
@@ -37,6 +42,7 @@ inline std::size_t printable_bytes(std::string_view text) {
   for (std::size_t at = 2; at < size; ++at)
     if (byte(at) < 0x80 || byte(at) > 0xbf) return 0;
   if (text.starts_with("\xe2\x80\xa8") || text.starts_with("\xe2\x80\xa9")) return 0;
+  if (text.starts_with("\xef\xbf\xbe") || text.starts_with("\xef\xbf\xbf")) return 0;
   return size;
 }
 
@@ -59,6 +65,25 @@ inline std::string on_one_line(std::string_view text) {
     text.remove_prefix(std::max<std::size_t>(size, 1));
   }
   return line;
+}
+
+/// Like on_one_line(), but keeps the newlines.
+inline std::string printable_lines(std::string_view text) {
+  std::string lines;
+  for (std::size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    (lines += on_one_line(text.substr(0, end))) += '\n';
+    text.remove_prefix(end + 1);
+  }
+  return lines + on_one_line(text);
+}
+
+/// The beginning of a text, with spaces for ASCII control characters, and otherwise like
+/// on_one_line(); ends in "..." if it was longer.
+inline std::string shown(std::string_view text) {
+  std::string line = truncated(text, kShownBytesMax);
+  std::replace_if(
+      line.begin(), line.end(), [](unsigned char c) { return c < 0x20 || c == 0x7f; }, ' ');
+  return on_one_line(line);
 }
 
 }  // namespace ovid::base

@@ -9,6 +9,8 @@
 
 #include <fmt/format.h>
 
+#include "core/base/xml.hpp"
+
 namespace ovid::config {
 namespace {
 
@@ -21,6 +23,16 @@ std::vector<std::vector<PhysicalId>> inhabitants_of(const Configuration& configu
 
 std::string label_of(const Configuration& configuration, PhysicalId id) {
   return fmt::format("{} {}", id.value, configuration.agents.at(id).type);
+}
+
+/// The contents of a quoted label, in which Graphviz expands both backslashes and entities.
+std::string dot_text(std::string_view text) {
+  std::string escaped;
+  for (const char c : base::xml_text(text)) {
+    if (c == '"' || c == '\\') escaped += '\\';
+    escaped += c;
+  }
+  return escaped;
 }
 
 // Lengths of our own layout, in pixels.
@@ -147,9 +159,10 @@ std::string dot_of(const Configuration& configuration) {
       "edge [fontname=Helvetica, fontsize=11];\n";
   const auto boxes = inhabitants_of(configuration);
   for (std::size_t i = 0; i < boxes.size(); ++i) {
-    dot += fmt::format("subgraph cluster_{} {{\nlabel=\"{}\";\n", i, configuration.boxes[i].name);
+    dot += fmt::format("subgraph cluster_{} {{\nlabel=\"{}\";\n", i,
+                       dot_text(configuration.boxes[i].name));
     for (const PhysicalId id : boxes[i])
-      dot += fmt::format("{} [label=\"{}\"];\n", id.value, label_of(configuration, id));
+      dot += fmt::format("{} [label=\"{}\"];\n", id.value, dot_text(label_of(configuration, id)));
     dot += "}\n";
   }
   for (const auto& [ends, label] : arrows_of(configuration))

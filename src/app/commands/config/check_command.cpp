@@ -8,6 +8,7 @@
 #include "app/cli/results.hpp"
 #include "app/runtime/configuration_file.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::app {
 
@@ -25,7 +26,7 @@ int run_check(const CheckOptions& options) {
   const auto result = read_configuration(options.file, options.kinds, options.master_ports);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
-  print_result(fmt::format("{}: no mistakes; {}, {}\n", options.file,
+  print_result(fmt::format("{}: no mistakes; {}, {}\n", base::on_one_line(options.file),
                            base::counted(configuration.agents.size(), "agent"),
                            configuration.boxes.size() == 1
                                ? "1 box"

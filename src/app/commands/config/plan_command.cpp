@@ -9,6 +9,7 @@
 #include "app/commands/config/graphviz.hpp"
 #include "app/os/files.hpp"
 #include "app/runtime/configuration_file.hpp"
+#include "core/base/shown.hpp"
 #include "wiring/config/picture.hpp"
 #include "wiring/config/table.hpp"
 
@@ -27,7 +28,7 @@ int run_plan(const PlanOptions& options) {
   print_result(config::table_of(configuration));
   const auto picture = laid_out(config::dot_of(configuration));
   write_file(options.output, picture ? *picture : config::svg_of(configuration));
-  print_result(fmt::format("\n{}: the same as a picture{}\n", options.output,
+  print_result(fmt::format("\n{}: the same as a picture{}\n", base::on_one_line(options.output),
                            picture ? ", laid out by Graphviz" : ""));
   return 0;
 }

@@ -19,6 +19,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::app {
 namespace {
@@ -110,7 +111,7 @@ int run_draw(const DrawOptions& options) {
   const view::Diagram diagram(view::read(*RecordedRun(options.files)), options.window);
   if (diagram.rows().empty()) throw base::CannotStart("there are no events to draw");
   write_file(options.output, picture_of(diagram, options.form));
-  print_result(fmt::format("{}: {} of {}\n", options.output,
+  print_result(fmt::format("{}: {} of {}\n", base::on_one_line(options.output),
                            base::counted(diagram.rows().size(), "event"),
                            base::counted(diagram.nodes().size(), "node")));
   return 0;

@@ -36,7 +36,7 @@ constexpr int kMibMax = 1'000'000;
 enum Status : int { Linearizable = 0, NotLinearizable = 1, Unreadable = 2, Undecided = 3 };
 
 int fail(const std::string& what) {
-  print_error(fmt::format("ovid: {}\n", what));
+  print_error(fmt::format("ovid: {}\n", base::on_one_line(what)));
   return Unreadable;
 }
 

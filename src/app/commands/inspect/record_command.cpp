@@ -14,6 +14,7 @@
 #include "app/cli/arguments.hpp"
 #include "app/cli/results.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
 #include "core/record/writer.hpp"
 #include "drivers/disk/recordings.hpp"
 #include "drivers/net/feed_listener.hpp"
@@ -128,7 +129,7 @@ int run_record(const RecordOptions& options) {
   print_result(
       fmt::format("{}: {}; what nodes did before, and what they had no time to tell, is "
                   "marked as lost\n",
-                  options.output, base::counted(events, "event")));
+                  base::on_one_line(options.output), base::counted(events, "event")));
   return events > 0 ? 0 : 1;
 }
 

@@ -19,8 +19,7 @@ std::string in_words(const observe::Event& event) {
 }
 std::string in_words(const record::Unknown& unknown) {
   std::string text = unknown.kind + ":";
-  for (const auto& [name, value] : unknown.fields)
-    text += fmt::format(" {}={}", name, base::on_one_line(value));
+  for (const auto& [name, value] : unknown.fields) text += fmt::format(" {}={}", name, value);
   return text;
 }
 std::string in_words(const record::Missing& missing) {
@@ -56,10 +55,10 @@ RecordedRun::RecordedRun(const std::vector<std::string>& paths)
 std::string line_of(base::NodeId node, const record::Entry& entry, observe::WallTime beginning) {
   const auto* event = std::get_if<observe::Event>(&entry.what);
   const auto peer = event ? observe::peer_of(*event) : std::nullopt;
-  return fmt::format("{:.6f} node {}{} {}",
-                     std::chrono::duration<double>(entry.stamp.wall - beginning).count(),
-                     node.value, peer ? fmt::format(" peer {}", peer->value) : "",
-                     std::visit([](const auto& what) { return in_words(what); }, entry.what));
+  return fmt::format(
+      "{:.6f} node {}{} {}", std::chrono::duration<double>(entry.stamp.wall - beginning).count(),
+      node.value, peer ? fmt::format(" peer {}", peer->value) : "",
+      base::on_one_line(std::visit([](const auto& what) { return in_words(what); }, entry.what)));
 }
 
 observe::WallTime beginning_of(const record::Run& run) {

@@ -11,6 +11,7 @@
 #include "app/cli/arguments.hpp"
 #include "app/cli/results.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
+#include "core/base/shown.hpp"
 #include "core/record/reader.hpp"
 
 namespace ovid::app {
@@ -53,7 +54,7 @@ void declare_show(CLI::App& show, ShowOptions& options) {
 int run_show(const ShowOptions& options) {
   const RecordedRun run(options.paths);
   const std::string damage = print(*run);
-  if (run->verdict()) print_result("broken: " + run->verdict()->why + "\n");
+  if (run->verdict()) print_result("broken: " + base::printable_lines(run->verdict()->why) + "\n");
   if (damage.empty()) return 0;
   print_error(fmt::format("ovid: {}\n", damage));
   return 1;
