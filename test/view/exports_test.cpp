@@ -53,6 +53,30 @@ TEST(Exports, AChromeTraceHasAFlowForEachMessage) {
   EXPECT_EQ(received_us, 110000);
 }
 
+TEST(Exports, AChromeTraceHasDisjointSlicesAndNoProcessZero) {
+  Story story = hello();
+  for (const auto after : {0ns, 0ns, 1ns, 400ns, 900ns})
+    story.tell(0, 200ms + after, observe::LineRead{{1}, "get"});
+  const auto trace = nlohmann::json::parse(chrome_trace_of(Diagram(story.run(), {})));
+  std::map<int, double> ends;
+  for (const auto& event : trace.at("traceEvents")) {
+    EXPECT_GT(event.at("pid").get<int>(), 0);
+    if (event.at("ph") != "X") continue;
+    EXPECT_EQ(event.at("tid"), event.at("pid"));
+    const auto start = event.at("ts").get<double>();
+    double& end = ends[event.at("tid").get<int>()];
+    EXPECT_GE(start, end) << event;
+    end = start + event.at("dur").get<double>();
+    EXPECT_GT(end, start);
+  }
+}
+
+TEST(Exports, ANoteDoesNotPassForAShiVizClock) {
+  Story story = hello();
+  story.tell(0, 200ms, observe::AgentNote{"a", base::Severity::Info, "votes {1, 2}"});
+  EXPECT_EQ(lines_from(shiviz_log_of(Diagram(story.run(), {})), "votes").at(0), "votes  {1, 2}");
+}
+
 TEST(Exports, AFigureShowsMessagesAndEscapesTexts) {
   const auto figure = figure_of(Diagram(hello().run(), {}));
   ASSERT_TRUE(figure);

@@ -60,6 +60,37 @@ constexpr double in_us(base::Duration time) {
   return std::chrono::duration<double, std::micro>(time).count();
 }
 
+struct TraceSlice {
+  base::Duration start;
+  base::Duration length;
+};
+
+/// By row. Events have no duration, but flows bind only to slices, and the slices of a thread must
+/// not overlap in part. So simultaneous events are spaced out, and a slice takes at most half the
+/// time to the next one, which leaves room for a reader's rounding.
+std::vector<TraceSlice> slices_of(const Diagram& diagram) {
+  constexpr std::chrono::nanoseconds kSpacing{10};
+  constexpr std::chrono::microseconds kLengthMax{1};
+  std::vector<TraceSlice> slices(diagram.rows().size());
+  std::vector<TraceSlice*> latest(diagram.nodes().size());
+  for (std::uint32_t row = 0; row < slices.size(); ++row) {
+    base::Duration start = diagram.rows()[row].at;
+    for (const std::uint32_t cause : diagram.causes(row))
+      start = std::max(start, slices[cause].start + kSpacing);
+    if (TraceSlice* previous = std::exchange(latest[diagram.rows()[row].column], &slices[row])) {
+      start = std::max(start, previous->start + kSpacing);
+      previous->length = std::min(previous->length, (start - previous->start) / 2);
+    }
+    slices[row] = {start, kLengthMax};
+  }
+  return slices;
+}
+
+/// Perfetto reserves process and thread 0 for the kernel's idle task.
+int trace_pid_of(base::NodeId node) {
+  return node.value + 1;
+}
+
 void append(std::string& lines, const nlohmann::json& object) {
   lines += lines.empty() ? "" : ",\n";
   lines += object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -91,30 +122,31 @@ std::string shiviz_log_of(const Diagram& diagram) {
 }
 
 std::string chrome_trace_of(const Diagram& diagram) {
-  constexpr double kWidthUs = 1;  // events have no duration, but only what has one can be linked
+  const std::vector<TraceSlice> slices = slices_of(diagram);
   std::string lines;
   for (const base::NodeId node : diagram.nodes())
     append(lines, {{"ph", "M"},
                    {"name", "process_name"},
-                   {"pid", node.value},
+                   {"pid", trace_pid_of(node)},
                    {"args", {{"name", fmt::format("node {}", node.value)}}}});
   std::uint64_t flow = 0;
-  const auto add = [&](const Diagram::Row& row, nlohmann::json object) {
-    object.update({{"pid", diagram.nodes()[row.column].value}, {"tid", 0}, {"ts", in_us(row.at)}});
+  const auto add = [&](std::uint32_t row, nlohmann::json object) {
+    const int pid = trace_pid_of(diagram.nodes()[diagram.rows()[row].column]);
+    object.update({{"pid", pid}, {"tid", pid}, {"ts", in_us(slices[row].start)}});
     append(lines, object);
   };
   for (std::uint32_t number = 0; number < diagram.rows().size(); ++number) {
     const Diagram::Row& row = diagram.rows()[number];
-    add(row, {{"ph", "X"},
-              {"name", name_of(*row.told)},
-              {"dur", kWidthUs},
-              {"args", {{"text", line_of(*row.told)}}}});
+    add(number, {{"ph", "X"},
+                 {"name", name_of(*row.told)},
+                 {"dur", in_us(slices[number].length)},
+                 {"args", {{"text", line_of(*row.told)}}}});
     for (const std::uint32_t cause : diagram.causes(number)) {
-      const Diagram::Row& from = diagram.rows()[cause];
-      if (from.column == row.column) continue;
+      if (diagram.rows()[cause].column == row.column) continue;
       ++flow;
-      add(from, {{"ph", "s"}, {"name", "message"}, {"cat", "message"}, {"id", flow}});
-      add(row, {{"ph", "f"}, {"bp", "e"}, {"name", "message"}, {"cat", "message"}, {"id", flow}});
+      add(cause, {{"ph", "s"}, {"name", "message"}, {"cat", "message"}, {"id", flow}});
+      add(number,
+          {{"ph", "f"}, {"bp", "e"}, {"name", "message"}, {"cat", "message"}, {"id", flow}});
     }
   }
   return "{\"displayTimeUnit\":\"ms\",\"traceEvents\":[\n" + lines + "\n]}\n";
