@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -11,10 +10,12 @@
 
 #include <fmt/format.h>
 
-#include "core/base/xml.hpp"
+#include "core/base/svg.hpp"
 
 namespace ovid::history {
 namespace {
+
+namespace svg = base::svg;
 
 constexpr std::size_t kColumnsMax = 100;
 constexpr std::size_t kBystandersMax = 12;
@@ -168,36 +169,24 @@ std::string text_drawing_of(const Conflict& conflict) {
 }
 
 std::string svg_drawing_of(const Conflict& conflict) {
-  constexpr std::size_t kCharacter = 8;  // pixels
-  constexpr std::size_t kRow = 28;
-  constexpr std::size_t kBar = 20;
-  constexpr std::size_t kHead = 110;
+  constexpr int kRow = 28;  // pixels
+  const auto x = [](std::size_t column) { return 110 + 8 * static_cast<int>(column); };
   const Layout layout(conflict);
-  const std::vector<Row> rows = layout.rows();
-  std::string drawing = fmt::format(
-      "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{}\" height=\"{}\" "
-      "font-family=\"monospace\" font-size=\"12\">\n"
-      "<rect width=\"100%\" height=\"100%\" fill=\"white\"/>\n",
-      kHead + (layout.width() + 1) * kCharacter, (rows.size() + 1) * kRow);
-  std::size_t y = kRow / 2;
-  for (const Row& row : rows) {
-    fmt::format_to(std::back_inserter(drawing), "<text x=\"8\" y=\"{}\">client {}</text>\n", y + 14,
-                   row.client);
+  std::string body;
+  int y = kRow / 2;
+  for (const Row& row : layout.rows()) {
+    body += svg::text(8, y + 14, fmt::format("client {}", row.client));
     for (const Bar* each : row.bars) {
-      const std::size_t x = kHead + each->left * kCharacter;
-      fmt::format_to(std::back_inserter(drawing),
-                     "<rect x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\" fill=\"{}\" "
-                     "stroke=\"black\"{}/>\n<text x=\"{}\" y=\"{}\">{}</text>\n",
-                     x, y, (each->right - each->left + 1) * kCharacter - 2, kBar,
-                     each->is_in_conflict ? "#ffb3a7" : "#eeeeee",
-                     layout.begins_before(*each) || layout.ends_after(*each)
-                         ? " stroke-dasharray=\"4 3\""
-                         : "",
-                     x + kCharacter, y + 14, base::xml_text(each->label));
+      std::string style = each->is_in_conflict ? "fill='#ffb3a7'" : "fill='#eeeeee'";
+      if (layout.begins_before(*each) || layout.ends_after(*each))
+        style += " stroke-dasharray='4 3'";
+      const int width = x(each->right + 1) - x(each->left) - 2;
+      body += svg::rect(x(each->left), y, width, 20, style + " stroke='black'");
+      body += svg::text(x(each->left + 1), y + 14, each->label);
     }
     y += kRow;
   }
-  return drawing + "</svg>\n";
+  return svg::document(x(layout.width() + 1), y + kRow / 2, "font-family='monospace'", body);
 }
 
 }  // namespace ovid::history

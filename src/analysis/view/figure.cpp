@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cctype>
 #include <cstdint>
-#include <iterator>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -14,11 +13,13 @@
 
 #include "core/base/match.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/svg.hpp"
 #include "core/base/words.hpp"
-#include "core/base/xml.hpp"
 
 namespace ovid::view {
 namespace {
+
+namespace svg = base::svg;
 
 constexpr int kColumnWidth = 170;
 constexpr int kLeft = 250;  // of the first line: times, and the texts of the first node
@@ -72,14 +73,6 @@ std::string word_of(std::string_view message) {
   return {};
 }
 
-constexpr std::string_view kHead =
-    R"(<svg xmlns="http://www.w3.org/2000/svg" width="{0}" height="{1}" viewBox="0 0 {0} {1}">
-<defs><marker id="head" viewBox="0 0 10 8" refX="12" refY="4" markerWidth="8" markerHeight="7"
-  orient="auto"><path d="M0 0L10 4L0 8z"/></marker></defs>
-<rect width="100%" height="100%" fill="white"/>
-<g font-family="Helvetica, Arial, sans-serif" font-size="11" stroke-width="1.2">
-)";
-
 class Figure {
  public:
   explicit Figure(const Diagram& diagram) : diagram_(diagram), y_(diagram.rows().size()) {}
@@ -95,8 +88,8 @@ class Figure {
     }
     const int height = bottom_ + 2 * kStep;
     const int width = kLeft + kColumnWidth * static_cast<int>(diagram_.nodes().size());
-    return fmt::format(kHead, width, height) + lines(height - kStep) + body_ + front_ +
-           "</g>\n</svg>\n";
+    return svg::document(width, height, "font-size='11' stroke-width='1.2'",
+                         lines(height - kStep) + body_ + front_);
   }
 
  private:
@@ -127,9 +120,8 @@ class Figure {
     if (!joins || (has_text && last_has_text_)) {
       last_has_text_ = false;
       bottom_ += last_ ? kStep : 0;
-      fmt::format_to(std::back_inserter(body_),
-                     "<text x=\"4\" y=\"{}\" fill=\"#777\">{:.2f} ms</text>\n", bottom_ + 4,
-                     base::in_ms(now.at));
+      const std::string time = fmt::format("{:.2f} ms", base::in_ms(now.at));
+      body_ += svg::text(4, bottom_ + 4, time, "fill='#777'");
     }
     last_ = &now;
     last_has_text_ |= has_text;
@@ -139,19 +131,12 @@ class Figure {
   void draw_arrows(std::uint32_t row) {
     for (const std::uint32_t cause : diagram_.causes(row)) {
       if (y_[cause] == 0 || x(cause) == x(row)) continue;
-      fmt::format_to(std::back_inserter(body_),
-                     "<line x1=\"{}\" y1=\"{}\" x2=\"{}\" y2=\"{}\" stroke=\"black\" "
-                     "marker-end=\"url(#head)\"/>\n",
-                     x(cause), y_[cause], x(row), y_[row]);
+      body_ += svg::arrow(fmt::format("M{} {}L{} {}", x(cause), y_[cause], x(row), y_[row]));
       const std::string word = word_of(message_at(row));
       // Nearer to the end, because several arrows may begin at one place.
       if (!word.empty())
-        fmt::format_to(std::back_inserter(front_),
-                       "<text x=\"{}\" y=\"{}\" text-anchor=\"middle\" font-size=\"9\" "
-                       "fill=\"#555\" stroke=\"white\" stroke-width=\"2\" "
-                       "paint-order=\"stroke\">{}</text>\n",
-                       (x(cause) + 2 * x(row)) / 3, (y_[cause] + 2 * y_[row]) / 3 - 2,
-                       base::xml_text(base::shown(word)));
+        front_ += svg::label((x(cause) + 2 * x(row)) / 3, (y_[cause] + 2 * y_[row]) / 3 - 2,
+                             base::shown(word), "text-anchor='middle' font-size='9' fill='#555'");
     }
   }
   /// The text of the first record that has arrived with this event, if it was recorded: it is told
@@ -170,33 +155,23 @@ class Figure {
   /// Texts of the first node stand to the left, where there are no arrows.
   void draw_event(std::uint32_t row, const std::string& label) {
     const bool is_first = diagram_.rows()[row].column == 0;
-    const bool is_crash = std::holds_alternative<Crashed>(diagram_.rows()[row].told->what);
-    if (is_crash)
-      fmt::format_to(
-          std::back_inserter(front_),
-          "<path d=\"M{} {}l10 10m0 -10l-10 10\" stroke=\"black\" stroke-width=\"3\"/>\n",
-          x(row) - 5, y_[row] - 5);
+    if (std::holds_alternative<Crashed>(diagram_.rows()[row].told->what))
+      front_ += svg::path(fmt::format("M{} {}l10 10m0 -10l-10 10", x(row) - 5, y_[row] - 5),
+                          "stroke='black' stroke-width='3'");
     else
-      fmt::format_to(std::back_inserter(front_), "<circle cx=\"{}\" cy=\"{}\" r=\"2.5\"/>\n",
-                     x(row), y_[row]);
+      front_ += svg::rect(x(row) - 3, y_[row] - 3, 6, 6, "rx='3'");  // a dot
     if (!label.empty())
-      fmt::format_to(
-          std::back_inserter(front_),
-          "<text x=\"{}\" y=\"{}\" text-anchor=\"{}\" stroke=\"white\" stroke-width=\"3\" "
-          "paint-order=\"stroke\">{}</text>\n",
-          x(row) + (is_first ? -8 : 8), y_[row] + 4, is_first ? "end" : "start",
-          base::xml_text(base::shown(label)));
+      front_ += svg::label(x(row) + (is_first ? -8 : 8), y_[row] + 4, base::shown(label),
+                           is_first ? "text-anchor='end'" : "");
   }
 
   std::string lines(int bottom) const {
     std::string lines;
     for (std::size_t column = 0; column < diagram_.nodes().size(); ++column) {
       const int x = kLeft + kColumnWidth * static_cast<int>(column);
-      fmt::format_to(
-          std::back_inserter(lines),
-          "<text x=\"{0}\" y=\"16\" text-anchor=\"middle\" font-weight=\"bold\">node {1}"
-          "</text>\n<line x1=\"{0}\" y1=\"24\" x2=\"{0}\" y2=\"{2}\" stroke=\"#999\"/>\n",
-          x, diagram_.nodes()[column].value, bottom);
+      lines += svg::text(x, 16, fmt::format("node {}", diagram_.nodes()[column].value),
+                         "text-anchor='middle' font-weight='bold'");
+      lines += svg::path(fmt::format("M{} 24V{}", x, bottom), "stroke='#999'");
     }
     return lines;
   }

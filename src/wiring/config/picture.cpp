@@ -3,16 +3,17 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdlib>
-#include <iterator>
 #include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "core/base/xml.hpp"
+#include "core/base/svg.hpp"
 
 namespace ovid::config {
 namespace {
+
+namespace svg = base::svg;
 
 /// Agents by box.
 std::vector<std::vector<PhysicalId>> inhabitants_of(const Configuration& configuration) {
@@ -28,7 +29,7 @@ std::string label_of(const Configuration& configuration, PhysicalId id) {
 /// The contents of a quoted label, in which Graphviz expands both backslashes and entities.
 std::string dot_text(std::string_view text) {
   std::string escaped;
-  for (const char c : base::xml_text(text)) {
+  for (const char c : svg::escape(text)) {
     if (c == '"' || c == '\\') escaped += '\\';
     escaped += c;
   }
@@ -41,14 +42,6 @@ constexpr int kLetter = 7;  // roughly: fonts differ
 constexpr int kMargin = 10;
 constexpr int kNearest = 30;  // how far the shortest arrows lead out
 constexpr int kFurther = 22;  // and the others for each row that they pass
-
-constexpr std::string_view kHead =
-    R"(<svg xmlns="http://www.w3.org/2000/svg" width="{0}" height="{1}" viewBox="0 0 {0} {1}">
-<defs><marker id="head" viewBox="0 0 10 8" refX="10" refY="4" markerWidth="8" markerHeight="7"
-  orient="auto"><path d="M0 0L10 4L0 8z"/></marker></defs>
-<rect width="100%" height="100%" fill="white"/>
-<g font-family="Helvetica, Arial, sans-serif" font-size="12" text-anchor="middle">
-)";
 
 int width_of(std::string_view text) {
   return kLetter * static_cast<int>(text.size());
@@ -77,10 +70,10 @@ class Layout {
   }
 
   std::string draw() {
-    std::string svg = fmt::format(kHead, left_ + width_ + right_, rows_ * kRow);
-    for (std::size_t i = 0; i < boxes_.size(); ++i) draw_box(i, svg);
-    for (const auto& [ends, label] : arrows_) draw_arrow(ends, label, svg);
-    return svg + "</g>\n</svg>\n";
+    std::string body;
+    for (std::size_t i = 0; i < boxes_.size(); ++i) draw_box(i, body);
+    for (const auto& [ends, label] : arrows_) draw_arrow(ends, label, body);
+    return svg::document(left_ + width_ + right_, rows_ * kRow, "text-anchor='middle'", body);
   }
 
  private:
@@ -95,36 +88,29 @@ class Layout {
     return kNearest + kFurther * std::abs(row_of_.at(ends.first) - row_of_.at(ends.second));
   }
 
-  void draw_box(std::size_t box, std::string& svg) const {
+  void draw_box(std::size_t box, std::string& body) const {
     const int top = (row_of_.at(boxes_[box].front()) - 1) * kRow;
     const int middle = left_ + width_ / 2;
-    fmt::format_to(std::back_inserter(svg),
-                   "<rect x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\" fill=\"#eee\"/>\n"
-                   "<text x=\"{}\" y=\"{}\" fill=\"#555\">{}</text>\n",
-                   left_, top + 4, width_, kRow * (static_cast<int>(boxes_[box].size()) + 1) + 4,
-                   middle, top + 22, configuration_.boxes[box].name);
+    const int height = kRow * (static_cast<int>(boxes_[box].size()) + 1) + 4;
+    body += svg::rect(left_, top + 4, width_, height, "fill='#eee'");
+    body += svg::text(middle, top + 22, configuration_.boxes[box].name, "fill='#555'");
     for (const PhysicalId id : boxes_[box])
-      fmt::format_to(std::back_inserter(svg),
-                     "<rect x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\" rx=\"5\" fill=\"white\" "
-                     "stroke=\"black\"/>\n<text x=\"{}\" y=\"{}\">{}</text>\n",
-                     left_ + kMargin, y(id) - 11, width_ - 2 * kMargin, 22, middle, y(id) + 4,
-                     label_of(configuration_, id));
+      body += svg::rect(left_ + kMargin, y(id) - 11, width_ - 2 * kMargin, 22,
+                        "rx='5' fill='white' stroke='black'") +
+              svg::text(middle, y(id) + 4, label_of(configuration_, id));
   }
 
   /// Half an ellipse, clockwise: down at the right, up at the left.
-  void draw_arrow(const Ends& ends, const std::string& label, std::string& svg) const {
+  void draw_arrow(const Ends& ends, const std::string& label, std::string& body) const {
     const int side = is_upwards(ends) ? -1 : 1;
     const int x = side > 0 ? left_ + width_ - kMargin : left_ + kMargin;
     const int apart = ends.first == ends.second ? -5 : 5;  // from arrows that end where it begins
     const int from = y(ends.first) + side * apart;
     const int to = y(ends.second) - side * apart;
     const int reach = reach_of(ends) + kMargin;
-    fmt::format_to(std::back_inserter(svg),
-                   "<path d=\"M{0} {1}A{2} {3} 0 0 1 {0} {4}\" fill=\"none\" stroke=\"black\" "
-                   "marker-end=\"url(#head)\"/>\n<text x=\"{5}\" y=\"{6}\" stroke=\"white\" "
-                   "stroke-width=\"4\" paint-order=\"stroke\">{7}</text>\n",
-                   x, from, reach, std::abs(to - from) / 2.0, to, x + side * reach,
-                   (from + to) / 2 + 4, label);
+    const double radius = std::abs(to - from) / 2.0;
+    body += svg::arrow(fmt::format("M{0} {1}A{2} {3} 0 0 1 {0} {4}", x, from, reach, radius, to));
+    body += svg::label(x + side * reach, (from + to) / 2 + 4, label);
   }
 
   const Configuration& configuration_;
