@@ -81,7 +81,7 @@ class Page(pictures.PageTest):
         self.point_at("agent_note")
         self.browser.run("page.draw()")
         self.assertIn("ballot=3.1 state=leads", self.browser.text("nodes"))
-        self.assertIn("sees 1, 2", self.browser.text("nodes"))
+        self.assertIn("connected to 1, 2", self.browser.text("nodes"))
         self.point_at("session_ended", 1)
         self.browser.run("page.draw()")
         self.assertIn("Node 1\ncrashed", self.browser.text("nodes"))
@@ -135,7 +135,7 @@ class Page(pictures.PageTest):
     def test_what_happened_is_told_in_words(self) -> None:
         told = self.browser.text("happened")
         self.assertRegex(told, "Node 1 crashes")
-        self.assertRegex(told, "Node 0 no longer sees 1: connection lost and refused")
+        self.assertRegex(told, "Node 0 marks peer 1 down: connection lost and refused")
         self.browser.run("document.querySelector('#happened button').click()")
         self.assertIn("Crash", self.browser.text("details"))
 

@@ -140,10 +140,10 @@ std::string notes(const Layout& layout) {
     if (layout.has_letters())
       notes += fmt::format("  {}: {}\n", each.label, text_of(*each.operation));
   const bool has_bystanders = layout.bars().size() > 0 && !layout.bars().back().is_in_conflict;
-  notes += "[==] has no order with the others of its kind";
-  if (has_bystanders) notes += "; (--) may have taken effect between them, which does not help";
+  notes += "[==] conflicting operation";
+  if (has_bystanders) notes += "; (--) concurrent operation that does not resolve the conflict";
   notes += "\n";
-  if (layout.left_out() > 0) notes += fmt::format("{} more are not shown\n", layout.left_out());
+  if (layout.left_out() > 0) notes += fmt::format("{} more not shown\n", layout.left_out());
   return notes;
 }
 

@@ -39,11 +39,11 @@ std::vector<std::string> remarks_on(const Run& run, const DrawnTimes& times) {
           node.value, base::in_ms(std::chrono::abs(shift)),
           shift.count() > 0 ? "later" : "earlier"));
   if (times.delayed > 0)
-    remarks.push_back(
-        fmt::format("Clocks ran at different speeds or were set: {} drawn up to {:.3f} ms late.",
-                    base::counted(times.delayed, "event"), base::in_ms(times.delay_max)));
+    remarks.push_back(fmt::format("Clocks drifted or were stepped: {} drawn up to {:.3f} ms late.",
+                                  base::counted(times.delayed, "event"),
+                                  base::in_ms(times.delay_max)));
   if (remarks.empty())
-    remarks.push_back("The clocks of the nodes agree: no message arrives before it was sent.");
+    remarks.push_back("Node clocks agree: no message arrives before it was sent.");
   remarks.insert(remarks.end(), run.damage.begin(), run.damage.end());
   return remarks;
 }

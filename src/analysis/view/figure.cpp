@@ -42,10 +42,10 @@ std::optional<std::string> label_of(const Told& told) {
       [](const observe::Replied& e) -> std::optional<std::string> { return beginning(e.text); },
       [](const observe::AgentNote& e) -> std::optional<std::string> { return e.text; },
       [](const observe::SessionBegan& e) -> std::optional<std::string> {
-        return fmt::format("sees {}", e.peer.value);
+        return fmt::format("peer {} up", e.peer.value);
       },
       [](const observe::SessionEnded& e) -> std::optional<std::string> {
-        return fmt::format("loses {}", e.peer.value);
+        return fmt::format("peer {} down", e.peer.value);
       },
       [](const observe::IncarnationDrawn&) -> std::optional<std::string> { return "starts"; },
       [](const observe::SignalEndsNode&) -> std::optional<std::string> { return "stops"; },

@@ -22,9 +22,8 @@ std::string text(const record::Unknown& unknown) {
 }
 
 std::string text(const record::Missing& missing) {
-  if (missing.count == 0)
-    return fmt::format("there was no time to record all events of the kinds {}", missing.kind);
-  return fmt::format("{} of the kind {} {} not recorded", base::counted(missing.count, "event"),
+  if (missing.count == 0) return fmt::format("possibly dropped under load: {}", missing.kind);
+  return fmt::format("{} of kind {} {} not recorded", base::counted(missing.count, "event"),
                      missing.kind, missing.count == 1 ? "was" : "were");
 }
 
@@ -67,7 +66,7 @@ std::string text_of(const Told& told) {
                         [](const record::Unknown& e) { return text(e); },
                         [](const record::Missing& e) { return base::on_one_line(text(e)); },
                         [](const Crashed&) -> std::string {
-                          return "nothing more was recorded: the process was killed or has crashed";
+                          return "the recording ends here: the process was killed or crashed";
                         },
                     },
                     told.what);

@@ -18,11 +18,11 @@ class Cards {
   /** In short if the list would be long. */
   _sees(peers) {
     const {nodes} = this._model.run;
-    if (!peers.length) return 'sees nobody';
+    if (!peers.length) return 'no peers';
     const list = (some) => some.map((node) => nodes[node].id).join(', ');
-    if (peers.length <= NAMED_MAX) return `sees ${list(peers)}`;
-    if (peers.length === nodes.length - 1) return 'sees all others';
-    return `sees ${peers.length} of ${nodes.length - 1}`;
+    if (peers.length <= NAMED_MAX) return `connected to ${list(peers)}`;
+    if (peers.length === nodes.length - 1) return 'all peers up';
+    return `peers: ${peers.length} of ${nodes.length - 1}`;
   }
 
   _card(node, state) {

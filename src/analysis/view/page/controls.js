@@ -87,7 +87,7 @@ class Controls {
 
   _nameScale() {
     const {spread} = this._model.view.scale;
-    find('scale').textContent = spread ? 'Time: spread out' : 'Time: to scale';
+    find('scale').textContent = spread ? 'Time: compressed' : 'Time: linear';
   }
 
   _retheme() {
@@ -162,8 +162,8 @@ class Controls {
     if (!density || node === undefined) return undefined;
     const [sent, others] = density.at(node, event.offsetY);
     if (sent + others === 0) return undefined;
-    return `Node ${run.nodes[node].id}\n${sent} sent, ${others} received and others\n` +
-        'Zoom in to see each';
+    return `Node ${run.nodes[node].id}\n${sent} sent, ${others} received or other\n` +
+        'Zoom in for single events';
   }
 
   _press(event) {

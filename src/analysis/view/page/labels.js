@@ -23,9 +23,9 @@ function labelOf(run, kind, event, briefly) {
     case 'answer':
       return after(text, ': ');
     case 'sees':
-      return `sees ${peer}`;
+      return `peer ${peer} up`;
     case 'suspects':
-      return briefly ? `lost ${peer}` : `lost ${peer}: ${evidence(text)}`;
+      return briefly ? `peer ${peer} down` : `peer ${peer} down: ${evidence(text)}`;
     case 'crash':
       return 'crashed';
     case 'start':

@@ -217,6 +217,6 @@ readRun(find('run').textContent).then((run) => {
   page = new Page(run);
   new Controls(page);
 }, (error) => {
-  find('about').textContent = `This page cannot be read: ${error.message}`;
+  find('about').textContent = `Cannot load this page: ${error.message}`;
   throw error;
 });

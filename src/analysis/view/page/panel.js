@@ -47,7 +47,7 @@ class Panel {
     const lines = told.slice(0, STORY_MAX)
         .map((event) => this._line(event, `+${duration(run.time[event] - start)}`));
     const more = told.length - lines.length;
-    return make('section', {}, make('h3', {}, 'What became of it'),
+    return make('section', {}, make('h3', {}, 'Message trace'),
                 make('ol', {className: 'story'}, ...lines),
                 ...(more > 0 ? [make('p', {className: 'hint'}, `and ${more} more`)] : []));
   }
@@ -99,9 +99,9 @@ class Panel {
       case 'line':
         return `reads “${after(run.text(event), ': ')}”`;
       case 'answer':
-        return `answers “${after(run.text(event), ': ')}”`;
+        return `replies “${after(run.text(event), ': ')}”`;
       case 'suspects':
-        return `no longer sees ${peer}: ${evidence(run.text(event))}`;
+        return `marks peer ${peer} down: ${evidence(run.text(event))}`;
       case 'crash':
         return 'crashes';
       case 'start':

@@ -42,7 +42,7 @@ class Picture {
     const y = view.y(view.scale.placeOf(run.broken.at));
     this._context.fillStyle = colours.bad;
     this._context.fillRect(AXIS_WIDTH, y - 1, width, 2);
-    this._labels.write('promise broken', width - 8, y + LABEL_HEIGHT * 0.7,
+    this._labels.write('invariant violated', width - 8, y + LABEL_HEIGHT * 0.7,
                        {leftwards: true, width: 200, colour: colours.bad});
   }
 

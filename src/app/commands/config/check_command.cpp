@@ -13,20 +13,16 @@
 namespace ovid::app {
 
 void declare_check(CLI::App& check, CheckOptions& options) {
-  add_text(check, "file", "FILE", options.file,
-           "a configuration: agents, boxes and routes, in JSON")
-      .required();
+  add_text(check, "file", "FILE", options.file, "JSON configuration file").required();
   add(check, "--master-ports", "PORT,...", take_integers(options.master_ports, 1, 65535),
-      "ports on which boxes of this machine will listen for masters; no box may have one of them "
-      "as "
-      "its own");
+      "master ports on this host; report any box address that conflicts with them");
 }
 
 int run_check(const CheckOptions& options) {
   const auto result = read_configuration(options.file, options.kinds, options.master_ports);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
-  print_result(fmt::format("{}: no mistakes; {}, {}\n", base::on_one_line(options.file),
+  print_result(fmt::format("{}: no errors; {}, {}\n", base::on_one_line(options.file),
                            base::counted(configuration.agents.size(), "agent"),
                            configuration.boxes.size() == 1
                                ? "1 box"

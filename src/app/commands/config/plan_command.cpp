@@ -16,9 +16,8 @@
 namespace ovid::app {
 
 void declare_plan(CLI::App& plan, PlanOptions& options) {
-  add_text(plan, "file", "FILE", options.file, "a configuration: agents, boxes and routes, in JSON")
-      .required();
-  add_text(plan, "-o,--output", "FILE", options.output, "where to write the picture, an SVG image");
+  add_text(plan, "file", "FILE", options.file, "JSON configuration file").required();
+  add_text(plan, "-o,--output", "FILE", options.output, "output file for the SVG diagram");
 }
 
 int run_plan(const PlanOptions& options) {
@@ -28,7 +27,7 @@ int run_plan(const PlanOptions& options) {
   print_result(config::table_of(configuration));
   const auto picture = laid_out(config::dot_of(configuration));
   write_file(options.output, picture ? *picture : config::svg_of(configuration));
-  print_result(fmt::format("\n{}: the same as a picture{}\n", base::on_one_line(options.output),
+  print_result(fmt::format("\n{}: diagram written{}\n", base::on_one_line(options.output),
                            picture ? ", laid out by Graphviz" : ""));
   return 0;
 }

@@ -35,9 +35,7 @@ std::string deflated(std::string_view bytes) {
 #else
 
 std::string ovid::app::deflated(std::string_view) {
-  throw base::CannotStart(
-      "this program was built without zlib, which pages need: install zlib1g-dev and build it "
-      "again");
+  throw base::CannotStart("HTML output requires zlib; install zlib1g-dev and rebuild");
 }
 
 #endif

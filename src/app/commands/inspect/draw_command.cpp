@@ -66,7 +66,7 @@ std::string picture_of(const view::Diagram& diagram, Form form) {
     case Form::Figure:
       if (auto figure = view::figure_of(diagram)) return *figure;
       throw base::CannotStart(
-          fmt::format("more than {} events for one figure: choose fewer with --window",
+          fmt::format("an SVG figure holds at most {} events; select fewer with --window",
                       view::kFigureEventsMax));
     case Form::ShiViz:
       return view::shiviz_log_of(diagram);
@@ -79,22 +79,21 @@ std::string picture_of(const view::Diagram& diagram, Form form) {
 }  // namespace
 
 void declare_draw(CLI::App& draw, RawDraw& raw) {
-  add_texts(draw, "files", "FILE", raw.files,
-            "recordings of one run, or folders with recordings (*.ovr)")
+  add_texts(draw, "files", "FILE", raw.files, "recordings (*.ovr) of one run, or their directories")
       .required();
-  add_text(draw, "-o,--output", "FILE", raw.output, "where to write it; default: run.html")
+  add_text(draw, "-o,--output", "FILE", raw.output, "output file; default: run.html")
       .shown_default("");
   add_text(draw, "--window", "FROM..TO", raw.window,
-           "only events of this time, in seconds since the first one: 1.5..2, or 1.5..")
+           "time range in seconds since the first event, such as 1.5..2 or 1.5..")
       .shown_default("");
-  add_flag(draw, "--svg", raw.svg, "a figure for a paper or a slide, of a few hundred events");
-  add_flag(draw, "--shiviz", raw.shiviz, "a log with vector clocks for ShiViz");
-  add_flag(draw, "--chrome", raw.chrome, "a trace in JSON for Perfetto or chrome://tracing");
+  add_flag(draw, "--svg", raw.svg, "write an SVG figure of up to 500 events");
+  add_flag(draw, "--shiviz", raw.shiviz, "write a log with vector clocks for ShiViz");
+  add_flag(draw, "--chrome", raw.chrome, "write a JSON trace for Perfetto or chrome://tracing");
 }
 
 std::variant<DrawOptions, std::string> draw_options_of(const RawDraw& raw) {
   if (raw.svg + raw.shiviz + raw.chrome > 1)
-    return "only one of --svg, --shiviz and --chrome at a time";
+    return "--svg, --shiviz and --chrome are mutually exclusive";
   DrawOptions options{raw.files, raw.output, {}, Form::Page};
   if (raw.svg) options.form = Form::Figure;
   if (raw.shiviz) options.form = Form::ShiViz;
@@ -102,16 +101,16 @@ std::variant<DrawOptions, std::string> draw_options_of(const RawDraw& raw) {
   if (options.output.empty()) options.output = default_output(options.form);
   if (raw.window.empty()) return options;
   const auto window = read_window(raw.window);
-  if (!window) return fmt::format("--window {} is not FROM..TO in seconds", raw.window);
+  if (!window) return fmt::format("invalid --window {}; expected FROM..TO in seconds", raw.window);
   options.window = *window;
   return options;
 }
 
 int run_draw(const DrawOptions& options) {
   const view::Diagram diagram(view::read(*RecordedRun(options.files)), options.window);
-  if (diagram.rows().empty()) throw base::CannotStart("there are no events to draw");
+  if (diagram.rows().empty()) throw base::CannotStart("no events to draw");
   write_file(options.output, picture_of(diagram, options.form));
-  print_result(fmt::format("{}: {} of {}\n", base::on_one_line(options.output),
+  print_result(fmt::format("{}: {} on {}\n", base::on_one_line(options.output),
                            base::counted(diagram.rows().size(), "event"),
                            base::counted(diagram.nodes().size(), "node")));
   return 0;

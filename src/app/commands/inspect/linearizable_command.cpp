@@ -61,7 +61,7 @@ class Bounds {
 };
 
 std::string name_of(const std::string& key) {
-  return key.empty() ? "the value" : "key " + base::shown(key);
+  return key.empty() ? "the register" : "key " + base::shown(key);
 }
 
 /// Where, and for how long.
@@ -75,16 +75,16 @@ std::string place_of(const history::Conflict& conflict, bool has_times) {
   constexpr double kNsInMs = 1e6;
   return fmt::format("from {} to {} ns ({:.6g} ms){}", from, to,
                      static_cast<double>(to - from) / kNsInMs,
-                     line > 0 ? fmt::format(", invoked in line {}", line) : "");
+                     line > 0 ? fmt::format(", invoked on line {}", line) : "");
 }
 
 int tell_conflict(const LinearizableOptions& options, const history::Conflict& conflict,
                   bool has_times) {
   print_result(fmt::format(
-      "not linearizable: {} of {} {} no order\n{}: {}\n\n{}",
+      "not linearizable: no valid order for {} on {}\n{}: {}\n\n{}",
       base::counted(conflict.operations.size(), "operation"),
-      name_of(conflict.operations.front().key), conflict.operations.size() == 1 ? "has" : "have",
-      conflict.is_shortest ? "shortest window found" : "a window, perhaps not the shortest",
+      name_of(conflict.operations.front().key),
+      conflict.is_shortest ? "shortest window found" : "window (may not be the shortest)",
       place_of(conflict, has_times), history::text_drawing_of(conflict)));
   if (!options.output.empty()) write_file(options.output, history::svg_drawing_of(conflict));
   return NotLinearizable;
@@ -104,7 +104,7 @@ history::History recorded(const LinearizableOptions& options) {
   if (options.configuration.empty()) return history_of(*run, nullptr);
   const auto grid = read_configuration(options.configuration, options.kinds);
   if (std::holds_alternative<Unusable>(grid))
-    throw base::CannotStart(options.configuration + " cannot be used");
+    throw base::CannotStart("invalid configuration " + options.configuration);
   return history_of(*run, &std::get<config::Configuration>(grid));
 }
 
@@ -145,7 +145,7 @@ int check(const LinearizableOptions& options, const history::History& history) {
     case history::Verdict::Undecided:
       break;
   }
-  print_result(fmt::format("undecided: {} of {}, beginning with {}; the search ended after {}\n",
+  print_result(fmt::format("undecided: {} of {}, including {}; reached the limit of {}\n",
                            outcome.open.size(), base::counted(keys.size(), "key"),
                            name_of(outcome.open.front()),
                            bounds.is_full() ? fmt::format("{} MiB (--mib)", options.mib)
@@ -158,8 +158,7 @@ int check(const LinearizableOptions& options, const history::History& history) {
 void declare_linearizable(CLI::App& linearizable, LinearizableOptions& options) {
   using history::Model;
   add_texts(linearizable, "file", "FILE", options.paths,
-            "what clients did and were told: JSON Lines, or a log or maps of Jepsen; or recordings "
-            "of boxes (*.ovr), and folders with recordings")
+            "a history (JSON Lines; Jepsen EDN, JSON or log), or recordings and their directories")
       .required();
   const Take take_model = [&options](const std::string& called,
                                      const std::vector<std::string>& texts) {
@@ -171,16 +170,16 @@ void declare_linearizable(CLI::App& linearizable, LinearizableOptions& options) 
     options.model = model;
   };
   add(linearizable, "--model", "MODEL", take_model,
-      "refuse what is no operation of register, cas-register, kv or append-kv");
+      "allow only the operations of this model: register, cas-register, kv or append-kv");
   add_integer(linearizable, "--seconds", options.seconds, 1, kSecondsMax,
-              "give up after this time");
-  add_integer(linearizable, "--mib", options.mib, 1, kMibMax, "give up with this much memory");
+              "time limit for the search");
+  add_integer(linearizable, "--mib", options.mib, 1, kMibMax, "memory limit for the search");
   add_text(linearizable, "--config", "FILE", options.configuration,
-           "the configuration of the recorded boxes; needed if it has several stores");
+           "configuration of the recorded run; required if it has several stores");
   add_text(linearizable, "--history", "FILE", options.history,
-           "write what was read to this file, as JSON Lines");
+           "write the parsed history to this file as JSON Lines");
   add_text(linearizable, "-o,--output", "FILE", options.output,
-           "draw the operations that have no order also in an SVG file")
+           "draw the conflicting operations to this SVG file")
       .shown_default("");
 }
 

@@ -61,8 +61,8 @@ class Collection {
     if (found->second.says_goodbye)
       found->second.writer.close();
     else
-      print_error(fmt::format(
-          "ovid: events of the last turn of node {} may be missing: it was killed\n", node.value));
+      print_error(
+          fmt::format("ovid: node {} was killed; its last events may be missing\n", node.value));
     found->second.writer.finish();
     processes_.erase(found);
   }
@@ -97,8 +97,7 @@ std::vector<std::string> subscriptions() {
 
 void declare_record(CLI::App& record, RecordOptions& options) {
   declare_feeds(record, options.feeds);
-  add_text(record, "-o,--output", "FILE", options.output,
-           "the recording; if it exists, it is replaced");
+  add_text(record, "-o,--output", "FILE", options.output, "output file; overwritten if it exists");
   add_real(record, "--seconds", options.seconds, 0, kLengthMax,
            "how long to record; 0: until Ctrl-C or SIGTERM");
 }
@@ -126,10 +125,8 @@ int run_record(const RecordOptions& options) {
         collection.end(each.node);
   }
   const std::uint64_t events = collection.finish();
-  print_result(
-      fmt::format("{}: {}; what nodes did before, and what they had no time to tell, is "
-                  "marked as lost\n",
-                  base::on_one_line(options.output), base::counted(events, "event")));
+  print_result(fmt::format("{}: {}; earlier and dropped events are marked as lost\n",
+                           base::on_one_line(options.output), base::counted(events, "event")));
   return events > 0 ? 0 : 1;
 }
 

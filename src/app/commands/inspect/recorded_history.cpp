@@ -43,10 +43,10 @@ class Notes {
     record::Reader reader(process_);
     while (const auto entry = reader.next()) {
       const auto* missing = std::get_if<record::Missing>(&entry->what);
-      if (missing && missing->kind == AgentNote::kName) refuse("notes of its agents are missing");
+      if (missing && missing->kind == AgentNote::kName) refuse("agent log entries are missing");
       const auto* unknown = std::get_if<record::Unknown>(&entry->what);
       if (unknown && unknown->kind == AgentNote::kName)
-        refuse("its notes come from another version of Ovid");
+        refuse("it was recorded by an incompatible version of Ovid");
       const auto* event = std::get_if<observe::Event>(&entry->what);
       const auto* note = event ? std::get_if<AgentNote>(event) : nullptr;
       if (note) add(*note, (entry->stamp.wall - beginning).count(), history);
@@ -59,8 +59,8 @@ class Notes {
     const auto id = id_of(note.agent);
     if (!id || !agents::read_store_note(note.text)) return;
     if (note.text.size() > record::kTextBytesMax)
-      refuse(fmt::format("requests have more than the {} bytes that are recorded of a text",
-                         record::kTextBytesMax));
+      refuse(
+          fmt::format("a request exceeds the recording limit of {} bytes", record::kTextBytesMax));
     const auto store = stores_.find({*id});
     if (grid_ && store == stores_.end()) return;
     if (seen_.insert(*id).second) history.restarted(*id);
@@ -69,7 +69,7 @@ class Notes {
 
   [[noreturn]] void refuse(std::string_view why) const {
     throw base::CannotStart(
-        fmt::format("{}: no history can be made of it: {}", process_.pieces.front().file, why));
+        fmt::format("{}: cannot extract a history: {}", process_.pieces.front().file, why));
   }
 
   const record::Process& process_;
@@ -88,7 +88,7 @@ history::History history_of(const record::Run& run, const config::Configuration*
   std::stable_sort(all.operations.begin(), all.operations.end(),
                    [](const auto& a, const auto& b) { return a.invoked < b.invoked; });
   if (all.operations.empty())
-    throw base::CannotStart("no client of a key-value store has asked for anything in this run");
+    throw base::CannotStart("the recordings contain no key-value requests");
   return all;
 }
 

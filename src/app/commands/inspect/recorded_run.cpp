@@ -23,7 +23,7 @@ std::string in_words(const record::Unknown& unknown) {
   return text;
 }
 std::string in_words(const record::Missing& missing) {
-  if (missing.count == 0) return fmt::format("no time for some of: {}", missing.kind);
+  if (missing.count == 0) return fmt::format("possibly dropped under load: {}", missing.kind);
   return fmt::format("lost {} {}", missing.count, missing.kind);
 }
 std::string in_words(const record::Closed&) {

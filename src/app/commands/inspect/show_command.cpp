@@ -47,7 +47,7 @@ std::string print(const record::Run& run) {
 }  // namespace
 
 void declare_show(CLI::App& show, ShowOptions& options) {
-  add_texts(show, "file", "FILE", options.paths, "recordings, or folders with recordings (*.ovr)")
+  add_texts(show, "file", "FILE", options.paths, "recordings (*.ovr), or their directories")
       .required();
 }
 
