@@ -26,6 +26,7 @@
 #include "app/runtime/node_store.hpp"
 #include "app/runtime/terminal_thread.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
 #include "drivers/disk/durable_log.hpp"
 #include "drivers/net/file_store.hpp"
 #include "drivers/net/loop.hpp"
@@ -161,7 +162,7 @@ struct Serve {
 
 int fail_program(const char* why) {
   Signals::give_back();
-  std::fprintf(stderr, "ovid: %s\n", why);
+  std::fprintf(stderr, "ovid: %s\n", base::printable_lines(why).c_str());
   return 1;
 }
 

@@ -13,6 +13,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "core/base/shown.hpp"
+
 namespace ovid::feed {
 namespace {
 
@@ -86,7 +88,7 @@ class Fields {
   void append(E value) { append_text(to_, observe::text_of(value)); }
   void append(const std::string& text) {
     if (text.size() <= text_max_) return append_text(to_, text);
-    append_text(to_, text.substr(0, text_max_) + "...");
+    append_text(to_, base::truncated(text, text_max_));
   }
   void append(const std::vector<observe::NotReached::Peer>& peers) {
     to_ += '[';

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "core/base/numbers.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::app {
 namespace {
@@ -16,8 +17,7 @@ constexpr std::size_t kShownMax = 100;
 /// As it was typed; in quotes if its ends are not clear, and shortened if it is long.
 std::string shown(const std::string& text) {
   const bool plain = !text.empty() && text.find_first_of(" \t\r\n") == std::string::npos;
-  const std::string start =
-      text.size() > kShownMax ? text.substr(0, kShownMax) + "..." : std::string(text);
+  const std::string start = base::truncated(text, kShownMax);
   return plain ? start : fmt::format("'{}'", start);
 }
 

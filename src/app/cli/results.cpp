@@ -5,6 +5,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "core/base/shown.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -21,7 +23,7 @@ void print_result(std::string_view text) {
 }
 
 void print_error(const std::string& text) {
-  std::fputs(text.c_str(), stderr);
+  std::fputs(base::printable_lines(text).c_str(), stderr);
 }
 
 int with_results_written(int status) {

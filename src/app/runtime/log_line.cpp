@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "analysis/feed/json.hpp"
+#include "core/base/shown.hpp"
 #include "core/observe/text.hpp"
 
 namespace ovid::app {
@@ -34,7 +35,8 @@ void append_text(LineBuffer& line, base::NodeId self, std::optional<base::NodeId
   if (peer) fmt::format_to(std::back_inserter(line), "peer {} ", peer->value);
   fmt::format_to(std::back_inserter(line), "{}: {}\n", base::text_of(severity), text);
   if (line.size() - begin <= kLineBytesMax) return;
-  line.resize(begin + kLineBytesMax - kCut.size());
+  const std::size_t end = begin + kLineBytesMax - kCut.size();
+  line.resize(base::character_boundary({line.data(), line.size()}, end));
   line.append(kCut);
 }
 

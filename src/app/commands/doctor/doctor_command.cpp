@@ -15,6 +15,7 @@
 #include "app/cli/results.hpp"
 #include "app/runtime/configuration_file.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
 #include "wiring/box/placement.hpp"
 
 namespace ovid::app {
@@ -177,7 +178,7 @@ std::string report(const Examination& examination, const std::vector<Finding>& f
   append(text, findings, true);
   if (wrong < static_cast<std::ptrdiff_t>(findings.size())) text += "\nWorth knowing:\n";
   append(text, findings, false);
-  return text;
+  return base::printable_lines(text);
 }
 
 std::string json_report(const Examination& examination, const std::vector<Finding>& findings) {
