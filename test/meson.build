@@ -54,6 +54,7 @@ unit_tests = {
   'history': [
     'checker_test.cpp',
     'drawing_test.cpp',
+    'jepsen_test.cpp',
     'reading_test.cpp',
   ],
   'wire': [
@@ -256,3 +257,4 @@ subdir('faults')
 subdir('bench')
 subdir('cable')
 subdir('view')
+subdir('text')
