@@ -39,7 +39,7 @@ TEST(Options, TheCommandDrawWritesOneFormAtATime) {
   EXPECT_EQ(accepted<DrawOptions>("draw x --svg").output, "run.svg");
   EXPECT_EQ(accepted<DrawOptions>("draw x --chrome -o y").output, "y");
   expect_refused("draw", "files");
-  expect_refused("draw x --svg --shiviz", "only one of --svg, --shiviz and --chrome");
+  expect_refused("draw x --svg --shiviz", "are mutually exclusive");
 }
 
 TEST(Options, TheCommandsForConfigurationsTakeAFile) {

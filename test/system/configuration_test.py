@@ -49,7 +49,7 @@ class Configuration(unittest.TestCase):
     def test_a_file_without_mistakes(self) -> None:
         done = self.ovid("check", STORE)
         self.assertEqual((done.returncode, done.stdout, done.stderr),
-                         (0, "grid.json: no mistakes; 3 agents, 2 boxes\n", ""))
+                         (0, "grid.json: no errors; 3 agents, 2 boxes\n", ""))
 
     def test_all_mistakes_are_printed_with_their_lines(self) -> None:
         text = STORE.replace('"300": 1', '"320": 1').replace("myid", "my id")
@@ -94,7 +94,7 @@ BOX             AGENTS
 127.0.0.1:5000  100, 200
 [::1]:5001      300
 
-plan.svg: the same as a picture
+plan.svg: diagram written
 """)
         self.assertIn("200 kvs_client", self.texts("plan.svg"))
 
@@ -110,11 +110,11 @@ plan.svg: the same as a picture
         path = f"{self.folder}:{os.environ['PATH']}"
         done = self.ovid("plan", STORE, "-o", "x.svg", path=path)
         self.assertTrue(done.stdout.endswith(
-            "\nx.svg: the same as a picture, laid out by Graphviz\n"), done.stdout)
+            "\nx.svg: diagram written, laid out by Graphviz\n"), done.stdout)
         self.assertIn("200 -> 300", (self.folder / "x.svg").read_text(encoding="utf-8"))
         dot.write_text("#!/bin/sh\necho half an image\nexit 1\n", encoding="utf-8")
         done = self.ovid("plan", STORE, path=path)
-        self.assertTrue(done.stdout.endswith("\nplan.svg: the same as a picture\n"), done.stdout)
+        self.assertTrue(done.stdout.endswith("\nplan.svg: diagram written\n"), done.stdout)
         self.assertIn("200 kvs_client", self.texts("plan.svg"))
 
     def test_a_picture_that_cannot_be_written_is_an_error(self) -> None:

@@ -150,7 +150,7 @@ class Recording(grid.SystemTest):
         self.talk(g, until=lambda: b"line_read, replied" in self.file.read_bytes(),
                   texts=20_000, text=b"x")
         g.nodes[0].kill()
-        self.assertTrue(any("no time for some of: line_read, replied" in line
+        self.assertTrue(any("possibly dropped under load: line_read, replied" in line
                             for line in shown(self.file)))
 
     def test_a_node_goes_on_without_a_recording_when_the_disk_is_full(self) -> None:
@@ -185,7 +185,7 @@ class Recording(grid.SystemTest):
             self.assertEqual([g.alive(0), g.alive(1)], [[0, 1]] * 2)
         g.kill(1)
         self.assertEqual(collector.stderr.readline(),
-                         "ovid: events of the last turn of node 1 may be missing: it was killed\n")
+                         "ovid: node 1 was killed; its last events may be missing\n")
         self.assertTrue(g.all_see([0]))
         g.nodes[0].signal(signal.SIGTERM)
         self.assertEqual(g.nodes[0].wait(), 0)

@@ -52,7 +52,7 @@ class Million(pictures.PageTest):
         self.assertLess(size / events, BYTES_PER_EVENT_MAX)
 
     def test_what_many_nodes_tell_is_told_once(self) -> None:
-        self.assertIn("Node 0 (and 5 more) no longer sees 1", self.browser.text("happened"))
+        self.assertIn("Node 0 (and 5 more) marks peer 1 down", self.browser.text("happened"))
 
     def test_it_opens(self) -> None:
         self.measure("opening", lambda: self.browser.open(self.page))
