@@ -8,8 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include <unistd.h>
-
 #include "app/cli/results.hpp"
 #include "app/commands/chat/chat.hpp"
 #include "app/options.hpp"
@@ -168,12 +166,8 @@ int fail_program(const char* why) {
 
 }  // namespace
 
-/// Before the program makes objects, which throw if there is no memory.
-[[gnu::constructor(101)]] void look_for_memory() {
-  if (!can_throw()) _exit(fail_program("out of memory"));
-}
-
 int program(int argc, char** argv, AgentKinds kinds) {
+  if (!can_throw()) return fail_program("out of memory");
   try {
     Surroundings around = surroundings();
     around.kinds = std::move(kinds);
