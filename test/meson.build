@@ -158,7 +158,6 @@ unit_tests = {
     'sim_command_test.cpp',
     'surroundings_test.cpp',
     'tcp_table_test.cpp',
-    'wire_versions_test.cpp',
   ],
   'bench': [
     'frames_test.cpp',

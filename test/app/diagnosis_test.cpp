@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "core/wire/envelope.hpp"
@@ -247,12 +246,12 @@ TEST(Diagnosis, NamesLimitsAndSettingsOfTheMachine) {
   expect_one(all, "processors", {}, "3 nodes share 2 processors", false);
 }
 
-TEST(Diagnosis, ComparesWireVersions) {
+TEST(Diagnosis, NotesNodesWhoseWireVersionIsUnknown) {
   Examination all = healthy();
-  all.ports[2].node->wire_version = wire::kVersion + 1;
-  expect_one(all, "versions_differ", {}, fmt::format("node 2: {}", wire::kVersion + 1));
   all.ports[2].node->wire_version = 0;
-  expect_one(all, "versions_differ", {}, "node 2: not known", false);
+  expect_one(all, "versions_differ", {}, "unknown: 2", false);
+  all.ports[0].alive = {0, 1};
+  EXPECT_EQ(diagnose(all).front().kind, "not_seen");
 }
 
 }  // namespace

@@ -117,21 +117,17 @@ class Doctor(grid.SystemTest):
         self.assertEqual({node: each["kind"] for node, each in wrong.items()}, {1: "twice"})
         self.assertIn(f"kill {second.pid}", wrong[1]["to_do"])
 
-    def test_a_program_of_another_version_is_named(self) -> None:
+    def test_a_node_that_runs_another_executable_is_named(self) -> None:
         g = self.grid(2, start=[0])
         with tempfile.TemporaryDirectory() as folder:
             other = os.path.join(folder, "ovid")
             shutil.copy(grid.OVID, other)
-            with open(other, "r+b") as program:
-                mark = b"This Ovid speaks wire version"
-                program.seek(program.read().index(mark) + len(mark) + 1)
-                program.write(b"\xff\x00")
             with unittest.mock.patch.object(grid, "OVID", other):
                 g.start(1)
             self.assertTrue(g.all_see([0, 1]))
             status, text = doctor(g)
-        self.assertEqual(status, 1, text)
-        self.assertIn("node 1: 255", text)
+        self.assertEqual(status, 0, text)
+        self.assertIn("wire version is unknown: 1", text)
 
     def test_finds_the_ports_and_the_size_of_a_running_grid(self) -> None:
         name = f"test-{os.getpid()}"

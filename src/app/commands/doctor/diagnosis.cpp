@@ -1,7 +1,6 @@
 #include "app/commands/doctor/diagnosis.hpp"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -92,19 +91,13 @@ bool are_named(const std::vector<Finding>& findings, int id, int peer) {
   });
 }
 
-bool have_one_version(const Examination& all, int id, int peer) {
-  const auto& other = port_of(all, peer).node;
-  return !other || other->wire_version == port_of(all, id).node->wire_version;
-}
-
 /// Those that the node does not see for no other reason.
 void check_sight(const Examination& all, int id, const std::vector<int>& sound,
                  std::vector<Finding>& findings) {
   if (port_of(all, id).alive.empty()) return;
   Finding finding{.kind = "not_seen", .nodes = {id}, .what = {}, .to_do = {}};
   for (const int peer : sound)
-    if (peer != id && !sees(all, id, peer) && !are_named(findings, id, peer) &&
-        have_one_version(all, id, peer))
+    if (peer != id && !sees(all, id, peer) && !are_named(findings, id, peer))
       finding.nodes.push_back(peer);
   if (finding.nodes.size() < 2) return;
   const std::vector<int> peers(finding.nodes.begin() + 1, finding.nodes.end());
@@ -120,24 +113,18 @@ void check_sight(const Examination& all, int id, const std::vector<int>& sound,
 }
 
 void check_versions(const Examination& all, std::vector<Finding>& findings) {
-  std::map<int, std::vector<int>> nodes;
+  std::vector<std::size_t> unknown;
   for (std::size_t id = 0; id < all.ports.size(); ++id)
-    if (const auto& node = all.ports[id].node)
-      nodes[node->wire_version].push_back(static_cast<int>(id));
-  if (nodes.size() < 2) return;
-  const bool certain = nodes.size() > 2 || !nodes.contains(0);
-  std::string text;
-  for (const auto& [version, ids] : nodes)
-    text += fmt::format("{}node {}: {}", text.empty() ? "" : "; ", fmt::join(ids, ", "),
-                        version == 0 ? "not known" : std::to_string(version));
+    if (const auto& node = all.ports[id].node; node && node->wire_version == 0)
+      unknown.push_back(id);
+  if (unknown.empty()) return;
   findings.push_back(
       {"versions_differ",
        {},
-       fmt::format("Nodes run versions of Ovid that {} not understand each other. Wire versions: "
-                   "{}.",
-                   certain ? "do" : "may", text),
-       "start all nodes again from one program file",
-       certain});
+       fmt::format("These nodes run a different executable, so their wire version is unknown: {}.",
+                   fmt::join(unknown, ", ")),
+       "if they do not see their peers, restart all nodes from the same executable",
+       false});
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 #include <limits>
 #include <map>
@@ -16,10 +17,10 @@
 #include <sys/timex.h>
 #include <unistd.h>
 
-#include "app/commands/doctor/wire_versions.hpp"
 #include "app/options.hpp"
 #include "app/os/tcp_table.hpp"
 #include "core/base/numbers.hpp"
+#include "core/wire/envelope.hpp"
 #include "drivers/net/question.hpp"
 
 namespace ovid::app {
@@ -39,10 +40,16 @@ bool is_here(const std::string& host) {
   return descriptor >= 0;
 }
 
+/// Known only for processes that run the same executable as this one.
+int wire_version_of(const Process& process) {
+  std::error_code gone;
+  const std::string executable = fmt::format("/proc/{}/exe", process.id);
+  return std::filesystem::equivalent(executable, "/proc/self/exe", gone) ? wire::kVersion : 0;
+}
+
 /// A box of the plan's configuration. How it was started, its file would have to say, which may be
 /// another one by now.
-std::optional<RunningNode> box_of(const Process& process, const GridPlan& plan,
-                                  WireVersions& versions) {
+std::optional<RunningNode> box_of(const Process& process, const GridPlan& plan) {
   for (std::size_t i = 0; i < plan.boxes.size(); ++i) {
     const auto& words = process.arguments;
     if (std::find(words.begin(), words.end(), plan.boxes[i]) == words.end()) continue;
@@ -50,7 +57,7 @@ std::optional<RunningNode> box_of(const Process& process, const GridPlan& plan,
                      .mesh = plan.mesh,
                      .grid = plan.grid,
                      .door = {},
-                     .wire_version = versions.of(process.id),
+                     .wire_version = wire_version_of(process),
                      .knows_alive = false};
     node.mesh.self = {static_cast<std::uint16_t>(i)};
     return node;
@@ -59,8 +66,7 @@ std::optional<RunningNode> box_of(const Process& process, const GridPlan& plan,
 }
 
 /// Reads the process's command line as the process itself has read it.
-std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan,
-                                   WireVersions& versions) {
+std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan) {
   const auto is_program = [](const std::string& word) {
     const std::string name = word.substr(word.rfind('/') + 1);
     return name == "ovid" || name == program_invocation_short_name;
@@ -68,7 +74,7 @@ std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan,
   const auto& words = process.arguments;
   const auto program = std::find_if(words.begin(), words.end(), is_program);
   if (program == words.end()) return std::nullopt;
-  if (program + 1 != words.end() && program[1] == "run") return box_of(process, plan, versions);
+  if (program + 1 != words.end() && program[1] == "run") return box_of(process, plan);
   std::vector<const char*> argv;
   for (auto word = program; word != words.end(); ++word) argv.push_back(word->c_str());
   Surroundings its;
@@ -81,7 +87,7 @@ std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan,
                      .mesh = options->mesh,
                      .grid = options->links.grid,
                      .door = {options->door.host, options->door.port},
-                     .wire_version = versions.of(process.id),
+                     .wire_version = wire_version_of(process),
                      .chat = options->chat,
                      .knows_alive = options->agent == NodeAgent::Chatroom};
 }
@@ -90,7 +96,6 @@ std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan,
 struct Sockets {
   std::vector<TcpSocket> table = tcp_sockets();
   std::vector<Process> processes = processes_with_sockets();
-  WireVersions versions;
 };
 
 std::set<net::Address> connections_of(const Process& process, const std::vector<TcpSocket>& table) {
@@ -111,7 +116,7 @@ void find_holder(MeshPort& port, const GridPlan& plan, Sockets& sockets) {
   for (const Process& each : sockets.processes) {
     if (!each.sockets.contains(listener->inode)) continue;
     port.holder = each;
-    port.node = node_of(each, plan, sockets.versions);
+    port.node = node_of(each, plan);
     port.connected_to = connections_of(each, sockets.table);
     return;
   }
@@ -144,8 +149,7 @@ void look_elsewhere(Examination& all, Sockets& sockets) {
   };
   for (const Process& each : sockets.processes)
     if (!is_known(each))
-      if (auto node = node_of(each, all.plan, sockets.versions))
-        all.elsewhere.push_back(std::move(*node));
+      if (auto node = node_of(each, all.plan)) all.elsewhere.push_back(std::move(*node));
 }
 
 /// Empty if it is no answer to `alive`.
@@ -192,9 +196,8 @@ GridPlan completed(GridPlan plan) {
   if (!plan.file.empty()) return plan;
   net::MeshConfig& mesh = plan.mesh;
   std::map<std::tuple<int, std::string, std::string, int>, int> votes;
-  WireVersions versions;
   for (const Process& each : processes_with_sockets()) {
-    const auto node = node_of(each, plan, versions);
+    const auto node = node_of(each, plan);
     if (!node || (mesh.base_port != 0 && node->mesh.base_port != mesh.base_port) ||
         (!plan.grid.empty() && node->grid != plan.grid) ||
         (!mesh.host.empty() && node->mesh.host != mesh.host))

@@ -4,5 +4,4 @@ app_commands_doctor_files = files(
   'examination.cpp',
   'machine_diagnosis.cpp',
   'node_diagnosis.cpp',
-  'wire_versions.cpp',
 )
