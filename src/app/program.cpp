@@ -28,39 +28,19 @@
 #include "drivers/disk/durable_log.hpp"
 #include "drivers/net/file_store.hpp"
 #include "drivers/net/loop.hpp"
-#include "labs/chatroom/chatroom.hpp"
-#include "labs/paxos/lab_node.hpp"
-#include "labs/three_phase_commit/process.hpp"
-#include "services/agents/echo.hpp"
+#include "labs/chatroom/chat_log.hpp"
 #include "sim/network/seeded_random.hpp"
 #include "wiring/box/placement.hpp"
 
 namespace ovid::app {
 namespace {
 
-/// The agent that a node has for its clients.
-node::Hosted first_agent(const NodeOptions& options, GrowingMemory& chatrooms_memory) {
-  switch (options.agent) {
-    case NodeAgent::Chatroom: {
-      std::vector<std::string> names;
-      for (const config::Box& each : options.box.grid.boxes) names.push_back(each.name);
-      return {"chatroom", std::make_unique<agents::Chatroom>(chatrooms_memory, std::move(names))};
-    }
-    case NodeAgent::Echo:
-      return {"echo", std::make_unique<agents::Echo>()};
-    case NodeAgent::ThreePhaseCommit:
-      return {"three-phase-commit", std::make_unique<three_phase_commit::Process>()};
-    case NodeAgent::Paxos:
-      return {"paxos", std::make_unique<paxos::LabNode>()};
-  }
-  return {};
-}
-
 std::vector<node::Hosted> agents_of(const NodeOptions& options, GrowingMemory& chatrooms_memory,
                                     base::RandomSource& disturbing) {
   const BoxOptions& here = options.box;
-  auto agents =
-      agents_of_box(here.kinds, here.grid, here.box, first_agent(options, chatrooms_memory));
+  const AgentKinds kinds = node_kinds(chatrooms_memory, here.grid.boxes);
+  auto agents = agents_of_box(here.kinds, here.grid, here.box,
+                              {options.agent, kind_of(kinds, options.agent).make({})});
   const auto places = box::agents_of(here.grid, here.box);
   for (std::size_t i = 0; i < places.size(); ++i) {
     const config::AgentPlan& plan = here.grid.agents.at(places[i]);

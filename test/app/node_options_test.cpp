@@ -215,9 +215,9 @@ TEST(NodeOptions, ABasePortMayComeFromTheEnvironmentAndTheOptionWins) {
 
 TEST(NodeOptions, ANodeIsAChatroomWithoutAStoreUnlessItIsToldOtherwise) {
   const std::string node = "node 0 3 10000";
-  EXPECT_EQ(options_of(node).agent, NodeAgent::Chatroom);
+  EXPECT_EQ(options_of(node).agent, "chatroom");
   EXPECT_EQ(options_of(node).data, "");
-  EXPECT_EQ(options_of(node + " --agent echo").agent, NodeAgent::Echo);
+  EXPECT_EQ(options_of(node + " --agent echo").agent, "echo");
   EXPECT_EQ(options_of(node + " --data a/b").data, "a/b");
   expect_refused(node + " --agent parrot", "parrot");
 }

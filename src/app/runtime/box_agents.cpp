@@ -5,10 +5,24 @@
 
 #include <fmt/format.h>
 
+#include "labs/chatroom/chatroom.hpp"
+#include "labs/paxos/lab_node.hpp"
+#include "labs/three_phase_commit/process.hpp"
 #include "wiring/box/placement.hpp"
 #include "wiring/box/wired.hpp"
 
 namespace ovid::app {
+
+AgentKinds node_kinds(std::pmr::memory_resource& memory, const std::vector<config::Box>& boxes) {
+  std::vector<std::string> names;
+  for (const config::Box& each : boxes) names.push_back(each.name);
+  return {{{"chatroom"},
+           [&memory, names](auto&) { return std::make_unique<agents::Chatroom>(memory, names); }},
+          kind_of_ovid("echo"),
+          {{"three-phase-commit"},
+           [](auto&) { return std::make_unique<three_phase_commit::Process>(); }},
+          {{"paxos"}, [](auto&) { return std::make_unique<paxos::LabNode>(); }}};
+}
 
 std::vector<config::AgentType> types_of(const AgentKinds& kinds) {
   std::vector<config::AgentType> types;
@@ -17,8 +31,12 @@ std::vector<config::AgentType> types_of(const AgentKinds& kinds) {
 }
 
 const AgentKind& kind_of(const AgentKinds& kinds, const config::AgentPlan& plan) {
+  return kind_of(kinds, plan.type);
+}
+
+const AgentKind& kind_of(const AgentKinds& kinds, const std::string& type) {
   return *std::find_if(kinds.begin(), kinds.end(),
-                       [&plan](const AgentKind& each) { return each.type.name == plan.type; });
+                       [&type](const AgentKind& each) { return each.type.name == type; });
 }
 
 std::vector<node::Hosted> agents_of_box(const AgentKinds& kinds, const config::Configuration& grid,

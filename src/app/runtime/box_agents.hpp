@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <memory_resource>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "core/node/seat.hpp"
@@ -14,10 +16,14 @@
 
 namespace ovid::app {
 
+/// The kinds that `ovid node --agent` can put at place 0. Both arguments are for the chatroom.
+AgentKinds node_kinds(std::pmr::memory_resource& memory = *std::pmr::new_delete_resource(),
+                      const std::vector<config::Box>& boxes = {});
 /// What configurations may say.
 std::vector<config::AgentType> types_of(const AgentKinds& kinds);
 /// The kind of an agent of a configuration that was read with these kinds.
 const AgentKind& kind_of(const AgentKinds& kinds, const config::AgentPlan& plan);
+const AgentKind& kind_of(const AgentKinds& kinds, const std::string& type);
 
 /// Gets an agent of a configuration before it is wired, and may put something around it.
 using Around =

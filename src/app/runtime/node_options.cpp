@@ -9,6 +9,7 @@
 #include <arpa/inet.h>
 #include <fmt/format.h>
 
+#include "app/runtime/box_agents.hpp"
 #include "core/base/ip_address.hpp"
 #include "core/base/numbers.hpp"
 #include "core/wire/body.hpp"
@@ -28,10 +29,6 @@ const Choices<base::Severity> kSeverities{{"trace", base::Severity::Trace},
                                           {"warning", base::Severity::Warning},
                                           {"error", base::Severity::Error}};
 const Choices<LogFormat> kLogFormats{{"text", LogFormat::Text}, {"json", LogFormat::Json}};
-const Choices<NodeAgent> kAgents{{"chatroom", NodeAgent::Chatroom},
-                                 {"echo", NodeAgent::Echo},
-                                 {"three-phase-commit", NodeAgent::ThreePhaseCommit},
-                                 {"paxos", NodeAgent::Paxos}};
 const Choices<net::Answers> kAnswers{{"lines", net::Answers::Lines},
                                      {"length", net::Answers::Length}};
 /// The answers that the lab's masters of a year expect.
@@ -247,7 +244,9 @@ void declare_grid(CLI::App& command, RawNode& raw) {
 
 void declare_node(CLI::App& node, RawNode& raw) {
   declare_chatroom(node, raw);
-  add(node, "--agent", "chatroom|echo|three-phase-commit|paxos", take_choice(raw.agent, kAgents),
+  Choices<std::string> agents;
+  for (const AgentKind& each : node_kinds()) agents.emplace_back(each.type.name, each.type.name);
+  add(node, "--agent", "chatroom|echo|three-phase-commit|paxos", take_choice(raw.agent, agents),
       "agent to host; echo: a durable request counter; three-phase-commit: a replicated playlist; "
       "paxos: a totally ordered chat; all but chatroom require --data")
       .shown_default("chatroom");
@@ -329,7 +328,7 @@ NodeOptions options_of(const RawNode& raw) {
   const base::NodeId self{static_cast<std::uint16_t>(raw.id)};
   NodeOptions options;
   options.door = {.host = raw.master_host, .port = raw.master_port, .answers = raw.answers};
-  options.door.ignores_long_lines = is_of_later_lab(raw.agent);
+  options.door.ignores_long_lines = raw.agent == "three-phase-commit" || raw.agent == "paxos";
   options.log = raw.log;
   options.agent = raw.agent;
   options.data = raw.data;

@@ -23,13 +23,6 @@
 
 namespace ovid::app {
 
-/// The agent that a node hosts for its clients.
-enum class NodeAgent : std::uint8_t { Chatroom, Echo, ThreePhaseCommit, Paxos };
-/// Whose masters print whatever a node says.
-constexpr bool is_of_later_lab(NodeAgent agent) {
-  return agent == NodeAgent::ThreePhaseCommit || agent == NodeAgent::Paxos;
-}
-
 /// The command line as typed; numbers are in the units of their names.
 struct RawNode {
   int id = 0;
@@ -53,7 +46,7 @@ struct RawNode {
   int handshake_ms_max = 1000;
   int unacked_mib_max = 64;
   std::vector<std::string> peers;
-  NodeAgent agent = NodeAgent::Chatroom;
+  std::string agent = "chatroom";  ///< one of node_kinds()
   std::string data;
   NodeRecording::Options recording;
   int record_mb = 64;
@@ -80,8 +73,8 @@ struct NodeOptions {
   net::DoorConfig door;
   link::Config links;
   Log::Options log;
-  std::string log_file;  ///< instead of standard error, if there is one
-  NodeAgent agent = NodeAgent::Chatroom;
+  std::string log_file;            ///< instead of standard error, if there is one
+  std::string agent = "chatroom";  ///< one of node_kinds()
   BoxOptions box;
   std::string data;       ///< the folder with the nodes' stores; empty: none
   store::Identity store;  ///< whom the node's store belongs to; `agents` is not known yet

@@ -89,7 +89,7 @@ std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan)
                      .door = {options->door.host, options->door.port},
                      .wire_version = wire_version_of(process),
                      .chat = options->chat,
-                     .knows_alive = options->agent == NodeAgent::Chatroom};
+                     .knows_alive = options->agent == "chatroom"};
 }
 
 /// What the kernel knows about sockets and their processes.
