@@ -97,8 +97,8 @@ TEST(Diagnosis, NamesAMissingNodeThatListensElsewhere) {
   RunningNode strayed = running(1);
   strayed.mesh.base_port = 4000;
   all.elsewhere = {strayed};
-  expect_one(all, "not_running", {1}, "process 101 is a node 1 that listens at 127.0.0.1:4001");
-  expect_one(all, "not_running", {1}, "(kill 101) and start it as the others: ovid node 1 3 10001");
+  expect_one(all, "not_running", {1}, "process 101 is running as node 1 on 127.0.0.1:4001");
+  expect_one(all, "not_running", {1}, "(kill 101) and restart it: ovid node 1 3 10001");
 }
 
 TEST(Diagnosis, NamesASecondProcessWithTheIdOfANode) {
@@ -109,7 +109,7 @@ TEST(Diagnosis, NamesASecondProcessWithTheIdOfANode) {
   all.elsewhere = {second};
   EXPECT_TRUE(diagnose(all).empty());
   all.elsewhere[0].mesh.elsewhere[base::NodeId{0}] = {"127.0.0.1", 3000};
-  expect_one(all, "twice", {1}, "end one of them: kill 7");
+  expect_one(all, "twice", {1}, "stop one of them: kill 7");
 }
 
 TEST(Diagnosis, NamesAStoppedNodeAndHowToContinueIt) {
@@ -122,11 +122,11 @@ TEST(Diagnosis, NamesAStoppedNodeAndHowToContinueIt) {
 TEST(Diagnosis, NamesEachDifferenceInHowANodeWasStarted) {
   Examination all = healthy();
   all.ports[1].node->mesh.nodes = 4;
-  expect_one(all, "started_otherwise", {1}, "for a grid of 4 nodes, not of 3");
-  expect_one(all, "started_otherwise", {1}, "(kill 101) and start it again: ovid node 1 3 10001");
+  expect_one(all, "started_otherwise", {1}, "for a grid of 4 nodes, not 3");
+  expect_one(all, "started_otherwise", {1}, "(kill 101) and restart it: ovid node 1 3 10001");
   all = healthy();
   all.ports[1].node->grid = "red";
-  expect_one(all, "started_otherwise", {1}, "for the grid \"red\", not for a grid without a name");
+  expect_one(all, "started_otherwise", {1}, "for the grid \"red\", not for an unnamed grid");
   all = healthy();
   all.ports[1].node->mesh.self = base::NodeId{0};
   all.ports[1].node->mesh.base_port = 3001;
@@ -153,12 +153,12 @@ TEST(Diagnosis, SaysWhatItMayNotSee) {
 TEST(Diagnosis, NamesARunningNodeThatDoesNotAnswerOrCannotConnect) {
   Examination all = healthy();
   all.ports[1].heard = Heard::Silence;
-  expect_one(all, "no_answer", {1}, "does not answer at 127.0.0.1:3001");
+  expect_one(all, "no_answer", {1}, "does not respond at 127.0.0.1:3001");
   all.ports[1].holder->out_of_descriptors = true;
   expect_one(all, "no_descriptors", {1}, "ulimit -n");
   all = healthy();
   all.ports[1].silent = true;  // only its I/O thread answers
-  expect_one(all, "no_answer", {1}, "does not answer its clients at 127.0.0.1:10001");
+  expect_one(all, "no_answer", {1}, "does not respond to clients at 127.0.0.1:10001");
 }
 
 TEST(Diagnosis, BelievesNodesWhatTheySayOfTheirPeers) {
@@ -206,7 +206,7 @@ Examination healthy_on_two_machines() {
 
 TEST(Diagnosis, JudgesNodesOfOtherMachinesByWhatTheyAnswer) {
   Examination all = healthy_on_two_machines();
-  expect_one(all, "not_known", {2}, "on its own machine only", false);
+  expect_one(all, "not_known", {2}, "cannot be inspected", false);
   for (const auto& [heard, kind] :
        {std::pair(Heard::Refused, "not_running"), std::pair(Heard::Nothing, "not_reached"),
         std::pair(Heard::Otherwise, "taken"), std::pair(Heard::Silence, "taken")}) {

@@ -50,9 +50,9 @@ TEST(DoctorReport, ForPeopleSaysWhatToDo) {
       report(nobody(), {{"not_running", {0}, "Node 0 is not running.", "start it"},
                         {"processors", {}, "There are few.", "", false}});
   EXPECT_EQ(text,
-            "A grid of 1 node:\n  node 0 at 127.0.0.1:3000: nobody\n\nWhat is wrong:\n- Node 0 is "
+            "A grid of 1 node:\n  node 0 at 127.0.0.1:3000: no listener\n\nProblems:\n- Node 0 is "
             "not running.\n"
-            "  What to do: start it.\n\nWorth knowing:\n- There are few.\n");
+            "  What to do: start it.\n\nNotes:\n- There are few.\n");
   EXPECT_TRUE(report(nobody(), {}).ends_with("\nNothing wrong was found.\n"));
 }
 

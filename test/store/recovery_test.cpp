@@ -107,7 +107,7 @@ TEST(AStore, OfAnotherNodeGridOrAgentIsRefusedByName) {
   Machine machine;
   machine.start();
   EXPECT_EQ(why(machine.start({"lab", 3, 2, "paxos,log"})),
-            "it belongs to node 1 of 3, grid lab, agents paxos,log, "
+            "the store belongs to node 1 of 3, grid lab, agents paxos,log, "
             "not to node 2 of 3, grid lab, agents paxos,log");
   EXPECT_NE(why(machine.start({"lab", 4, 1, "paxos,log"})), "");
   EXPECT_NE(why(machine.start({"", 3, 1, "paxos,log"})), "");

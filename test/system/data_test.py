@@ -83,7 +83,7 @@ class Data(EchoTest):
         self.assert_refused(second.nodes[0], f"ovid: {user}")
         remarks = second.nodes[0].events("option_remark")
         self.assertEqual([remark["text"] for remark in remarks],
-                         [f"{user}; waits for it, up to {WAIT_MAX} s"])
+                         [f"{user}; waiting up to {WAIT_MAX} s"])
         self.assertEqual(first.client(0).ask(b"x"), b"2 x")
 
     def test_a_node_takes_over_as_soon_as_the_folder_and_the_ports_are_free(self) -> None:

@@ -79,12 +79,12 @@ class Doctor(grid.SystemTest):
                          {2: "stopped", 3: "started_otherwise", 4: "not_running", 5: "taken",
                           6: "not_running", 7: "started_otherwise"})
         self.assertIn(f"kill -CONT {g.nodes[2].pid}", wrong[2]["to_do"])
-        self.assertIn("for a grid of 7 nodes, not of 8", wrong[3]["what"])
+        self.assertIn("for a grid of 7 nodes, not 8", wrong[3]["what"])
         self.assertIn(f"process {other_size.pid}", wrong[3]["what"])
         self.assertIn(f"process {stranger.pid}", wrong[5]["what"])
-        self.assertIn(f"process {other_ports.pid} is a node 6 that listens at "
+        self.assertIn(f"Process {other_ports.pid} is running as node 6 on "
                       f"{grid.HOST}:{elsewhere.mesh(6)}", wrong[6]["what"])
-        self.assertIn('for the grid "red", not for a grid without a name', wrong[7]["what"])
+        self.assertIn('for the grid "red", not for an unnamed grid', wrong[7]["what"])
 
     def test_a_connection_that_cannot_be_made_is_named_in_its_direction(self) -> None:
         g = self.grid(2, start=[0])

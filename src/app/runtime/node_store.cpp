@@ -43,7 +43,7 @@ bool Predecessor::gives_way(const std::function<std::string()>& obstacle) {
     if (waited_ >= kWaitMax) throw base::CannotStart(what);
     if (!told)
       stream_.tell(observe::OptionRemark{
-          fmt::format("{}; waits for it, up to {} s", what,
+          fmt::format("{}; waiting up to {} s", what,
                       std::chrono::ceil<std::chrono::seconds>(kWaitMax - waited_).count())});
     pollfd signal{signals_.descriptor(), POLLIN, 0};
     if (poll(&signal, 1, static_cast<int>(kGlanceEvery.count())) > 0 && signals_.end_node(stream_))
@@ -59,7 +59,7 @@ bool need_store(const std::vector<node::Hosted>& agents, const NodeOptions& opti
   if (needing == agents.end()) return false;
   if (options.data.empty())
     throw base::CannotStart(
-        fmt::format("agent {} needs a store: --data DIR says where", needing->name));
+        fmt::format("agent {} needs a store; specify --data DIR", needing->name));
   return true;
 }
 

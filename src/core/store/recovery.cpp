@@ -62,7 +62,8 @@ std::variant<Opened, Refusal> open(const Identity& identity, std::span<const Fil
   if (auto refusal = reading.run()) return *std::move(refusal);
   Contents contents = reading.contents();
   if (contents.identity != identity)
-    return Refusal{"it belongs to " + text_of(contents.identity) + ", not to " + text_of(identity)};
+    return Refusal{"the store belongs to " + text_of(contents.identity) + ", not to " +
+                   text_of(identity)};
 
   const Reading::Part& last = reading.last();
   SegmentHeader header = last.header;

@@ -44,12 +44,9 @@ void check_calls(const Examination& all, int id, const std::vector<int>& sound,
     peers += fmt::format("{}{} (at {})", peers.empty() ? "" : ", ", peer, net::text_of(address));
   }
   if (peers.empty()) return;
-  finding.what = fmt::format(
-      "Node {} runs, but has no connection to these nodes, which run as well: {}.", id, peers);
-  finding.to_do = fmt::format(
-      "if an address is wrong, start node {} with another --host or --peer; if not, look for \"not "
-      "reached\" in its log, and for a firewall",
-      id);
+  finding.what = fmt::format("Node {} has no connection to these running nodes: {}.", id, peers);
+  finding.to_do =
+      fmt::format("check the --host and --peer options of node {}, its log, and any firewall", id);
   findings.push_back(std::move(finding));
 }
 
@@ -73,10 +70,10 @@ void check_callers(const Examination& all, int id, const std::vector<int>& sound
     findings.push_back(
         {"not_connected",
          {peer, id},
-         fmt::format("Node {} runs at {}, but nobody there has a connection to node {}.", peer,
+         fmt::format("Node {} is running at {}, but that host has no connection to node {}.", peer,
                      other.address.host, id),
-         fmt::format("run doctor there. A firewall may keep port {} of this machine closed, or "
-                     "node {} listens on an address that cannot be reached from there (--host)",
+         fmt::format("run doctor on that host. A firewall may block port {} here, or the --host of "
+                     "node {} may be unreachable from there",
                      port_of(all, id).address.port, id)});
   }
 }
@@ -102,12 +99,12 @@ void check_sight(const Examination& all, int id, const std::vector<int>& sound,
   if (finding.nodes.size() < 2) return;
   const std::vector<int> peers(finding.nodes.begin() + 1, finding.nodes.end());
   finding.what = fmt::format(
-      "Node {} does not see node {}, though both run and a connection has been made. What is sent "
-      "on it does not arrive, or is not answered.",
+      "Node {} does not see node {}, although they are connected. Messages are being dropped or "
+      "rejected.",
       id, fmt::join(peers, ", "));
   finding.to_do = fmt::format(
-      "look at what the log of node {} says of the other; if there is a relay or a firewall "
-      "between them, see whether it lets everything through",
+      "check the log of node {}, that both use the same configuration and version, and any relay "
+      "or firewall between them",
       id);
   findings.push_back(std::move(finding));
 }

@@ -53,10 +53,10 @@ std::string sight_of(const MeshPort& port, std::size_t nodes) {
   if (port.alive.empty() || nodes == 1) return "";
   std::set<int> others = port.alive;
   others.erase(port.node->mesh.self.value);
-  if (others.size() == nodes - 1) return ", sees all others";
-  if (others.empty()) return ", sees nobody";
+  if (others.size() == nodes - 1) return ", sees all peers";
+  if (others.empty()) return ", sees no peers";
   if (others.size() > kListedMax)
-    return fmt::format(", sees {} of {} others", others.size(), nodes - 1);
+    return fmt::format(", sees {} of {} peers", others.size(), nodes - 1);
   return fmt::format(", sees only {}", fmt::join(others, ", "));
 }
 
@@ -67,9 +67,9 @@ std::string who_is_at(const MeshPort& port, std::size_t nodes) {
   if (!port.user.empty()) return "a process of user " + port.user;
   switch (port.heard) {
     case net::Heard::Refused:
-      return "nobody";
+      return "no listener";
     case net::Heard::Nothing:
-      return "no answer";
+      return "no response";
     case net::Heard::ZeroMq:
       return "speaks ZeroMQ";
     case net::Heard::Silence:
@@ -115,8 +115,8 @@ std::string nobody_runs(const GridPlan& wanted) {
   if (!wanted.mesh.host.empty()) which += " at " + wanted.mesh.host;
   if (!wanted.grid.empty()) which += fmt::format(" of the grid \"{}\"", wanted.grid);
   return fmt::format(
-      "no running node{} was found on this machine; to see who is at the ports of a grid of 3 "
-      "nodes, and how to start them: {} doctor --nodes 3",
+      "no running node{} was found on this machine; specify the grid with {} doctor --nodes N or "
+      "--config FILE",
       which, program_invocation_name);
 }
 
@@ -143,19 +143,18 @@ void declare_doctor(CLI::App& doctor, RawDoctor& raw) {
   raw.node.id = -1;
   raw.node.base_port = 0;
   raw.node.host.clear();
-  add_integer(doctor, "--nodes", raw.node.nodes, 1, base::kNodesMax, "size of the grid");
+  add_integer(doctor, "--nodes", raw.node.nodes, 1, base::kNodesMax, "number of nodes");
   declare_grid(doctor, raw.node);
   for (const char* name : {"--nodes", "--base-port", "--host", "--grid"})
-    option_of(doctor, name).shown_default("as the running nodes");
-  add_text(doctor, "--config", "FILE", raw.file,
-           "the nodes are the boxes of this configuration, in the order of their names");
+    option_of(doctor, name).shown_default("detected");
+  add_text(doctor, "--config", "FILE", raw.file, "check the boxes of this configuration");
   add_flag(doctor, "--json", raw.json, "print one JSON object");
 }
 
 std::variant<DoctorOptions, std::string> doctor_options_of(const RawDoctor& raw) {
   if (!raw.file.empty()) {
     auto plan = plan_of(raw);
-    if (!plan) return raw.file + " cannot be used";
+    if (!plan) return "invalid configuration " + raw.file;
     return DoctorOptions{*std::move(plan), raw.json};
   }
   if (raw.node.nodes == 0 && !raw.node.peers.empty()) return "--peer needs --nodes";
@@ -174,9 +173,9 @@ std::string report(const Examination& examination, const std::vector<Finding>& f
                         who_is_at(port, examination.ports.size()));
   }
   const auto wrong = std::count_if(findings.begin(), findings.end(), is_wrong);
-  text += wrong == 0 ? "\nNothing wrong was found.\n" : "\nWhat is wrong:\n";
+  text += wrong == 0 ? "\nNothing wrong was found.\n" : "\nProblems:\n";
   append(text, findings, true);
-  if (wrong < static_cast<std::ptrdiff_t>(findings.size())) text += "\nWorth knowing:\n";
+  if (wrong < static_cast<std::ptrdiff_t>(findings.size())) text += "\nNotes:\n";
   append(text, findings, false);
   return base::printable_lines(text);
 }

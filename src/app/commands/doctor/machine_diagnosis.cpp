@@ -16,14 +16,12 @@ constexpr double kRateErrorMax = 0.001;
 std::optional<Finding> check_descriptors(const Examination& all) {
   const int needed = descriptors_needed(all.plan.mesh.nodes);
   if (all.descriptors_max >= needed) return std::nullopt;
-  return Finding{"descriptor_limit",
-                 {},
-                 fmt::format("A node of this grid needs {} open files and connections; programs "
-                             "started from here may have {}.",
-                             needed, all.descriptors_max),
-                 fmt::format("raise the limit before you start nodes: ulimit -n {}, as root if it "
-                             "is refused",
-                             needed)};
+  return Finding{
+      "descriptor_limit",
+      {},
+      fmt::format("A node of this grid needs {} file descriptors, but the hard limit is {}.",
+                  needed, all.descriptors_max),
+      fmt::format("raise the limit as root before starting nodes: ulimit -n {}", needed)};
 }
 
 std::optional<Finding> check_ephemeral(const Examination& all) {
@@ -34,9 +32,8 @@ std::optional<Finding> check_ephemeral(const Examination& all) {
   return Finding{
       "ephemeral_ports",
       {},
-      fmt::format("Ports {}..{} of the grid are among those that the system gives to "
-                  "any program's outgoing connections ({}..{}), so they can be taken at "
-                  "any time.",
+      fmt::format("Ports {}..{} are in the ephemeral range ({}..{}), so any outgoing connection "
+                  "can take them.",
                   part->first, part->last, all.surroundings.ephemeral.first,
                   all.surroundings.ephemeral.last),
       "start all nodes with a lower --base-port, or " + how_to_reserve(*part, all.surroundings)};
@@ -47,10 +44,8 @@ std::optional<Finding> check_clock(const Examination& all) {
   return Finding{
       "clock_rate",
       {},
-      fmt::format("The clock of this machine is set to run {:.1f} % too {}. To its nodes "
-                  "those of other machines seem {}.",
-                  100 * std::abs(all.clock_rate - 1), all.clock_rate > 1 ? "fast" : "slow",
-                  all.clock_rate > 1 ? "late" : "early"),
+      fmt::format("The system clock runs {:.1f} % too {}, which skews timeouts.",
+                  100 * std::abs(all.clock_rate - 1), all.clock_rate > 1 ? "fast" : "slow"),
       "as root: adjtimex --tick 10000 --frequency 0"};
 }
 
@@ -60,9 +55,8 @@ std::optional<Finding> check_processors(const Examination& all) {
   if (here <= all.processors || !all.sessions_first) return std::nullopt;
   return Finding{"processors",
                  {},
-                 fmt::format("{} nodes share {} processors, and this system gives each terminal an "
-                             "equal share of their time (autogroup, sched(7)): a busy program in "
-                             "another terminal can make nodes late.",
+                 fmt::format("{} nodes share {} processors, and autogroup scheduling is on "
+                             "(sched(7)): a busy program in another session can delay them.",
                              here, all.processors),
                  "",
                  false};

@@ -10,7 +10,7 @@ namespace {
 using net::Heard;
 
 std::string grid_label(const std::string& grid) {
-  return grid.empty() ? "a grid without a name" : fmt::format("the grid \"{}\"", grid);
+  return grid.empty() ? "an unnamed grid" : fmt::format("the grid \"{}\"", grid);
 }
 
 /// Looks at one port.
@@ -46,21 +46,20 @@ class NodeDoctor {
   }
 
   Finding absent() const {
-    std::string what = fmt::format("Node {} is not running: nobody listens at {}.", id_, where_);
+    std::string what =
+        fmt::format("Node {} is not running: nothing is listening on {}.", id_, where_);
     for (const RunningNode& each : all_.elsewhere) {
       if (each.mesh.self.value != id_) continue;
-      what +=
-          fmt::format(" But process {} is a node {} that listens at {}:{} ({}).", each.process.id,
-                      id_, each.mesh.host, each.mesh.base_port + id_, each.process.command());
+      what += fmt::format(" Process {} is running as node {} on {}:{} ({}).", each.process.id, id_,
+                          each.mesh.host, each.mesh.base_port + id_, each.process.command());
       return finding(
           "not_running", std::move(what),
-          fmt::format("if that is the one you mean, end it (kill {}) and start it as "
-                      "the others: {}",
+          fmt::format("if it belongs to this grid, stop it (kill {}) and restart it: {}",
                       each.process.id, start_command(std::to_string(each.door.port), each.chat)));
     }
     return finding("not_running", std::move(what),
                    "start it: " + start_command(std::to_string(usual_door())) +
-                       ". If it ends at once, its last line says why");
+                       ". If it exits, check its log");
   }
 
   /// The master port that suits those of the others.
@@ -89,32 +88,31 @@ class NodeDoctor {
 
   /// The holder cannot be looked at.
   Finding held_by_somebody() const {
-    const std::string who = port_.user.empty() ? "a process that cannot be seen from here"
-                                               : fmt::format("a process of user {}", port_.user);
+    const std::string who =
+        port_.user.empty() ? "an unknown process" : fmt::format("a process of user {}", port_.user);
     const std::string port =
-        fmt::format("{}, the port of node {}, belongs to {}.", where_, id_, who);
+        fmt::format("{}, the port of node {}, is in use by {}.", where_, id_, who);
     if (port_.heard == Heard::ZeroMq)
-      return remark(port +
-                        " It speaks ZeroMQ, but you may not look at it: whether it is this node, "
-                        "and how it was started, is not known.",
-                    "to know more, run doctor as that user or as root");
-    return finding("taken", port + " It does not speak ZeroMQ, so it is no node, or it is stopped.",
-                   "run doctor as that user or as root to see which process it is; or start all "
-                   "nodes with another --base-port");
+      return remark(port + " It speaks ZeroMQ, but cannot be inspected.",
+                    "run doctor as that user or as root");
+    return finding(
+        "taken", port + " It does not speak ZeroMQ, so it is another program or a suspended node.",
+        "run doctor as that user or as root to identify it, or start all nodes with another "
+        "--base-port");
   }
 
   Finding held_by_a_stranger() const {
     const Process& process = *port_.holder;
     if (has_own_address() && port_.heard == Heard::ZeroMq)
-      return remark(fmt::format("Node {} answers at {} through another program (process {}, {}). "
-                                "How the node was started is not known.",
+      return remark(fmt::format("Node {} responds at {} through a proxy (process {}, {}), so its "
+                                "options are unknown.",
                                 id_, where_, process.id, process.program),
                     "");
     return finding("taken",
-                   fmt::format("The port of node {} is taken by another program: process {}, {} "
-                               "({}) listens at {}.",
+                   fmt::format("The port of node {} is in use by another program: process {}, {} "
+                               "({}) is listening on {}.",
                                id_, process.id, process.program, process.command(), where_),
-                   fmt::format("end that program (kill {}) and start node {}; or start all nodes "
+                   fmt::format("stop that program (kill {}) and start node {}, or start all nodes "
                                "with another --base-port",
                                process.id, id_));
   }
@@ -122,10 +120,10 @@ class NodeDoctor {
   Finding stopped() const {
     const int process = port_.holder->id;
     return finding("stopped",
-                   fmt::format("Node {} is stopped (process {}), as by Ctrl-Z, SIGSTOP or a "
-                               "debugger. Its peers count it as down.",
+                   fmt::format("Node {} (process {}) was suspended by Ctrl-Z, SIGSTOP or a "
+                               "debugger. Its peers consider it down.",
                                id_, process),
-                   fmt::format("let it continue: kill -CONT {}", process));
+                   fmt::format("resume it: kill -CONT {}", process));
   }
 
   std::optional<Finding> started_otherwise() const {
@@ -135,7 +133,7 @@ class NodeDoctor {
     const auto add = [&how](const std::string& text) { how += (how.empty() ? "" : ", ") + text; };
     if (node.mesh.self.value != id_) add(fmt::format("as node {}", node.mesh.self.value));
     if (node.mesh.nodes != plan.nodes)
-      add(fmt::format("for a grid of {} nodes, not of {}", node.mesh.nodes, plan.nodes));
+      add(fmt::format("for a grid of {} nodes, not {}", node.mesh.nodes, plan.nodes));
     if (node.grid != all_.plan.grid)
       add(fmt::format("for {}, not for {}", grid_label(node.grid), grid_label(all_.plan.grid)));
     if (node.mesh.base_port != plan.base_port && !has_own_address())
@@ -143,39 +141,35 @@ class NodeDoctor {
     if (how.empty()) return std::nullopt;
     const std::string who = node.mesh.self.value == id_
                                 ? fmt::format("Node {}", id_)
-                                : fmt::format("What runs at {}, the port of node {},", where_, id_);
-    return finding("started_otherwise",
-                   fmt::format("{} was started {} (process {}). Nodes see each other only if this "
-                               "is the same for all.",
-                               who, how, node.process.id),
-                   fmt::format("end it (kill {}) and start it again: {}", node.process.id,
-                               start_command(std::to_string(node.door.port), node.chat)));
+                                : fmt::format("The node at {}, the port of node {},", where_, id_);
+    return finding(
+        "started_otherwise",
+        fmt::format("{} was started {} (process {}). All nodes must agree on these settings.", who,
+                    how, node.process.id),
+        fmt::format("stop it (kill {}) and restart it: {}", node.process.id,
+                    start_command(std::to_string(node.door.port), node.chat)));
   }
 
   /// Of a node that was started as it should be.
   std::optional<Finding> unable() const {
     const Process& process = *port_.holder;
     if (process.out_of_descriptors)
-      return finding("no_descriptors",
-                     fmt::format("Node {} (process {}) has as many files and connections open as "
-                                 "it may, so it cannot connect to anybody.",
-                                 id_, process.id),
-                     "end some of its clients, or start it with a higher limit (ulimit -n)");
+      return finding(
+          "no_descriptors",
+          fmt::format("Node {} (process {}) has run out of file descriptors.", id_, process.id),
+          "disconnect some clients, or restart it with a higher limit (ulimit -n)");
     if (port_.heard != Heard::ZeroMq)
-      return finding("no_answer",
-                     fmt::format("Node {} (process {}) runs, but does not answer at {}. It hangs, "
-                                 "or gets no processor time.",
-                                 id_, process.id, where_),
-                     "look at its log and at what else runs on this machine; start it again if it "
-                     "stays so");
+      return finding(
+          "no_answer",
+          fmt::format("Node {} (process {}) does not respond at {}. It is hung or starved of CPU.",
+                      id_, process.id, where_),
+          "check its log and the system load; restart it if this persists");
     if (port_.silent)
       return finding("no_answer",
-                     fmt::format("Node {} (process {}) runs, but does not answer its clients at "
-                                 "{}:{}. It hangs, gets no processor time, or waits for a peer "
-                                 "that is too slow.",
+                     fmt::format("Node {} (process {}) does not respond to clients at {}:{}. It is "
+                                 "hung, starved of CPU, or blocked by a slow peer.",
                                  id_, process.id, port_.node->door.host, port_.node->door.port),
-                     "look at its log and at what else runs on this machine; start it again if it "
-                     "stays so");
+                     "check its log and the system load; restart it if this persists");
     return second();
   }
 
@@ -183,11 +177,12 @@ class NodeDoctor {
   std::optional<Finding> second() const {
     for (const RunningNode& each : all_.elsewhere) {
       if (each.mesh.self.value != id_ || !seeks_peers(each)) continue;
-      return finding("twice",
-                     fmt::format("Two processes run as node {}: {} at {}, and {} at {}:{} ({}).",
-                                 id_, port_.holder->id, where_, each.process.id, each.mesh.host,
-                                 each.mesh.base_port + id_, each.process.command()),
-                     fmt::format("end one of them: kill {}", each.process.id));
+      return finding(
+          "twice",
+          fmt::format("Two processes are running as node {}: {} at {}, and {} at {}:{} ({}).", id_,
+                      port_.holder->id, where_, each.process.id, each.mesh.host,
+                      each.mesh.base_port + id_, each.process.command()),
+          fmt::format("stop one of them: kill {}", each.process.id));
     }
     return std::nullopt;
   }
@@ -205,29 +200,27 @@ class NodeDoctor {
   Finding look_from_afar() const {
     switch (port_.heard) {
       case Heard::ZeroMq:
-        return remark(fmt::format("Node {} answers at {}. How it was started can be seen on its "
-                                  "own machine only.",
-                                  id_, where_),
-                      "run doctor there too");
+        return remark(
+            fmt::format("Node {} responds at {}. A remote node cannot be inspected.", id_, where_),
+            "run doctor on that host");
       case Heard::Refused:
-        return finding("not_running",
-                       fmt::format("Node {} is not running: nobody listens at {}.", id_, where_),
-                       "start it there; its --host must be that address or 0.0.0.0");
-      case Heard::Nothing:
         return finding(
-            "not_reached",
-            fmt::format("Node {} is not reached: {} does not answer at all.", id_, where_),
-            "check the address, whether that machine runs, and whether a firewall keeps "
-            "the port closed");
+            "not_running",
+            fmt::format("Node {} is not running: nothing is listening on {}.", id_, where_),
+            "start it there; its --host must be that address or 0.0.0.0");
+      case Heard::Nothing:
+        return finding("not_reached",
+                       fmt::format("Node {} is unreachable: no response from {}.", id_, where_),
+                       "check the address, that the host is up, and any firewall");
       case Heard::Silence:
       case Heard::Otherwise:
         break;
     }
     return finding("taken",
-                   fmt::format("What listens at {}, the address of node {}, does not speak "
-                               "ZeroMQ: it is another program, or the node is stopped.",
+                   fmt::format("The listener at {}, the address of node {}, does not speak ZeroMQ: "
+                               "it is another program or a suspended node.",
                                where_, id_),
-                   "run doctor there");
+                   "run doctor on that host");
   }
 
   const Examination& all_;

@@ -61,8 +61,7 @@ std::string summary_of(const Found& found) {
 std::string verdict_on(const Found& found) {
   if (const auto& torn = found.contents.torn)
     return fmt::format(
-        "{}: intact up to byte {} of {}; what follows was not complete when a process ended, and "
-        "does not count\n",
+        "{}: intact up to byte {} of {}; the incomplete transaction after it is ignored\n",
         found.path, torn->offset, torn->file);
   return found.path + ": intact\n";
 }
@@ -146,10 +145,10 @@ std::vector<std::string> stores_in(const std::string& folder) {
 }  // namespace
 
 void declare_data(CLI::App& data, RawData& raw) {
-  add_text(data, "dir", "DIR", raw.folder, "the folder that nodes were given as --data").required();
-  add_flag(data, "--verify", raw.verify, "say whether every value is intact");
-  add_flag(data, "--dump", raw.dump, "print every value, with its place");
-  add_flag(data, "--compact", raw.compact, "free what obsolete values take on the disk");
+  add_text(data, "dir", "DIR", raw.folder, "the data directory (--data of node or run)").required();
+  add_flag(data, "--verify", raw.verify, "verify all checksums");
+  add_flag(data, "--dump", raw.dump, "print every live value with its file and offset");
+  add_flag(data, "--compact", raw.compact, "reclaim the disk space of obsolete values");
 }
 
 std::variant<DataOptions, std::string> data_options_of(const RawData& raw) {
