@@ -25,8 +25,6 @@
 #include "app/runtime/terminal_thread.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "drivers/disk/durable_log.hpp"
-#include "drivers/net/file_store.hpp"
 #include "drivers/net/loop.hpp"
 #include "labs/chatroom/chat_log.hpp"
 #include "sim/network/seeded_random.hpp"
@@ -85,19 +83,15 @@ int run(const NodeOptions& options) {
   std::optional<Chat> chat;
   if (options.chat) chat.emplace(agents.front().agent, stream);
   // Outlives the sockets: they close at once, while the disk finishes what it has begun.
-  std::unique_ptr<disk::DurableLog> durable;
-  std::optional<net::FileStore> store;
-  if (need_store(agents, options)) {
-    durable = open_store(agents, options, random, {signals, stream});
-    if (!durable) return 0;
-    store.emplace(*durable);
-  }
+  NodeStore store(agents, options, {signals, stream});
+  if (!store.reserve()) return 0;
   zmq::context_t context = net::make_context();
   net::Loop loop(context, options.mesh, options.door, options.links, std::move(agents), random,
-                 stream, store ? &*store : nullptr, [&](node::Services services) {
+                 stream, store.driver(), [&](node::Services services) {
                    if (recording) services.inputs = &*recording;
                    return services;
                  });
+  if (!store.open(random)) return 0;
   stream.tell(observe::NodeStarted{options.mesh.nodes,
                                    net::address_of(options.mesh, options.mesh.self).port,
                                    options.door.port});

@@ -1,11 +1,11 @@
 #include "app/runtime/node_store.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
 #include <poll.h>
+#include <unistd.h>
 
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/connection.hpp"
@@ -17,12 +17,6 @@ using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds kWaitMax = 5s;
 constexpr std::chrono::milliseconds kGlanceEvery = 10ms;
-
-std::string names_of(const std::vector<node::Hosted>& agents) {
-  std::string names;
-  for (const node::Hosted& each : agents) names += (names.empty() ? "" : ",") + each.name;
-  return names;
-}
 
 /// The first port of the node that is taken.
 std::string taken_port(const NodeOptions& options) {
@@ -52,31 +46,39 @@ bool Predecessor::gives_way(const std::function<std::string()>& obstacle) {
   }
 }
 
-bool need_store(const std::vector<node::Hosted>& agents, const NodeOptions& options) {
-  const auto needing = std::find_if(agents.begin(), agents.end(), [](const node::Hosted& each) {
-    return each.agent->needs_store();
-  });
-  if (needing == agents.end()) return false;
-  if (options.data.empty())
-    throw base::CannotStart(
-        fmt::format("agent {} needs a store; specify --data DIR", needing->name));
-  return true;
+NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
+                     Predecessor predecessor)
+    : options_(options),
+      predecessor_(predecessor),
+      owner_(options.store),
+      path_(options.data + "/" + options.box.name()) {
+  for (const node::Hosted& each : agents) {
+    owner_.agents += (owner_.agents.empty() ? "" : ",") + each.name;
+    needed_ = needed_ || each.agent->needs_store();
+    if (needed_ && options.data.empty())
+      throw base::CannotStart(fmt::format("agent {} needs a store; specify --data DIR", each.name));
+  }
 }
 
-std::unique_ptr<disk::DurableLog> open_store(const std::vector<node::Hosted>& agents,
-                                             const NodeOptions& options, base::RandomSource& random,
-                                             Predecessor predecessor) {
-  disk::Folder folder = disk::Folder::make(options.data + "/" + options.box.name());
-  const auto user = [&folder] {
+bool NodeStore::lock() {
+  disk::Folder& folder = folder_.emplace(disk::Folder::make(path_));
+  return predecessor_.gives_way([&folder] {
     const auto process = folder.lock(disk::Access::Write);
     return process ? disk::in_use(folder.path(), *process) : "";
-  };
-  if (!predecessor.gives_way(user)) return nullptr;
-  store::Identity owner = options.store;
-  owner.agents = names_of(agents);
-  auto log = std::make_unique<disk::DurableLog>(std::move(folder), std::move(owner), random.next());
-  if (!predecessor.gives_way([&options] { return taken_port(options); })) return nullptr;
-  return log;
+  });
+}
+
+bool NodeStore::reserve() {
+  if (!needed_) return true;
+  if (access(path_.c_str(), F_OK) == 0 && !lock()) return false;  // creating it would sync
+  return predecessor_.gives_way([this] { return taken_port(options_); });
+}
+
+bool NodeStore::open(base::RandomSource& random) {
+  if (!needed_) return true;
+  if (!folder_ && !lock()) return false;
+  driver_.attach(log_.emplace(std::move(*folder_), owner_, random.next()));
+  return true;
 }
 
 }  // namespace ovid::app

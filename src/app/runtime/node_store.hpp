@@ -3,7 +3,7 @@
 
 #include <chrono>
 #include <functional>
-#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +13,7 @@
 #include "core/node/seat.hpp"
 #include "core/observe/stream.hpp"
 #include "drivers/disk/durable_log.hpp"
+#include "drivers/net/file_store.hpp"
 
 namespace ovid::app {
 
@@ -34,13 +35,32 @@ class Predecessor {
   std::chrono::milliseconds waited_{};
 };
 
-/// Whether one of them needs a store. Throws base::CannotStart if there is to be none.
-bool need_store(const std::vector<node::Hosted>& agents, const NodeOptions& options);
+/// Opened in two steps, between which the node binds its ports: opening syncs several times, and
+/// some masters try to connect only once. Both steps return false if a signal has ended the node.
+class NodeStore {
+ public:
+  /// Borrows the options. Throws base::CannotStart if an agent needs a store and --data is missing.
+  NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
+            Predecessor predecessor);
 
-/// Opens the store, and waits for the ports, which may still belong to the same earlier process.
-/// Nothing if a signal has ended the node.
-std::unique_ptr<disk::DurableLog> open_store(const std::vector<node::Hosted>& agents,
-                                             const NodeOptions& options, base::RandomSource& random,
-                                             Predecessor predecessor);
+  /// Waits until the previous process has released the directory and the ports. Does not sync.
+  [[nodiscard]] bool reserve();
+  /// Recovers the store, or creates it.
+  [[nodiscard]] bool open(base::RandomSource& random);
+  /// Null if no agent needs a store. The node must not start before open().
+  net::FileStore* driver() { return needed_ ? &driver_ : nullptr; }
+
+ private:
+  bool lock();
+
+  const NodeOptions& options_;
+  Predecessor predecessor_;
+  store::Identity owner_;
+  std::string path_;
+  bool needed_ = false;
+  std::optional<disk::Folder> folder_;  // locked; moves into the log
+  std::optional<disk::DurableLog> log_;
+  net::FileStore driver_;
+};
 
 }  // namespace ovid::app
