@@ -39,6 +39,10 @@ const AgentKind& kind_of(const AgentKinds& kinds, const std::string& type) {
                        [&type](const AgentKind& each) { return each.type.name == type; });
 }
 
+std::string hosted_name(config::PhysicalId id, const config::AgentPlan& plan) {
+  return fmt::format("{}-{}", plan.type, id.value);
+}
+
 std::vector<node::Hosted> agents_of_box(const AgentKinds& kinds, const config::Configuration& grid,
                                         std::size_t box, node::Hosted chatroom,
                                         const Around& around) {
@@ -48,9 +52,8 @@ std::vector<node::Hosted> agents_of_box(const AgentKinds& kinds, const config::C
     const config::AgentPlan& plan = grid.agents.at(id);
     std::unique_ptr<agent::Agent> agent = kind_of(kinds, plan).make(plan.attributes);
     if (around) agent = around(id, std::move(agent));
-    hosted.push_back(
-        {fmt::format("{}-{}", plan.type, id.value),
-         std::make_unique<box::Wired>(std::move(agent), box::routing_table(grid, id))});
+    hosted.push_back({hosted_name(id, plan), std::make_unique<box::Wired>(
+                                                 std::move(agent), box::routing_table(grid, id))});
   }
   return hosted;
 }

@@ -25,6 +25,9 @@ std::vector<config::AgentType> types_of(const AgentKinds& kinds);
 const AgentKind& kind_of(const AgentKinds& kinds, const config::AgentPlan& plan);
 const AgentKind& kind_of(const AgentKinds& kinds, const std::string& type);
 
+/// The name of an agent in logs and in its box's store.
+std::string hosted_name(config::PhysicalId id, const config::AgentPlan& plan);
+
 /// Gets an agent of a configuration before it is wired, and may put something around it.
 using Around =
     std::function<std::unique_ptr<agent::Agent>(config::PhysicalId, std::unique_ptr<agent::Agent>)>;

@@ -73,7 +73,9 @@ std::optional<std::size_t> find_box(const config::Configuration& grid, const std
   const std::size_t colon = text.rfind(':');
   if (named || colon == std::string::npos) return named;
   const auto port = base::read_integer(text.substr(colon + 1), 1, kBoxPortMax);
-  const auto host = address_of(text.substr(0, colon));
+  if (!place_of([&](const config::Box& each) { return each.port == port; })) return std::nullopt;
+  const bool in_brackets = text.starts_with('[') && text[colon - 1] == ']';
+  const auto host = address_of(in_brackets ? text.substr(1, colon - 2) : text.substr(0, colon));
   return place_of(
       [&](const config::Box& each) { return host && each.host == *host && each.port == port; });
 }

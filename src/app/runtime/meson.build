@@ -1,6 +1,7 @@
 app_runtime_files = files(
   'agent_kinds.cpp',
   'box_agents.cpp',
+  'box_data.cpp',
   'box_options.cpp',
   'configuration_file.cpp',
   'feed_places.cpp',
@@ -13,5 +14,6 @@ app_runtime_files = files(
   'node_recording.cpp',
   'node_store.cpp',
   'person_thread.cpp',
+  'stored_agents.cpp',
   'terminal_thread.cpp',
 )

@@ -47,7 +47,7 @@ bool Predecessor::gives_way(const std::function<std::string()>& obstacle) {
 }
 
 NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
-                     Predecessor predecessor)
+                     Predecessor predecessor, BoxData::Warn warn)
     : options_(options),
       predecessor_(predecessor),
       owner_(options.store),
@@ -58,6 +58,9 @@ NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions&
     if (needed_ && options.data.empty())
       throw base::CannotStart(fmt::format("agent {} needs a store; specify --data DIR", each.name));
   }
+  if (options.box.grid.agents.empty() || options.data.empty()) return;
+  path_ = box_.emplace(options, agents, std::move(warn)).path();
+  if (!needed_) box_->warn_of_unused_data();
 }
 
 bool NodeStore::lock() {
@@ -77,6 +80,7 @@ bool NodeStore::reserve() {
 bool NodeStore::open(base::RandomSource& random) {
   if (!needed_) return true;
   if (!folder_ && !lock()) return false;
+  if (box_) box_->adapt(*folder_, owner_, random.next());
   driver_.attach(log_.emplace(std::move(*folder_), owner_, random.next()));
   return true;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "app/os/signals.hpp"
+#include "app/runtime/box_data.hpp"
 #include "app/runtime/node_options.hpp"
 #include "core/base/random.hpp"
 #include "core/node/seat.hpp"
@@ -41,7 +42,7 @@ class NodeStore {
  public:
   /// Borrows the options. Throws base::CannotStart if an agent needs a store and --data is missing.
   NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
-            Predecessor predecessor);
+            Predecessor predecessor, BoxData::Warn warn);
 
   /// Waits until the previous process has released the directory and the ports. Does not sync.
   [[nodiscard]] bool reserve();
@@ -57,6 +58,7 @@ class NodeStore {
   Predecessor predecessor_;
   store::Identity owner_;
   std::string path_;
+  std::optional<BoxData> box_;  // only for a box of a configuration
   bool needed_ = false;
   std::optional<disk::Folder> folder_;  // locked; moves into the log
   std::optional<disk::DurableLog> log_;

@@ -80,4 +80,26 @@ std::variant<Opened, Refusal> open(const Identity& identity, std::span<const Fil
   return Opened{std::move(contents), std::move(plan), std::move(log)};
 }
 
+/// Writes the next segment, which needs no earlier one: its rename is the commit point.
+Plan replace(std::span<const File> files, const Identity& identity,
+             const std::map<AgentNumber, AgentValues>& agents, std::uint64_t salt) {
+  std::uint64_t next = 1;
+  for (const File& file : files) next = std::max(next, segment_of(file.name).value_or(0) + 1);
+  Contents empty{.identity = identity, .segments = Segments(next), .last_salt = salt};
+  Log log(empty, {}, salt);
+  for (const auto& [agent, values] : agents) {
+    if (values.checkpoint) log.checkpoint(agent, values.checkpoint->bytes);
+    for (const Value& value : values.appended) log.append(agent, value.bytes);
+  }
+  SegmentHeader header{.identity = identity, .segment = next, .needed = next, .salt = salt};
+  std::string transaction;
+  if (log.has_pending()) {
+    header.complete = 1;
+    transaction = std::move(std::get<WriteBytes>(log.seal().front()).bytes);
+  }
+  Plan plan = write_segment(header, transaction, {}, empty);
+  remove_leftovers(files, next, next, plan);
+  return plan;
+}
+
 }  // namespace ovid::store

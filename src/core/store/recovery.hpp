@@ -6,6 +6,7 @@
 // Storage", FAST'18). Damage of the last transaction cannot be told from a torn write.
 
 #include <cstdint>
+#include <map>
 #include <span>
 #include <variant>
 
@@ -42,5 +43,10 @@ struct Opened {
 /// part of the log.
 std::variant<Opened, Refusal> open(const Identity& identity, std::span<const File> files,
                                    const Settings& settings, std::uint64_t salt);
+
+/// Atomically replaces the store in these files, if any, by one with this identity and these
+/// values.
+Plan replace(std::span<const File> files, const Identity& identity,
+             const std::map<AgentNumber, AgentValues>& agents, std::uint64_t salt);
 
 }  // namespace ovid::store

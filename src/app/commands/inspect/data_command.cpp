@@ -12,28 +12,21 @@
 
 #include "app/cli/arguments.hpp"
 #include "app/cli/results.hpp"
+#include "app/runtime/stored_agents.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
-#include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/words.hpp"
 #include "core/store/recovery.hpp"
 #include "drivers/disk/durable_log.hpp"
 #include "drivers/disk/folder.hpp"
 #include "drivers/disk/writer.hpp"
 #include "drivers/net/loop.hpp"
-#include "ovid/base/ids.hpp"
 
 namespace ovid::app {
 namespace {
 
 using Task = DataOptions::Task;
-
-/// A store whose files were read.
-struct Found {
-  std::string path;
-  std::vector<disk::FileBytes> files;
-  store::Contents contents;
-};
 
 std::size_t size_of(const std::vector<disk::FileBytes>& files) {
   std::size_t bytes = 0;
@@ -42,7 +35,7 @@ std::size_t size_of(const std::vector<disk::FileBytes>& files) {
 }
 
 /// "data/0: node 0 of 3, agents echo: 7 values, 7 bytes; 262144 bytes on disk; last sync ..."
-std::string summary_of(const Found& found) {
+std::string summary_of(const LoadedStore& found) {
   std::size_t values = 0;
   std::size_t bytes = 0;
   for (const auto& [agent, each] : found.contents.agents) {
@@ -58,7 +51,7 @@ std::string summary_of(const Found& found) {
 }
 
 /// Everything was read and checked to get here.
-std::string verdict_on(const Found& found) {
+std::string verdict_on(const LoadedStore& found) {
   if (const auto& torn = found.contents.torn)
     return fmt::format(
         "{}: intact up to byte {} of {}; the incomplete transaction after it is ignored\n",
@@ -66,7 +59,7 @@ std::string verdict_on(const Found& found) {
   return found.path + ": intact\n";
 }
 
-void dump(const Found& found) {
+void dump(const LoadedStore& found) {
   for (const auto& [agent, values] : found.contents.agents) {
     const auto print = [&, number = agent.value](const char* kind, const store::Value& value) {
       const disk::FileBytes& file = found.files[value.file];
@@ -80,16 +73,14 @@ void dump(const Found& found) {
   }
 }
 
-Found read_store(const disk::Folder& folder) {
-  std::vector<disk::FileBytes> files = folder.read_all();
-  auto contents = store::read(disk::views_of(files));
-  if (const auto* refusal = std::get_if<store::Refusal>(&contents))
-    throw base::CannotStart(fmt::format("{}: {}", folder.path(), refusal->why));
-  return {folder.path(), std::move(files), std::get<store::Contents>(std::move(contents))};
+disk::Folder locked(disk::Folder folder, disk::Access access = disk::Access::Write) {
+  if (const auto process = folder.lock(access))
+    throw base::CannotStart(disk::in_use(folder.path(), *process));
+  return folder;
 }
 
 /// Writes live values anew until no obsolete one is left.
-void compact(const disk::Folder& folder, const Found& found) {
+void compact(const disk::Folder& folder, const LoadedStore& found) {
   net::SystemRandom random;
   auto opened =
       store::open(found.contents.identity, disk::views_of(found.files), {}, random.next());
@@ -109,11 +100,9 @@ void compact(const disk::Folder& folder, const Found& found) {
 }
 
 void carry_out(Task task, const std::string& path) {
-  disk::Folder folder(path);
   const auto access = task == Task::Compact ? disk::Access::Write : disk::Access::Read;
-  if (const auto process = folder.lock(access))
-    throw base::CannotStart(disk::in_use(path, *process));
-  const Found found = read_store(folder);
+  const disk::Folder folder = locked(disk::Folder(path), access);
+  const LoadedStore found = load_store(folder);
   switch (task) {
     case Task::List:
       return print_result(summary_of(found));
@@ -126,20 +115,59 @@ void carry_out(Task task, const std::string& path) {
   }
 }
 
-/// The folders of nodes, which are called by their ids, and of boxes, called by their addresses.
-std::vector<std::string> stores_in(const std::string& folder) {
-  std::vector<std::pair<int, std::string>> stores;
-  for (const auto& each : std::filesystem::directory_iterator(folder)) {
-    const std::string name = each.path().filename().string();
-    const auto node = base::read_integer(name, 0, base::kNodesMax - 1);
-    const bool is_box = name.find(':') != std::string::npos;
-    if (each.is_directory() && (node || is_box))
-      stores.emplace_back(node.value_or(base::kNodesMax), name);
+/// BOX/AGENT on the command line.
+struct AgentInBox {
+  explicit AgentInBox(std::string_view text)
+      : box(base::halves_of(text, '/').first), agent(base::halves_of(text, '/').second) {}
+  bool is_valid() const {
+    return box.find(':') != std::string::npos && agent.size() <= kNameBytesMax &&
+           type_of_agent(agent) != agent && agent_names({.grid = {}, .agents = agent}).size() == 1;
   }
-  std::sort(stores.begin(), stores.end());
-  std::vector<std::string> names;
-  for (auto& [node, name] : stores) names.push_back(std::move(name));
-  return names;
+
+  static constexpr std::size_t kNameBytesMax = 1024;
+  std::string box;
+  std::string agent;
+};
+
+void remove_agent(LoadedStore& from, const std::string& agent) {
+  std::erase_if(from.agents, [&](const StoredAgent& each) { return each.name == agent; });
+}
+
+/// Never overwrites other data. The same data is there if an interrupted move is repeated.
+void assign_values(LoadedStore& in, const AgentInBox& target, const store::AgentValues& values) {
+  const store::AgentValues present = in.values_of(target.agent);
+  if (present.count() > 0 && (present.checkpoint_bytes() != values.checkpoint_bytes() ||
+                              present.appended_bytes() != values.appended_bytes()))
+    throw base::CannotStart(
+        fmt::format("{0} already holds data of {1}; set it aside first with --move {2}/{1} --to "
+                    "{2}.retired/{1}",
+                    in.path, target.agent, target.box));
+  remove_agent(in, target.agent);
+  in.agents.push_back({target.agent, values});
+}
+
+void store_agent(const std::string& data, const AgentInBox& target,
+                 const store::AgentValues& values) {
+  const disk::Folder folder = locked(disk::Folder::make(data + "/" + target.box));
+  LoadedStore loaded = load_store(folder);
+  assign_values(loaded, target, values);
+  save_store(folder, loaded, target.box, net::SystemRandom().next());
+}
+
+/// The target is durable before the source gives up the data.
+void move_agent(const std::string& data, const AgentInBox& source, const AgentInBox& target) {
+  const disk::Folder folder = locked(disk::Folder(data + "/" + source.box));
+  LoadedStore loaded = load_store(folder);
+  const store::AgentValues values = loaded.values_of(source.agent);
+  if (values.count() == 0)
+    throw base::CannotStart(fmt::format("{} holds no data of {}", loaded.path, source.agent));
+  remove_agent(loaded, source.agent);
+  if (std::error_code absent;
+      std::filesystem::equivalent(loaded.path, data + "/" + target.box, absent))
+    assign_values(loaded, target, values);
+  else
+    store_agent(data, target, values);
+  save_store(folder, loaded, source.box, net::SystemRandom().next());
 }
 
 }  // namespace
@@ -149,11 +177,23 @@ void declare_data(CLI::App& data, RawData& raw) {
   add_flag(data, "--verify", raw.verify, "verify all checksums");
   add_flag(data, "--dump", raw.dump, "print every live value with its file and offset");
   add_flag(data, "--compact", raw.compact, "reclaim the disk space of obsolete values");
+  add_text(data, "--move", "BOX/AGENT", raw.move,
+           "reassign the data of an agent, such as 127.0.0.1:5001/kvs_replica-300");
+  add_text(data, "--to", "BOX/AGENT", raw.to, "the new owner for --move");
+  add_text(data, "--create", "BOX/AGENT", raw.create, "allow a new agent to start without data");
 }
 
 std::variant<DataOptions, std::string> data_options_of(const RawData& raw) {
-  if (raw.verify + raw.dump + raw.compact > 1)
-    return "only one of --verify, --dump and --compact at a time";
+  if (raw.verify + raw.dump + raw.compact + !raw.move.empty() + !raw.create.empty() > 1)
+    return "use only one of --verify, --dump, --compact, --move and --create";
+  if (raw.move.empty() != raw.to.empty()) return "--move and --to must be used together";
+  for (const std::string& each : {raw.move, raw.to, raw.create})
+    if (!each.empty() && !AgentInBox(each).is_valid())
+      return fmt::format("invalid agent {}; expected HOST:PORT/TYPE-ID", base::shown(each));
+  if (type_of_agent(AgentInBox(raw.move).agent) != type_of_agent(AgentInBox(raw.to).agent))
+    return "--move and --to must name agents of the same type";
+  if (!raw.to.empty() || !raw.create.empty())
+    return DataOptions{.folder = raw.folder, .source = raw.move, .target = raw.to + raw.create};
   return DataOptions{raw.folder, raw.verify    ? Task::Verify
                                  : raw.dump    ? Task::Dump
                                  : raw.compact ? Task::Compact
@@ -167,6 +207,13 @@ int run_data(const DataOptions& options) {
     status = 1;
   };
   const disk::Folder folder(options.folder);  // says what is wrong with it
+  if (!options.target.empty()) {
+    if (options.source.empty())
+      store_agent(options.folder, AgentInBox(options.target), {});
+    else
+      move_agent(options.folder, AgentInBox(options.source), AgentInBox(options.target));
+    return 0;
+  }
   const std::vector<std::string> stores = stores_in(folder.path());
   if (stores.empty()) complain(options.folder + " contains no store");
   for (const std::string& name : stores) try {

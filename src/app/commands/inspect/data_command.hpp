@@ -17,12 +17,19 @@ struct RawData {
   bool verify = false;
   bool dump = false;
   bool compact = false;
+  std::string move;
+  std::string to;
+  std::string create;
 };
 
 struct DataOptions {
   enum class Task : std::uint8_t { List, Verify, Dump, Compact };
   std::string folder;
   Task task = Task::List;
+  /// As BOX/AGENT. If there is a target, it gets the data of the source, or none, instead of a
+  /// task.
+  std::string source{};
+  std::string target{};
 };
 
 void declare_data(CLI::App& data, RawData& raw);
