@@ -17,6 +17,7 @@
 #include <sys/timex.h>
 #include <unistd.h>
 
+#include "app/commands/doctor/running_box.hpp"
 #include "app/options.hpp"
 #include "app/os/tcp_table.hpp"
 #include "core/base/numbers.hpp"
@@ -47,26 +48,21 @@ int wire_version_of(const Process& process) {
   return std::filesystem::equivalent(executable, "/proc/self/exe", gone) ? wire::kVersion : 0;
 }
 
-/// A box of the plan's configuration. How it was started, its file would have to say, which may be
-/// another one by now.
-std::optional<RunningNode> box_of(const Process& process, const GridPlan& plan) {
-  for (std::size_t i = 0; i < plan.boxes.size(); ++i) {
-    const auto& words = process.arguments;
-    if (std::find(words.begin(), words.end(), plan.boxes[i]) == words.end()) continue;
-    RunningNode node{.process = process,
-                     .mesh = plan.mesh,
-                     .grid = plan.grid,
-                     .door = {},
-                     .wire_version = wire_version_of(process),
-                     .knows_alive = false};
-    node.mesh.self = {static_cast<std::uint16_t>(i)};
-    return node;
-  }
-  return std::nullopt;
+/// The box that listens at the port of `id`, assumed to follow the plan until inspect_boxes().
+RunningNode box_of(const Process& process, const GridPlan& plan, base::NodeId id) {
+  RunningNode node{.process = process,
+                   .mesh = plan.mesh,
+                   .grid = plan.grid,
+                   .door = {},
+                   .wire_version = wire_version_of(process),
+                   .knows_alive = false};
+  node.mesh.self = id;
+  return node;
 }
 
 /// Reads the process's command line as the process itself has read it.
-std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan) {
+std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan,
+                                   std::optional<base::NodeId> port_of = {}) {
   const auto is_program = [](const std::string& word) {
     const std::string name = word.substr(word.rfind('/') + 1);
     return name == "ovid" || name == program_invocation_short_name;
@@ -74,7 +70,10 @@ std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan)
   const auto& words = process.arguments;
   const auto program = std::find_if(words.begin(), words.end(), is_program);
   if (program == words.end()) return std::nullopt;
-  if (program + 1 != words.end() && program[1] == "run") return box_of(process, plan);
+  if (program + 1 != words.end() && program[1] == "run") {
+    if (!port_of || plan.file.empty()) return std::nullopt;
+    return box_of(process, plan, *port_of);
+  }
   std::vector<const char*> argv;
   for (auto word = program; word != words.end(); ++word) argv.push_back(word->c_str());
   Surroundings its;
@@ -106,7 +105,7 @@ std::set<net::Address> connections_of(const Process& process, const std::vector<
   return there;
 }
 
-void find_holder(MeshPort& port, const GridPlan& plan, Sockets& sockets) {
+void find_holder(MeshPort& port, base::NodeId id, const GridPlan& plan, Sockets& sockets) {
   const TcpSocket* listener = listener_at(sockets.table, port.address);
   if (listener == nullptr) return;
   port.user = name_of(listener->user);
@@ -116,7 +115,7 @@ void find_holder(MeshPort& port, const GridPlan& plan, Sockets& sockets) {
   for (const Process& each : sockets.processes) {
     if (!each.sockets.contains(listener->inode)) continue;
     port.holder = each;
-    port.node = node_of(each, plan);
+    port.node = node_of(each, plan, id);
     port.connected_to = connections_of(each, sockets.table);
     return;
   }
@@ -136,7 +135,8 @@ void look_at_ports(Examination& all, Sockets& sockets) {
     port.address = addresses[i];
     port.here = here[host];
     port.heard = heard[i];
-    if (port.here && port.heard != net::Heard::Refused) find_holder(port, all.plan, sockets);
+    if (port.here && port.heard != net::Heard::Refused)
+      find_holder(port, {static_cast<std::uint16_t>(i)}, all.plan, sockets);
     all.ports.push_back(std::move(port));
   }
 }
@@ -224,6 +224,7 @@ Examination examine(const GridPlan& plan, const Surroundings& surroundings) {
   Sockets sockets;
   look_at_ports(all, sockets);
   ask_whom_they_see(all.ports);
+  if (!plan.file.empty()) inspect_boxes(all);
   look_elsewhere(all, sockets);
   rlimit limit{};
   getrlimit(RLIMIT_NOFILE, &limit);

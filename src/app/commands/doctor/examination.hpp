@@ -66,7 +66,7 @@ struct Examination {
 /// the rest applies. The size is still 0 if there is none.
 GridPlan completed(GridPlan plan);
 
-/// Takes up to a second if somebody does not answer.
+/// Takes a few seconds if somebody does not answer.
 Examination examine(const GridPlan& plan, const Surroundings& surroundings);
 
 }  // namespace ovid::app

@@ -4,4 +4,5 @@ app_commands_doctor_files = files(
   'examination.cpp',
   'machine_diagnosis.cpp',
   'node_diagnosis.cpp',
+  'running_box.cpp',
 )

@@ -134,7 +134,9 @@ class NodeDoctor {
     if (node.mesh.self.value != id_) add(fmt::format("as node {}", node.mesh.self.value));
     if (node.mesh.nodes != plan.nodes)
       add(fmt::format("for a grid of {} nodes, not {}", node.mesh.nodes, plan.nodes));
-    if (node.grid != all_.plan.grid)
+    if (node.grid != all_.plan.grid && !all_.plan.file.empty())
+      add(fmt::format("with boxes or agents that differ from those in {}", all_.plan.file));
+    else if (node.grid != all_.plan.grid)
       add(fmt::format("for {}, not for {}", grid_label(node.grid), grid_label(all_.plan.grid)));
     if (node.mesh.base_port != plan.base_port && !has_own_address())
       add(fmt::format("with base port {}, not {}", node.mesh.base_port, plan.base_port));
