@@ -103,7 +103,8 @@ int run(const NodeOptions& options) {
   if (terminal) loop.serve(terminal->node_end());
   loop.run(signals.descriptor(), [&] { return signals.end_node(stream); });
   log.close();
-  return loop.failed() ? 1 : 0;
+  if (loop.failed()) return 1;
+  return terminal ? terminal->exit_status() : 0;
 }
 
 /// Does what the command line asks for; returns the exit status.

@@ -24,6 +24,11 @@ void write_all(std::string_view text) {
 
 }  // namespace
 
+void Console::discard(const std::string& why) {
+  lost_piped_input_ = isatty(STDIN_FILENO) == 0;
+  print(why);
+}
+
 bool Console::wait_for_input() {
   return wait(STDIN_FILENO, Clock::time_point::max());
 }
@@ -59,7 +64,7 @@ std::optional<std::string> PlainConsole::read_line() {
           if (!line.empty()) lines_.emplace_back(line);
           return true;
         },
-        [this] { print("skipped a line longer than 1 MiB\n"); });
+        [this] { discard("skipped a line longer than 1 MiB\n"); });
   }
   if (lines_.empty()) return std::nullopt;
   std::string line = std::move(lines_.front());

@@ -36,6 +36,10 @@ class Console {
   virtual void take_back_line() {}
   /// Waits for news only. False if on_news returned false, or at the end.
   bool wait_for_news(std::chrono::steady_clock::time_point end) { return wait(-1, end); }
+  /// Reports a line that was not delivered.
+  void discard(const std::string& why);
+  /// Whether that has happened to input that no user was typing.
+  bool lost_piped_input() const { return lost_piped_input_; }
 
  protected:
   /// Waits until standard input has something; calls on_news meanwhile.
@@ -46,6 +50,7 @@ class Console {
 
   const int news_;
   const OnNews on_news_;
+  bool lost_piped_input_ = false;
 };
 
 /// A pipe, a file, or a terminal whose lines the kernel edits.

@@ -14,11 +14,11 @@ void PersonThread::begin(std::function<void()> talk) {
   });
 }
 
-void PersonThread::end(std::chrono::milliseconds longest) {
+void PersonThread::end(std::chrono::milliseconds longest, int exit_status) {
   if (!thread_.joinable()) return;
   if (over_.get_future().wait_for(longest) != std::future_status::ready) {
     if (before_) tcsetattr(STDIN_FILENO, TCSANOW, &*before_);
-    _exit(0);
+    _exit(exit_status);
   }
   thread_.join();
 }

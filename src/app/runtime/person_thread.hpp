@@ -18,7 +18,7 @@ class PersonThread {
   /// Waits so long for its end, if it has begun. If the terminal takes nothing (Ctrl-S), the
   /// terminal gets back the state in which it was, and the process ends here. Call it before this
   /// object is destroyed.
-  void end(std::chrono::milliseconds longest);
+  void end(std::chrono::milliseconds longest, int exit_status = 0);
 
  private:
   std::optional<termios> before_;  // the terminal's state

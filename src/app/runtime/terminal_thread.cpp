@@ -41,7 +41,7 @@ TerminalThread::TerminalThread(std::optional<agent::AgentId> reader) {
 TerminalThread::~TerminalThread() {
   node_end_.reset();
   printed_.close();
-  person_.end(kLeavingMax);
+  person_.end(kLeavingMax, exit_status());
 }
 
 /// Sends what is typed there, if somebody types; prints until the node has ended.
@@ -53,6 +53,7 @@ void TerminalThread::talk(int typed) {
   if (typed >= 0) {
     for (auto text = console->read_line(); text && net::send_all(typed, *text + "\n");)
       text = console->read_line();
+    discarded_ = console->lost_piped_input();  // before the node sees the end of input
     close(typed);
   }
   while (console->wait_for_news(std::chrono::steady_clock::time_point::max())) {

@@ -1,6 +1,7 @@
 #pragma once
 // The terminal of a node, on a thread of its own, because it may make a reader or a writer wait.
 
+#include <atomic>
 #include <optional>
 #include <string>
 
@@ -25,11 +26,14 @@ class TerminalThread {
 
   /// For the node's loop.
   net::Terminal& node_end() { return *node_end_; }
+  /// 1 if a line of piped input was discarded, else 0.
+  int exit_status() const { return discarded_ ? 1 : 0; }
 
  private:
   void talk(int typed);
   bool show(Console& console);
 
+  std::atomic<bool> discarded_ = false;
   Mailbox<std::string> printed_;
   std::optional<net::Terminal> node_end_;
   PersonThread person_;

@@ -67,7 +67,7 @@ bool BoxProcesses::run() {
   while (!over_ && console_->wait_for_news(Clock::time_point::max())) {
   }
   end_all();
-  return !failed_;
+  return !failed_ && !console_->lost_piped_input();
 }
 
 void BoxProcesses::start(std::size_t box, const std::vector<std::string>& more) {
@@ -134,7 +134,7 @@ void BoxProcesses::bury(std::size_t box) {
 void BoxProcesses::obey(std::string_view line) {
   if (line.starts_with('/') && !line.starts_with("//")) return command(line.substr(1));
   if (line.starts_with('/')) line.remove_prefix(1);
-  if (!terminal_) return console_->print("no local box has an interactive agent\n");
+  if (!terminal_) return console_->discard("no local box has an interactive agent\n");
   Box& box = boxes_[*terminal_];
   if (box.controls && line == "exit") {
     over_ = true;
@@ -143,7 +143,7 @@ void BoxProcesses::obey(std::string_view line) {
   if (box.controls && (line.starts_with("start ") || line.starts_with("kill ")))
     return command(line);
   if (!box.process.runs() || !box.process.type(line))
-    console_->print(fmt::format("{} is not reading input\n", box.name));
+    console_->discard(fmt::format("{} is not reading input\n", box.name));
 }
 
 void BoxProcesses::command(std::string_view line) {
