@@ -96,22 +96,19 @@ std::string usual_spelling(std::string argument) {
 }
 
 void declare_run(CLI::App& run, RawBox& raw) {
-  add_text(run, "file", "FILE", raw.file, "a configuration (ovid check says whether it is right)")
-      .required();
-  add_text(run, "box", "BOX", raw.box, "the address of a box that the file names").required();
+  add_text(run, "file", "FILE", raw.file, "configuration file").required();
+  add_text(run, "box", "BOX", raw.box, "address of the box to run").required();
   add_integer(run, "--master", raw.node.master_port, 0, kBoxPortMax,
-              "TCP port for a master that speaks the protocol of the labs; 0: none");
-  add_text(run, "--data", "DIR", raw.data,
-           "folder for what agents make durable; made when an agent needs it")
+              "TCP port for a lab master; 0: none");
+  add_text(run, "--data", "DIR", raw.data, "data directory, created on demand")
       .shown_default(raw.data);
-  add_real(run, "--loss", raw.loss, 0, 1, "share of the messages between agents that are lost");
-  add_text(run, "--delay-ms", "A..B", raw.delay_ms,
-           "ms by which each message between agents is delayed");
+  add_real(run, "--loss", raw.loss, 0, 1, "fraction of messages between agents to drop");
+  add_text(run, "--delay-ms", "A..B", raw.delay_ms, "delay of messages between agents, in ms");
   add_integer(run, "--seed", raw.seed, -1, 2'000'000'000,
-              "the same messages are lost each time; -1: others each time");
-  add_flag(run, "--no-input", raw.input_for_none, "no agent reads standard input");
+              "seed for --loss and --delay-ms; -1: random");
+  add_flag(run, "--no-input", raw.input_for_none, "do not read standard input");
   add_text(run, "--log", "DIR", raw.log_folder, "log to DIR/BOX.log instead of standard error");
-  add_flag(run, "--debug", raw.debug, "the same as --log-level debug");
+  add_flag(run, "--debug", raw.debug, "same as --log-level debug");
   declare_running(run, raw.node);
 }
 
@@ -150,8 +147,8 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   const auto readers = who_talk_to_person(surroundings.kinds, grid, *box);
   if (readers.size() > 1 && !raw.input_for_none)
     options.remarks.push_back(
-        fmt::format("{} agents talk to a person, but there is one terminal: agent {} gets it",
-                    readers.size(), readers.front().value));
+        fmt::format("{} agents are interactive; only agent {} reads the terminal", readers.size(),
+                    readers.front().value));
   std::optional<std::uint64_t> seed;
   if (raw.seed >= 0) seed = static_cast<std::uint64_t>(raw.seed);
   options.box = {

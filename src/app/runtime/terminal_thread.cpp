@@ -23,7 +23,7 @@ constexpr std::chrono::seconds kLeavingMax{1};
 std::array<int, 2> line() {
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) != 0)
-    throw base::CannotStart("no descriptor for the terminal");
+    throw base::CannotStart("no file descriptor for the terminal");
   return ends;
 }
 
@@ -65,7 +65,7 @@ bool TerminalThread::show(Console& console) {
   const auto [texts, lost, closed] = printed_.take();
   std::string all;
   for (const std::string& each : texts) all += each;
-  if (lost > 0) all += fmt::format("{} texts were lost, because nobody read them in time\n", lost);
+  if (lost > 0) all += fmt::format("{} messages dropped: output was not read in time\n", lost);
   if (!all.empty()) console.print(all);
   return !closed;
 }

@@ -46,7 +46,7 @@ void Terminal::give_lines(node::Node& to) {
         to.take(node::Said{agent::kTerminal, line, reader_});
         return to.accepts_lines();
       },
-      [this] { print_("a line was longer than 1 MiB and was left out\n"); });
+      [this] { print_("skipped a line longer than 1 MiB\n"); });
   held_ = text.substr(used);
   if (more) return;
   end();
