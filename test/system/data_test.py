@@ -123,7 +123,8 @@ class Data(EchoTest):
         data = self.folder()
         g = self.echoes(1, data)
         asked = 0
-        while not re.search("checkpoint", self.dump_of_copy(data)):
+        # The values must outgrow the space that a new segment preallocates.
+        while asked < 20_000 or not re.search("checkpoint", self.dump_of_copy(data)):
             g.client(0).send(b"x\n" * 1000)
             asked += 1000
             self.assertEqual([number_of(g.client(0).line()) for _ in range(1000)][-1], asked)
