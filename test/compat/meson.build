@@ -1,5 +1,13 @@
 # Suite system: the two compatibility promises of docs/library.md.
-foreach name : ['fixtures']
+foreach name, programs : {'fixtures': [ovid], 'interface': [ovid, ovid_bench]}
   test('compat ' + name, python, args: ['-B', files(name + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
+    env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300)
 endforeach
+
+if get_option('b_sanitize') == 'none'  # otherwise there is no library
+  frozen_program = executable('frozen_program', '5588f09/program.cpp',
+    include_directories: '../../include', link_with: libovid, override_options: ['optimization=0'])
+  test('compat program', python, args: ['-B', files('program_test.py')],
+    env: {'OVID': frozen_program.full_path(), 'OVID_BUILD': meson.project_build_root()},
+    depends: frozen_program, suite: 'system', timeout: 300)
+endif

@@ -1,0 +1,49 @@
+"""5588f09/program.cpp works with today's library. $OVID names that program, $OVID_BUILD the build
+directory."""
+import json
+import os
+import pathlib
+import re
+import unittest
+
+from fixtures import CLIENT, HERE, REPLICAS, harness
+
+
+def configuration(**attributes):
+    return {"1": {"type": "user", "box": CLIENT, "attrs": {"script": ["add"]},
+                  "routes": {"1": {"2": 1}}},
+            "2": {"type": "sum", "box": REPLICAS[0], "attrs": attributes,
+                  "routes": {"1": {"1": 1}}}}
+
+
+class ProgramTest(unittest.TestCase):
+    def test_its_agent_runs_and_recovers(self):
+        with harness.Cluster(configuration()) as cluster:
+            for totals in ("5\n10\n", "15\n20\n"):
+                result = cluster.run("grid", harness.CONFIGURATION, stdin="add\nadd\n")
+                self.assertEqual((result.returncode, result.stdout), (0, totals), result)
+
+    def test_the_simulator_checks_its_invariant(self):
+        for increment, status in ((1, 0), (0, 1)):
+            with harness.Cluster(configuration(increment=increment)) as cluster:
+                result = cluster.run("sim", harness.CONFIGURATION, "--seeds", "1..3",
+                                     "--seconds", "10", "--record", "run.ovr")
+                self.assertEqual(result.returncode, status, result)
+                self.assertEqual("zero from adder 2" in result.stdout, status == 1, result)
+
+    def test_it_has_the_agents_of_ovid_node_without_listing_them(self):
+        with harness.Cluster() as cluster:
+            cluster.spawn("node", "node", "0", "1", "10000", "--agent", "echo", "--data", "data")
+            self.assertEqual(cluster.connect(10000).ask("a"), "1 a")
+
+    def test_its_headers_are_installed_and_its_old_library_is_not_replaced(self):
+        manifest = pathlib.Path(os.environ["OVID_BUILD"], "meson-info", "intro-installed.json")
+        installed = "\n".join(json.loads(manifest.read_text()).values())
+        for header in re.findall("<(ovid/.*)>", (HERE / "5588f09" / "program.cpp").read_text()):
+            self.assertIn("/" + header, installed)
+        self.assertNotRegex(installed, r"libovid\.so\.0\.1\b", "the ABI has changed since 0.1")
+
+
+if __name__ == "__main__":
+    harness.isolate()
+    unittest.main()
