@@ -27,7 +27,7 @@ TEST(Options, TheCommandDataHasOneTaskAtATime) {
   EXPECT_EQ(accepted<DataOptions>("data x --compact").task, DataOptions::Task::Compact);
   EXPECT_EQ(accepted<DataOptions>("data x --dump").folder, "x");
   expect_refused("data", "dir");
-  expect_refused("data x --dump --verify", "only one of --verify, --dump and --compact");
+  expect_refused("data x --dump --verify", "only one of --verify, --dump, --compact");
 }
 
 TEST(Options, TheCommandDrawWritesOneFormAtATime) {

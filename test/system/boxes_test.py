@@ -274,7 +274,7 @@ class ServicesTest(boxed.BoxesTest):
         self.write(agents)
         ended = self.pipe(self.arguments(0), "put a 1\nget a\n")
         self.assertEqual((ended.returncode, ended.stdout), (0, "ok\n1\n"))
-        self.assertIn("2 agents talk to a person, but there is one terminal: agent 100 gets it",
+        self.assertIn("2 agents are interactive; only agent 100 reads the terminal",
                       ended.stderr)
 
     def test_at_a_terminal_a_person_looks_after_the_boxes(self) -> None:
