@@ -68,11 +68,10 @@ int run(const NodeOptions& options) {
   observe::Stream stream;
   stream.give(log, log.kinds());
   observe::Chronicle chronicle(stream, Clocks());
-  // Logged at every log level.
-  const auto warn = [&log](const std::string& what) { log.read(observe::OptionRemark{what}); };
   std::optional<NodeRecording> recording;
   if (options.recording.wanted()) {
-    recording.emplace(options.recording, options.mesh.self, options.mesh.nodes, chronicle, warn);
+    recording.emplace(options.recording, options.mesh.self, options.mesh.nodes, chronicle,
+                      [&log](const std::string& what) { log.read(observe::OptionRemark{what}); });
   }
   GrowingMemory memory(agents::ChatLog::kChunkBytesMax);  // outlives replies in the context
   const BoxOptions& box = options.box;
@@ -84,7 +83,8 @@ int run(const NodeOptions& options) {
   std::optional<Chat> chat;
   if (options.chat) chat.emplace(agents.front().agent, stream);
   // Outlives the sockets: they close at once, while the disk finishes what it has begun.
-  NodeStore store(agents, options, {signals, stream}, warn);
+  NodeStore store(agents, options, {signals, stream},
+                  [&log](const std::string& what) { log.write(observe::OptionRemark{what}); });
   if (!store.reserve()) return 0;
   zmq::context_t context = net::make_context();
   net::Loop loop(context, options.mesh, options.door, options.links, std::move(agents), random,

@@ -9,6 +9,10 @@ Log::Log(base::NodeId self, const Options& options)
 
 void Log::read(const observe::Event& event) {
   if (observe::severity_of(event) < options_.severity || !observe::is_worth_a_line(event)) return;
+  write(event);
+}
+
+void Log::write(const observe::Event& event) {
   LineBuffer line;
   append_line(line, options_.format, self_, event);
   writer_.push({line.data(), line.size()});

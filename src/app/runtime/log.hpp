@@ -23,6 +23,8 @@ class Log final : public observe::Reader {
   /// The kinds of events that it logs.
   observe::Kinds kinds() const { return observe::Kinds::at_least(options_.severity); }
   void read(const observe::Event& event) override;
+  /// Logs the event whatever its severity.
+  void write(const observe::Event& event);
   /// Call after the last event: waiting lines are written while the rest of the process ends.
   void close() { writer_.close(); }
 
