@@ -72,6 +72,7 @@ unit_tests = {
     'group_commit_test.cpp',
     'log_test.cpp',
     'recovery_test.cpp',
+    'replace_test.cpp',
     'steps_test.cpp',
     'torn_test.cpp',
   ],
