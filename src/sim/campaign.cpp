@@ -4,6 +4,7 @@
 #include <array>
 #include <deque>
 #include <numeric>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -123,7 +124,8 @@ std::vector<Action> schedule_of(const CampaignOptions& options, std::uint64_t se
                         .length = options.length,
                         .faults = options.faults,
                         .count = options.fault_count,
-                        .permanent = drawn.permanent},
+                        .permanent = drawn.permanent,
+                        .swarm = options.service && options.draw},
                        seed);
 }
 
@@ -187,7 +189,11 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
                      .broadcasts_until = broadcasts_until(options, drawn.network.path),
                      .long_text_bytes = options.long_text_bytes,
                      .healthy = options.healthy,
-                     .record = options.record};
+                     .record = options.record,
+                     .broadcasts = options.broadcasts};
+  if (options.service && options.draw)
+    world.kills_inside_turns = SeededRandom(seed ^ 0x6b696c6c).chance(1, 2);
+  std::shared_ptr<const Coverage> coverage;
   if (options.cast) {
     Cast cast = options.cast(seed);
     world.make_agents = std::move(cast.make_agents);
@@ -195,6 +201,9 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
     world.typists = true;
     world.restless = cast.restless;
     world.calm = std::move(cast.calm);
+    if (!options.wipes_any_disk) world.permit_wipe = std::move(cast.permit_wipe);
+    if (!drawn.permanent) world.unanswered = std::move(cast.unanswered);
+    coverage = std::move(cast.coverage);
     world.calm_at = quiet_from(options.length);
   } else if (has_creatures(options, seed)) {
     world.make_agents = creatures_of(drawn.nodes, seed);
@@ -210,7 +219,7 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
   const std::vector<Action> schedule = schedule_of(options, seed);
   std::vector<Action> actions;
   for (const std::size_t index : chosen_faults(options, seed)) actions.push_back(schedule[index]);
-  return {std::move(world), std::move(actions)};
+  return {std::move(world), std::move(actions), std::move(coverage)};
 }
 
 Verdict run_seed(const CampaignOptions& options, std::uint64_t seed, Trace trace) {
@@ -220,7 +229,9 @@ Verdict run_seed(const CampaignOptions& options, std::uint64_t seed, Trace trace
   world.run(options.length);
   world.check_convergence();
   world.finish_recording();
-  return {world.violation(), world.trace_hash(), world.delivered(), faults, world.killed()};
+  return {world.violation(), world.trace_hash(),
+          world.delivered(), faults,
+          world.killed(),    setting.coverage ? *setting.coverage : Coverage()};
 }
 
 std::vector<std::size_t> shrink(CampaignOptions options, std::uint64_t seed) {
@@ -255,14 +266,20 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
   const std::vector<std::size_t> faults = chosen_faults(options, seed);
   const std::vector<Action> schedule = schedule_of(options, seed);
   std::deque<std::string> last;
+  std::string action;               // the last one that has begun
+  std::set<std::string> not_wiped;  // actions
   const Verdict verdict = run_seed(options, seed, [&](const std::string& line) {
+    if (line.ends_with(kNotWiped)) not_wiped.insert(action);
+    if (line.starts_with("t=")) action = line;
     last.push_back(line);
     if (last.size() > kLastEvents) last.pop_front();
   });
   std::string text = fmt::format("seed {} breaks a promise: {}\n  faults needed, {} of {}:\n", seed,
                                  verdict.violation.value_or("?"), faults.size(), schedule.size());
   for (const std::size_t index : faults)
-    text += fmt::format("    {}: {}\n", index, text_of(schedule[index]));
+    text += fmt::format(
+        "    {}: {}{}\n", index, text_of(schedule[index]),
+        not_wiped.contains(text_of(schedule[index])) ? " (not wiped: a power cut)" : "");
   if (const PathQuality path = drawn_by(options, seed).network.path; !path.perfect())
     text += fmt::format("  all paths: {}\n", text_of(path));
   text += "  last events:\n";

@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,6 +21,12 @@ namespace ovid::sim {
 /// Which runs have creatures (zoo.hpp) instead of the agents that make_agents makes.
 enum class Creatures : std::uint8_t { Never, BySeed, Always };
 
+/// What the agents of one or more runs have exercised.
+struct Coverage {
+  std::uint64_t operations = 0;  ///< lines of the workload that got a reply
+  std::map<std::string, std::uint64_t, std::less<>> states{};  ///< visits to rare states, by name
+};
+
 /// The agents of one run.
 struct Cast {
   Host::MakeAgents make_agents;
@@ -27,6 +35,10 @@ struct Cast {
   bool restless = false;  ///< they send all the time, also when nobody asks for anything
   /// Called when no fault begins or ends any more. May be empty.
   std::function<void()> calm{};
+  /// As in WorldOptions.
+  std::function<bool(base::NodeId)> permit_wipe{};
+  std::function<std::optional<std::string>()> unanswered{};
+  std::shared_ptr<const Coverage> coverage{};  ///< filled during the run; may be null
 };
 
 struct CampaignOptions {
@@ -61,10 +73,16 @@ struct CampaignOptions {
   bool healthy = false;  ///< check that the grid is (WorldOptions); the faults are Verb::Poor
   std::optional<std::vector<std::size_t>> only_faults;  ///< indices in the schedule; nullopt: all
   record::Writer::Output record{};  ///< gets a recording of the run (WorldOptions); may be empty
+  /// The cast is a configuration with its own workload. If `draw`, faults are chosen by swarm.
+  bool service = false;
+  bool broadcasts = true;       ///< see OutsiderOptions
+  bool wipes_any_disk = false;  ///< ignore Cast::permit_wipe
 };
 
 /// The limit of unacknowledged bytes in a run whose seed does not draw it.
 inline std::size_t unacked_bytes_max(const CampaignOptions& options) {
+  // Backpressure does not slow the agents of a service, so they need the limit of a real node.
+  if (options.service && options.unacked_bytes_max == 0) return link::Config().unacked_bytes_max;
   return options.unacked_bytes_max > 0
              ? options.unacked_bytes_max
              : std::max(std::size_t{64} << 10, 2 * options.long_text_bytes);
@@ -79,6 +97,7 @@ struct Verdict {
   std::uint64_t delivered = 0;
   std::uint64_t faults = 0;      ///< number of faults in the run
   std::vector<Killed> killed{};  ///< inside a turn, in the order in which it happened
+  Coverage coverage{};
 };
 
 /// The parameters of one run: those that the seed has drawn, and the others as in the options.
@@ -97,6 +116,7 @@ std::vector<std::size_t> chosen_faults(const CampaignOptions& options, std::uint
 struct Setting {
   WorldOptions world;
   std::vector<Action> actions;
+  std::shared_ptr<const Coverage> coverage{};  ///< of the cast
 };
 Setting setting_of(const CampaignOptions& options, std::uint64_t seed);
 

@@ -67,6 +67,8 @@ class Disk final : public node::Store {
 
   /// The machine crashes; the process has ended.
   void lose_power() { folder_.crash(random_); }
+  /// Removes all files; the process has ended.
+  void wipe() { folder_.wipe(); }
   /// What goes wrong from now on.
   void set_fault(DiskFault fault) { folder_.set_fault(fault); }
   /// The next process that starts reads one sector with wrong bytes. Later ones do not: somebody

@@ -83,6 +83,12 @@ void Folder::crash(SeededRandom& random) {
   }
 }
 
+void Folder::wipe() {
+  names_.clear();
+  names_on_disk_.clear();
+  unsynced_names_.clear();
+}
+
 void Folder::damage(std::string_view file, std::uint64_t offset, SeededRandom& random) {
   Contents& damaged = *names_.find(file)->second;
   const std::size_t begin = offset / sector_bytes_ * sector_bytes_;

@@ -44,6 +44,8 @@ class Folder {
 
   /// The machine crashes. What was not synced, bytes and names, is lost: wholly, or any part of it.
   void crash(SeededRandom& random);
+  /// Removes all files, durably.
+  void wipe();
 
   /// This sector reads back with other bytes from now on.
   void damage(std::string_view file, std::uint64_t offset, SeededRandom& random);

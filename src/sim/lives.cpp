@@ -29,6 +29,13 @@ void Lives::kill(Host& host) {
   checkers_.ended(host.id());
 }
 
+bool Lives::wipe(Host& host) {
+  if (permit_wipe_ && !permit_wipe_(host.id())) return false;
+  host.disk().wipe();
+  checkers_.contract.wiped(host.id());
+  return true;
+}
+
 void Lives::ended_by_itself(Host& host) {
   if (!host.failure().empty())
     return checkers_.findings.broken(fmt::format("node {}: {}", host.id().value, host.failure()));

@@ -2,6 +2,8 @@
 // Starts and kills the nodes' processes, and tells the checkers.
 
 #include <cstdint>
+#include <functional>
+#include <utility>
 
 #include "ovid/base/time.hpp"
 #include "sim/checkers/checkers.hpp"
@@ -28,6 +30,12 @@ class Lives {
   /// Precondition: the node has no process.
   void start(Host& host);
   void kill(Host& host);
+  /// Restricts wipes to the nodes that `permit` accepts at that moment; empty: no restriction.
+  void restrict_wipes(std::function<bool(base::NodeId)> permit) {
+    permit_wipe_ = std::move(permit);
+  }
+  /// Empties the disk of a node without a process. False if that is not permitted.
+  bool wipe(Host& host);
   /// The process has just ended without being killed.
   void ended_by_itself(Host& host);
   /// Handles the agenda's Again.
@@ -40,6 +48,7 @@ class Lives {
   SeededRandom& random_;
   Checkers& checkers_;
   LivenessChecker& liveness_;
+  std::function<bool(base::NodeId)> permit_wipe_;
 };
 
 }  // namespace ovid::sim

@@ -12,7 +12,9 @@ PastLife past_life(const Setting& setting, base::Duration length, base::NodeId n
     if (id != node || ++lives != life) return host;
     return recorder.emplace(host).services();
   };
-  World(options, setting.actions).run(length);
+  World world(options, setting.actions);
+  world.run(length);
+  if (options.unanswered) world.check_convergence();  // extends the run
   PastLife past{options.links, options.make_agents({node, life}), {}};
   past.config.self = node;
   past.config.nodes = options.nodes;

@@ -38,10 +38,11 @@ World::World(const WorldOptions& options, std::vector<Action> actions, Trace tra
       states_(actions_.size()),
       liveness_(limits_, actions_, states_, hosts_, agenda_, network_, checkers_),
       convergence_(network_, checkers_),
-      outsiders_({~options.seed, options.broadcasts_per_s, options.broadcasts_until,
-                  options.creatures, options.typists, options.crashes_until, options.questions,
-                  options.long_text_bytes, long_bursts(options)},
-                 hosts_, agenda_, network_),
+      outsiders_(
+          {~options.seed, options.broadcasts_per_s, options.broadcasts_until, options.creatures,
+           options.typists, options.crashes_until, options.questions, options.long_text_bytes,
+           long_bursts(options), options.broadcasts, options.kills_inside_turns},
+          hosts_, agenda_, network_),
       lives_(limits_, options.crashes_until, agenda_, random_, checkers_, liveness_),
       injector_(actions_, states_, hosts_, lives_, agenda_, network_, checkers_.troubles, liveness_,
                 outsiders_, witness_),
@@ -57,6 +58,7 @@ World::World(const WorldOptions& options, std::vector<Action> actions, Trace tra
       hosts_.back()->put_between([between = options.between, self = config.self](
                                      const node::Services& host) { return between(self, host); });
   }
+  lives_.restrict_wipes(options.permit_wipe);
   liveness_.begin(hosts_.size());
   if (!options.network.path.perfect()) witness_.tell("all paths: " + text_of(options.network.path));
   for (const auto& each : hosts_) lives_.start(*each);
@@ -82,7 +84,18 @@ void World::run(base::Duration end) {
   }
 }
 
+void World::await_replies() {
+  constexpr int kSecondsMax = 30;
+  base::Duration end = agenda_.now().time_since_epoch();
+  for (int i = 0; i < kSecondsMax && options_.unanswered(); ++i)
+    run(end += std::chrono::seconds(1));
+  run(end + std::chrono::seconds(1));  // replies to retries are still in flight
+  if (auto what = options_.unanswered(); what && !violation())
+    checkers_.findings.broken(*std::move(what));
+}
+
 void World::check_convergence() {
+  if (options_.unanswered) await_replies();
   if (!violation()) checkers_.healthy.check_arrived(hosts_);
   const auto changes_paths = [](const Action& each) { return each.verb == Verb::Poor; };
   if (options_.healthy && !violation() &&

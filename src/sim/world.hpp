@@ -58,6 +58,13 @@ struct WorldOptions {
   std::function<node::Services(base::NodeId, const node::Services&)> between{};
   /// Gets a recording of the run (recording.hpp). May be empty.
   record::Writer::Output record{};
+  bool broadcasts = true;          ///< see OutsiderOptions
+  bool kills_inside_turns = true;  ///< until crashes_until
+  /// Decides whether a disk may be wiped now. Empty: always.
+  std::function<bool(base::NodeId)> permit_wipe{};
+  /// Describes a request that still needs a reply. The run is extended until there is none, and
+  /// fails if that takes more than 30 s. May be empty.
+  std::function<std::optional<std::string>()> unanswered{};
 };
 
 class World final : private Processes {
@@ -91,6 +98,7 @@ class World final : private Processes {
   void report(base::NodeId node, base::NodeId peer, Report what) override;
   void wake(base::NodeId node) override;
 
+  void await_replies();
   void happen(const Event& event);
   void expect(const Event& soon);
   void turn(Host& host);

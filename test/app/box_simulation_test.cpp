@@ -126,7 +126,8 @@ std::optional<std::string> first_broken(const AgentKind& changed, std::uint64_t 
   campaign.faults = std::get<sim::Faults>(sim::parse_faults("all,disk"));
   campaign.links = link::Config::for_grid({}, 4, 4);
   campaign.draw = true;
-  campaign.cast = [&](std::uint64_t seed) { return cast_of(grid, kinds, seed); };
+  campaign.broadcasts = false;
+  simulate_configuration(*grid, *kinds, campaign);
   for (std::uint64_t seed = 1; seed <= seeds; ++seed)
     if (auto verdict = sim::run_seed(campaign, seed); verdict.violation)
       return fmt::format("seed {}: {}", seed, *verdict.violation);

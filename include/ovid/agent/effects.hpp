@@ -90,6 +90,9 @@ class Effects {
   /// A line for the log.
   virtual void note(base::Severity severity, std::string_view text) = 0;
   virtual void crash(Crash how) = 0;
+
+  /// Counts a visit to a named rare state for `ovid sim --coverage`. Does nothing on real nodes.
+  virtual void count_state(std::string_view /*name*/) {}
 };
 
 }  // namespace ovid::agent

@@ -34,6 +34,8 @@ struct Start {
   int nodes = 1;  ///< size of the grid, 1..base::kNodesMax
   /// nullopt: the node has no store. An empty store gives an empty Recovered.
   std::optional<Recovered> recovered{};
+  /// Random, and different at every start of the node; shared by its agents.
+  base::Incarnation incarnation{};
 };
 /// From an agent of a peer: between that peer's PeerUp and PeerDown, in the order it was sent. From
 /// an agent of this node, itself included: in the turn after the one in which it was sent.

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -28,6 +29,18 @@ class Promises {
   virtual void calm() {}
   /// The run is over; only for promises of several agents.
   virtual void finish() {}
+
+  /// Names the invariants for the simulator's summary, such as "mutual exclusion".
+  virtual std::string invariant_names() const { return "invariants"; }
+  /// Whether the invariants also cover this agent of another kind, such as a checked client's
+  /// server. The summary lists the agents that nothing covers.
+  virtual bool covers_agent(std::uint16_t /*agent*/) const { return false; }
+  /// Whether the data of `agent` is redundant right now, given that all of `wiped` (which includes
+  /// it) lose their disks. `--faults all` wipes only redundant data.
+  virtual bool tolerates_wipe(std::uint16_t /*agent*/,
+                              const std::set<std::uint16_t>& /*wiped*/) const {
+    return false;
+  }
 
   /// The first promise that was broken, as a text.
   const std::optional<std::string>& violation() const { return violation_; }

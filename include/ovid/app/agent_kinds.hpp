@@ -2,8 +2,10 @@
 // The kinds of agents that a program can run: what a configuration says about them, and how they
 // are made. The program's main says which there are; no kind registers itself.
 
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +17,28 @@
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::app {
+
+/// A seeded generator: returns a number below `bound`, which must be positive.
+using RandomBelow = std::function<std::uint64_t(std::uint64_t bound)>;
+
+/// What the simulator types at the terminal of one incarnation of an agent.
+struct TerminalWorkload {
+  /// The next line, or nullopt after the last one.
+  std::function<std::optional<std::string>()> next{};
+  /// Typed after the faults have stopped, for example to read every key.
+  std::vector<std::string> final_lines{};
+  /// Each line gets exactly one reply. The next line waits for it, and a run whose faults all end
+  /// fails if it never comes.
+  bool awaits_replies = false;
+};
+
+/// The inputs of a workload. May be copied, and stays valid for the run.
+struct WorkloadContext {
+  const config::Configuration& grid;
+  config::PhysicalId agent;
+  RandomBelow random;
+  std::function<std::string()> unique;  ///< a word that occurs only once in the run
+};
 
 struct AgentKind {
   config::AgentType type;
@@ -36,6 +60,16 @@ struct AgentKind {
   /// What is typed for its agents may also be `start BOX LOSS`, `kill BOX` and `exit`, which
   /// `ovid grid` obeys.
   bool controls_boxes = false;
+  /// The simulated input of an agent with `talks_to_person`, unless it has a `script` attribute.
+  /// Called at each start, by several threads at once. Empty: unique words.
+  std::function<TerminalWorkload(const WorkloadContext&)> workload{};
+  /// Varies one seed's copy of the configuration, for example by setting attributes that make
+  /// internal thresholds small. Called once for each agent, by several threads at once. It may add
+  /// agents to existing boxes. May be empty.
+  std::function<void(config::Configuration&, config::PhysicalId, const RandomBelow&)> randomize{};
+  /// The names that its agents pass to Effects::count_state, so that `--coverage` can also list
+  /// those that were never reached.
+  std::vector<std::string> rare_states{};
 };
 using AgentKinds = std::vector<AgentKind>;
 

@@ -3,6 +3,7 @@
 // gives these descriptions to the reader; no type registers itself.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -35,12 +36,24 @@ struct AttributeRule {
   std::optional<VirtualId> agents_of{};
 };
 
+/// A reason why an agent cannot work as it is wired.
+struct WiringError {
+  std::string key;  ///< within the agent, such as "routes.2"
+  std::string problem;
+  std::string expected;
+};
+
 struct AgentType {
   std::string name;
   std::vector<std::string> aliases{};  ///< other names that files may use
   std::vector<AttributeRule> attributes{};
   std::vector<VirtualId> destinations{};  ///< whom its agents always send to: each needs a route
   bool built = true;                      ///< false: known, but this build has no such agents
+  /// Identifies what its agents speak, for checks that involve other agents. Unlike `name`, it
+  /// stays the same when a program registers the type under another name.
+  std::string protocol{};
+  /// Validates one agent against the rest of an otherwise valid configuration. May be empty.
+  std::function<std::vector<WiringError>(const Configuration&, PhysicalId)> check_wiring{};
 };
 
 }  // namespace ovid::config

@@ -52,7 +52,8 @@ struct AgentPlan {
   std::size_t box = 0;  ///< its place in Configuration::boxes
   Attributes attributes;
   Routes routes;
-  int line = 0;  ///< of the file; 0: there is none
+  int line = 0;            ///< of the file; 0: there is none
+  std::string protocol{};  ///< AgentType::protocol
   bool operator==(const AgentPlan&) const = default;
 };
 

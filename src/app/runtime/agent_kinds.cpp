@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <type_traits>
 #include <utility>
 
+#include "app/runtime/workloads.hpp"
 #include "labs/paxos/client.hpp"
 #include "labs/paxos/controller.hpp"
 #include "services/agents/chat.hpp"
@@ -22,6 +24,7 @@
 #include "services/kvs/store_history.hpp"
 #include "services/replication/replica.hpp"
 #include "services/replication/replica_promises.hpp"
+#include "wiring/config/topology.hpp"
 
 namespace ovid::app {
 namespace {
@@ -29,8 +32,6 @@ namespace {
 using config::AttributeKind;
 using config::Attributes;
 using MadeAgent = std::unique_ptr<agent::Agent>;
-
-constexpr const char* kReplica = "paxos_replica";
 
 /// An agent without attributes.
 template <typename Agent>
@@ -70,6 +71,18 @@ std::vector<Id> ids(const Attributes& attributes, const char* name) {
   return all;
 }
 
+/// Thresholds are not attributes that a file can set; the simulator does (workloads.hpp).
+template <typename Number>
+void override_threshold(const Attributes& attributes, const char* name, Number& value) {
+  if (attributes.has(name)) value = static_cast<Number>(attributes.number(name));
+}
+
+MadeAgent make_store(const Attributes& attributes) {
+  std::size_t checkpoint_bytes = agents::KeyValueStore::kCheckpointBytes;
+  override_threshold(attributes, "checkpoint_bytes", checkpoint_bytes);
+  return std::make_unique<agents::KeyValueStore>(checkpoint_bytes);
+}
+
 MadeAgent make_replica(const Attributes& attributes) {
   paxos::Replica::Settings settings{{id_in(attributes)},
                                     ids<paxos::MemberId>(attributes, "replicas")};
@@ -78,6 +91,11 @@ MadeAgent make_replica(const Attributes& attributes) {
   if (const auto service = ids<agent::VirtualId>(attributes, "service"); !service.empty())
     settings.service = service.front();
   if (attributes.text("propose") == "self") settings.propose = paxos::Propose::Self;
+  override_threshold(attributes, "page_bytes", settings.thresholds.page_bytes);
+  override_threshold(attributes, "batch_bytes", settings.thresholds.batch_bytes);
+  override_threshold(attributes, "checkpoint_bytes", settings.thresholds.checkpoint_bytes);
+  override_threshold(attributes, "pipeline_slots", settings.thresholds.pipeline_slots);
+  override_threshold(attributes, "truncation_slots", settings.thresholds.truncation_slots);
   std::sort(settings.replicas.begin(), settings.replicas.end());
   return std::make_unique<paxos::Replica>(settings);
 }
@@ -89,14 +107,32 @@ MadeAgent make_client(const Attributes& attributes) {
       attributes.text("mode") == "script" ? Mode::Script : Mode::Manual);
 }
 
+/// Whether everyone who sends requests to this replica can send them to its whole group.
+bool clients_can_fail_over(const config::Configuration& grid, config::PhysicalId replica) {
+  const auto group = group_of(grid, replica);
+  return std::all_of(grid.agents.begin(), grid.agents.end(), [&](const auto& agent) {
+    std::set<config::PhysicalId> servers;
+    for (const auto& [id, targets] : agent.second.routes)
+      for (const config::Target& target : targets)
+        if (target.port == paxos::Replica::kFromClients.value) servers.insert(target.agent);
+    return !servers.contains(replica) ||
+           std::includes(servers.begin(), servers.end(), group.begin(), group.end());
+  });
+}
+
 std::unique_ptr<agent::Promises> promise_of_replicas(const config::Configuration& grid) {
   paxos::ReplicaPromises::Members members;
   for (const auto& [id, plan] : grid.agents) {
-    if (plan.type != kReplica) continue;
+    if (plan.protocol != config::kReplicaProtocol) continue;
     paxos::ReplicaPromises::Member member{
         {{id_in(plan.attributes)}, ids<paxos::MemberId>(plan.attributes, "replicas")}};
     if (const auto service = ids<agent::VirtualId>(plan.attributes, "service"); !service.empty())
       member.service = service.front().value;
+    for (const config::PhysicalId each : group_of(grid, id))
+      member.group_agents.push_back(each.value);
+    if (const auto service = service_of(plan); !service.empty())
+      member.service_agent = service.front().agent.value;
+    member.clients_can_fail_over = clients_can_fail_over(grid, id);
     members.emplace(id.value, std::move(member));
   }
   return std::make_unique<paxos::ReplicaPromises>(std::move(members));
@@ -108,7 +144,7 @@ AgentKinds kinds_of_paxos() {
   const config::AttributeRule replicas{.name = "replicas", .kind = AttributeKind::Destinations};
   const config::AttributeRule clients{.name = "clients", .kind = AttributeKind::Destinations};
   return {
-      {.type = {.name = kReplica,
+      {.type = {.name = config::kReplicaProtocol,
                 .attributes = {my_id,
                                replicas,
                                clients,
@@ -128,7 +164,11 @@ AgentKinds kinds_of_paxos() {
        .make = make_replica,
        .promises = promise_of_replicas,
        .output = "output",
-       .restless = true},  // heartbeats
+       .restless = true,  // heartbeats
+       .randomize = randomize_replica,
+       .rare_states = {"answered while catching up", "batch full", "catch-up in pages",
+                       "log checkpointed", "log truncated", "phase 1 in pages",
+                       "requests share a slot", "slot recovered by a new leader"}},
       {.type = {.name = "paxos_client",
                 .attributes = {my_id, replicas, {.name = "mode", .choices = {"manual", "script"}}}},
        .make = make_client},
@@ -138,7 +178,8 @@ AgentKinds kinds_of_paxos() {
                                                     ids<std::uint16_t>(attributes, "clients"));
        },
        .talks_to_person = true,
-       .controls_boxes = true},
+       .controls_boxes = true,
+       .workload = controller_workload},
   };
 }
 
@@ -153,11 +194,13 @@ AgentKinds kinds_of_ovid() {
                        script()}},
        make_chat,
        true},
-      {{.name = "kvs_replica",
-        .aliases = {"kvs"},
-        .attributes = {{.name = "log", .required = false}}},
-       make<agents::KeyValueStore>},
-      {{.name = "kvs_client",
+      {.type = {.name = config::kStoreProtocol,
+                .aliases = {"kvs"},
+                .attributes = {{.name = "log", .required = false}}},
+       .make = make_store,
+       .randomize = randomize_store,
+       .rare_states = {"duplicate write suppressed", "store checkpointed"}},
+      {{.name = config::kStoreClientProtocol,
         .aliases = {"client"},
         .attributes = {my_id},
         .destinations = {{1}, {2}}},
@@ -166,26 +209,32 @@ AgentKinds kinds_of_ovid() {
        },
        false,
        promise<StorePromises>},
-      {{.name = "kvs_tty", .aliases = {"tty"}, .attributes = {script()}, .destinations = {{1}}},
-       make<agents::Terminal>,
-       true},
+      {.type =
+           {.name = "kvs_tty", .aliases = {"tty"}, .attributes = {script()}, .destinations = {{1}}},
+       .make = make<agents::Terminal>,
+       .talks_to_person = true,
+       .workload = terminal_workload,
+       .randomize = randomize_terminal},
       {{.name = "counter", .destinations = {{1}}}, make<agents::Counter>},
       {{.name = "dummy"}, make<agents::Dummy>},
       {{.name = "echo", .destinations = {{1}}}, make<agents::Echo>},
-      {{.name = "mutex",
-        .attributes =
-            {my_id,
-             {.name = "others", .kind = AttributeKind::Number, .agents_of = config::VirtualId{1}},
-             script()},
-        .destinations = {{1}}},
-       [](const Attributes& attributes) -> MadeAgent {
+      {.type = {.name = "mutex",
+                .attributes = {my_id,
+                               {.name = "others",
+                                .kind = AttributeKind::Number,
+                                .agents_of = config::VirtualId{1}},
+                               script()},
+                .destinations = {{1}}},
+       .make = [](const Attributes& attributes) -> MadeAgent {
          return std::make_unique<agents::Mutex>(
              id_in(attributes), static_cast<std::size_t>(attributes.number("others")));
        },
-       true,
-       promise<agents::MutexPromises>},
+       .talks_to_person = true,
+       .promises = promise<agents::MutexPromises>,
+       .workload = mutex_workload},
   };
   for (AgentKind& each : kinds_of_paxos()) kinds.push_back(std::move(each));
+  for (AgentKind& each : kinds) each.type.protocol = each.type.name;
   return kinds;
 }
 

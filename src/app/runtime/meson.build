@@ -16,4 +16,5 @@ app_runtime_files = files(
   'person_thread.cpp',
   'stored_agents.cpp',
   'terminal_thread.cpp',
+  'workloads.cpp',
 )

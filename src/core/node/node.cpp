@@ -32,7 +32,7 @@ Node::Node(const link::Config& config, std::vector<Hosted> agents, const Service
 void Node::begin(base::Time now) {
   effects_.begin(now);
   for (Seat& seat : seats_) {
-    agent::Start start{{config_.self, seat.id()}, config_.nodes, std::nullopt};
+    agent::Start start{{config_.self, seat.id()}, config_.nodes, std::nullopt, incarnation()};
     Recovery recovery;
     if (services_.store) {
       recovery = services_.store->recover(seat.id());

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <variant>
 
 #include <fmt/format.h>
@@ -28,6 +29,7 @@ class MutexPromises final : public agent::Promises {
     holder_ = agent_;
   }
   void stepped() override {}
+  std::string invariant_names() const override { return "mutual exclusion"; }
 
  private:
   std::uint16_t agent_ = 0;  // whose step it is

@@ -16,10 +16,6 @@
 namespace ovid::agents {
 namespace {
 
-/// A checkpoint is due after so many appended bytes, and not before they are as many as it would
-/// have: then it costs at most as much as what it replaces.
-constexpr std::size_t kCheckpointAfterMin = std::size_t{1} << 20;
-
 /// "<client> <number> <request>"
 struct Asked {
   std::uint16_t client = 0;
@@ -76,6 +72,7 @@ void KeyValueStore::serve(std::string_view message, agent::Effects& effects) {
   if (asked->number == 0)
     return answer(std::to_string(last == done_.end() ? 0 : last->second.number));
   if (last != done_.end() && asked->number <= last->second.number) {
+    effects.count_state("duplicate write suppressed");
     if (asked->number == last->second.number) answer(last->second.answer);
     return;
   }
@@ -86,7 +83,8 @@ void KeyValueStore::serve(std::string_view message, agent::Effects& effects) {
   appended_ += message.size();
   Done& done = done_[asked->client];
   done = {asked->number, write(request)};
-  if (appended_ >= std::max(kCheckpointAfterMin, bytes_)) {
+  if (appended_ >= std::max(checkpoint_bytes_, bytes_)) {
+    effects.count_state("store checkpointed");
     effects.checkpoint(checkpoint());
     appended_ = 0;
   }

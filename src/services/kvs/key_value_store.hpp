@@ -31,6 +31,13 @@ class KeyValueStore final : public agent::Agent {
   /// Longest answer to `list`, in bytes; it ends with " ..." if there are more keys.
   static constexpr std::size_t kListBytesMax = std::size_t{1} << 20;
 
+  static constexpr std::size_t kCheckpointBytes = std::size_t{1} << 20;
+
+  /// A checkpoint is due after `checkpoint_bytes` of appends, but not before they exceed its own
+  /// size, so that it costs no more than what it replaces.
+  explicit KeyValueStore(std::size_t checkpoint_bytes = kCheckpointBytes)
+      : checkpoint_bytes_(checkpoint_bytes) {}
+
   bool needs_store() const override { return true; }
   void step(const agent::Event& event, agent::Effects& effects) override;
 
@@ -49,6 +56,7 @@ class KeyValueStore final : public agent::Agent {
   std::string checkpoint() const;
   void restore(std::string_view checkpoint);
 
+  const std::size_t checkpoint_bytes_;
   std::map<std::string, std::string, std::less<>> values_;
   std::map<std::uint16_t, Done> done_;  // by client
   std::size_t bytes_ = 0;               // of kBytesMax

@@ -12,9 +12,9 @@
 #include "analysis/history/checker.hpp"
 #include "core/base/match.hpp"
 #include "core/base/words.hpp"
-#include "services/kvs/store_client.hpp"
 #include "services/kvs/store_notes.hpp"
 #include "services/kvs/store_request.hpp"
+#include "wiring/config/topology.hpp"
 
 namespace ovid::app {
 namespace {
@@ -61,14 +61,6 @@ void tell(Operation& operation, std::string_view answer, std::int64_t at) {
   if (operation.kind == Kind::Delete || operation.kind == Kind::Cas) operation.done = kind == "ok";
 }
 
-/// Replicas are one store, known by the first of them.
-bool is_one(const config::Configuration& grid, const std::vector<config::Target>& stores) {
-  return stores.size() == 1 ||
-         (!stores.empty() && std::all_of(stores.begin(), stores.end(), [&](const auto& each) {
-           return grid.agents.at(each.agent).type == "paxos_replica";
-         }));
-}
-
 }  // namespace
 
 void StoreHistory::add(std::int64_t client, std::string_view store, std::string_view note,
@@ -92,10 +84,14 @@ void StoreHistory::add(std::int64_t client, std::string_view store, std::string_
 std::map<config::PhysicalId, config::PhysicalId> stores_of(const config::Configuration& grid) {
   std::map<config::PhysicalId, config::PhysicalId> stores;
   for (const auto& [client, plan] : grid.agents)
-    if (const auto route = plan.routes.find(agents::StoreClient::kStore);
-        route != plan.routes.end() && is_one(grid, route->second))
-      stores.emplace(client, route->second.front().agent);
+    if (plan.protocol == config::kStoreClientProtocol)
+      stores.emplace(client, servers_of(grid, client).front());
   return stores;
+}
+
+StorePromises::StorePromises(const config::Configuration& grid) : stores_(stores_of(grid)) {
+  for (const auto& [client, store] : stores_)
+    for (const config::PhysicalId server : servers_of(grid, client)) servers_.insert(server.value);
 }
 
 void StorePromises::event(const agent::Event& event) {

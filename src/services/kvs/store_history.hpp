@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -30,22 +31,25 @@ class StoreHistory {
   std::map<std::int64_t, std::size_t> asked_;  // by client: the operation that has no answer yet
 };
 
-/// The store of each client that has only one.
+/// The store of each client. All its servers count as one store, named by the first of them.
 std::map<config::PhysicalId, config::PhysicalId> stores_of(const config::Configuration& grid);
 
 /// What clients of key-value stores are told is linearizable.
 class StorePromises final : public agent::Promises {
  public:
-  explicit StorePromises(const config::Configuration& grid) : stores_(stores_of(grid)) {}
+  explicit StorePromises(const config::Configuration& grid);
 
   void turn_of(std::uint16_t agent) override { agent_ = {agent}; }
   void event(const agent::Event& event) override;
   void effect(const agent::Effect& effect) override;
   void stepped() override {}
   void finish() override;
+  std::string invariant_names() const override { return "linearizability"; }
+  bool covers_agent(std::uint16_t agent) const override { return servers_.contains(agent); }
 
  private:
   const std::map<config::PhysicalId, config::PhysicalId> stores_;
+  std::set<std::uint16_t> servers_;
   config::PhysicalId agent_;  // whose step it is
   StoreHistory history_;
   std::int64_t moment_ = 0;

@@ -25,12 +25,12 @@ void Acceptor::restore(PValue accepted) {
   accepted_.insert_or_assign(slot, std::move(accepted));
 }
 
-P1b Acceptor::answer(const P1a& question) const {
+P1b Acceptor::answer(const P1a& question, std::size_t page_bytes) const {
   P1b answer{question.ballot, promised_};
   if (promised_ != question.ballot) return answer;
   std::size_t bytes = 0;
   for (auto each = accepted_.lower_bound(question.first); each != accepted_.end(); ++each) {
-    if (bytes > 0 && bytes + each->second.command.size() > kPageBytes) {
+    if (bytes > 0 && bytes + each->second.command.size() > page_bytes) {
       answer.next = each->first;
       break;
     }

@@ -26,7 +26,7 @@ class Acceptor {
   const Ballot& promised() const { return promised_; }
   /// What it has accepted for `first` and later, as much as fits into one message: for each slot
   /// the one in the highest ballot, which is all that a leader needs ([PMMC] section 4.1).
-  P1b answer(const P1a& question) const;
+  P1b answer(const P1a& question, std::size_t page_bytes = kPageBytes) const;
   /// Whether it has accepted this command for the slot, in any ballot.
   bool has(Slot slot, const Command& command) const;
 

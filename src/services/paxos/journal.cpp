@@ -99,9 +99,11 @@ void Journal::write(Outside& out) {
   if (bytes_ < bytes_max_) return;
   const std::string all = state();
   bytes_ = 0;
-  bytes_max_ = std::max(kRecordsMin, 2 * all.size());
+  bytes_max_ = std::max(checkpoint_bytes_, 2 * all.size());
   // Otherwise the records stay, until the state is shorter.
-  if (all.size() <= agent::kValueBytesMax) out.keep_only(all);
+  if (all.size() > agent::kValueBytesMax) return;
+  out.keep_only(all);
+  out.count_state("log checkpointed");
 }
 
 }  // namespace ovid::paxos

@@ -22,10 +22,9 @@ namespace ovid::paxos {
 /// Borrows the acceptor and the learner whose state it keeps. Call it after they have changed.
 class Journal {
  public:
-  /// A state replaces at least so many bytes of records, and twice as many as it has.
-  static constexpr std::size_t kRecordsMin = std::size_t{1} << 20;
-
-  Journal(Acceptor& acceptor, Learner& learner) : acceptor_(acceptor), learner_(learner) {}
+  Journal(Acceptor& acceptor, Learner& learner,
+          std::size_t checkpoint_bytes = Thresholds().checkpoint_bytes)
+      : acceptor_(acceptor), learner_(learner), checkpoint_bytes_(checkpoint_bytes) {}
 
   /// Throws std::runtime_error if that is not what a journal has written.
   void recover(const agent::Recovered& kept);
@@ -47,9 +46,10 @@ class Journal {
 
   Acceptor& acceptor_;
   Learner& learner_;
+  const std::size_t checkpoint_bytes_;
   std::string unwritten_;
-  std::size_t bytes_ = 0;                // written since the last state
-  std::size_t bytes_max_ = kRecordsMin;  // until the next one
+  std::size_t bytes_ = 0;                      // written since the last state
+  std::size_t bytes_max_ = checkpoint_bytes_;  // until the next one
 };
 
 }  // namespace ovid::paxos

@@ -38,7 +38,8 @@ void Leader::proceed(Outside& out) {
     Command next = std::move(waiting_.front());
     waiting_.pop_front();
     while (slots_max_ != kUnlimited && !waiting_.empty() &&
-           next.size() + waiting_.front().size() <= kPageBytes) {
+           next.size() + waiting_.front().size() <= batch_bytes_) {
+      out.count_state("requests share a slot");
       next += waiting_.front();
       waiting_.pop_front();
     }
@@ -49,6 +50,7 @@ void Leader::proceed(Outside& out) {
 void Leader::hear(MemberId from, const P1b& answer, Outside& out) {
   if (phase_ != Phase::Preparing || answer.ballot != ballot_) return;
   if (answer.promised != ballot_) return yield();
+  if (answer.next != P1b::kNoMore) out.count_state("phase 1 in pages");
   scout_->hear(from, answer);
   if (scout_->adopted()) return lead(out);
   if (const P1a* next = scout_->next(from)) out.send({from}, *next);
@@ -62,6 +64,7 @@ void Leader::lead(Outside& out) {
   waited_for_ = scout.first();
   next_ = scout.first();
   for (const auto& [slot, found] : scout.accepted()) {
+    out.count_state("slot recovered by a new leader");
     while (next_ < slot) command(next_, kNoOp, Origin::Found, out);
     command(slot, found.command, take_waiting(found.command) ? Origin::Own : Origin::Found, out);
   }

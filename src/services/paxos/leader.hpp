@@ -33,8 +33,9 @@ class Leader {
   /// - A majority is asked to accept: the one that has answered first before ([PMS] section 2.2
   ///   allows any set; I. Moraru et al., "There Is More Consensus in Egalitarian Parliaments", SOSP
   ///   2013, call it thrifty). The others are spared until ask_spared().
-  explicit Leader(const Group& group, std::size_t slots_max = kUnlimited)
-      : group_(group), slots_max_(slots_max) {}
+  explicit Leader(const Group& group, std::size_t slots_max = kUnlimited,
+                  std::size_t batch_bytes = kPageBytes)
+      : group_(group), slots_max_(slots_max), batch_bytes_(batch_bytes) {}
 
   Phase phase() const { return phase_; }
   const Ballot& ballot() const { return ballot_; }
@@ -80,6 +81,7 @@ class Leader {
 
   const Group& group_;
   const std::size_t slots_max_;
+  const std::size_t batch_bytes_;
   Phase phase_ = Phase::Passive;
   Ballot ballot_;
   std::optional<Scout> scout_;            // while Preparing

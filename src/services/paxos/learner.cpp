@@ -21,11 +21,11 @@ const Command* Learner::decision(Slot slot) const {
   return found == decided_.end() ? nullptr : &found->second;
 }
 
-Told Learner::answer(const Ask& question) const {
+Told Learner::answer(const Ask& question, std::size_t page_bytes) const {
   Told answer{question.round, end()};
   std::size_t bytes = 0;
   for (auto each = decided_.lower_bound(question.first); each != decided_.end(); ++each) {
-    if (bytes > 0 && bytes + each->second.size() > kPageBytes) break;
+    if (bytes > 0 && bytes + each->second.size() > page_bytes) break;
     bytes += each->second.size() + sizeof(Decision);
     answer.decisions.push_back({each->first, each->second});
   }

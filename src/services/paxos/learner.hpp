@@ -30,7 +30,7 @@ class Learner {
   bool has_gap() const { return next_ < end(); }
   const Command* decision(Slot slot) const;
   /// As many decisions as fit into one message.
-  Told answer(const Ask& question) const;
+  Told answer(const Ask& question, std::size_t page_bytes = kPageBytes) const;
 
   const std::map<Slot, Command>& decided() const { return decided_; }
 

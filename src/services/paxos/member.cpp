@@ -29,7 +29,6 @@ constexpr base::Duration kGapPause = 50ms;
 constexpr int kGapTriesMax = 20;
 
 // With one leader for all:
-constexpr std::size_t kPipeline = 8;
 constexpr base::Duration kHeartbeat = 50ms;
 /// Followers hear of all decisions of this time together. If a majority does not answer within it,
 /// the others are asked as well.
@@ -43,8 +42,6 @@ constexpr base::Duration kStartMin = 200ms;
 constexpr base::Duration kStartSpread = 200ms;
 /// So that the followers of a leader that is down do not all lead at once.
 constexpr base::Duration kSuccessionSpread = 15ms;
-/// A follower tells after so many slots that it has kept them.
-constexpr Slot kKeptSlots = 256;
 
 std::vector<MemberId> without(const std::vector<MemberId>& members, MemberId one) {
   std::vector<MemberId> others;
@@ -55,11 +52,13 @@ std::vector<MemberId> without(const std::vector<MemberId>& members, MemberId one
 
 }  // namespace
 
-Member::Member(Group group, Propose propose)
+Member::Member(Group group, Propose propose, const Thresholds& thresholds)
     : group_(std::move(group)),
       others_(without(group_.members, group_.self)),
       propose_(propose),
-      leader_(group_, propose == Propose::Leader ? kPipeline : Leader::kUnlimited) {}
+      thresholds_(thresholds),
+      leader_(group_, propose == Propose::Leader ? thresholds.pipeline_slots : Leader::kUnlimited,
+              thresholds.batch_bytes) {}
 
 void Member::start(const agent::Recovered& kept, Outside& out) {
   journal_.recover(kept);
@@ -113,7 +112,7 @@ void Member::hear(MemberId from, const P1a& m, Outside& out) {
   defer_to(m.ballot, out);
   if (acceptor_.promise(m.ballot)) journal_.promise();
   journal_.write(out);
-  out.send({from}, acceptor_.answer(m));
+  out.send({from}, acceptor_.answer(m, thresholds_.page_bytes));
 }
 
 void Member::hear(MemberId from, const P1b& m, Outside& out) {
@@ -159,15 +158,16 @@ void Member::hear(MemberId, const Decision& m, Outside& out) {
 void Member::hear(MemberId from, const Ask& m, Outside& out) {
   // Who asks knows all that comes before. The leader that has told it may have crashed since.
   end_ = std::max(end_, m.first);
-  out.send({from}, learner_.answer(m));
+  out.send({from}, learner_.answer(m, thresholds_.page_bytes));
 }
 
 void Member::hear(MemberId from, const Told& m, Outside& out) {
   const Slot before = learner_.next();
   for (const Decision& each : m.decisions) learn(each, out);
   end_ = std::max(end_, m.end);
-  if (learner_.next() > before && learner_.next() < m.end)
-    out.send({from}, Ask{learner_.next(), m.round});
+  if (learner_.next() == before || learner_.next() >= m.end) return;
+  out.count_state("catch-up in pages");
+  out.send({from}, Ask{learner_.next(), m.round});
 }
 
 void Member::hear(MemberId, const Request& m, Outside& out) {
@@ -181,9 +181,10 @@ void Member::hear(MemberId from, const Heartbeat& m, Outside& out) {
   if (m.ballot != highest_) return;
   led_by_ = m.ballot;
   await_leader(kSilenceMin, kSilenceSpread, out);
-  forget_before(m.kept);
+  forget_before(m.kept, out);
+  const Slot interval = thresholds_.truncation_slots;
   // Also if nothing is new, when this was lost.
-  if (learner_.next() < told_kept_ + kKeptSlots && m.kept + 2 * kKeptSlots > told_kept_) return;
+  if (learner_.next() < told_kept_ + interval && m.kept + 2 * interval > told_kept_) return;
   told_kept_ = learner_.next();
   journal_.write(out);
   out.send({from}, Kept{told_kept_});
@@ -209,7 +210,8 @@ Slot Member::kept_by_all() const {
   return kept;
 }
 
-void Member::forget_before(Slot slot) {
+void Member::forget_before(Slot slot, Outside& out) {
+  if (std::min(slot, released_) > learner_.first()) out.count_state("log truncated");
   learner_.forget(std::min(slot, released_));
   acceptor_.forget(learner_.first());
 }
@@ -235,7 +237,7 @@ void Member::learn(const Decision& decision, Outside& out) {
   journal_.decide(decision);
   // With one leader for all, a majority of durable acceptances is enough for an answer. But who is
   // not asked to accept anything writes nothing else, and its records must not pile up.
-  if (propose_ == Propose::Self || journal_.bytes() > kPageBytes) journal_.write(out);
+  if (propose_ == Propose::Self || journal_.bytes() > thresholds_.page_bytes) journal_.write(out);
   if (!leader_.wants()) {
     pause_ = {};
     campaigns_ = 0;
@@ -317,7 +319,7 @@ void Member::beat(Outside& out) {
   const Slot kept = kept_by_all();
   leader_.spare_nobody();  // another majority may be faster now
   journal_.write(out);     // it has kept them as well
-  forget_before(kept);
+  forget_before(kept, out);
   tell_decisions(out);
   others_wait_ = false;
   out.send(others_, Heartbeat{leader_.ballot(), learner_.next(), kept});

@@ -27,7 +27,7 @@ enum class Propose : std::uint8_t {
 class Member {
  public:
   /// With Propose::Leader, several commands may become one, each behind the other.
-  Member(Group group, Propose propose);
+  Member(Group group, Propose propose, const Thresholds& thresholds = {});
   Member(const Member&) = delete;  // the leader borrows the group
 
   /// First, once. Throws std::runtime_error if that is not what a member has kept.
@@ -52,6 +52,8 @@ class Member {
 
   /// Whether it proposes nothing, and knows every decision that it has heard of.
   bool idle() const { return !leader_.busy() && !behind(); }
+  /// Whether somebody knows a decision that is missing here.
+  bool behind() const;
   /// The ballot of the last leader that it has heard of. With Propose::Leader only.
   const Ballot& led_by() const { return led_by_; }
   const Learner& learner() const { return learner_; }
@@ -89,16 +91,15 @@ class Member {
   /// How much longer the waits of a large group are: each member of it has as many answers to give.
   int threes() const;
   Slot kept_by_all() const;
-  void forget_before(Slot slot);
-  /// Whether somebody knows a decision that is missing here.
-  bool behind() const;
+  void forget_before(Slot slot, Outside& out);
 
   const Group group_;
   const std::vector<MemberId> others_;
   const Propose propose_;
+  const Thresholds thresholds_;
   Acceptor acceptor_;
   Learner learner_;
-  Journal journal_{acceptor_, learner_};
+  Journal journal_{acceptor_, learner_, thresholds_.checkpoint_bytes};
   Leader leader_;
 
   Ballot highest_;  // that it has heard of

@@ -107,9 +107,6 @@ struct LeaveOut {
 using Message =
     std::variant<P1a, P1b, P2a, P2b, Decision, Ask, Told, Request, Heartbeat, Kept, LeaveOut>;
 
-/// A P1b or Told has no more commands after so many bytes of them. One command may be longer.
-inline constexpr std::size_t kPageBytes = std::size_t{32} << 10;
-
 struct Letter {
   MemberId from;
   Message message;

@@ -37,6 +37,8 @@ class Outside {
   /// The command of the next slot is decided. Called once for each slot, in order, after every
   /// start again from the first one. kNoOp changes nothing.
   virtual void apply(Slot slot, const Command& command) = 0;
+  /// See agent::Effects::count_state.
+  virtual void count_state(std::string_view /*name*/) {}
 };
 
 }  // namespace ovid::paxos

@@ -43,6 +43,18 @@ struct PValue {
   bool operator==(const PValue&) const = default;
 };
 
+inline constexpr std::size_t kPageBytes = std::size_t{32} << 10;
+
+/// Tuning that does not affect safety, and may differ between members.
+struct Thresholds {
+  std::size_t page_bytes = kPageBytes;   ///< of a P1b or Told with more than one command
+  std::size_t batch_bytes = kPageBytes;  ///< of a slot or message with more than one request
+  /// A checkpoint replaces at least this many bytes of records, and twice its own size.
+  std::size_t checkpoint_bytes = std::size_t{1} << 20;
+  std::size_t pipeline_slots = 8;  ///< undecided slots of an elected leader
+  Slot truncation_slots = 256;     ///< between a follower's reports of its durable slot
+};
+
 /// The members of a group, and which of them this one is.
 struct Group {
   MemberId self;

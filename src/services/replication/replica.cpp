@@ -34,6 +34,7 @@ class Replica::Doing final : public Outside {
   }
   void apply(Slot slot, const Command& command) override { replica_.apply(slot, command, *this); }
 
+  void count_state(std::string_view name) override { effects_.count_state(name); }
   agent::Effects& effects() { return effects_; }
 
  private:
@@ -44,9 +45,9 @@ class Replica::Doing final : public Outside {
 Replica::Replica(const Settings& settings)
     : self_(settings.self),
       replicas_(settings.replicas),
-      member_({settings.self, settings.replicas}, settings.propose) {
+      member_({settings.self, settings.replicas}, settings.propose, settings.thresholds) {
   for (const Slot each : settings.skip) member_.plan_to_leave_out(each);
-  if (settings.service) servant_.emplace(*settings.service);
+  if (settings.service) servant_.emplace(*settings.service, settings.thresholds.batch_bytes);
 }
 
 void Replica::step(const agent::Event& event, agent::Effects& effects) {
@@ -151,6 +152,7 @@ std::string Replica::outcome_of(const ClientRequest& request) {
 void Replica::answer(const ClientRequest& request, std::string_view text, Doing& doing) {
   const auto asked = asked_.find(request.client);
   if (asked == asked_.end() || asked->second.number != request.number) return;
+  if (member_.behind()) doing.count_state("answered while catching up");
   doing.effects().send(route_to(request.client), text);
   asked_.erase(asked);
 }

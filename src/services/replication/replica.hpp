@@ -34,6 +34,7 @@ class Replica final : public agent::Agent {
     std::vector<Slot> skip{};        ///< nothing happens in these slots, if it can be helped
     std::optional<agent::VirtualId> service{};
     Propose propose = Propose::Leader;
+    Thresholds thresholds{};
   };
 
   explicit Replica(const Settings& settings);

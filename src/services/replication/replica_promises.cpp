@@ -13,7 +13,9 @@
 namespace ovid::paxos {
 namespace {
 
+constexpr agent::Port kFromMember{1};
 constexpr agent::Port kFromClient{2};
+constexpr std::size_t kPrefixBytes = 64;
 
 /// The number at the beginning, which is removed with the blank behind it.
 std::optional<std::uint64_t> take_number(std::string_view& text) {
@@ -30,7 +32,12 @@ std::optional<std::uint64_t> take_number(std::string_view& text) {
 void ReplicaPromises::event(const agent::Event& event) {
   State& state = states_[turn_];
   std::visit(base::Match{
-                 [&](const agent::Start&) { state = {}; },
+                 [&](const agent::Start& e) {
+                   state = {};
+                   Meeting& meeting = meetings_[turn_];
+                   meeting.wiped |= meeting.complete && !e.recovered->checkpoint &&
+                                    e.recovered->appended.empty();
+                 },
                  [&](const agent::Reach& e) {
                    if (e.agents > 0)
                      state.reaches.insert(e.to.value);
@@ -39,10 +46,44 @@ void ReplicaPromises::event(const agent::Event& event) {
                  },
                  [&](const agent::Delivery& e) {
                    if (e.port == kFromClient) ask(e.contents);
+                   if (e.port == kFromMember) hear(e.contents);
                  },
                  [](const auto&) {},
              },
              event);
+}
+
+void ReplicaPromises::hear(std::string_view message) {
+  const std::string prefix(message.substr(0, kPrefixBytes));
+  const Member& own = members_.at(turn_);
+  if (const auto sender = take_number(message); sender && *sender != own.group.self.value)
+    states_[turn_].heard.insert(*sender);
+  for (const std::uint16_t each : own.group_agents) {
+    Meeting& meeting = meetings_[each];
+    if (const auto sent = meeting.sent.find(prefix); sent != meeting.sent.end() && sent->second)
+      meeting = {.sent = {}, .complete = true};
+  }
+}
+
+bool ReplicaPromises::tolerates_wipe(std::uint16_t agent,
+                                     const std::set<std::uint16_t>& wiped) const {
+  for (const auto& [id, member] : members_) {
+    if (id != agent && member.service_agent != agent) continue;
+    std::size_t intact = 0;
+    for (const std::uint16_t each : member.group_agents) {
+      if (!meetings_.contains(each) || !meetings_.at(each).complete) return false;
+      if (!wiped.contains(each)) ++intact;
+    }
+    return wiped.contains(id) && member.clients_can_fail_over && intact >= member.group.majority();
+  }
+  return false;
+}
+
+std::string ReplicaPromises::invariant_names() const {
+  const bool has_logs = std::any_of(members_.begin(), members_.end(),
+                                    [](const auto& each) { return !each.second.service; });
+  return has_logs ? "agreement of dumped logs, progress with a majority"
+                  : "progress with a majority";
 }
 
 /// "<client> <number> <text>"; number 0 asks for the last one, after a start of the client.
@@ -68,6 +109,10 @@ void ReplicaPromises::effect(const agent::Effect& effect) {
   if (shown && !has_service()) show(shown->text);
   const auto* send = std::get_if<agent::Send>(&effect);
   const auto* route = send ? std::get_if<agent::Route>(&send->to) : nullptr;
+  if (Meeting& meeting = meetings_[turn_]; send && !meeting.complete)
+    meeting.sent.emplace(
+        send->contents.substr(0, kPrefixBytes),
+        states_[turn_].heard.size() + 1 >= members_.at(turn_).group.members.size());
   if (route && states_[turn_].asked.contains(route->to.value)) answer(route->to.value);
 }
 
@@ -110,7 +155,8 @@ void ReplicaPromises::calm() {
 bool ReplicaPromises::can_answer(std::uint16_t member) const {
   const auto reaches = [&](std::uint16_t from, std::uint16_t to) {
     const auto state = states_.find(from);
-    return state != states_.end() && state->second.reaches.contains(to);
+    return state != states_.end() && !meetings_.at(from).wiped &&
+           state->second.reaches.contains(to);
   };
   const Member& own = members_.at(member);
   const auto mutual = std::count_if(members_.begin(), members_.end(), [&](const auto& each) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "ovid/agent/promises.hpp"
 #include "services/paxos/values.hpp"
@@ -25,6 +26,10 @@ class ReplicaPromises final : public agent::Promises {
   struct Member {
     Group group;
     std::optional<std::uint16_t> service{};  ///< virtual id
+    // Ids in the configuration:
+    std::vector<std::uint16_t> group_agents{};
+    std::optional<std::uint16_t> service_agent{};
+    bool clients_can_fail_over = false;
   };
   /// By their ids in the configuration.
   using Members = std::map<std::uint16_t, Member>;
@@ -37,6 +42,9 @@ class ReplicaPromises final : public agent::Promises {
   void stepped() override {}
   void calm() override;
   void finish() override;
+  std::string invariant_names() const override;
+  /// For a minority of a group whose members have all met, and for the services behind it.
+  bool tolerates_wipe(std::uint16_t agent, const std::set<std::uint16_t>& wiped) const override;
 
  private:
   using Client = std::uint16_t;
@@ -45,6 +53,7 @@ class ReplicaPromises final : public agent::Promises {
     std::set<std::uint16_t> reaches;        // virtual ids
     std::map<Client, std::uint64_t> asked;  // the last request that came here
     std::set<std::string> committed;        // lines that its log has to have
+    std::set<std::uint64_t> heard;          // members, by virtual id
   };
   /// The last request of a client.
   struct Asked {
@@ -54,6 +63,15 @@ class ReplicaPromises final : public agent::Promises {
     std::set<std::uint16_t> since{};  // who has been asked since then
   };
 
+  /// A member has met its group once a message arrives that it first sent after hearing from all
+  /// the others. Whatever it stored about them is durable by then.
+  struct Meeting {
+    std::map<std::string, bool> sent;  // by prefix: whether it had heard from all
+    bool complete = false;
+    bool wiped = false;  // since then
+  };
+
+  void hear(std::string_view message);
   bool has_service() const { return members_.at(turn_).service.has_value(); }
   void ask(std::string_view message);
   void answer(Client client);
@@ -62,7 +80,8 @@ class ReplicaPromises final : public agent::Promises {
 
   const Members members_;
   std::uint16_t turn_ = 0;
-  std::map<std::uint16_t, State> states_;  // by id in the configuration
+  std::map<std::uint16_t, State> states_;      // by id in the configuration
+  std::map<std::uint16_t, Meeting> meetings_;  // likewise
   std::map<Client, Asked> clients_;
   std::map<std::pair<Client, std::uint64_t>, std::set<std::string>> lines_;  // of each request
   std::set<std::string> asked_lines_;                                        // all of these

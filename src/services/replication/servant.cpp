@@ -25,7 +25,7 @@ void Servant::add(Slot slot, ClientRequest request, agent::Effects& effects) {
 }
 
 void Servant::ask(agent::Effects& effects) {
-  const std::string message = next_message();
+  const std::string message = next_message(effects);
   if (asked_ == 0) return effects.cancel(kAgain);
   effects.send(agent::Route{service_}, message);
   effects.timer(kAgain, kServiceMin, kServiceMax);
@@ -33,7 +33,7 @@ void Servant::ask(agent::Effects& effects) {
 
 /// The next requests, one of each client, so that every answer belongs to one of them. If the
 /// service may know the first one already, only the question which was the last of its client.
-std::string Servant::next_message() {
+std::string Servant::next_message(agent::Effects& effects) {
   std::string message;
   std::set<std::uint16_t> clients;
   drop_done();
@@ -43,7 +43,11 @@ std::string Servant::next_message() {
       asked_ = 1;
       return text_of(ClientRequest{each.request.client});
     }
-    if (!clients.insert(each.request.client).second || message.size() > kPageBytes) break;
+    if (!clients.insert(each.request.client).second) break;
+    if (message.size() > batch_bytes_) {
+      effects.count_state("batch full");
+      break;
+    }
     ++asked_;
     each.is_done |= is_old(each.request);
     if (each.is_done) continue;

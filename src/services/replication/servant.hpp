@@ -31,7 +31,8 @@ class Servant {
   };
 
   /// `service` is the virtual id of the service.
-  explicit Servant(agent::VirtualId service) : service_(service) {}
+  Servant(agent::VirtualId service, std::size_t batch_bytes)
+      : service_(service), batch_bytes_(batch_bytes) {}
 
   void add(Slot slot, ClientRequest request, agent::Effects& effects);
   /// What the service has answered. The request's answer, if that is one.
@@ -49,11 +50,12 @@ class Servant {
   };
 
   void ask(agent::Effects& effects);
-  std::string next_message();
+  std::string next_message(agent::Effects& effects);
   void drop_done();
   bool is_old(const ClientRequest& request) const;
 
   const agent::VirtualId service_;
+  const std::size_t batch_bytes_;
   std::deque<Waiting> requests_;
   std::size_t asked_ = 0;                        // so many of them, the first ones, are under way
   std::map<std::uint16_t, std::uint64_t> last_;  // by client: the number of its last request there

@@ -53,6 +53,8 @@ class ContractChecker {
   void ends(const Host& host);
   /// The node's process has ended.
   void ended(base::NodeId node);
+  /// The node has no process, and its disk is now empty.
+  void wiped(base::NodeId node) { nodes_[node.value] = Node(); }
 
  private:
   struct Write {

@@ -65,6 +65,7 @@ base::Duration LivenessChecker::effects_last(Verb verb) const {
       return limits_.after_trouble;
     case Verb::Crash:
     case Verb::PowerCut:
+    case Verb::DiskWipe:
     case Verb::Restart:
     case Verb::Pause:
     case Verb::Continue:

@@ -55,6 +55,7 @@ constexpr std::array kGrammar{
     Grammar{Verb::DiskSlow, "disk_slow", Form::Node, "by_ms", 1, 1'000'000},
     Grammar{Verb::DiskFull, "disk_full", Form::Node},
     Grammar{Verb::DiskError, "disk_error", Form::Node},
+    Grammar{Verb::DiskWipe, "disk_wipe", Form::Node},
     Grammar{Verb::DiskDamage, "disk_damage", Form::Node, "", 0, 0, 0, false},
 };
 

@@ -34,6 +34,7 @@
 //                                       not started again by a script
 //   t=1.0 disk_error 3 for_ms=900       syncs fail; the node ends at the next one
 //   t=1.0 disk_damage 3                 the next process reads one sector with wrong bytes
+//   t=1.0 disk_wipe 3 for_ms=300        crash; the node restarts with an empty disk
 //   t=1.0 duplicate per_thousand=20 for_ms=900    20 of 1000 messages arrive twice
 //   t=1.0 corrupt per_thousand=20 for_ms=900      20 of 1000 messages have one wrong byte, but
 //                                       not in the contents of records
@@ -89,11 +90,12 @@ enum class Verb : std::uint8_t {
   DiskFull,
   DiskError,
   DiskDamage,
+  DiskWipe,
 };
 
 /// Whether the action kills a process.
 constexpr bool kills(Verb verb) {
-  return verb == Verb::Crash || verb == Verb::PowerCut;
+  return verb == Verb::Crash || verb == Verb::PowerCut || verb == Verb::DiskWipe;
 }
 /// Whether the action concerns disks, and only nodes whose agents need a store notice it.
 constexpr bool is_of_disks(Verb verb) {

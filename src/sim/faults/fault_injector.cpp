@@ -93,6 +93,7 @@ void FaultInjector::begin(std::size_t index) {
     case Verb::Drift:
     case Verb::Line:
     case Verb::PowerCut:
+    case Verb::DiskWipe:
     case Verb::DiskSlow:
     case Verb::DiskFull:
     case Verb::DiskError:
@@ -117,12 +118,14 @@ void FaultInjector::begin_at_node(std::size_t index, Host& host) {
       lives_.kill(host);
       break;
     case Verb::PowerCut:
+    case Verb::DiskWipe:
       state.on = host.condition() != Condition::Gone;
       if (state.on) {
         state.gone = host.incarnation();
         lives_.kill(host);
       }
       host.disk().lose_power();
+      if (action.verb == Verb::DiskWipe && !lives_.wipe(host)) witness_.tell(kNotWiped);
       break;
     case Verb::DiskSlow:
     case Verb::DiskFull:
@@ -199,6 +202,7 @@ void FaultInjector::end_at_node(std::size_t index, Host& host) {
       return serve_disk(host);
     case Verb::Crash:
     case Verb::PowerCut:
+    case Verb::DiskWipe:
       if (host.condition() == Condition::Gone && host.life() == state.life) lives_.start(host);
       return;
     case Verb::Pause:

@@ -21,6 +21,9 @@
 
 namespace ovid::sim {
 
+/// In the trace after a `disk_wipe` that was not permitted.
+inline constexpr const char* kNotWiped = "not wiped: the disk holds no redundant data";
+
 /// Owned by the world, whose parts it borrows.
 class FaultInjector {
  public:

@@ -73,7 +73,7 @@ std::size_t Outsiders::long_text() const {
 }
 
 void Outsiders::say(Host& host, std::size_t padding) {
-  if (host.condition() == Condition::Running)
+  if (options_.broadcasts && host.condition() == Condition::Running)
     host.line(fmt::format("broadcast {}.{}{:x>{}}", host.id().value, ++said_, "", padding));
 }
 
@@ -118,7 +118,8 @@ void Outsiders::speak(Host& host, std::uint64_t owed) {
   for (std::uint64_t i = 0; i < burst; ++i) say(host, padding);
   if (options_.creatures && host.condition() == Condition::Running) say_to_creature(host);
   if (!options_.questions.empty() && host.condition() == Condition::Running) ask(host);
-  const bool may_die = !options_.creatures && agenda_.now() < base::Time(options_.crashes_until);
+  const bool may_die = options_.kills_inside_turns && !options_.creatures &&
+                       agenda_.now() < base::Time(options_.crashes_until);
   if (may_die && host.condition() == Condition::Running && random_.chance(1, kCrashesOneIn))
     let_die(host);
 }

@@ -31,6 +31,8 @@ struct OutsiderOptions {
   std::vector<std::string> questions{};
   std::size_t long_text_bytes = kLongTextBytes;
   bool long_bursts = true;  ///< long texts are also sent in bursts of up to a hundred
+  bool broadcasts = true;   ///< false: broadcasts_per_s only paces the kills inside turns
+  bool kills_inside_turns = true;
 };
 
 /// Borrows the world's hosts, agenda and network.

@@ -16,7 +16,7 @@ constexpr std::array kFaults{Verb::Crash, Verb::Pause,     Verb::Partition, Verb
                              Verb::Cut,   Verb::Refuse,    Verb::Slow,      Verb::Late,
                              Verb::Drift, Verb::Duplicate, Verb::Corrupt,   Verb::Forge};
 /// Faults that have to be asked for by name.
-constexpr std::array kNamedFaults{Verb::Poor};
+constexpr std::array kNamedFaults{Verb::Poor, Verb::DiskWipe};
 /// The faults that `disk` stands for.
 constexpr std::array kDiskFaults{Verb::PowerCut, Verb::DiskSlow, Verb::DiskFull, Verb::DiskError,
                                  Verb::DiskDamage};
@@ -122,6 +122,44 @@ void join(Action& fault, const Action& other, base::Duration length, SeededRando
     fault.lasting = std::clamp<base::Duration>(whole_ms(quiet - fault.at), 1ms, fault.lasting);
 }
 
+/// A non-empty random subset in which each fault is repeated according to a random weight.
+Faults swarm_of(const Faults& faults, SeededRandom& random) {
+  Faults enabled;
+  const std::uint64_t one_in = 2 + random.below(3);
+  while (enabled.empty())
+    for (const Verb verb : faults)
+      if (random.chance(1, one_in)) enabled.insert(enabled.end(), 1 + random.below(4), verb);
+  return enabled;
+}
+
+/// Groups of nodes go down together and return one by one, some after many seconds. An outage at
+/// time 0 makes nodes start late.
+void add_outages(std::vector<Action>& schedule, const ScheduleOptions& options,
+                 SeededRandom& random) {
+  constexpr std::array<base::Duration, 4> kDowntimes{50ms, 500ms, 2s, 10s};
+  Faults verbs = options.faults;
+  std::erase_if(verbs, [](Verb verb) { return !kills(verb); });
+  if (verbs.empty()) return;
+  verbs = swarm_of(verbs, random);
+  const base::Duration quiet = quiet_from(options.length);
+  const std::uint64_t outages = 1 + random.below(12);
+  for (std::uint64_t i = 0; i < outages; ++i) {
+    Action outage;
+    if (i > 0 || random.chance(1, 2))
+      outage.at = whole_ms(random.between(kFirstFault, quiet - 1ms));
+    const std::uint64_t quarters = 2 + random.below(3);
+    const std::uint64_t scales = 1 + random.below(kDowntimes.size());
+    for (int node = 0; node < options.nodes; ++node) {
+      if (!random.chance(quarters, 4)) continue;
+      const base::Duration downtime = kDowntimes[random.below(scales)];
+      outage.verb = verbs[random.below(verbs.size())];
+      outage.left = {{static_cast<std::uint16_t>(node)}};
+      outage.lasting = whole_ms(random.between(1ms, std::min(downtime, quiet - outage.at)));
+      schedule.push_back(outage);
+    }
+  }
+}
+
 /// Lets one crash or partition never end, if there is one. (If the same node is to be crashed
 /// later, it is gone already then.)
 void last_for_ever(std::vector<Action>& schedule, SeededRandom& random) {
@@ -172,13 +210,16 @@ std::vector<Action> make_schedule(const ScheduleOptions& options, std::uint64_t 
   std::vector<Action> schedule;
   if (options.faults.empty() || !room_for_faults(options.nodes, options.length)) return schedule;
   const int count = options.count > 0 ? options.count : 1 + static_cast<int>(random.below(12));
+  const Faults faults = options.swarm ? swarm_of(options.faults, random) : options.faults;
   for (int i = 0; i < count; ++i) {
-    Action fault = make_fault(options.faults[random.below(options.faults.size())], options, random);
+    Action fault = make_fault(faults[random.below(faults.size())], options, random);
     // Faults at the same time reveal more errors than single ones.
     if (!schedule.empty() && random.chance(1, 2))
       join(fault, schedule.back(), options.length, random);
     schedule.push_back(std::move(fault));
   }
+  if (options.swarm && options.count == 0 && random.chance(2, 3))
+    add_outages(schedule, options, random);
   if (options.permanent) last_for_ever(schedule, random);
   std::stable_sort(schedule.begin(), schedule.end(),
                    [](const Action& x, const Action& y) { return x.at < y.at; });

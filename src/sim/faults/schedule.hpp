@@ -15,9 +15,8 @@ namespace ovid::sim {
 /// The verbs that a schedule may contain.
 using Faults = std::vector<Verb>;
 
-/// Reads "none", or names of faults separated by commas; "all" stands for all but `poor` and those
-/// of disks, "disk" for the latter. Returns
-/// the faults, or what is wrong.
+/// Reads "none", or names of faults separated by commas; "all" stands for all but `poor`,
+/// `disk_wipe` and those of disks, "disk" for the latter. Returns the faults, or what is wrong.
 std::variant<Faults, std::string> parse_faults(std::string_view text);
 
 struct ScheduleOptions {
@@ -26,6 +25,9 @@ struct ScheduleOptions {
   Faults faults;
   int count = 0;           ///< of faults; 0: the seed decides, 1 to 12
   bool permanent = false;  ///< one crash or partition, if there is one, never ends
+  /// Swarm testing (Groce et al., ISSTA 2012): the seed enables a subset of the faults, with random
+  /// weights. If crashes are allowed, it may add late starts and long outages of several nodes.
+  bool swarm = false;
 };
 
 /// From the end of the last fault to the end of a run: a second until the slowest attempt to

@@ -26,6 +26,7 @@ void Troubles::add(const Action& action, const std::vector<Action>& all, base::T
   switch (action.verb) {
     case Verb::Crash:
     case Verb::PowerCut:
+    case Verb::DiskWipe:
     case Verb::Pause:
     case Verb::Late:
       return add(action.node(), until);

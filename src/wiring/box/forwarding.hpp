@@ -27,6 +27,7 @@ class Forwarding : public agent::Effects {
   void checkpoint(std::string_view value) override { to_.checkpoint(value); }
   void note(base::Severity severity, std::string_view text) override { to_.note(severity, text); }
   void crash(agent::Crash how) override { to_.crash(how); }
+  void count_state(std::string_view name) override { to_.count_state(name); }
 
  private:
   agent::Effects& to_;

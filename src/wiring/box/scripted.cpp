@@ -26,6 +26,8 @@ void Scripted::step(const agent::Event& event, agent::Effects& effects) {
   const auto* gone = std::get_if<agent::ClientGone>(&event);
   if (gone && gone->client == agent::kTerminal) {
     next_ = after_;
+    if (progress_ && std::exchange(progress_->finished, false))
+      effects.timer(kTyping, {}, pause_max_);
     return after_ ? void() : effects.cancel(kTyping);
   }
   const auto* timer = std::get_if<agent::Timer>(&event);
@@ -36,10 +38,12 @@ void Scripted::step(const agent::Event& event, agent::Effects& effects) {
 
 void Scripted::type(agent::Effects& effects) {
   if (pauses_left_ > 0) {
-    --pauses_left_;
+    if (!progress_ || !progress_->awaits_replies) --pauses_left_;
   } else {
     const auto line = next_();
+    if (progress_) progress_->finished = !line;
     if (!line) return;
+    if (progress_) progress_->last_line = *line;
     pauses_left_ = kPausesMax;
     give(agent::Line{agent::kTerminal, *line}, effects);
   }
@@ -48,7 +52,9 @@ void Scripted::type(agent::Effects& effects) {
 
 void Scripted::give(const agent::Event& event, agent::Effects& effects) {
   Answers answers(effects, pauses_left_);
+  const bool waited = pauses_left_ > 0;
   agent_->step(event, answers);
+  if (progress_ && waited && pauses_left_ == 0) ++*progress_->answered;
 }
 
 }  // namespace ovid::box

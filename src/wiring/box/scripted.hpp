@@ -23,14 +23,23 @@ class Scripted final : public agent::Agent {
   /// nullopt: no further lines.
   using NextLine = std::function<std::optional<std::string>()>;
 
+  /// Lets the simulator follow a script from outside the process.
+  struct Progress {
+    bool awaits_replies = false;        ///< wait for each reply without a limit
+    std::uint64_t* answered = nullptr;  ///< counts the lines that got a reply
+    std::string last_line{};
+    bool finished = false;  ///< there are no further lines, and none is waited for
+  };
+
   /// The pauses between two lines are up to `pause_max`. If there is `after`, these lines follow
-  /// when the terminal's input has ended.
+  /// when the terminal's input has ended. `progress` is borrowed, and may be null.
   Scripted(std::unique_ptr<agent::Agent> agent, NextLine next, base::Duration pause_max,
-           NextLine after = {})
+           NextLine after = {}, Progress* progress = nullptr)
       : agent_(std::move(agent)),
         next_(std::move(next)),
         after_(std::move(after)),
-        pause_max_(pause_max) {}
+        pause_max_(pause_max),
+        progress_(progress) {}
 
   bool needs_store() const override { return agent_->needs_store(); }
   void step(const agent::Event& event, agent::Effects& effects) override;
@@ -43,6 +52,7 @@ class Scripted final : public agent::Agent {
   NextLine next_;
   const NextLine after_;
   const base::Duration pause_max_;
+  Progress* const progress_;
   int pauses_left_ = 0;  // for an answer; 0: none is waited for
 };
 

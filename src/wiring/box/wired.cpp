@@ -42,7 +42,7 @@ void Wired::step(const agent::Event& event, agent::Effects& effects) {
 }
 
 void Wired::start(const agent::Start& start, agent::Effects& effects) {
-  give(agent::Start{{}, 1, start.recovered}, effects);
+  give(agent::Start{{}, 1, start.recovered, start.incarnation}, effects);
   up_.insert(start.self.node);
   reach(effects);
 }

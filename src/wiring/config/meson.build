@@ -10,4 +10,5 @@ wiring_config_files = files(
   'reader.cpp',
   'route_reader.cpp',
   'table.cpp',
+  'topology.cpp',
 )

@@ -71,17 +71,26 @@ class Reader {
     for (const Json& each : file.items) read_id_of(each);
     for (const Json& each : file.items) read_agent(each);
     boxes_.check(masters, mistakes_);
-    if (!mistakes_.empty()) {
-      std::stable_sort(mistakes_.begin(), mistakes_.end(),
-                       [](const Mistake& x, const Mistake& y) { return x.line < y.line; });
-      return std::move(mistakes_);
+    if (mistakes_.empty()) {
+      configuration_.boxes = boxes_.result();
+      for (auto& [id, agent] : configuration_.agents) agent.box = box_of_.at(id)->place;
+      check_wiring();
     }
-    configuration_.boxes = boxes_.result();
-    for (auto& [id, agent] : configuration_.agents) agent.box = box_of_.at(id)->place;
-    return std::move(configuration_);
+    if (mistakes_.empty()) return std::move(configuration_);
+    std::stable_sort(mistakes_.begin(), mistakes_.end(),
+                     [](const Mistake& x, const Mistake& y) { return x.line < y.line; });
+    return std::move(mistakes_);
   }
 
  private:
+  void check_wiring() {
+    for (const auto& [id, plan] : configuration_.agents)
+      if (const auto& check = find_type(types_, plan.type)->check_wiring)
+        for (const WiringError& error : check(configuration_, id))
+          Complaints(mistakes_, std::to_string(id.value))
+              .add(plan.line, error.key, error.problem, error.expected);
+  }
+
   /// First of all, because routes lead to agents that follow.
   void read_id_of(const Json& agent) {
     Complaints complaints(mistakes_, agent.key);
@@ -117,6 +126,7 @@ class Reader {
     const Json* const attrs = object(members.attrs);
     if (const AgentType* type = read_type(json, members.type, complaints)) {
       plan.type = type->name;
+      plan.protocol = type->protocol;
       if (attrs) plan.attributes = read_attributes(*attrs, *type, complaints);
       if (attrs && routes) {
         check_destinations(*type, plan.attributes, *attrs, *routes, complaints);

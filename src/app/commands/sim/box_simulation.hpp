@@ -1,10 +1,8 @@
 #pragma once
-// Lets the simulator run the agents of a configuration. Its people are simulated too: they type the
-// lines of the attribute `script`, or else what their agents understand. What clients of a
-// key-value store asked and were told must be linearizable.
 
-#include <cstdint>
-#include <memory>
+// Runs a configuration in the simulator, with the workloads and invariants of its agent kinds.
+
+#include <string>
 
 #include "ovid/app/agent_kinds.hpp"
 #include "ovid/config/configuration.hpp"
@@ -12,8 +10,11 @@
 
 namespace ovid::app {
 
-/// The agents of a seed's run. They have the configuration in common, which lives as long as they.
-sim::Cast cast_of(std::shared_ptr<const config::Configuration> grid,
-                  std::shared_ptr<const AgentKinds> kinds, std::uint64_t seed);
+/// Makes the campaign run copies of this configuration, randomized if `campaign.draw` is set.
+void simulate_configuration(const config::Configuration& grid, const AgentKinds& kinds,
+                            sim::CampaignOptions& campaign);
+
+/// Lines for the summary: what is checked, and for which agents nothing is.
+std::string describe_checks(const config::Configuration& grid, const AgentKinds& kinds);
 
 }  // namespace ovid::app

@@ -33,6 +33,8 @@ class Progress {
   std::optional<std::uint64_t> end(std::uint64_t number, const sim::Verdict& verdict) {
     const std::lock_guard lock(mutex_);
     if (verdict.violation) failed_ = std::min(failed_.value_or(number), number);
+    sum_.coverage.operations += verdict.coverage.operations;
+    for (const auto& [name, count] : verdict.coverage.states) sum_.coverage.states[name] += count;
     ended_.emplace(number, Figures{verdict.trace_hash, verdict.delivered, verdict.faults});
     while (!ended_.empty() && ended_.begin()->first == added_) {
       add(ended_.begin()->second);

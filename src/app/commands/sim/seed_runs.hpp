@@ -21,6 +21,7 @@ struct SeedRuns {
   std::uint64_t hash = 0;
   std::uint64_t delivered = 0;
   std::uint64_t faults = 0;
+  sim::Coverage coverage;
   std::optional<std::uint64_t> failed;  ///< the lowest seed that breaks a promise; if there is
                                         ///< one, the other figures are incomplete
 };

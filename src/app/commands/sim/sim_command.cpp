@@ -33,6 +33,7 @@ constexpr std::uint64_t kSeedMax = std::numeric_limits<std::uint64_t>::max();
 /// Together with what the simulator writes before it, a text is not longer than a line may be (1
 /// MiB).
 constexpr int kLongTextBytesMax = 1'000'000;
+constexpr double kBroadcastsPerSecond = 20;
 constexpr int kFaultsMax = 100000;
 /// Longer than any scenario; a file without an end must not fill the memory.
 constexpr std::size_t kScriptBytesMax = std::size_t{64} << 20;
@@ -118,7 +119,8 @@ bool faults_expected(const sim::CampaignOptions& campaign) {
 /// wrong.
 std::optional<std::string> choose_faults(const RawSim& raw, sim::CampaignOptions& campaign) {
   std::string wanted = raw.healthy && raw.faults == "all" ? "poor" : raw.faults;
-  if (!raw.file.empty() && wanted == "all") wanted = "all,disk";
+  if (!raw.file.empty() && wanted == "all") wanted = "all,disk,disk_wipe";
+  campaign.wipes_any_disk = raw.faults != "all";
   if (raw.lab != Lab::None && raw.faults == "all") wanted = faults_of(raw.lab);
   auto faults = sim::parse_faults(wanted);
   if (const auto* what = std::get_if<std::string>(&faults))
@@ -185,6 +187,14 @@ int run_range(const SimOptions& options) {
       "{} seeds, {} nodes, {:g} s each: every promise held; {} records delivered\n", runs.seeds,
       options.campaign.nodes == 0 ? "1 to 9" : fmt::format("{}", options.campaign.nodes),
       std::chrono::duration<double>(options.campaign.length).count(), runs.delivered));
+  if (options.campaign.service)
+    print_result(
+        fmt::format("{} operations completed\n{}", runs.coverage.operations, options.checks));
+  if (options.coverage) {
+    print_result(runs.coverage.states.empty() ? "rare states: none declared\n" : "rare states:\n");
+    for (const auto& [name, count] : runs.coverage.states)
+      print_result(fmt::format("{:>10}  {}\n", count, name));
+  }
   print_result(fmt::format("trace hash {:016x}\n", runs.hash));
   if (!options.record.empty()) {
     sim::CampaignOptions campaign = options.campaign;
@@ -232,7 +242,7 @@ int run_script(const SimOptions& options) {
     print_error(fmt::format("ovid: --script {}: {}\n", options.script, *what));
     return 2;
   }
-  auto& [world_options, actions] = std::get<sim::Setting>(setting);
+  auto& [world_options, actions, coverage] = std::get<sim::Setting>(setting);
   const std::uint64_t seed = options.seeds.first;
   SimRecording recording(options.record, seed,
                          {sim::repeated(options.command, options.campaign, seed), text});
@@ -264,8 +274,10 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
            "one seed, or the first and the last: 1..10000");
   add_text(sim, "--faults", "LIST", raw.faults,
            "all, none, or some of: crash pause partition block cut refuse slow late drift "
-           "duplicate corrupt forge poor power_cut disk_slow disk_full disk_error disk_damage, "
-           "separated by commas; disk: the last five; all: those before poor");
+           "duplicate corrupt forge poor power_cut disk_slow disk_full disk_error disk_damage "
+           "disk_wipe, "
+           "separated by commas; disk: power_cut to disk_damage; all: crash to forge and, with a "
+           "configuration, disk and wipes of redundant disks");
   add_integer(sim, "--fault-count", raw.fault_count, 0, kFaultsMax,
               "faults in a run; 0: the seed decides, 1 to 12");
   add_text(sim, "--only-faults", "LIST", raw.only_faults,
@@ -291,7 +303,8 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
               "up to so many ms silence limits grow by themselves (see ovid node --help); 0: 3000 "
               "if paths are poor, otherwise not at all");
   add_real(sim, "--broadcasts-per-s", raw.broadcasts_per_s, 0, 1e6,
-           "broadcasts that clients ask for, of all nodes together");
+           "chatroom broadcasts per second, over all nodes")
+      .shown_default("20; 0 with a configuration");
   add_integer(
       sim, "--unacked-kib-max", raw.unacked_kib_max, 0, 1 << 20,
       "KiB of unacknowledged records per peer at which clients' lines are no longer read; 0: "
@@ -304,6 +317,7 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
   add_text(sim, "--record", "FILE", raw.record,
            "record the run of the scenario, of the first seed, or of the first that breaks a "
            "promise (which is recorded in any case); ovid draw makes a picture of it");
+  add_flag(sim, "--coverage", raw.coverage, "print how often each rare state was reached");
   add_flag(sim, "--trace", raw.trace, "print everything that happens in the first seed's run");
 }
 
@@ -323,27 +337,31 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   options.only_faults = raw.only_faults;
   sim::CampaignOptions& campaign = options.campaign;
   if (const auto wrong = choose_faults(raw, campaign)) return *wrong;
-  std::shared_ptr<const config::Configuration> grid;
+  std::optional<config::Configuration> grid;
   if (!raw.file.empty()) {
     auto file = read_configuration(raw.file, raw.kinds);
     if (std::holds_alternative<Unusable>(file)) return raw.file + " cannot be used";
-    grid =
-        std::make_shared<config::Configuration>(std::get<config::Configuration>(std::move(file)));
+    grid = std::get<config::Configuration>(std::move(file));
   }
   campaign.nodes = raw.nodes == 0 && !raw.script.empty() ? kScriptNodes : raw.nodes;
   if (grid) campaign.nodes = static_cast<int>(grid->boxes.size());
   campaign.length = std::chrono::microseconds(static_cast<std::int64_t>(raw.seconds * 1e6));
   campaign.fault_count = raw.fault_count;
-  campaign.broadcasts_per_s = raw.broadcasts_per_s;
+  const double broadcasts = raw.broadcasts_per_s >= 0 ? raw.broadcasts_per_s
+                            : grid                    ? 0
+                                                      : kBroadcastsPerSecond;
+  campaign.broadcasts = broadcasts > 0;
+  campaign.broadcasts_per_s = grid && broadcasts == 0 ? kBroadcastsPerSecond : broadcasts;
   campaign.links = link::Config::for_grid({}, campaign.nodes, campaign.nodes);
   campaign.links.silence_max = silence_max_of(raw, campaign);
   campaign.unacked_bytes_max = static_cast<std::size_t>(raw.unacked_kib_max) << 10;
   campaign.long_text_bytes = static_cast<std::size_t>(raw.long_text_bytes);
   choose(raw.agents, campaign);
-  if (grid)
-    campaign.cast = [grid, kinds = std::make_shared<const AgentKinds>(raw.kinds)](
-                        std::uint64_t seed) { return cast_of(grid, kinds, seed); };
   campaign.draw = raw.draw;
+  if (grid) {
+    simulate_configuration(*grid, raw.kinds, campaign);
+    options.checks = describe_checks(*grid, raw.kinds);
+  }
   choose_lab(raw.lab, campaign);
   if (raw.script.empty() && faults_wanted(campaign) &&
       !sim::room_for_faults(campaign.nodes == 0 ? base::kNodesMax : campaign.nodes,
@@ -353,6 +371,7 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   options.jobs = raw.jobs;
   options.script = raw.script;
   options.trace = raw.trace;
+  options.coverage = raw.coverage;
   options.record = raw.record;
   options.command = fmt::format(
       "{} sim {}--nodes {} --seconds {} --faults {} --fault-count {} "
@@ -360,7 +379,7 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
       "--long-text-bytes {}",
       raw.program, raw.file.empty() ? "" : raw.file + " ", campaign.nodes, raw.seconds, raw.faults,
       raw.fault_count, word_of(kDraw, raw.draw), word_of(kAgents, raw.agents), raw.silence_ms_max,
-      raw.broadcasts_per_s, raw.unacked_kib_max, raw.long_text_bytes);
+      broadcasts, raw.unacked_kib_max, raw.long_text_bytes);
   if (raw.lab != Lab::None) options.command += fmt::format(" --lab {}", word_of(kLabs, raw.lab));
   if (!raw.path.empty()) options.command += " --path " + raw.path;
   if (raw.healthy) options.command += " --healthy";

@@ -33,10 +33,11 @@ struct RawSim {
   SimAgents agents = SimAgents::Both;
   Lab lab = Lab::None;  // whose agents run instead
   bool draw = true;
-  std::string path;        // quality of all paths, or "drawn"; empty: perfect
-  bool healthy = false;    // check that the grid is
-  int silence_ms_max = 0;  // 0: 3000 on poor paths, else nothing is learned
-  double broadcasts_per_s = 20;
+  std::string path;              // quality of all paths, or "drawn"; empty: perfect
+  bool healthy = false;          // check that the grid is
+  int silence_ms_max = 0;        // 0: 3000 on poor paths, else nothing is learned
+  double broadcasts_per_s = -1;  // negative: not given
+  bool coverage = false;
   int unacked_kib_max = 0;
   int long_text_bytes = sim::kLongTextBytes;
   int jobs = 2;
@@ -52,6 +53,8 @@ struct SimOptions {
   std::string script;  ///< a file's path; empty: seeds
   std::string record;  ///< the file for the recording of one run; may be empty
   bool trace = false;
+  bool coverage = false;
+  std::string checks;       ///< lines for the summary of a configuration
   std::string only_faults;  ///< as typed
   std::string command;      ///< to be typed to repeat the run, without seeds
 };

@@ -1,0 +1,24 @@
+#pragma once
+
+// How the simulator exercises the built-in kinds: their AgentKind::workload and randomize.
+
+#include "ovid/app/agent_kinds.hpp"
+
+namespace ovid::app {
+
+/// Reads and writes of unique values on a few keys, then a read of every key.
+TerminalWorkload terminal_workload(const WorkloadContext& context);
+TerminalWorkload controller_workload(const WorkloadContext& context);
+TerminalWorkload mutex_workload(const WorkloadContext& context);
+
+/// If the terminal drives the built-in store, some seeds use values up to the size limit, and
+/// clone a sole client so that requests overlap.
+void randomize_terminal(config::Configuration& grid, config::PhysicalId terminal,
+                        const RandomBelow& random);
+/// These two make internal thresholds small, so that short runs cross them.
+void randomize_replica(config::Configuration& grid, config::PhysicalId replica,
+                       const RandomBelow& random);
+void randomize_store(config::Configuration& grid, config::PhysicalId store,
+                     const RandomBelow& random);
+
+}  // namespace ovid::app
