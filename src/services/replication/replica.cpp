@@ -52,30 +52,37 @@ Replica::Replica(const Settings& settings)
 
 void Replica::step(const agent::Event& event, agent::Effects& effects) {
   Doing doing(*this, effects);
-  std::visit(
-      base::Match{
-          [&](const agent::Start& e) { member_.start(*e.recovered, doing); },
-          [&](const agent::Delivery& e) { deliver(e, doing); },
-          [&](const agent::Timer& e) {
-            if (e.id != Servant::kAgain)
-              member_.ring(static_cast<Alarm>(e.id.value), doing);
-            else if (servant_)
-              servant_->ask_again(effects);
-          },
-          [&](const agent::Reach& e) {
-            const MemberId other{e.to.value};
-            if (other == self_ || !std::binary_search(replicas_.begin(), replicas_.end(), other))
-              return;
-            e.agents > 0 ? member_.up(other, doing) : member_.down(other, doing);
-          },
-          [](const auto&) {},
-      },
-      event);
+  std::visit(base::Match{
+                 [&](const agent::Start& e) { start(e, doing); },
+                 [&](const agent::Delivery& e) { deliver(e, doing); },
+                 [&](const agent::Timer& e) {
+                   if (e.id != Servant::kAgain)
+                     member_.ring(static_cast<Alarm>(e.id.value), doing);
+                   else if (servant_)
+                     servant_->ask_again(effects);
+                 },
+                 [&](const agent::Reach& e) { reach(e, doing); },
+                 [](const auto&) {},
+             },
+             event);
   if (servant_) member_.release(servant_->done_before(member_.learner().next()));
   if (member_.led_by() == led_by_) return;
   // What was sent to the leader before may be lost.
   led_by_ = member_.led_by();
   for (const auto& [client, request] : asked_) member_.propose(command_of(text_of(request)), doing);
+}
+
+void Replica::start(const agent::Start& start, Doing& doing) {
+  incarnation_ = start.incarnation;
+  member_.start(*start.recovered, doing);
+}
+
+void Replica::reach(const agent::Reach& reach, Doing& doing) {
+  // A reply must not reach the client's next incarnation. One that is still alive asks again.
+  asked_.erase(reach.to.value);
+  const MemberId other{reach.to.value};
+  if (other == self_ || !std::binary_search(replicas_.begin(), replicas_.end(), other)) return;
+  reach.agents > 0 ? member_.up(other, doing) : member_.down(other, doing);
 }
 
 void Replica::deliver(const agent::Delivery& message, Doing& doing) {
@@ -90,14 +97,22 @@ void Replica::deliver(const agent::Delivery& message, Doing& doing) {
   if (const auto letter = decode(message.contents))
     member_.receive(*letter, doing);
   else
-    doing.effects().note(base::Severity::Warning, "dropped what is no message of Paxos");
+    doing.effects().note(base::Severity::Warning, "dropped a malformed Paxos message");
 }
 
 void Replica::request(std::string_view message, Doing& doing) {
   auto request = read_request(message);
   if (!request)
     return doing.effects().note(base::Severity::Warning,
-                                "got what no client asks: " + wire::excerpt(message));
+                                "malformed client request: " + wire::excerpt(message));
+  if (request->number == 0) {
+    // Every incarnation of a client begins with number 0, so the log has many such queries. A
+    // unique tag identifies the entry that was decided after this one arrived. Retries share it.
+    const auto asked = asked_.find(request->client);
+    const bool is_retry = asked != asked_.end() && asked->second.number == 0;
+    request->text =
+        is_retry ? asked->second.text : fmt::format("{:x}.{}", incarnation_.value, ++queries_);
+  }
   const auto last = last_.find(request->client);
   const bool is_done =
       last != last_.end() && request->number > 0 && request->number <= last->second.number;
@@ -105,7 +120,7 @@ void Replica::request(std::string_view message, Doing& doing) {
   if (is_done)
     answer(asked, outcome_of(asked), doing);
   else
-    member_.propose(command_of(message), doing);
+    member_.propose(command_of(text_of(asked)), doing);
 }
 
 void Replica::obey(std::string_view command, Doing& doing) {
@@ -121,10 +136,6 @@ void Replica::obey(std::string_view command, Doing& doing) {
 void Replica::apply(Slot slot, const Command& command, Doing& doing) {
   if (!servant_ && command == kNoOp) log_ += "hole\n";
   for (ClientRequest& each : requests_of(command)) {
-    // This client has started again, and asks nothing that it asked before.
-    if (const auto asked = asked_.find(each.client);
-        each.number == 0 && asked != asked_.end() && asked->second.number > 0)
-      asked_.erase(asked);
     if (servant_)
       servant_->add(slot, std::move(each), doing.effects());
     else
@@ -138,7 +149,8 @@ void Replica::commit(const ClientRequest& request, Doing& doing) {
     last = request;
     log_ += fmt::format("{}, {} : '{}'\n", request.client, request.number, request.text);
   }
-  answer(request, outcome_of(request), doing);
+  if (const auto asked = asked_.find(request.client); asked != asked_.end())
+    answer(request, outcome_of(asked->second), doing);
 }
 
 std::string Replica::outcome_of(const ClientRequest& request) {
@@ -152,6 +164,8 @@ std::string Replica::outcome_of(const ClientRequest& request) {
 void Replica::answer(const ClientRequest& request, std::string_view text, Doing& doing) {
   const auto asked = asked_.find(request.client);
   if (asked == asked_.end() || asked->second.number != request.number) return;
+  if (request.number == 0 && request.text != asked->second.text)
+    return doing.count_state("query of an earlier incarnation ignored");
   if (member_.behind()) doing.count_state("answered while catching up");
   doing.effects().send(route_to(request.client), text);
   asked_.erase(asked);

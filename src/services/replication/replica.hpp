@@ -45,7 +45,9 @@ class Replica final : public agent::Agent {
  private:
   class Doing;
 
+  void start(const agent::Start& start, Doing& doing);
   void deliver(const agent::Delivery& message, Doing& doing);
+  void reach(const agent::Reach& reach, Doing& doing);
   void request(std::string_view message, Doing& doing);
   void obey(std::string_view command, Doing& doing);
   void apply(Slot slot, const Command& command, Doing& doing);
@@ -60,7 +62,9 @@ class Replica final : public agent::Agent {
   Member member_;
   std::optional<Servant> servant_;
   std::map<std::uint16_t, ClientRequest> asked_;  // by client: what waits for an answer here
-  Ballot led_by_;                                 // when they were proposed
+  base::Incarnation incarnation_;
+  std::uint64_t queries_ = 0;  // requests with number 0 in this incarnation
+  Ballot led_by_;              // when they were proposed
 
   // Without a service:
   std::string log_;                              // a line for each request and each empty slot

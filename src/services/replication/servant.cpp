@@ -38,12 +38,17 @@ std::string Servant::next_message(agent::Effects& effects) {
   std::set<std::uint16_t> clients;
   drop_done();
   for (Waiting& each : requests_) {
-    if (!last_.contains(each.request.client)) {
+    const auto& answerable = numbers_[each.request.client].answerable;
+    const std::uint64_t number = each.request.number;
+    // Only the service decides what is a duplicate: what this process remembers of earlier
+    // requests differs between replicas.
+    if (!answerable || (number > 0 && number < *answerable && !is_old(each.request))) {
       if (asked_ > 0) break;
       asked_ = 1;
       return text_of(ClientRequest{each.request.client});
     }
     if (!clients.insert(each.request.client).second) break;
+    const std::string line = number == 0 ? text_of({each.request.client}) : text_of(each.request);
     if (message.size() > batch_bytes_) {
       effects.count_state("batch full");
       break;
@@ -52,14 +57,14 @@ std::string Servant::next_message(agent::Effects& effects) {
     each.is_done |= is_old(each.request);
     if (each.is_done) continue;
     if (!message.empty()) message += '\n';
-    message += text_of(each.request);
+    message += line;
   }
   return message;
 }
 
 bool Servant::is_old(const ClientRequest& request) const {
-  const auto last = last_.find(request.client);
-  return last != last_.end() && request.number > 0 && request.number < last->second;
+  const auto known = numbers_.find(request.client);
+  return known != numbers_.end() && request.number > 0 && request.number < known->second.executed;
 }
 
 void Servant::drop_done() {
@@ -71,7 +76,7 @@ void Servant::drop_done() {
 
 void Servant::ask_again(agent::Effects& effects) {
   for (std::size_t i = 0; i < asked_; ++i)
-    if (!requests_[i].is_done) last_.erase(requests_[i].request.client);
+    if (!requests_[i].is_done) numbers_[requests_[i].request.client].answerable.reset();
   asked_ = 0;
   ask(effects);
 }
@@ -85,13 +90,17 @@ std::optional<Servant::Answer> Servant::hear(std::uint16_t client, std::string_v
     return !each.is_done && each.request.client == client;
   });
   if (found == end || !number) return std::nullopt;
-  if (const auto last = base::numbers::whole<std::uint64_t>(rest); *number == 0 && last)
-    last_[client] = *last;
+  Numbers& known = numbers_[client];
+  const auto last = *number == 0 ? base::numbers::whole<std::uint64_t>(rest) : std::nullopt;
+  if (last) known.answerable = known.executed = std::max(known.executed, *last);
+  known.highest = std::max({known.highest, known.executed, *number});
   std::optional<Answer> answer;
   if (*number == found->request.number) {
-    answer = {std::move(found->request), std::string(text)};
+    // A reply with number 0 may belong to an earlier query and have been overtaken.
+    answer = {std::move(found->request),
+              last ? "0 " + std::to_string(known.highest) : std::string(text)};
     found->is_done = true;
-    if (*number > 0) last_[client] = *number;
+    if (*number > 0) known.answerable = *number;
   } else if (*number == 0 && asked_ == 1) {
     asked_ = 0;  // now its number is known
   }

@@ -49,6 +49,14 @@ class Servant {
     bool is_done = false;  // answered, or older than the client's last one
   };
 
+  /// Request numbers of one client.
+  struct Numbers {
+    std::uint64_t executed = 0;  // the highest that the service has reported as its last
+    std::uint64_t highest = 0;   // the highest that it has reported or answered
+    /// The service answers this number and higher ones; nullopt: it must be asked.
+    std::optional<std::uint64_t> answerable;
+  };
+
   void ask(agent::Effects& effects);
   std::string next_message(agent::Effects& effects);
   void drop_done();
@@ -57,8 +65,8 @@ class Servant {
   const agent::VirtualId service_;
   const std::size_t batch_bytes_;
   std::deque<Waiting> requests_;
-  std::size_t asked_ = 0;                        // so many of them, the first ones, are under way
-  std::map<std::uint16_t, std::uint64_t> last_;  // by client: the number of its last request there
+  std::size_t asked_ = 0;                     // so many of them, the first ones, are under way
+  std::map<std::uint16_t, Numbers> numbers_;  // by client
 };
 
 }  // namespace ovid::paxos

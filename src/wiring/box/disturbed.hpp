@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,7 +22,8 @@ struct Disturbance {
   bool any() const { return loss > 0 || delay_max > base::Duration{}; }
 };
 
-/// An agent whose messages suffer from that. Its timers must be below kTimersMin.
+/// An agent whose messages suffer from that. Its timers must be below kTimersMin. Like any message,
+/// a delayed one is never delivered in a later session than the one in which it was sent.
 class Disturbed final : public agent::Agent {
  public:
   static constexpr std::uint32_t kTimersMin = std::uint32_t{1} << 31;
@@ -40,12 +42,14 @@ class Disturbed final : public agent::Agent {
     std::string contents;
   };
 
+  bool is_unreachable(const agent::Destination& to) const;
   void send(const agent::Destination& to, std::string_view contents, agent::Effects& effects);
 
   const std::unique_ptr<agent::Agent> agent_;
   const Disturbance disturbance_;
   base::RandomSource& random_;
   std::map<std::uint32_t, Delayed> delayed_;  // by timer
+  std::set<base::NodeId> up_;                 // with this node
   std::uint32_t next_ = 0;
 };
 
