@@ -23,6 +23,7 @@ constexpr agent::TimerId kUnseen{1};
 constexpr base::Duration kUnseenAfter = 900ms;
 constexpr agent::TimerId kSettle{2};
 constexpr base::Duration kSettleAgain = 10ms;
+constexpr std::size_t kReportFieldBytes = 512;
 
 }  // namespace
 
@@ -120,6 +121,9 @@ void Process::read(const agent::Line& line, agent::Effects& effects) {
   }
   std::visit(base::Match{
                  [&](const Operation& e) {
+                   // A report has the operation and two lists of processes, 4 bytes for each.
+                   if (line.text.size() + 8 * nodes_ + kReportFieldBytes > agent::kContentsBytesMax)
+                     return effects.reply(line.client, {base::Bytes::of("ack abort\n")});
                    requests_.add(line.client, e);
                    pass_on(effects);
                  },
@@ -217,6 +221,7 @@ void Process::hear(base::NodeId from, const Finished&, agent::Effects& effects) 
   if (!follows(from)) return;
   requests_.answer_decided(effects);
   crashes_.end(effects);
+  pass_on(effects);
 }
 
 void Process::hear(base::NodeId from, const Fetch&, agent::Effects& effects) {

@@ -14,8 +14,16 @@ void Requests::take_back() {
 }
 
 void Requests::pass_on(base::NodeId coordinator, agent::Effects& effects) {
+  // The coordinator may be this process, and a node bounds what it sends to itself.
+  constexpr std::size_t kWindowBytes = agent::kLocalBytesMax / 8;
+  constexpr std::size_t kOverheadBytes = 2 * agent::kLocalMessageBytes;
+  std::size_t bytes = 0;
   for (Open& each : open_) {
-    if (each.outcome || each.passed_on) continue;
+    if (each.outcome) continue;
+    const Operation& operation = each.request.operation;
+    bytes += kOverheadBytes + operation.song.size() + (operation.url ? operation.url->size() : 0);
+    if (bytes > kWindowBytes) return;
+    if (each.passed_on) continue;
     send(coordinator, each.request, effects);
     each.passed_on = true;
   }

@@ -16,6 +16,11 @@
 namespace ovid::agents {
 namespace {
 
+/// After this many bytes of replies to one message, the store pauses until the next turn. Short
+/// reads of large values would otherwise exceed what a node queues for its own agents.
+constexpr std::size_t kReplyBurstBytes = std::size_t{256} << 10;
+constexpr std::size_t kReplyBytesMax = agent::kContentsBytesMax - 32;  // without port and number
+
 /// "<client> <number> <request>"
 struct Asked {
   std::uint16_t client = 0;
@@ -40,14 +45,24 @@ StoreRequest request_of(const Asked& asked) {
 
 void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
   if (const auto* begins = std::get_if<agent::Start>(&event)) start(*begins);
-  const auto* delivery = std::get_if<agent::Delivery>(&event);
-  if (!delivery) return;
-  std::string_view left = delivery->contents;
-  do {
-    const auto [message, rest] = base::halves_of(left, '\n');
-    serve(message, effects);
-    left = rest;
-  } while (!left.empty());
+  if (std::holds_alternative<agent::Timer>(event) && deferred_)
+    serve_lines(*std::exchange(deferred_, std::nullopt), effects);
+  if (const auto* delivery = std::get_if<agent::Delivery>(&event))
+    serve_lines(delivery->contents, effects);
+}
+
+void KeyValueStore::serve_lines(std::string_view lines, agent::Effects& effects) {
+  std::size_t replied = 0;
+  while (!lines.empty()) {
+    const auto [line, rest] = base::halves_of(lines, '\n');
+    lines = rest;
+    if (deferred_) {
+      deferred_->append(line) += '\n';
+    } else if (replied += serve(line, effects); replied > kReplyBurstBytes) {
+      deferred_.emplace();
+      effects.timer({1}, {}, {});
+    }
+  }
 }
 
 /// What was appended are messages of clients that wrote.
@@ -61,20 +76,24 @@ void KeyValueStore::start(const agent::Start& start) {
   }
 }
 
-void KeyValueStore::serve(std::string_view message, agent::Effects& effects) {
+std::size_t KeyValueStore::serve(std::string_view message, agent::Effects& effects) {
   const auto asked = read_message(message);
-  if (!asked) return effects.note(base::Severity::Warning, "got what no client asks");
+  if (!asked) {
+    effects.note(base::Severity::Warning, "malformed client request");
+    return 0;
+  }
   const auto answer = [&](std::string_view text) {
+    if (text.size() > kReplyBytesMax) text = "refused the reply is too long";
     effects.send(agent::Route{{asked->client}},
                  fmt::format(FMT_COMPILE("{} {}"), asked->number, text));
+    return text.size();
   };
   const auto last = done_.find(asked->client);
   if (asked->number == 0)
     return answer(std::to_string(last == done_.end() ? 0 : last->second.number));
   if (last != done_.end() && asked->number <= last->second.number) {
     effects.count_state("duplicate write suppressed");
-    if (asked->number == last->second.number) answer(last->second.answer);
-    return;
+    return asked->number == last->second.number ? answer(last->second.answer) : 0;
   }
   const StoreRequest request = request_of(*asked);
   if (!writes(request)) return answer(read(request));
@@ -88,7 +107,7 @@ void KeyValueStore::serve(std::string_view message, agent::Effects& effects) {
     effects.checkpoint(checkpoint());
     appended_ = 0;
   }
-  answer(done.answer);
+  return answer(done.answer);
 }
 
 std::string KeyValueStore::write(const StoreRequest& request) {

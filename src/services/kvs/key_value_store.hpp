@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -47,8 +48,10 @@ class KeyValueStore final : public agent::Agent {
     std::string answer;
   };
 
+  void serve_lines(std::string_view lines, agent::Effects& effects);
   void start(const agent::Start& start);
-  void serve(std::string_view message, agent::Effects& effects);
+  /// Returns the size of the reply.
+  std::size_t serve(std::string_view message, agent::Effects& effects);
   std::string write(const StoreRequest& request);
   std::string read(const StoreRequest& request) const;
   std::string list(std::string_view prefix) const;
@@ -58,9 +61,10 @@ class KeyValueStore final : public agent::Agent {
 
   const std::size_t checkpoint_bytes_;
   std::map<std::string, std::string, std::less<>> values_;
-  std::map<std::uint16_t, Done> done_;  // by client
-  std::size_t bytes_ = 0;               // of kBytesMax
-  std::size_t appended_ = 0;            // bytes since the last checkpoint
+  std::map<std::uint16_t, Done> done_;   // by client
+  std::optional<std::string> deferred_;  // lines for the next turn; nullopt: not pausing
+  std::size_t bytes_ = 0;                // of kBytesMax
+  std::size_t appended_ = 0;             // bytes since the last checkpoint
 };
 
 }  // namespace ovid::agents

@@ -8,6 +8,12 @@ namespace ovid::paxos {
 
 using Origin = Commander::Origin;
 
+// A leader also sends its proposals to itself, and a node bounds such messages
+// (agent::kLocalBytesMax), so even a long backlog is proposed through a window.
+constexpr std::size_t kUndecidedBytesMax = std::size_t{8} << 20;
+constexpr std::size_t kProposalOverheadBytes = 128;
+constexpr std::size_t kRecoveringSlotsMax = 1024;
+
 bool Leader::busy() const {
   return phase_ == Phase::Preparing || !commanders_.empty() || !waiting_.empty();
 }
@@ -33,7 +39,15 @@ void Leader::propose(Command command, Outside& out) {
 
 /// Phase 2 for the commands that wait.
 void Leader::proceed(Outside& out) {
-  while (phase_ == Phase::Active && !waiting_.empty() && commanders_.size() < slots_max_) {
+  while (phase_ == Phase::Active && undecided_bytes_ < kUndecidedBytesMax) {
+    if (!recovered_.empty()) {
+      if (commanders_.size() >= kRecoveringSlotsMax) return;
+      const Origin origin = take_waiting(recovered_.front()) ? Origin::Own : Origin::Found;
+      command(next_, std::move(recovered_.front()), origin, out);
+      recovered_.pop_front();
+      continue;
+    }
+    if (waiting_.empty() || commanders_.size() >= slots_max_) return;
     while (holes_.contains(next_)) command(next_, kNoOp, Origin::Found, out);
     Command next = std::move(waiting_.front());
     waiting_.pop_front();
@@ -65,13 +79,14 @@ void Leader::lead(Outside& out) {
   next_ = scout.first();
   for (const auto& [slot, found] : scout.accepted()) {
     out.count_state("slot recovered by a new leader");
-    while (next_ < slot) command(next_, kNoOp, Origin::Found, out);
-    command(slot, found.command, take_waiting(found.command) ? Origin::Own : Origin::Found, out);
+    while (next_ + recovered_.size() < slot) recovered_.push_back(kNoOp);
+    recovered_.push_back(found.command);
   }
   proceed(out);
 }
 
 void Leader::command(Slot slot, Command command, Origin origin, Outside& out) {
+  undecided_bytes_ += command.size() + kProposalOverheadBytes;
   const auto commander =
       commanders_.emplace(slot, Commander({ballot_, slot, std::move(command)}, origin, spared_))
           .first;
@@ -116,10 +131,12 @@ void Leader::learn(const Decision& decision, Outside& out) {
   const auto found = commanders_.find(decision.slot);
   if (found != commanders_.end()) {
     // If another command was decided, it was in a higher ballot: phase 1 had found a lower one.
-    if (found->second.proposal().command != decision.command)
+    if (found->second.proposal().command != decision.command) {
       yield();
-    else
+    } else {
+      undecided_bytes_ -= decision.command.size() + kProposalOverheadBytes;
       commanders_.erase(found);
+    }
   }
   take_waiting(decision.command);
   proceed(out);
@@ -156,6 +173,8 @@ void Leader::yield() {
   for (const auto& [slot, commander] : commanders_)
     if (commander.origin() == Origin::Own) own.push_back(commander.proposal().command);
   commanders_.clear();
+  recovered_.clear();
+  undecided_bytes_ = 0;
   waiting_.insert(waiting_.begin(), std::make_move_iterator(own.begin()),
                   std::make_move_iterator(own.end()));
 }

@@ -87,10 +87,12 @@ class Leader {
   std::optional<Scout> scout_;            // while Preparing
   std::map<Slot, Commander> commanders_;  // while Active: of slots without a decision
   Slot next_ = kFirstSlot;                // while Active: no command was proposed for it or later
-  std::deque<Command> waiting_;           // in the order in which they came
-  std::vector<MemberId> asked_;           // while Active: for each slot
-  std::vector<MemberId> spared_;          // the others
-  Slot waited_for_ = kFirstSlot;          // while Active: next_ at the last ask_spared()
+  std::deque<Command> recovered_;    // while Active: found in phase 1, for next_ and the following
+  std::size_t undecided_bytes_ = 0;  // of the commanders
+  std::deque<Command> waiting_;      // in the order in which they came
+  std::vector<MemberId> asked_;      // while Active: for each slot
+  std::vector<MemberId> spared_;     // the others
+  Slot waited_for_ = kFirstSlot;     // while Active: next_ at the last ask_spared()
   std::set<Slot> holes_;
 };
 

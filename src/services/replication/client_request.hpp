@@ -3,15 +3,20 @@
 // requests from 1 and has one at a time. "<client> 0" asks for the number of its last one: after a
 // restart, it goes on from there.
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "ovid/agent/effects.hpp"
 #include "services/paxos/values.hpp"
 
 namespace ovid::paxos {
+
+/// The longest request. Paxos adds its own fields to it, and the result must fit into a message.
+inline constexpr std::size_t kRequestBytesMax = agent::kContentsBytesMax - 256;
 
 struct ClientRequest {
   std::uint16_t client = 0;  ///< the virtual id by which replicas know it

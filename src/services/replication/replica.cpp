@@ -105,6 +105,15 @@ void Replica::request(std::string_view message, Doing& doing) {
   if (!request)
     return doing.effects().note(base::Severity::Warning,
                                 "malformed client request: " + wire::excerpt(message));
+  const auto refuse = [&](const std::string& why) {
+    doing.effects().send(route_to(request->client),
+                         fmt::format("{} refused {}", request->number, why));
+  };
+  if (message.size() > kRequestBytesMax)
+    return refuse(fmt::format("the request is longer than {} bytes", kRequestBytesMax));
+  if (servant_ && request->text.ends_with('\n')) request->text.pop_back();
+  if (servant_ && request->text.find('\n') != std::string::npos)
+    return refuse("a request must be a single line");
   if (request->number == 0) {
     // Every incarnation of a client begins with number 0, so the log has many such queries. A
     // unique tag identifies the entry that was decided after this one arrived. Retries share it.

@@ -49,7 +49,7 @@ std::string Servant::next_message(agent::Effects& effects) {
     }
     if (!clients.insert(each.request.client).second) break;
     const std::string line = number == 0 ? text_of({each.request.client}) : text_of(each.request);
-    if (message.size() > batch_bytes_) {
+    if (!message.empty() && message.size() + line.size() >= batch_bytes_) {
       effects.count_state("batch full");
       break;
     }
