@@ -43,7 +43,9 @@ class Service : public testing::Test {
   /// Replica 1 of three.
   explicit Service(std::optional<agent::VirtualId> service = {})
       : replica({{1}, {{1}, {2}, {3}}, {}, service}) {
-    step(replica, agent::Start{{}, 3, agent::Recovered{}});
+    step(replica, agent::Start{{}, 3, agent::Recovered{}, {11}});
+    hears("2 hello 0 1 1 0 2 22 3 0");
+    hears("3 hello 0 1 1 0 2 0 3 33");
   }
   Texts hears(std::string_view message) { return step(replica, from(kReplicas, message)); }
   Texts rings(Alarm alarm) {

@@ -48,6 +48,8 @@ void Journal::read(std::string_view records) {
       const auto accepted = acceptor_.accepted().find(from.number());
       if (accepted == acceptor_.accepted().end()) refuse();
       learner_.learn({accepted->first, accepted->second.command});
+    } else if (kind == "roster") {
+      roster_ = from.command();
     } else if (kind == "from") {
       learner_.begin_at(from.number());
     } else {
@@ -79,6 +81,11 @@ void Journal::decide(const Decision& decision) {
   add(record.take());
 }
 
+void Journal::set_roster(std::string roster) {
+  roster_ = std::move(roster);
+  add(FieldWriter().word("roster").command(roster_).take());
+}
+
 std::string Journal::state() const {
   std::string state = FieldWriter()
                           .word("promise")
@@ -88,6 +95,7 @@ std::string Journal::state() const {
                           .take();
   for (const auto& [slot, accepted] : acceptor_.accepted()) state += ' ' + accept_record(accepted);
   Journal decisions(acceptor_, learner_);
+  if (!roster_.empty()) decisions.set_roster(roster_);
   for (const auto& [slot, command] : learner_.decided()) decisions.decide({slot, command});
   return state + ' ' + decisions.unwritten_;
 }

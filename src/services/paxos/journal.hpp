@@ -7,6 +7,7 @@
 //           / "decide " slot " " command         ; known to be decided
 //           / "chosen " slot                     ; the same, of the command that was accepted last
 //           / "from " slot                       ; the slots before it are forgotten
+//           / "roster " command                  ; the last one counts (replication/roster.hpp)
 
 #include <cstddef>
 #include <string>
@@ -34,6 +35,8 @@ class Journal {
   void accept(const PValue& accepted);
   void decide(const Decision& decision);
 
+  void set_roster(std::string roster);
+  const std::string& roster() const { return roster_; }
   /// Of records that are not written.
   std::size_t bytes() const { return unwritten_.size(); }
   /// Makes the records durable, if there are any, and now and then replaces all by the state.
@@ -47,6 +50,7 @@ class Journal {
   Acceptor& acceptor_;
   Learner& learner_;
   const std::size_t checkpoint_bytes_;
+  std::string roster_;
   std::string unwritten_;
   std::size_t bytes_ = 0;                      // written since the last state
   std::size_t bytes_max_ = checkpoint_bytes_;  // until the next one

@@ -108,6 +108,9 @@ void Member::receive(const Letter& letter, Outside& out) {
 }
 
 void Member::hear(MemberId from, const P1a& m, Outside& out) {
+  // A promise would make truncated slots look empty, and the leader would fill them. Every member
+  // has reported them durable, so this message is stale or its sender has lost data.
+  if (m.first < learner_.first()) return;
   notice(m.ballot, out);
   defer_to(m.ballot, out);
   if (acceptor_.promise(m.ballot)) journal_.promise();

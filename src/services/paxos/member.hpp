@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -57,6 +58,13 @@ class Member {
   /// The ballot of the last leader that it has heard of. With Propose::Leader only.
   const Ballot& led_by() const { return led_by_; }
   const Learner& learner() const { return learner_; }
+
+  /// The owner's record of the group's stores, kept with the log; empty if there is none.
+  const std::string& roster() const { return journal_.roster(); }
+  void store_roster(const std::string& roster, Outside& out) {
+    journal_.set_roster(roster);
+    journal_.write(out);
+  }
 
  private:
   /// What it does when its commands are not decided in time.

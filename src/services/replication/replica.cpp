@@ -25,7 +25,8 @@ class Replica::Doing final : public Outside {
 
   void send(const std::vector<MemberId>& to, const Message& message) override {
     const std::string text = encode({replica_.self_, message});
-    for (const MemberId each : to) effects_.send(route_to(each.value), text);
+    for (const MemberId each : to)
+      if (!replica_.roster_.is_rejected(each)) effects_.send(route_to(each.value), text);
   }
   void keep(std::string_view record) override { effects_.append(record); }
   void keep_only(std::string_view records) override { effects_.checkpoint(records); }
@@ -44,13 +45,14 @@ class Replica::Doing final : public Outside {
 
 Replica::Replica(const Settings& settings)
     : self_(settings.self),
-      replicas_(settings.replicas),
-      member_({settings.self, settings.replicas}, settings.propose, settings.thresholds) {
+      member_({settings.self, settings.replicas}, settings.propose, settings.thresholds),
+      roster_({settings.self, settings.replicas}, member_) {
   for (const Slot each : settings.skip) member_.plan_to_leave_out(each);
   if (settings.service) servant_.emplace(*settings.service, settings.thresholds.batch_bytes);
 }
 
 void Replica::step(const agent::Event& event, agent::Effects& effects) {
+  if (roster_.lost()) return;
   Doing doing(*this, effects);
   std::visit(base::Match{
                  [&](const agent::Start& e) { start(e, doing); },
@@ -75,13 +77,15 @@ void Replica::step(const agent::Event& event, agent::Effects& effects) {
 void Replica::start(const agent::Start& start, Doing& doing) {
   incarnation_ = start.incarnation;
   member_.start(*start.recovered, doing);
+  roster_.start(incarnation_.value, doing, doing.effects());
 }
 
 void Replica::reach(const agent::Reach& reach, Doing& doing) {
   // A reply must not reach the client's next incarnation. One that is still alive asks again.
   asked_.erase(reach.to.value);
   const MemberId other{reach.to.value};
-  if (other == self_ || !std::binary_search(replicas_.begin(), replicas_.end(), other)) return;
+  if (!roster_.is_peer(other)) return;
+  roster_.session_changed(other, reach.agents > 0, doing.effects());
   reach.agents > 0 ? member_.up(other, doing) : member_.down(other, doing);
 }
 
@@ -94,10 +98,11 @@ void Replica::deliver(const agent::Delivery& message, Doing& doing) {
     if (done) answer(done->request, done->text, doing);
     return;
   }
-  if (const auto letter = decode(message.contents))
-    member_.receive(*letter, doing);
-  else
+  if (const auto letter = decode(message.contents)) {
+    if (roster_.admit(letter->from, doing.effects())) member_.receive(*letter, doing);
+  } else if (!roster_.receive_hello(message.contents, doing, doing.effects())) {
     doing.effects().note(base::Severity::Warning, "dropped a malformed Paxos message");
+  }
 }
 
 void Replica::request(std::string_view message, Doing& doing) {

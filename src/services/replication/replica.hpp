@@ -14,6 +14,7 @@
 #include "ovid/agent/agent.hpp"
 #include "services/paxos/member.hpp"
 #include "services/replication/client_request.hpp"
+#include "services/replication/roster.hpp"
 #include "services/replication/servant.hpp"
 
 namespace ovid::paxos {
@@ -58,8 +59,8 @@ class Replica final : public agent::Agent {
   void show_log(agent::Effects& effects) const;
 
   const MemberId self_;
-  const std::vector<MemberId> replicas_;  // ascending
   Member member_;
+  Roster roster_;
   std::optional<Servant> servant_;
   std::map<std::uint16_t, ClientRequest> asked_;  // by client: what waits for an answer here
   base::Incarnation incarnation_;
