@@ -36,7 +36,8 @@ std::optional<PhysicalId> built_in_client(const Configuration& grid, PhysicalId 
 
 class StoreRequests {
  public:
-  explicit StoreRequests(const WorkloadContext& context) : context_(context) {
+  explicit StoreRequests(const WorkloadContext& context)
+      : context_(context), any_text_(built_in_client(context.grid, context.agent)) {
     const config::Attributes& attributes = context.grid.agents.at(context.agent).attributes;
     if (attributes.has(kLargePuts)) large_puts_ = attributes.number(kLargePuts);
   }
@@ -48,7 +49,11 @@ class StoreRequests {
     if (choice == 4) return fmt::format("delete {}", key);
     std::string& value = written_[key];
     const std::string old = std::exchange(value, context_.unique());
-    if (choice < 7 && !old.empty()) return fmt::format("cas {} {} {}", key, old, value);
+    if (any_text_ && context_.random(4) == 0)
+      value += context_.random(2) == 0 ? " and more" : "\nand\\n";
+    const char* const quote = old.find(' ') == std::string::npos ? "" : "\"";
+    if (choice < 7 && !old.empty())
+      return fmt::format("cas {0} {1}{2}{1} {3}", key, quote, old, value);
     std::string put = fmt::format("put {} {}", key, value);
     if (large_puts_-- > 0) put.resize(std::max(put.size(), large_size()), 'x');
     return put;
@@ -62,6 +67,7 @@ class StoreRequests {
   }
 
   WorkloadContext context_;
+  bool any_text_;                        // values may contain spaces and newlines
   std::map<char, std::string> written_;  // by key: the last value
   std::int64_t large_puts_ = 0;
 };

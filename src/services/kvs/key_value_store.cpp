@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <stdexcept>
 #include <utility>
 #include <variant>
 
@@ -37,10 +38,6 @@ std::optional<Asked> read_message(std::string_view message) {
   return Asked{*client, *number, request};
 }
 
-StoreRequest request_of(const Asked& asked) {
-  return asked.request == kBegin ? Begin{} : read_store_request(asked.request);
-}
-
 }  // namespace
 
 void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
@@ -70,8 +67,10 @@ void KeyValueStore::start(const agent::Start& start) {
   if (start.recovered->checkpoint) restore(*start.recovered->checkpoint);
   for (const std::string_view message : start.recovered->appended) {
     const auto asked = read_message(message);
-    if (!asked) Fields(message).next();  // throws
-    done_[asked->client] = {asked->number, write(request_of(*asked))};
+    const StoreRequest request = asked ? read_store_request(asked->request) : StoreRequest();
+    if (!request.writes())
+      throw std::runtime_error("the store holds a record that kvs did not write");
+    done_[asked->client] = {asked->number, write(request)};
     appended_ += message.size();
   }
 }
@@ -95,8 +94,8 @@ std::size_t KeyValueStore::serve(std::string_view message, agent::Effects& effec
     effects.count_state("duplicate write suppressed");
     return asked->number == last->second.number ? answer(last->second.answer) : 0;
   }
-  const StoreRequest request = request_of(*asked);
-  if (!writes(request)) return answer(read(request));
+  const StoreRequest request = read_store_request(asked->request);
+  if (!request.writes()) return answer(read(request));
   // Also if nothing changes: the answer must stay the same when the request comes again.
   effects.append(message);
   appended_ += message.size();
@@ -111,47 +110,31 @@ std::size_t KeyValueStore::serve(std::string_view message, agent::Effects& effec
 }
 
 std::string KeyValueStore::write(const StoreRequest& request) {
-  const auto is_full = [this](std::size_t more) { return bytes_ + more > kBytesMax; };
-  const auto full = [] {
-    return fmt::format("refused the store is full: it holds {} bytes", kBytesMax);
-  };
-  if (std::holds_alternative<Begin>(request)) return "ok";
-  if (const auto* put = std::get_if<Put>(&request)) {
-    if (is_full(kEntryBytes + put->key.size() + put->value.size())) return full();
-    set(put->key, put->value);
+  if (request.verb == Verb::Begin) return "ok";
+  const auto at = values_.lower_bound(request.key);
+  const bool exists = at != values_.end() && at->first == request.key;
+  if (!exists && request.verb != Verb::Put) return "none";
+  if (request.verb == Verb::Cas && at->second != request.old) return "differs";
+  const std::size_t entry = kEntryBytes + request.key.size();
+  const std::size_t others = bytes_ - (exists ? entry + at->second.size() : 0);
+  if (request.verb == Verb::Delete) {
+    bytes_ = others;
+    values_.erase(at);
     return "ok";
   }
-  if (const auto* gone = std::get_if<Delete>(&request)) {
-    const auto found = values_.find(gone->key);
-    if (found == values_.end()) return "none";
-    bytes_ -= kEntryBytes + found->first.size() + found->second.size();
-    values_.erase(found);
-    return "ok";
-  }
-  const auto& swap = std::get<Swap>(request);
-  const auto found = values_.find(swap.key);
-  if (found == values_.end()) return "none";
-  if (found->second != swap.old) return "differs";
-  if (is_full(swap.value.size())) return full();
-  set(swap.key, swap.value);
+  const std::size_t after = others + entry + request.value.size();
+  const std::size_t version1_needs =
+      bytes_ + request.value.size() + (request.verb == Verb::Put ? entry : 0);
+  if ((request.version == 1 ? version1_needs : after) > kBytesMax) return std::string(kStoreFull);
+  values_.insert_or_assign(at, request.key, request.value);
+  bytes_ = after;
   return "ok";
 }
 
-void KeyValueStore::set(std::string_view key, std::string_view value) {
-  auto at = values_.lower_bound(key);
-  if (at == values_.end() || at->first != key) {
-    at = values_.emplace_hint(at, key, "");
-    bytes_ += kEntryBytes + key.size();
-  }
-  bytes_ += value.size();
-  bytes_ -= at->second.size();
-  at->second = value;
-}
-
 std::string KeyValueStore::read(const StoreRequest& request) const {
-  if (const auto* none = std::get_if<NoRequest>(&request)) return "refused " + none->why;
-  if (const auto* all = std::get_if<List>(&request)) return list(all->prefix);
-  const auto found = values_.find(std::get<Fetch>(request).key);
+  if (request.verb == Verb::Invalid) return "refused " + request.value;
+  if (request.verb == Verb::List) return list(request.key);
+  const auto found = values_.find(request.key);
   return found == values_.end() ? "none" : "value " + found->second;
 }
 
@@ -186,7 +169,9 @@ void KeyValueStore::restore(std::string_view checkpoint) {
   Fields fields(checkpoint);
   for (std::uint64_t left = fields.next_number(); left > 0; --left) {
     const std::string_view key = fields.next();
-    set(key, fields.next());
+    const std::string_view value = fields.next();
+    values_.emplace_hint(values_.end(), key, value);
+    bytes_ += kEntryBytes + key.size() + value.size();
   }
   while (fields.more()) {
     const auto client =

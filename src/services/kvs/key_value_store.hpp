@@ -55,7 +55,6 @@ class KeyValueStore final : public agent::Agent {
   std::string write(const StoreRequest& request);
   std::string read(const StoreRequest& request) const;
   std::string list(std::string_view prefix) const;
-  void set(std::string_view key, std::string_view value);
   std::string checkpoint() const;
   void restore(std::string_view checkpoint);
 

@@ -25,6 +25,12 @@ constexpr std::chrono::milliseconds kFirstPause{200};
 constexpr std::uint32_t kDoublingsMax = 4;
 constexpr std::uint64_t kNumbersInLife = 1'000'000;
 
+constexpr std::size_t kWireRequestBytesMax = agent::kContentsBytesMax - 512;
+
+std::uint64_t next_block(std::uint64_t number) {
+  return (number / kNumbersInLife + 1) * kNumbersInLife;
+}
+
 /// What people read.
 std::string text_for_people(std::string_view answer) {
   const auto [kind, rest] = base::first_word(answer);
@@ -48,9 +54,12 @@ void StoreClient::step(const agent::Event& event, agent::Effects& effects) {
                    work(effects);
                  },
                  [&](const agent::Timer&) {
-                   if (asked_) ask(effects);
+                   if (!asked_) return;
+                   ++server_;
+                   ask(effects);
                  },
                  [&](const agent::Reach& e) {
+                   if (e.to == kStore) reachable_ = e.agents;
                    // Whoever came back may not have got the last one.
                    if (e.to == kStore && e.agents > 0 && asked_) ask(effects);
                    if (e.to == kAsker && e.agents == 0) forget_asker();
@@ -75,13 +84,18 @@ void StoreClient::hear(std::string_view answer, agent::Effects& effects) {
   if (!number_) {
     const auto last = base::numbers::whole<std::uint64_t>(text);
     if (*number != 0 || !last) return;
-    number_ = (*last / kNumbersInLife + 1) * kNumbersInLife;
+    number_ = next_block(*last);
     tries_ = 0;
     return ask(effects);
   }
   if (*number != *number_) return;  // to an earlier try of an earlier request
   if (std::exchange(begun_, true)) {
     note({StoreNote::What::Told, *number_, text}, effects);
+    if (text == kStoreFull) {
+      // Version 2 also fits if it only replaces a value (store_request.hpp).
+      StoreRequest again = read_store_request(sent_);
+      if (std::exchange(again.version, 2) == 1 && issue(again, effects)) return;
+    }
     if (!std::exchange(asker_left_, false))
       effects.send(agent::Route{kAsker}, text_for_people(text));
     requests_.pop_front();
@@ -93,28 +107,39 @@ void StoreClient::hear(std::string_view answer, agent::Effects& effects) {
 
 void StoreClient::work(agent::Effects& effects) {
   while (!asked_ && !requests_.empty()) {
-    const StoreRequest request = read_store_request(requests_.front());
-    if (const auto* none = std::get_if<NoRequest>(&request)) {
-      effects.send(agent::Route{kAsker}, none->why);
-      requests_.pop_front();
-      continue;
+    const StoreRequest request = read_typed_request(requests_.front());
+    // A request takes up to two numbers, and the next incarnation may claim the next block.
+    if (begun_ && *number_ + 2 >= next_block(*number_)) {
+      number_ = next_block(*number_);
+      begun_ = false;
     }
-    if (begun_) {
-      ++*number_;
-      note({StoreNote::What::Asks, *number_, requests_.front()}, effects);
-    }
-    asked_ = true;
-    tries_ = 0;
-    ask(effects);
+    if (request.verb != Verb::Invalid && issue(request, effects)) return;
+    effects.send(agent::Route{kAsker},
+                 request.verb == Verb::Invalid
+                     ? request.value
+                     : fmt::format("the request is longer than {} bytes", kWireRequestBytesMax));
+    requests_.pop_front();
   }
+}
+
+/// Sends the request, or what has to precede it. False if it is too long.
+bool StoreClient::issue(const StoreRequest& request, agent::Effects& effects) {
+  sent_ = text_of(request);
+  if (sent_.size() > kWireRequestBytesMax) return false;
+  if (begun_) note({StoreNote::What::Asks, ++*number_, sent_}, effects);
+  asked_ = true;
+  tries_ = 0;
+  ask(effects);
+  return true;
 }
 
 void StoreClient::ask(agent::Effects& effects) {
   const std::string text =
-      number_ ? fmt::format("{} {} {}", id_, *number_, begun_ ? requests_.front() : kBegin)
+      number_ ? fmt::format("{} {} {}", id_, *number_, begun_ ? std::string_view(sent_) : kBegin)
               : fmt::format("{} 0", id_);
-  effects.send(agent::OneOf{kStore, tries_}, text);
-  const base::Duration pause = kFirstPause * (1U << std::min(tries_++, kDoublingsMax));
+  effects.send(agent::OneOf{kStore, server_}, text);
+  const base::Duration round = kFirstPause * (1U << std::min(tries_++, kDoublingsMax));
+  const auto pause = std::max<base::Duration>(kFirstPause, round / std::max(1, reachable_));
   effects.timer(kRetry, pause, pause * 3 / 2);
 }
 

@@ -8,15 +8,16 @@
 #include <string_view>
 
 #include "ovid/agent/agent.hpp"
+#include "services/kvs/store_request.hpp"
 
 namespace ovid::agents {
 
 /// Takes requests at port 1 from virtual id 1, and answers at port 2 from the store, virtual id 2.
 ///
-/// A request is sent until it is answered, with growing pauses, to another server each time if
-/// there are several; the store carries out only what is new. Requests have numbers for that. After
-/// a restart the client first asks the store for the last one, "<id> 0", and begins a million
-/// numbers (kBegin): so no number is used twice although nothing is written to this node's disk.
+/// A request is resent, with growing pauses, until it is answered. The client stays with one server
+/// and moves to the next after a timeout. Requests are numbered, so the store executes each once.
+/// The client stores nothing: at each start it asks for its last number ("<id> 0") and claims the
+/// next block of a million with kBegin.
 class StoreClient final : public agent::Agent {
  public:
   static constexpr agent::VirtualId kStore{2};
@@ -29,6 +30,7 @@ class StoreClient final : public agent::Agent {
  private:
   void hear(std::string_view answer, agent::Effects& effects);
   void forget_asker();
+  bool issue(const StoreRequest& request, agent::Effects& effects);
   void work(agent::Effects& effects);
   void ask(agent::Effects& effects);
 
@@ -38,6 +40,9 @@ class StoreClient final : public agent::Agent {
   std::deque<std::string> requests_;     // the first one is being carried out if `asked_`
   bool asked_ = false;                   // the request, or what has to come before it
   bool asker_left_ = false;              // nobody waits for the answer any more
+  std::string sent_;                     // the wire form of the first request
+  std::uint32_t server_ = 0;             // for agent::OneOf
+  int reachable_ = 0;                    // servers
   std::uint32_t tries_ = 0;              // of that
 };
 

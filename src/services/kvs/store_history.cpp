@@ -10,7 +10,6 @@
 #include <fmt/format.h>
 
 #include "analysis/history/checker.hpp"
-#include "core/base/match.hpp"
 #include "core/base/words.hpp"
 #include "services/kvs/store_notes.hpp"
 #include "services/kvs/store_request.hpp"
@@ -27,35 +26,33 @@ constexpr std::size_t kSearchBytesMax = std::size_t{256} << 20;
 constexpr int kSearchLooksMax = 200;  // one every few milliseconds
 
 /// nullopt for requests that are not checked. `list` concerns all keys at once.
-std::optional<Operation> operation_of(std::string_view request) {
-  Operation operation;
-  const auto is = [&](Kind kind, std::string_view key) {
-    operation.kind = kind;
-    operation.key = key;
-    return true;
-  };
-  const bool known =
-      std::visit(base::Match{
-                     [&](const agents::Put& e) {
-                       operation.value = std::string(e.value);
-                       return is(Kind::Put, e.key);
-                     },
-                     [&](const agents::Fetch& e) { return is(Kind::Get, e.key); },
-                     [&](const agents::Delete& e) { return is(Kind::Delete, e.key); },
-                     [&](const agents::Swap& e) {
-                       operation.old = std::string(e.old);
-                       operation.value = std::string(e.value);
-                       return is(Kind::Cas, e.key);
-                     },
-                     [](const auto&) { return false; },
-                 },
-                 agents::read_store_request(request));
-  if (!known) return std::nullopt;
-  return operation;
+std::optional<Operation> operation_of(std::string_view text) {
+  const agents::StoreRequest request = agents::read_store_request(text);
+  switch (request.verb) {
+    case agents::Verb::Put:
+      return Operation{.kind = Kind::Put, .key = request.key, .value = request.value};
+    case agents::Verb::Cas:
+      return Operation{
+          .kind = Kind::Cas, .key = request.key, .value = request.value, .old = request.old};
+    case agents::Verb::Get:
+      return Operation{.kind = Kind::Get, .key = request.key};
+    case agents::Verb::Delete:
+      return Operation{.kind = Kind::Delete, .key = request.key};
+    case agents::Verb::List:
+    case agents::Verb::Begin:
+    case agents::Verb::Invalid:
+      break;
+  }
+  return std::nullopt;
 }
 
 void tell(Operation& operation, std::string_view answer, std::int64_t at) {
   const auto [kind, value] = base::first_word(answer);
+  if (kind == "refused") {  // it had no effect, like a read without a result
+    operation.kind = Kind::Get;
+    operation.value = operation.old = std::nullopt;
+    return;
+  }
   operation.returned = at;
   if (operation.kind == Kind::Get && kind == "value") operation.value = std::string(value);
   if (operation.kind == Kind::Delete || operation.kind == Kind::Cas) operation.done = kind == "ok";
