@@ -25,6 +25,7 @@
 #include "services/replication/replica.hpp"
 #include "services/replication/replica_promises.hpp"
 #include "wiring/config/topology.hpp"
+#include "wiring/config/wiring_checks.hpp"
 
 namespace ovid::app {
 namespace {
@@ -160,7 +161,8 @@ AgentKinds kinds_of_paxos() {
                                {.name = "service",
                                 .kind = AttributeKind::Destinations,
                                 .required = false,
-                                .preset = std::vector<std::int64_t>()}}},
+                                .preset = std::vector<std::int64_t>()}},
+                .check_wiring = config::check_replica},
        .make = make_replica,
        .promises = promise_of_replicas,
        .output = "output",
@@ -171,7 +173,8 @@ AgentKinds kinds_of_paxos() {
                        "query of an earlier incarnation ignored", "replica with lost data excluded",
                        "requests share a slot", "slot recovered by a new leader"}},
       {.type = {.name = "paxos_client",
-                .attributes = {my_id, replicas, {.name = "mode", .choices = {"manual", "script"}}}},
+                .attributes = {my_id, replicas, {.name = "mode", .choices = {"manual", "script"}}},
+                .check_wiring = config::check_paxos_client},
        .make = make_client},
       {.type = {.name = "paxos_controller", .attributes = {replicas, clients, script()}},
        .make = [](const Attributes& attributes) -> MadeAgent {
@@ -204,14 +207,18 @@ AgentKinds kinds_of_ovid() {
       {{.name = config::kStoreClientProtocol,
         .aliases = {"client"},
         .attributes = {my_id},
-        .destinations = {{1}, {2}}},
+        .destinations = {{1}, {2}},
+        .check_wiring = config::check_store_client},
        [](const Attributes& attributes) -> MadeAgent {
          return std::make_unique<agents::StoreClient>(id_in(attributes));
        },
        false,
        promise<StorePromises>},
-      {.type =
-           {.name = "kvs_tty", .aliases = {"tty"}, .attributes = {script()}, .destinations = {{1}}},
+      {.type = {.name = "kvs_tty",
+                .aliases = {"tty"},
+                .attributes = {script()},
+                .destinations = {{1}},
+                .check_wiring = config::check_terminal},
        .make = make<agents::Terminal>,
        .talks_to_person = true,
        .workload = terminal_workload,

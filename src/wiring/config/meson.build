@@ -11,4 +11,5 @@ wiring_config_files = files(
   'route_reader.cpp',
   'table.cpp',
   'topology.cpp',
+  'wiring_checks.cpp',
 )
