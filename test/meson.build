@@ -114,9 +114,11 @@ unit_tests = {
     'key_value_store_test.cpp',
     'mutex_test.cpp',
     'store_client_test.cpp',
+    'store_request_test.cpp',
     'terminal_test.cpp',
   ],
   'three_phase_commit': [
+    'limits_test.cpp',
     'message_test.cpp',
     'process_test.cpp',
   ],
@@ -133,6 +135,7 @@ unit_tests = {
   'paxos': [
     'message_test.cpp',
     'order_test.cpp',
+    'safety_test.cpp',
     'service_test.cpp',
   ],
   'box': [

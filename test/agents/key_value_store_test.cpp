@@ -135,5 +135,19 @@ TEST_F(KeyValueStoreTest, AFullStoreRefusesToGrow) {
   EXPECT_EQ(answer("200 41 put k1 y"), "send route 200: 41 ok");
 }
 
+TEST_F(KeyValueStoreTest, LargeRepliesAreSpreadOverTurnsInOrder) {
+  answer("200 1 put a " + std::string(1'000'000, 'x'));
+  EXPECT_EQ(after(store_, asked("1 1 get a\n2 1 get a")).size(), 2U) << "a reply and a timer";
+  EXPECT_EQ(after(store_, asked("3 1 delete a")), Done{});
+  EXPECT_TRUE(after(store_, agent::Timer{{1}}).front().starts_with("send route 2: 1 value x"));
+  EXPECT_EQ(after(store_, agent::Timer{{1}}).back(), "send route 3: 1 ok");
+}
+
+TEST_F(KeyValueStoreTest, RefusesToStartFromARecordThatIsNotAWrite) {
+  for (const std::string_view record : {"1:a,", "200 1 get a"})
+    EXPECT_THROW(after(store_, agent::Start{{}, 1, agent::Recovered{{}, {&record, 1}}}),
+                 std::runtime_error);
+}
+
 }  // namespace
 }  // namespace ovid::agents

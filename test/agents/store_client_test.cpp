@@ -78,5 +78,18 @@ TEST_F(StoreClientTest, WhatIsNoRequestIsAnsweredAtOnce) {
             Done{"send route 1: unknown: quit; there are put, get, delete, list and cas"});
 }
 
+TEST_F(StoreClientTest, StaysWithTheServerThatAnswered) {
+  const auto server_asked = [this](const agent::Event& event) {
+    agent::Recorder done;
+    client_.step(event, done);
+    return std::get<agent::OneOf>(std::get<agent::Send>(done.take().rbegin()[1]).to).turn;
+  };
+  begin();
+  EXPECT_EQ(server_asked(requested("put a 1")), 0U);
+  EXPECT_EQ(server_asked(agent::Timer{{1}}), 1U);
+  after(client_, answered("1000002 ok"));
+  EXPECT_EQ(server_asked(requested("put a 2")), 1U);
+}
+
 }  // namespace
 }  // namespace ovid::agents

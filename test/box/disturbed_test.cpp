@@ -58,5 +58,22 @@ TEST_F(DisturbedTest, DelaysEachMessageByItself) {
   EXPECT_EQ(after(agent, agent::Timer{{2147483648}}), Lines{});
 }
 
+TEST_F(DisturbedTest, ADelayedMessageEndsWithItsSession) {
+  class ToNode1 final : public agent::Agent {
+    void step(const agent::Event& event, agent::Effects& effects) override {
+      if (std::holds_alternative<agent::Line>(event))
+        effects.send(agent::Address(base::NodeId{1}), "x");
+    }
+  };
+  Disturbed agent(std::make_unique<ToNode1>(), {.delay_min = 1ms, .delay_max = 5ms}, random_);
+  after(agent, agent::PeerUp{{1}});
+  after(agent, agent::Line{{1}, "a"});
+  after(agent, agent::PeerDown{{1}});
+  after(agent, agent::PeerUp{{1}});
+  after(agent, agent::Line{{1}, "b"});
+  EXPECT_EQ(after(agent, agent::Timer{{2147483648}}).size(), 0U);
+  EXPECT_EQ(after(agent, agent::Timer{{2147483649}}).size(), 1U);
+}
+
 }  // namespace
 }  // namespace ovid::box

@@ -5,3 +5,5 @@ foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'startup_tes
     env: {'OVID': ovid.full_path(), 'OVID_HELD_SYNC': held_sync.full_path()},
     depends: [ovid, held_sync], suite: 'system', timeout: 300)
 endforeach
+test('operations simulation long', python, args: ['-B', files('simulation_test.py')],
+  env: {'OVID': ovid.full_path(), 'OVID_LONG': '1'}, depends: ovid, suite: 'long', timeout: 1800)

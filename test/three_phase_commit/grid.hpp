@@ -155,6 +155,16 @@ class Grid {
     agent::Recorder done;
     at(id).process->step(event, done);
     std::vector<agent::Effect> effects = done.take();
+    std::size_t to_itself = 0;
+    for (const agent::Effect& each : effects) {
+      const auto* send = std::get_if<agent::Send>(&each);
+      if (send && send->to == agent::Destination(agent::Address(node_id(id))))
+        to_itself += send->contents.size();
+      const auto* checkpoint = std::get_if<agent::Checkpoint>(&each);
+      if (to_itself > agent::kLocalBytesMax ||
+          (checkpoint && checkpoint->value.size() > agent::kValueBytesMax))
+        throw std::length_error("the process exceeds a limit of its node");
+    }
     for (const agent::Effect& each : effects)
       if (const auto* crash = std::get_if<agent::CrashNode>(&each)) {
         if (crash->how == agent::Crash::AtOnce) return kill(id);

@@ -1,0 +1,45 @@
+"""What `ovid sim FILE` exercises and reports. OVID_LONG=1 runs the full campaign."""
+import os
+import re
+import subprocess
+import tempfile
+import unittest
+
+from cluster import OVID, ROOT
+
+
+def simulate(example, *options):
+    with tempfile.TemporaryDirectory() as directory:
+        return subprocess.run([OVID, "sim", ROOT / "examples" / example, *options], text=True,
+                              capture_output=True, env={**os.environ, "TMPDIR": directory})
+
+
+class Simulation(unittest.TestCase):
+    def test_the_replicated_store_holds_and_reaches_every_rare_state(self):
+        seeds = 10_000 if os.environ.get("OVID_LONG") else 200
+        result = simulate("kvs_paxos.json", "--seeds", f"1..{seeds}", "--coverage")
+        self.assertEqual(result.returncode, 0, result.stdout)
+        counts = {name: int(count)
+                  for count, name in re.findall(r"^ +(\d+)  (.+)$", result.stdout, re.MULTILINE)}
+        self.assertLessEqual({"answered while catching up", "log truncated"}, set(counts))
+        self.assertEqual([name for name, count in counts.items() if count == 0], [])
+        self.assertGreater(int(re.search(r"(\d+) operations", result.stdout)[1]), 50 * seeds)
+        self.assertIn("checked: linearizability", result.stdout)
+        self.assertNotIn("not checked", result.stdout)
+
+    def test_states_that_are_never_reached_are_listed(self):
+        result = simulate("kvs_paxos.json", "--seeds", "1", "--faults", "none", "--coverage")
+        self.assertIn(" 0  replica with lost data excluded", result.stdout)
+
+    def test_agents_without_invariants_are_named(self):
+        result = simulate("counter.json", "--seeds", "1")
+        self.assertRegex(result.stdout, r"not checked: .*counter \d+")
+
+    def test_a_wipe_by_name_also_hits_data_that_is_not_replicated(self):
+        result = simulate("kvs.json", "--seeds", "1..20", "--faults", "disk_wipe")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("not linearizable", result.stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
