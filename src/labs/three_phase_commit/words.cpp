@@ -59,19 +59,6 @@ std::string text_of(const Decision& decision) {
                      text_of(decision.id), text_of(decision.request));
 }
 
-std::string_view Words::word() {
-  const auto [first, rest] = base::halves_of(left_, ' ');
-  left_ = rest;
-  if (first.empty()) fail();
-  return first;
-}
-
-std::uint64_t Words::number_in(std::string_view text) {
-  const auto number = base::numbers::whole<std::uint64_t>(text);
-  if (!number) fail();
-  return number.value_or(0);
-}
-
 base::NodeId Words::process_in(std::string_view text) {
   const std::uint64_t id = number_in(text);
   if (id >= base::kNodesMax) fail();
@@ -83,14 +70,10 @@ Term Words::term_in(std::string_view text) {
   return {number_in(number), process_in(coordinator)};
 }
 
-std::uint64_t Words::number() {
-  return number_in(word());
-}
-
 Processes Words::processes_in(std::string_view text) {
   Processes all;
   if (text == kNobody) return all;
-  while (good_ && !text.empty()) {
+  while (ok() && !text.empty()) {
     const auto [first, rest] = base::halves_of(text, ',');
     all.insert(process_in(first));
     text = rest;

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/fields.hpp"
 #include "labs/three_phase_commit/transaction.hpp"
 
 namespace ovid::three_phase_commit {
@@ -23,13 +24,10 @@ std::string text_of(const Decision& decision);        ///< `commit 7@3:0 1.2.5`
 
 /// Reads such a text from its beginning. What does not fit is an error that stays; what is read
 /// then is of no use.
-class Words {
+class Words : public base::FieldReader {
  public:
-  /// The text is borrowed.
-  explicit Words(std::string_view text) : left_(text) {}
+  using FieldReader::FieldReader;
 
-  std::string_view word();
-  std::uint64_t number();
   Processes processes();
   Group group();
   Term term();
@@ -49,19 +47,10 @@ class Words {
     return {};
   }
 
-  bool more() const { return good_ && !left_.empty(); }
-  /// Everything has been read, and was right.
-  bool complete() const { return good_ && left_.empty(); }
-  void fail() { good_ = false; }
-
  private:
-  std::uint64_t number_in(std::string_view text);
   base::NodeId process_in(std::string_view text);
   Processes processes_in(std::string_view text);
   Term term_in(std::string_view text);
-
-  std::string_view left_;
-  bool good_ = true;
 };
 
 }  // namespace ovid::three_phase_commit

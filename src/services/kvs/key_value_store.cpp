@@ -10,9 +10,10 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
+#include "core/base/fields.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
-#include "services/kvs/fields.hpp"
+#include "services/replication/client_request.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -21,22 +22,6 @@ namespace {
 /// reads of large values would otherwise exceed what a node queues for its own agents.
 constexpr std::size_t kReplyBurstBytes = std::size_t{256} << 10;
 constexpr std::size_t kReplyBytesMax = agent::kContentsBytesMax - 32;  // without port and number
-
-/// "<client> <number> <request>"
-struct Asked {
-  std::uint16_t client = 0;
-  std::uint64_t number = 0;
-  std::string_view request;
-};
-
-std::optional<Asked> read_message(std::string_view message) {
-  const auto [who, rest] = base::first_word(message);
-  const auto [count, request] = base::first_word(rest);
-  const auto client = base::numbers::whole<std::uint16_t>(who);
-  const auto number = base::numbers::whole<std::uint64_t>(count);
-  if (!client || !number) return std::nullopt;
-  return Asked{*client, *number, request};
-}
 
 }  // namespace
 
@@ -66,8 +51,8 @@ void KeyValueStore::serve_lines(std::string_view lines, agent::Effects& effects)
 void KeyValueStore::start(const agent::Start& start) {
   if (start.recovered->checkpoint) restore(*start.recovered->checkpoint);
   for (const std::string_view message : start.recovered->appended) {
-    const auto asked = read_message(message);
-    const StoreRequest request = asked ? read_store_request(asked->request) : StoreRequest();
+    const auto asked = paxos::read_request(message);
+    const StoreRequest request = asked ? read_store_request(asked->text) : StoreRequest();
     if (!request.writes())
       throw std::runtime_error("the store holds a record that kvs did not write");
     done_[asked->client] = {asked->number, write(request)};
@@ -76,7 +61,7 @@ void KeyValueStore::start(const agent::Start& start) {
 }
 
 std::size_t KeyValueStore::serve(std::string_view message, agent::Effects& effects) {
-  const auto asked = read_message(message);
+  const auto asked = paxos::read_request(message);
   if (!asked) {
     effects.note(base::Severity::Warning, "malformed client request");
     return 0;
@@ -94,7 +79,7 @@ std::size_t KeyValueStore::serve(std::string_view message, agent::Effects& effec
     effects.count_state("duplicate write suppressed");
     return asked->number == last->second.number ? answer(last->second.answer) : 0;
   }
-  const StoreRequest request = read_store_request(asked->request);
+  const StoreRequest request = read_store_request(asked->text);
   if (!request.writes()) return answer(read(request));
   // Also if nothing changes: the answer must stay the same when the request comes again.
   effects.append(message);
@@ -150,35 +135,27 @@ std::string KeyValueStore::list(std::string_view prefix) const {
 }
 
 std::string KeyValueStore::checkpoint() const {
-  std::string all;
-  all.reserve(bytes_);
-  add_field(all, std::to_string(values_.size()));
-  for (const auto& [key, value] : values_) {
-    add_field(all, key);
-    add_field(all, value);
-  }
-  for (const auto& [client, done] : done_) {
-    add_field(all, std::to_string(client));
-    add_field(all, std::to_string(done.number));
-    add_field(all, done.answer);
-  }
-  return all;
+  base::FieldWriter all(',');
+  all.string(std::to_string(values_.size()));
+  for (const auto& [key, value] : values_) all.string(key).string(value);
+  for (const auto& [client, done] : done_)
+    all.string(std::to_string(client)).string(std::to_string(done.number)).string(done.answer);
+  return all.take() + ',';
 }
 
 void KeyValueStore::restore(std::string_view checkpoint) {
-  Fields fields(checkpoint);
-  for (std::uint64_t left = fields.next_number(); left > 0; --left) {
-    const std::string_view key = fields.next();
-    const std::string_view value = fields.next();
+  base::FieldReader from(checkpoint, ',');
+  for (std::uint64_t left = from.number_in(from.string()); left > 0 && from.ok(); --left) {
+    const std::string_view key = from.string();
+    const std::string_view value = from.string();
     values_.emplace_hint(values_.end(), key, value);
     bytes_ += kEntryBytes + key.size() + value.size();
   }
-  while (fields.more()) {
-    const auto client =
-        static_cast<std::uint16_t>(fields.next_number(std::numeric_limits<std::uint16_t>::max()));
-    const std::uint64_t number = fields.next_number();
-    done_[client] = {number, std::string(fields.next())};
+  while (from.more()) {
+    Done& done = done_[from.number_in<std::uint16_t>(from.string())];
+    done = {from.number_in(from.string()), std::string(from.string())};
   }
+  if (!from.ok()) throw std::runtime_error("the store holds a checkpoint that kvs did not write");
 }
 
 }  // namespace ovid::agents

@@ -1,5 +1,4 @@
 services_kvs_files = files(
-  'fields.cpp',
   'key_value_store.cpp',
   'store_client.cpp',
   'store_history.cpp',

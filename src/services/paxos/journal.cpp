@@ -13,9 +13,9 @@ namespace {
 std::string accept_record(const PValue& accepted) {
   return FieldWriter()
       .word("accept")
-      .ballot(accepted.ballot)
+      .word(text_of(accepted.ballot))
       .number(accepted.slot)
-      .command(accepted.command)
+      .string(accepted.command)
       .take();
 }
 
@@ -65,7 +65,7 @@ void Journal::add(std::string_view record) {
 }
 
 void Journal::promise() {
-  add(FieldWriter().word("promise").ballot(acceptor_.promised()).take());
+  add(FieldWriter().word("promise").word(text_of(acceptor_.promised())).take());
 }
 
 void Journal::accept(const PValue& accepted) {
@@ -77,19 +77,19 @@ void Journal::decide(const Decision& decision) {
   if (acceptor_.has(decision.slot, decision.command))
     record.word("chosen").number(decision.slot);
   else
-    record.word("decide").number(decision.slot).command(decision.command);
+    record.word("decide").number(decision.slot).string(decision.command);
   add(record.take());
 }
 
 void Journal::set_roster(std::string roster) {
   roster_ = std::move(roster);
-  add(FieldWriter().word("roster").command(roster_).take());
+  add(FieldWriter().word("roster").string(roster_).take());
 }
 
 std::string Journal::state() const {
   std::string state = FieldWriter()
                           .word("promise")
-                          .ballot(acceptor_.promised())
+                          .word(text_of(acceptor_.promised()))
                           .word("from")
                           .number(learner_.first())
                           .take();

@@ -1,6 +1,5 @@
 services_paxos_files = files(
   'acceptor.cpp',
-  'fields.cpp',
   'journal.cpp',
   'leader.cpp',
   'learner.cpp',

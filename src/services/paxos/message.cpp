@@ -7,7 +7,7 @@ namespace ovid::paxos {
 namespace {
 
 void write(FieldWriter& to, const PValue& pvalue) {
-  to.ballot(pvalue.ballot).number(pvalue.slot).command(pvalue.command);
+  to.word(text_of(pvalue.ballot)).number(pvalue.slot).string(pvalue.command);
 }
 
 PValue read_pvalue(FieldReader& from) {
@@ -67,29 +67,31 @@ std::optional<Message> read_content(FieldReader& from) {
 std::string encode(const Letter& letter) {
   FieldWriter to;
   to.number(letter.from.value);
-  std::visit(
-      base::Match{
-          [&](const P1a& m) { to.word("p1a").ballot(m.ballot).number(m.first); },
-          [&](const P1b& m) {
-            to.word("p1b").ballot(m.ballot).ballot(m.promised).number(m.next);
-            for (const PValue& each : m.accepted) write(to, each);
-          },
-          [&](const P2a& m) { write(to.word("p2a"), m.proposal); },
-          [&](const P2b& m) { to.word("p2b").ballot(m.ballot).ballot(m.promised).number(m.slot); },
-          [&](const Decision& m) { to.word("decision").number(m.slot).command(m.command); },
-          [&](const Ask& m) { to.word("ask").number(m.first).number(m.round); },
-          [&](const Told& m) {
-            to.word("told").number(m.round).number(m.end);
-            for (const Decision& each : m.decisions) to.number(each.slot).command(each.command);
-          },
-          [&](const Request& m) { to.word("request").command(m.command); },
-          [&](const Heartbeat& m) {
-            to.word("heartbeat").ballot(m.ballot).number(m.end).number(m.kept);
-          },
-          [&](const Kept& m) { to.word("kept").number(m.next); },
-          [&](const LeaveOut& m) { to.word("leave-out").number(m.slot); },
-      },
-      letter.message);
+  std::visit(base::Match{
+                 [&](const P1a& m) { to.word("p1a").word(text_of(m.ballot)).number(m.first); },
+                 [&](const P1b& m) {
+                   to.word("p1b").word(text_of(m.ballot)).word(text_of(m.promised)).number(m.next);
+                   for (const PValue& each : m.accepted) write(to, each);
+                 },
+                 [&](const P2a& m) { write(to.word("p2a"), m.proposal); },
+                 [&](const P2b& m) {
+                   to.word("p2b").word(text_of(m.ballot)).word(text_of(m.promised)).number(m.slot);
+                 },
+                 [&](const Decision& m) { to.word("decision").number(m.slot).string(m.command); },
+                 [&](const Ask& m) { to.word("ask").number(m.first).number(m.round); },
+                 [&](const Told& m) {
+                   to.word("told").number(m.round).number(m.end);
+                   for (const Decision& each : m.decisions)
+                     to.number(each.slot).string(each.command);
+                 },
+                 [&](const Request& m) { to.word("request").string(m.command); },
+                 [&](const Heartbeat& m) {
+                   to.word("heartbeat").word(text_of(m.ballot)).number(m.end).number(m.kept);
+                 },
+                 [&](const Kept& m) { to.word("kept").number(m.next); },
+                 [&](const LeaveOut& m) { to.word("leave-out").number(m.slot); },
+             },
+             letter.message);
   return to.take();
 }
 

@@ -23,13 +23,13 @@ std::string text_of(const ClientRequest& request) {
 }
 
 Command command_of(std::string_view message) {
-  return FieldWriter().command(Command(message)).take() + ' ';
+  return FieldWriter().string(message).take() + ' ';
 }
 
 std::vector<ClientRequest> requests_of(const Command& command) {
   std::vector<ClientRequest> requests;
   for (FieldReader from(command); from.more();)
-    if (auto request = read_request(from.command())) requests.push_back(std::move(*request));
+    if (auto request = read_request(from.string())) requests.push_back(std::move(*request));
   return requests;
 }
 

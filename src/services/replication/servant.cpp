@@ -48,7 +48,8 @@ std::string Servant::next_message(agent::Effects& effects) {
       return text_of(ClientRequest{each.request.client});
     }
     if (!clients.insert(each.request.client).second) break;
-    const std::string line = number == 0 ? text_of({each.request.client}) : text_of(each.request);
+    const std::string line =
+        number == 0 ? text_of(ClientRequest{each.request.client}) : text_of(each.request);
     if (!message.empty() && message.size() + line.size() >= batch_bytes_) {
       effects.count_state("batch full");
       break;
