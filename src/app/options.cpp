@@ -142,7 +142,7 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
   return {
       command("sim",
               {"[FILE] [options]", "run grids in the deterministic simulator",
-               "--seeds --seconds --nodes --faults --record --trace",
+               "--seeds --seconds --nodes --faults --record --trace --coverage",
                "examples/kvs.json --seeds 1..20"},
               declare_sim, sim_options),
       command("replay",

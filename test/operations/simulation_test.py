@@ -35,6 +35,13 @@ class Simulation(unittest.TestCase):
         result = simulate("counter.json", "--seeds", "1")
         self.assertRegex(result.stdout, r"not checked: .*counter \d+")
 
+    def test_the_chatroom_is_silent_unless_it_is_asked_for(self):
+        for options, expected in [((), False), (("--broadcasts-per-s", "5"), True)]:
+            with tempfile.NamedTemporaryFile() as recording:
+                simulate("kvs.json", "--seeds", "1", "--record", recording.name, *options)
+                shown = subprocess.check_output([OVID, "show", recording.name], text=True)
+                self.assertEqual("broadcast" in shown or "chatroom" in shown, expected)
+
     def test_a_wipe_by_name_also_hits_data_that_is_not_replicated(self):
         result = simulate("kvs.json", "--seeds", "1..20", "--faults", "disk_wipe")
         self.assertEqual(result.returncode, 1)

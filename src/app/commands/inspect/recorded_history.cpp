@@ -61,7 +61,9 @@ class Notes {
     if (note.text.size() > record::kTextBytesMax)
       refuse(
           fmt::format("a request exceeds the recording limit of {} bytes", record::kTextBytesMax));
-    const auto store = stores_.find({*id});
+    // The simulator clones a sole client under ids that are not in the file.
+    const bool is_clone = stores_.size() == 1 && !grid_->agents.contains({*id});
+    const auto store = is_clone ? stores_.begin() : stores_.find({*id});
     if (grid_ && store == stores_.end()) return;
     if (seen_.insert(*id).second) history.restarted(*id);
     history.add(*id, grid_ ? std::to_string(store->second.value) : "", note.text, at);

@@ -21,6 +21,7 @@
 #include "app/os/resources.hpp"
 #include "app/runtime/configuration_file.hpp"
 #include "core/base/numbers.hpp"
+#include "core/base/shown.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
 #include "services/agents/echo.hpp"
@@ -179,7 +180,8 @@ int run_range(const SimOptions& options) {
     campaign.only_faults = sim::shrink(campaign, *runs.failed);
     SimRecording recording = recording_of(options, campaign, *runs.failed);
     campaign.record = recording.output();
-    print_result(sim::report(campaign, *runs.failed, options.command) + recording.tell());
+    print_result(base::printable_lines(sim::report(campaign, *runs.failed, options.command)) +
+                 recording.tell());
     return 1;
   }
   if (runs.faults == 0 && faults_expected(options.campaign)) return no_fault(options);
@@ -207,7 +209,7 @@ int run_range(const SimOptions& options) {
 }
 
 void print_line(const std::string& line) {
-  print_result(line + "\n");
+  print_result(base::printable_lines(line) + "\n");
 }
 
 /// The trace goes to standard output alone, so that it can be compared.
