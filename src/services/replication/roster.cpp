@@ -131,10 +131,11 @@ void Roster::report_loss(agent::Effects& effects) const {
   effects.count_state("replica with lost data excluded");
   effects.note(
       base::Severity::Error,
-      fmt::format("replica {} has lost its data and will neither vote nor answer. Restart it with "
-                  "its original data directory (--data DIR). If that is gone, the group serves "
-                  "while a majority is intact; copy its contents to a new group (docs/paxos.md)",
-                  self_.value));
+      fmt::format(
+          "replica {} has lost its data and will neither vote nor answer. Restart it with "
+          "its original data directory (--data DIR). If that is gone, the group serves "
+          "while a majority is intact; copy its contents to a new group (docs/replication.md)",
+          self_.value));
 }
 
 }  // namespace ovid::paxos
