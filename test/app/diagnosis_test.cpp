@@ -97,7 +97,7 @@ TEST(Diagnosis, NamesAMissingNodeThatListensElsewhere) {
   RunningNode strayed = running(1);
   strayed.mesh.base_port = 4000;
   all.elsewhere = {strayed};
-  expect_one(all, "not_running", {1}, "process 101 is running as node 1 on 127.0.0.1:4001");
+  expect_one(all, "not_running", {1}, "Process 101 is running as node 1 on 127.0.0.1:4001");
   expect_one(all, "not_running", {1}, "(kill 101) and restart it: ovid node 1 3 10001");
 }
 
