@@ -1,8 +1,6 @@
 #pragma once
 // What the measurements of bare libzmq need beyond net/zmq.hpp.
 
-#include <string>
-
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
@@ -10,13 +8,9 @@
 
 namespace ovid::bench {
 
-inline std::string endpoint_at(int port) {
-  return fmt::format("tcp://127.0.0.1:{}", port);
-}
-
 inline zmq::socket_t dealer_to(zmq::context_t& context, int port) {
   zmq::socket_t dealer(context, zmq::socket_type::dealer);
-  dealer.connect(endpoint_at(port));
+  dealer.connect(fmt::format("tcp://127.0.0.1:{}", port));
   return dealer;
 }
 

@@ -2,6 +2,8 @@
 
 #include <chrono>
 
+#include "drivers/net/now.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -13,20 +15,16 @@ constexpr base::Duration kWallEvery = 1s;
 constexpr base::Duration kTogether = 5us;
 constexpr int kTriesMax = 10;
 
-base::Time steady() {
-  return base::Time(std::chrono::steady_clock::now().time_since_epoch());
-}
-
 }  // namespace
 
 observe::Moment Clocks::operator()() {
-  const base::Time now = steady();
+  const base::Time now = net::now();
   if (read_at_ == base::Time::min() || now - read_at_ >= kWallEvery) {
     int tries = 0;
     do {
-      read_at_ = steady();
+      read_at_ = net::now();
       wall_ = std::chrono::system_clock::now();
-    } while (steady() - read_at_ > kTogether && ++tries < kTriesMax);
+    } while (net::now() - read_at_ > kTogether && ++tries < kTriesMax);
   }
   return {now, wall_ + (now - read_at_)};
 }

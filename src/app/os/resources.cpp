@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "core/base/cannot_start.hpp"
+#include "drivers/disk/descriptor.hpp"
 #include "drivers/net/descriptors.hpp"
 
 namespace ovid::app {
@@ -67,19 +68,15 @@ void allow_descriptors(int nodes) {
 
 /// Does what libzmq will do: two epoll descriptors at once, each with something to watch.
 void try_epoll() {
-  std::array<int, 4> descriptors{};
-  std::generate(descriptors.begin(), descriptors.end(), [i = 0]() mutable {
-    return i++ % 2 == 0 ? epoll_create1(EPOLL_CLOEXEC) : eventfd(0, EFD_CLOEXEC);
-  });
-  int error = 0;
-  epoll_event event{};
-  for (std::size_t i = 0; i < descriptors.size() && error == 0; i += 2)
-    if (descriptors[i] < 0 || descriptors[i + 1] < 0 ||
-        epoll_ctl(descriptors[i], EPOLL_CTL_ADD, descriptors[i + 1], &event) != 0)
-      error = errno;
-  for (const int each : descriptors)
-    if (each >= 0) close(each);
-  if (error != 0) throw base::CannotStart(fmt::format("epoll: {}", std::strerror(error)));
+  std::array<std::array<disk::Descriptor, 2>, 2> pairs;
+  for (auto& [epoll, watched] : pairs) {
+    epoll = disk::Descriptor(epoll_create1(EPOLL_CLOEXEC));
+    watched = disk::Descriptor(eventfd(0, EFD_CLOEXEC));
+    epoll_event event{};
+    if (!epoll || !watched ||
+        epoll_ctl(epoll.number(), EPOLL_CTL_ADD, watched.number(), &event) != 0)
+      throw base::CannotStart(fmt::format("epoll: {}", std::strerror(errno)));
+  }
 }
 
 /// Starts all at once, so that they exist at the same time.
@@ -150,10 +147,9 @@ void open_standard_streams() {
 void log_into(const std::string& path) {
   std::error_code ignored;  // then open tells why
   std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
-  const int file = open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
-  if (file < 0 || dup2(file, STDERR_FILENO) < 0)
+  const disk::Descriptor file(open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644));
+  if (!file || dup2(file.number(), STDERR_FILENO) < 0)
     throw base::CannotStart(fmt::format("{}: {}", path, std::strerror(errno)));
-  close(file);
 }
 
 void claim_resources(int nodes) {

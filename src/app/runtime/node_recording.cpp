@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "drivers/net/now.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -16,10 +18,6 @@ constexpr int kMeasuredOneIn = 16;
 constexpr base::Duration kMaking = std::chrono::nanoseconds(200);
 /// More than that is no work, but another process that had the processor.
 constexpr base::Duration kTookMax = std::chrono::microseconds(20);
-
-base::Time now() {
-  return base::Time(std::chrono::steady_clock::now().time_since_epoch());
-}
 
 disk::Recording make(const NodeRecording::Options& options, base::NodeId self) {
   return options.file.empty()
@@ -59,7 +57,7 @@ void NodeRecording::take(const observe::Stamp& stamp, const observe::Event& even
 
 void NodeRecording::keep_to_budget(const observe::Stamp& stamp) {
   if (++taken_ % kMeasuredOneIn != 0) return;
-  budget_.spend(std::min(now() - stamp.at + kMaking, kTookMax) * kMeasuredOneIn);
+  budget_.spend(std::min(net::now() - stamp.at + kMaking, kTookMax) * kMeasuredOneIn);
   if (budget_.allows(stamp.at) || without_texts_) return;
   without_texts_ = true;
   tape_->append(encoder_.encode_left_out(stamp, "line_read, replied, text_of_record"));
@@ -76,9 +74,9 @@ void NodeRecording::read(const node::Input& input) {
 
 bool NodeRecording::begin_segment(const observe::Stamp& first) {
   try {
-    const base::Time began = now();
+    const base::Time began = net::now();
     tape_->begin_segment(encoder_.begin_segment(disk::Tape::kSegmentBytes, first));
-    budget_.spend(std::min(now() - began, observe::Budget::kSavedMax));
+    budget_.spend(std::min(net::now() - began, observe::Budget::kSavedMax));
     return true;
   } catch (const std::system_error& error) {
     tape_->append_last(encoder_.encode_closed());

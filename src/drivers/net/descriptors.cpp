@@ -8,9 +8,9 @@
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "core/base/numbers.hpp"
+#include "drivers/disk/descriptor.hpp"
 
 namespace ovid::net {
 namespace {
@@ -51,12 +51,8 @@ int connections_for_clients(int peers) {
 }
 
 bool out_of_descriptors() {
-  const int one = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (one >= 0) {
-    close(one);
-    return false;
-  }
-  return errno == EMFILE || errno == ENFILE;
+  const disk::Descriptor spare(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  return !spare && (errno == EMFILE || errno == ENFILE);
 }
 
 }  // namespace ovid::net
