@@ -14,7 +14,7 @@ cpp = meson.get_compiler('cpp')
 if (cpp.get_id() == 'gcc' and cpp.version() == '12.2.0' and host_machine.cpu_family() == 'x86_64'
     and get_option('optimization') == '2' and get_option('b_sanitize') == 'none'
     and get_option('cpp_args').length() == 0)
-  add_project_arguments('-Werror', language: 'cpp')
+  add_project_arguments('--warn-error', language: 'cpp')  # Meson warns about the spelling -Werror
 endif
 
 add_project_arguments(
