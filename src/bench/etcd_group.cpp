@@ -216,7 +216,7 @@ std::vector<std::string> command(const std::string& program, const std::string& 
 }  // namespace
 
 std::string why_no_etcd(const std::string& program) {
-  return program.empty() ? "there is no etcd in PATH (Debian: the package etcd-server)" : "";
+  return program.empty() ? "etcd not found in PATH (Debian package etcd-server)" : "";
 }
 
 Commits commits_of_etcd(const std::string& program, const std::string& folder,

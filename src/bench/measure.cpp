@@ -212,7 +212,7 @@ void measure(const Choice& choice, Table& table) {
   const bool broadcasts =
       choice.figures.contains(Figure::One) || choice.figures.contains(Figure::All);
   if (broadcasts && choice.nats.empty() && !table.empty())
-    table.skip(kNats, "there is no nats-server in PATH (Debian: the package nats-server)");
+    table.skip(kNats, "nats-server not found in PATH (Debian package nats-server)");
 }
 
 }  // namespace ovid::bench

@@ -274,8 +274,9 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
     last.push_back(line);
     if (last.size() > kLastEvents) last.pop_front();
   });
-  std::string text = fmt::format("seed {} breaks a promise: {}\n  faults needed, {} of {}:\n", seed,
-                                 verdict.violation.value_or("?"), faults.size(), schedule.size());
+  std::string text =
+      fmt::format("seed {} violates an invariant: {}\n  faults needed, {} of {}:\n", seed,
+                  verdict.violation.value_or("?"), faults.size(), schedule.size());
   for (const std::size_t index : faults)
     text += fmt::format(
         "    {}: {}{}\n", index, text_of(schedule[index]),

@@ -72,7 +72,7 @@ void Witness::killed_inside_turn(Host& host, const Unfinished& unfinished) {
 }
 
 void Witness::disk_failed(Host& host, const std::string& why) {
-  if (trace_) tell(fmt::format("node {} ends because of its disk: {}", host.id().value, why));
+  if (trace_) tell(fmt::format("node {} exits on a disk failure: {}", host.id().value, why));
 }
 
 void Witness::reply(Host& host, const base::Rope& text) {

@@ -89,7 +89,7 @@ class Creature final : public agent::Agent {
     std::uint64_t number = 0;
     const char* end = text.data() + text.size();
     if (std::from_chars(text.data(), end, number).ptr != end)
-      throw std::runtime_error("recovered what it did not keep");
+      throw std::runtime_error("recovered a value that it did not store");
     return number;
   }
 
@@ -147,7 +147,7 @@ class Creature final : public agent::Agent {
   }
 
   void timer(const agent::Timer& e, agent::Effects& effects) {
-    if (e.id == kNever) throw std::runtime_error("a timer fires that was cancelled");
+    if (e.id == kNever) throw std::runtime_error("a cancelled timer fired");
     if (resting_) return;
     act(effects);
     if (e.id == kPace) effects.timer(kPace, 0ns, options_.pace_max);

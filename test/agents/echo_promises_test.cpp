@@ -73,7 +73,7 @@ TEST_F(TheEchosPromises, AreBrokenByANumberTwice) {
 }
 
 TEST_F(TheEchosPromises, AreBrokenByANumberThatANodeWouldGiveAgainAfterACrash) {
-  EXPECT_EQ(line({reply("43 hello\n")}), "gives the number 43 and keeps only that 42 were given");
+  EXPECT_EQ(line({reply("43 hello\n")}), "issues number 43 but persisted a count of only 42");
 }
 
 TEST_F(TheEchosPromises, AreBrokenByACheckpointThatForgetsNumbers) {
@@ -83,7 +83,7 @@ TEST_F(TheEchosPromises, AreBrokenByACheckpointThatForgetsNumbers) {
 }
 
 TEST_F(TheEchosPromises, AreBrokenByACheckpointThatIsNoNumber) {
-  EXPECT_EQ(step(agent::Timer{{1}}, {agent::Checkpoint{"many"}}), "a checkpoint is no number");
+  EXPECT_EQ(step(agent::Timer{{1}}, {agent::Checkpoint{"many"}}), "a checkpoint is not a number");
 }
 
 TEST_F(TheEchosPromises, AreBrokenByAnotherText) {
@@ -91,12 +91,12 @@ TEST_F(TheEchosPromises, AreBrokenByAnotherText) {
 }
 
 TEST_F(TheEchosPromises, AreBrokenByAMissingAnswer) {
-  EXPECT_EQ(line({agent::Append{"1"}}), "does not do: reply 7: 43 hello ");
+  EXPECT_EQ(line({agent::Append{"1"}}), "missing effect: reply 7: 43 hello ");
 }
 
 TEST_F(TheEchosPromises, AreBrokenByAnAnswerThatNobodyAskedFor) {
   EXPECT_EQ(step(agent::Timer{{1}}, {agent::Append{"1"}, reply("43 hello\n")}),
-            "does what nobody asked for: reply 7: 43 hello ");
+            "unexpected effect: reply 7: 43 hello ");
 }
 
 TEST_F(TheEchosPromises, AreBrokenByASecondAnswer) {

@@ -141,7 +141,7 @@ AgentKind store() {
   return kind;
 }
 
-constexpr const char* kVerdict = "the answers to clients are not linearizable";
+constexpr const char* kVerdict = "the client history is not linearizable";
 
 TEST(BoxSimulation, TheStoreIsLinearizableUnderAllFaults) {
   EXPECT_EQ(first_broken(store<agents::KeyValueStore>(), 300), std::nullopt);

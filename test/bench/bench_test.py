@@ -140,8 +140,8 @@ class BenchTest(unittest.TestCase):
     def test_nats_core_is_skipped_by_name_where_there_is_no_server(self) -> None:
         arguments = ("one", *SMALL, "--nodes", "2")
         done = self.bench(*arguments, path="/none")
-        self.assertEqual(done.stdout.splitlines()[-1], "skipped: NATS core: there is no nats-server "
-                         "in PATH (Debian: the package nats-server)")
+        self.assertEqual(done.stdout.splitlines()[-1], "skipped: NATS core: nats-server not found "
+                         "in PATH (Debian package nats-server)")
         self.assertNotIn("NATS", "".join(done.stdout.splitlines()[:-1]))
         self.assertNotIn("NATS", self.bench(*arguments, "--json", path="/none").stdout)
 

@@ -53,28 +53,26 @@ TEST(Json, NumbersAreWholeIfTheyFit) {
 TEST(Json, AByteOrderMarkMayComeFirst) {
   EXPECT_EQ(json_of("\xef\xbb\xbf{\"a\": 1}").items.size(), 1u);
   EXPECT_EQ(mistake_in("\xef\xbb\xbf{a}"),
-            "f:1: a in column 2 is not JSON; right would be a key in quotes, or }");
+            "f:1: a in column 2 is not JSON; expected a key in quotes, or }");
 }
 
 TEST(Json, TheFirstMistakeIsNamedWithItsPlace) {
-  EXPECT_EQ(mistake_in(""), "f:1: the file is empty; right would be a configuration");
+  EXPECT_EQ(mistake_in(""), "f:1: the file is empty; expected a configuration");
   EXPECT_EQ(mistake_in("{\"a\": 1,\n}"),
-            "f:2: } in column 1 is out of place; right would be no comma before it");
+            "f:2: } in column 1 is out of place; expected no comma before it");
   EXPECT_EQ(mistake_in("{\"a\": 1\n \"b\": 2}"),
-            "f:2: \"b\" in column 2 is out of place; right would be a comma or }");
+            "f:2: \"b\" in column 2 is out of place; expected a comma or }");
   EXPECT_EQ(mistake_in("{\"a\" 1}"),
-            "f:1: 1 in column 6 is out of place; right would be a : after the key");
-  EXPECT_EQ(mistake_in("{\n// x\n}"), "f:2: // in column 1 is not JSON; right would be no comment");
+            "f:1: 1 in column 6 is out of place; expected a : after the key");
+  EXPECT_EQ(mistake_in("{\n// x\n}"), "f:2: // in column 1 is not JSON; expected no comment");
   EXPECT_EQ(mistake_in("{\"a\": \"x\n}"),
-            "f:1: the text that begins in column 7 has no end; right would be a \" at its end, in "
-            "the same line");
+            "f:1: unterminated string in column 7; expected a closing \" on the same line");
   EXPECT_EQ(mistake_in("{\n\"a\": [1,\n2"),
-            "f:3: the file ends within the [ of line 2; right would be a comma or ]");
+            "f:3: the file ends within the [ of line 2; expected a comma or ]");
   EXPECT_EQ(mistake_in("{} {}"),
-            "f:1: { in column 4 is out of place; right would be the end of the file");
-  EXPECT_EQ(mistake_in(std::string("{\n\0}", 4)),
-            "f:2: there is a byte 0 in column 1; right would be a text in UTF-8");
-  EXPECT_NE(mistake_in("[\"\xff\"]").find("f:1: the text in column 2 has bytes"),
+            "f:1: { in column 4 is out of place; expected the end of the file");
+  EXPECT_EQ(mistake_in(std::string("{\n\0}", 4)), "f:2: NUL byte in column 1; expected UTF-8 text");
+  EXPECT_NE(mistake_in("[\"\xff\"]").find("f:1: the string in column 2 has bytes"),
             std::string::npos);
   EXPECT_NE(mistake_in("[1e999]").find("f:1: 1e999 in column 2 is not JSON"), std::string::npos);
 }
@@ -85,7 +83,7 @@ TEST(Json, DepthAndSizeAreBounded) {
     return std::string(count, '[') + std::string(count, ']');
   };
   EXPECT_EQ(mistake_in(nested(kJsonDepthMax)), "");
-  EXPECT_NE(mistake_in(nested(kJsonDepthMax + 1)).find("32 brackets"), std::string::npos);
+  EXPECT_NE(mistake_in(nested(kJsonDepthMax + 1)).find("32 levels"), std::string::npos);
   EXPECT_NE(mistake_in(nested(1'000'000)), "");
 }
 

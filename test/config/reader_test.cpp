@@ -68,22 +68,22 @@ TEST(Reader, OneVirtualIdStandsForSeveralAgentsInThreeSpellings) {
 
 TEST(Reader, RoutesLeadToPortsOfAgentsThatExist) {
   EXPECT_EQ(refused(with_routes("{\"5\":\n{\"21\": 1}}")),
-            "f:3: agent 10: routes.5: there is no agent 21; right would be 10, 20 or 30\n");
+            "f:3: agent 10: routes.5: unknown agent 21; expected 10, 20 or 30\n");
   EXPECT_EQ(refused(with_routes(R"({"5": {"20": 65536}, "6": {"20": -1}, "7": {"20": 1.5}})")),
-            "f:2: agent 10: routes.5.20: this is 65536; right would be a port, 0 to 65535\n"
-            "f:2: agent 10: routes.6.20: this is -1; right would be a port, 0 to 65535\n"
-            "f:2: agent 10: routes.7.20: this is 1.5; right would be a port, 0 to 65535\n");
+            "f:2: agent 10: routes.5.20: got 65536; expected a port, 0 to 65535\n"
+            "f:2: agent 10: routes.6.20: got -1; expected a port, 0 to 65535\n"
+            "f:2: agent 10: routes.7.20: got 1.5; expected a port, 0 to 65535\n");
   EXPECT_EQ(refused(with_routes(R"({"5": {"20": "1"}})")),
-            "f:2: agent 10: routes.5.20: this is \"1\"; right would be a port, 0 to 65535\n");
+            "f:2: agent 10: routes.5.20: got \"1\"; expected a port, 0 to 65535\n");
   EXPECT_EQ(refused(with_routes(R"({"05": {"20": 1}})")),
-            "f:2: agent 10: routes.05: this is no virtual id; right would be 0 to 65535, without "
+            "f:2: agent 10: routes.05: invalid virtual id; expected 0 to 65535, without "
             "leading zeros\n");
   EXPECT_EQ(refused(with_routes(R"({"5": 20})")),
-            "f:2: agent 10: routes.5: this is 20; right would be {\"<agent>\": <port>}, or a list "
+            "f:2: agent 10: routes.5: got 20; expected {\"<agent>\": <port>}, or a list "
             "of these\n");
   for (const char* nobody : {R"({"5": {}})", R"({"5": []})", R"({"5": [{"20": 1}, {}]})"})
     EXPECT_EQ(refused(with_routes(nobody)),
-              "f:2: agent 10: routes.5: this leads to nobody; right would be {\"<agent>\": "
+              "f:2: agent 10: routes.5: empty route; expected {\"<agent>\": "
               "<port>}\n");
 }
 
@@ -92,26 +92,23 @@ TEST(Reader, OfManyAgentsTheNearestAreNamed) {
   for (int id = 10; id < 100; id += 10)
     json += ", \"" + std::to_string(id) + R"(": {"type": "dummy", "box": "1.1.1.1:1"})";
   EXPECT_EQ(refused(json + "}"),
-            "f:1: agent 500: routes.1: there is no agent 52; right would be an agent of this file, "
+            "f:1: agent 500: routes.1: unknown agent 52; expected an agent of this file, "
             "such as 30, 40, 50, 60 or 70\n");
 }
 
 TEST(Reader, EveryOtherRepetitionNamesBothLines) {
   EXPECT_EQ(refused(with_routes("{\"5\": {\"20\": 1,\n\"20\": 2}}")),
-            "f:3: agent 10: routes.5.20: the same key is in line 2 already; right would be one of "
-            "the two\n");
+            "f:3: agent 10: routes.5.20: duplicate key (first on line 2); expected unique keys\n");
   EXPECT_EQ(refused(with_routes("{\"5\": {\"20\": 1},\n\"5\": {\"20\": 1}}")),
-            "f:3: agent 10: routes.5: port 1 of agent 20 is in line 2 already; right would be each "
+            "f:3: agent 10: routes.5: port 1 of agent 20 is already on line 2; expected each "
             "target once\n");
   EXPECT_EQ(refused(with_attrs("{\"name\": \"x\",\n\n\"name\": \"x\"}")),
-            "f:4: agent 10: attrs.name: the same key is in line 2 already; right would be one of "
-            "the two\n");
+            "f:4: agent 10: attrs.name: duplicate key (first on line 2); expected unique keys\n");
   EXPECT_EQ(refused(with_box("\"1.1.1.1:1\",\n\"type\": \"dummy\"")),
-            "f:3: agent 10: type: the same key is in line 1 already; right would be one of the "
-            "two\n");
+            "f:3: agent 10: type: duplicate key (first on line 1); expected unique keys\n");
   EXPECT_EQ(refused("{\"1\": {\"type\": \"dummy\", \"box\": \"1.1.1.1:1\"},\n"
                     "\"1\": {\"type\": \"dummy\", \"box\": \"1.1.1.1:1\"}}"),
-            "f:2: agent 1: it is in line 1 already; right would be an id of its own\n");
+            "f:2: agent 1: duplicate id (first on line 1); expected a unique id\n");
 }
 
 TEST(Reader, AgentsAreNamedByNumbers) {
@@ -122,15 +119,15 @@ TEST(Reader, AgentsAreNamedByNumbers) {
   accepted(named("65535"));
   for (const std::string wrong : {"65536", "-1", "01", "1 ", "alice"})
     EXPECT_EQ(refused(named(wrong)), "f:1: agent " + wrong +
-                                         ": this is no id of an agent; right would be 0 to 65535, "
+                                         ": invalid agent id; expected 0 to 65535, "
                                          "without leading zeros\n");
 }
 
 TEST(Reader, KeysAndTypesAreKnownAndComplete) {
   EXPECT_EQ(refused("{\"10\": {\n\"kind\": \"dummy\"}}"),
-            "f:1: agent 10: type: this is missing; right would be dummy, chat or caller\n"
-            "f:1: agent 10: box: this is missing; right would be \"127.0.0.1:5000\" or the like\n"
-            "f:2: agent 10: kind: there is no such key; right would be type, box, attrs or "
+            "f:1: agent 10: type: missing; expected dummy, chat or caller\n"
+            "f:1: agent 10: box: missing; expected \"127.0.0.1:5000\" or similar\n"
+            "f:2: agent 10: kind: unknown key; expected type, box, attrs or "
             "routes\n");
   const auto typed = [](const std::string& type) {
     return refused(R"({"10": {"box": "1.1.1.1:1",)"
@@ -138,44 +135,42 @@ TEST(Reader, KeysAndTypesAreKnownAndComplete) {
                    type + "}}");
   };
   EXPECT_EQ(typed("\"dumy\""),
-            "f:2: agent 10: type: there is no type dumy; right would be dummy, chat or caller\n");
+            "f:2: agent 10: type: unknown type dumy; expected dummy, chat or caller\n");
   EXPECT_EQ(typed("\"robot\""),
-            "f:2: agent 10: type: known type, not in this build: robot; right would be dummy, chat "
+            "f:2: agent 10: type: known type, not in this build: robot; expected dummy, chat "
             "or caller\n");
-  EXPECT_EQ(typed("7"), "f:2: agent 10: type: this is 7; right would be dummy, chat or caller\n");
+  EXPECT_EQ(typed("7"), "f:2: agent 10: type: got 7; expected dummy, chat or caller\n");
   EXPECT_EQ(refused(with_routes("[]")),
-            "f:2: agent 10: routes: this is a list; right would be an object: {...}\n");
-  EXPECT_NE(refused(R"({"10": null})").find("f:1: agent 10: this is null; "), std::string::npos);
+            "f:2: agent 10: routes: got a list; expected an object: {...}\n");
+  EXPECT_NE(refused(R"({"10": null})").find("f:1: agent 10: got null; "), std::string::npos);
 }
 
 TEST(Reader, AttributesFitTheirType) {
   const std::string attrs = "f:2: agent 10: attrs.";
-  EXPECT_EQ(refused(with_attrs("{}")),
-            attrs + "name: this is missing; right would be a text in quotes\n");
-  EXPECT_EQ(refused(with_attrs(R"({"name": 7})")),
-            attrs + "name: this is 7; right would be a text in quotes\n");
+  EXPECT_EQ(refused(with_attrs("{}")), attrs + "name: missing; expected a string\n");
+  EXPECT_EQ(refused(with_attrs(R"({"name": 7})")), attrs + "name: got 7; expected a string\n");
   EXPECT_EQ(refused(with_attrs(R"({"name": "x", "nam": 7})")),
             attrs +
-                "nam: agents of type chat have no such attribute; right would be name, "
+                "nam: agents of type chat have no such attribute; expected name, "
                 "friends, age, loud, rooms or years\n");
   EXPECT_EQ(refused(with_attrs(R"({"name": "x", "age": 121})")),
-            attrs + "age: this is 121; right would be a whole number, 0 to 120\n");
+            attrs + "age: got 121; expected an integer, 0 to 120\n");
   EXPECT_EQ(refused(with_attrs(R"({"name": "x", "loud": "true"})")),
-            attrs + "loud: this is \"true\"; right would be true or false\n");
+            attrs + "loud: got \"true\"; expected true or false\n");
   EXPECT_EQ(refused(with_attrs(R"({"name": "x", "rooms": "y"})")),
-            attrs + "rooms: this is \"y\"; right would be a list of texts in quotes\n");
+            attrs + "rooms: got \"y\"; expected a list of strings\n");
   EXPECT_EQ(refused(with_attrs("{\"name\": \"x\", \"years\": [1,\n\"2\"]}")),
-            "f:3: agent 10: attrs.years: this is \"2\"; right would be a list of whole numbers, 0 "
+            "f:3: agent 10: attrs.years: got \"2\"; expected a list of integers, 0 "
             "to 65535\n");
 }
 
 TEST(Reader, WhomAnAgentSendsToHasARoute) {
   accepted(with_attrs(R"({"name": "x", "friends": [7]})"));
   EXPECT_EQ(refused(with_attrs(R"({"name": "x", "friends": [7, 8]})")),
-            "f:2: agent 10: attrs.friends: there is no route for 8; right would be \"8\": "
+            "f:2: agent 10: attrs.friends: no route for 8; expected \"8\": "
             "{\"<agent>\": <port>} in routes\n");
   EXPECT_EQ(refused("{\"10\": {\"type\": \"caller\", \"box\": \"1.1.1.1:1\",\n\"routes\": {}}}"),
-            "f:2: agent 10: routes: there is no route for 1; right would be \"1\": {\"<agent>\": "
+            "f:2: agent 10: routes: no route for 1; expected \"1\": {\"<agent>\": "
             "<port>} in routes\n");
 }
 
@@ -187,23 +182,23 @@ TEST(Reader, SomeAttributesHaveAChoiceOrHaveToFitTheRoutes) {
   };
   EXPECT_EQ(said(R"({"pace": "fast", "others": 1})"), "");
   EXPECT_EQ(said(R"({"pace": "quick"})"),
-            "f:2: agent 10: attrs.pace: this is \"quick\"; right would be slow or fast\n");
-  EXPECT_EQ(said(R"({"others": 2})"),
-            "f:2: agent 10: attrs.others: 2 is not the number of agents that 1 stands for; right "
-            "would be 1\n");
+            "f:2: agent 10: attrs.pace: got \"quick\"; expected slow or fast\n");
+  EXPECT_EQ(
+      said(R"({"others": 2})"),
+      "f:2: agent 10: attrs.others: 2 is not the number of agents that 1 stands for; expected 1\n");
 }
 
 TEST(Reader, OfWhatIsNoObjectNothingElseIsSaid) {
   EXPECT_EQ(refused("{\"10\": {\"type\": \"caller\", \"box\": \"1.1.1.1:1\",\n\"attrs\": 5,\n"
                     "\"routes\": []}}"),
-            "f:2: agent 10: attrs: this is 5; right would be an object: {...}\n"
-            "f:3: agent 10: routes: this is a list; right would be an object: {...}\n");
+            "f:2: agent 10: attrs: got 5; expected an object: {...}\n"
+            "f:3: agent 10: routes: got a list; expected an object: {...}\n");
 }
 
 TEST(Reader, ARouteThatIsWrongIsNotMissingToo) {
   EXPECT_EQ(refused("{\"10\": {\"type\": \"caller\", \"box\": \"1.1.1.1:1\",\n\"routes\": "
                     "{\"1\": {\"11\": 1}}}}"),
-            "f:2: agent 10: routes.1: there is no agent 11; right would be 10\n");
+            "f:2: agent 10: routes.1: unknown agent 11; expected 10\n");
 }
 
 TEST(Reader, BoxesAreSortedByNameInByteOrder) {
@@ -235,17 +230,16 @@ TEST(Reader, ABoxIsAnAddressOfAHostWithAPort) {
   EXPECT_EQ(refusal("127.0.0.1"), "127.0.0.1 has no port");
   EXPECT_EQ(refusal("[::1]"), "[::1] has no port");
   EXPECT_EQ(refusal("::1:5000"), "::1:5000 has no brackets");
-  EXPECT_EQ(refusal("home:0"), "\"0\" is no port");
-  EXPECT_EQ(refusal("home:65536"), "\"65536\" is no port");
-  EXPECT_EQ(refusal("home:"), "\"\" is no port");
-  EXPECT_EQ(refusal(":5000"), ":5000 names no host");
-  EXPECT_EQ(refusal("[home]:5000"), "[home]:5000 names no host");
-  EXPECT_EQ(refusal("127.0.0.1\\u0000:5000"), "127.0.0.1 :5000 names no host");
-  EXPECT_EQ(refusal("nowhere:5000"), "this machine knows no host nowhere");
-  EXPECT_EQ(
-      refused(with_box("5000")),
-      "f:2: agent 10: box: this is 5000; right would be \"127.0.0.1:5000\", \"[::1]:5000\" or "
-      "\"host.example:5000\"\n");
+  EXPECT_EQ(refusal("home:0"), "\"0\" is not a valid port");
+  EXPECT_EQ(refusal("home:65536"), "\"65536\" is not a valid port");
+  EXPECT_EQ(refusal("home:"), "\"\" is not a valid port");
+  EXPECT_EQ(refusal(":5000"), ":5000 has no host");
+  EXPECT_EQ(refusal("[home]:5000"), "[home]:5000 has no host");
+  EXPECT_EQ(refusal("127.0.0.1\\u0000:5000"), "127.0.0.1 :5000 has no host");
+  EXPECT_EQ(refusal("nowhere:5000"), "cannot resolve host nowhere");
+  EXPECT_EQ(refused(with_box("5000")),
+            "f:2: agent 10: box: got 5000; expected \"127.0.0.1:5000\", \"[::1]:5000\" or "
+            "\"host.example:5000\"\n");
 }
 
 TEST(Reader, BoxesThatCannotListenTogetherAreRefused) {
@@ -254,8 +248,8 @@ TEST(Reader, BoxesThatCannotListenTogetherAreRefused) {
            "\"},\n\"2\": {\"type\": \"dummy\", \"box\": \"" + second + "\"}}";
   };
   EXPECT_EQ(refused(both("127.0.0.1:5000", "0.0.0.0:5000")),
-            "f:2: agent 2: box: 0.0.0.0:5000 cannot listen beside box 127.0.0.1:5000 of line 1; "
-            "right would be another port\n");
+            "f:2: agent 2: box: 0.0.0.0:5000 conflicts with box 127.0.0.1:5000 of line 1; "
+            "expected another port\n");
   EXPECT_NE(refused(both("[::]:5000", "127.0.0.1:5000")), "");
   accepted(both("[::1]:5000", "0.0.0.0:5000"));
   accepted(both("127.0.0.1:5001", "0.0.0.0:5000"));
@@ -265,8 +259,8 @@ TEST(Reader, BoxesThatCannotListenTogetherAreRefused) {
 TEST(Reader, MasterPortsAreTaken) {
   const std::string box = with_box("\"home:5000\"");
   EXPECT_EQ(refused(box, {{"127.0.0.1", 4000}, {"127.0.0.1", 5000}}),
-            "f:2: agent 10: box: home:5000 cannot listen beside master port 127.0.0.1:5000; right "
-            "would be another port\n");
+            "f:2: agent 10: box: home:5000 conflicts with master port 127.0.0.1:5000; expected "
+            "another port\n");
   EXPECT_EQ(refused(box, {{"127.0.0.2", 5000}, {"127.0.0.1", 5001}}), "");
   EXPECT_NE(refused(box, {{"0.0.0.0", 5000}}), "");
 }
@@ -280,7 +274,7 @@ TEST(Reader, AGridHasAtMostAThousandBoxes) {
     return json + "}";
   };
   EXPECT_EQ(accepted(boxes(1000)).boxes.size(), 1000u);
-  EXPECT_EQ(refused(boxes(1001)), "f:1001: there are 1001 boxes; right would be at most 1000\n");
+  EXPECT_EQ(refused(boxes(1001)), "f:1001: there are 1001 boxes; expected at most 1000\n");
 }
 
 TEST(Reader, AllMistakesAreToldInTheOrderOfTheirLines) {

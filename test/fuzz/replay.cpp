@@ -48,6 +48,6 @@ int main(int argc, char** argv) {
     return 2;
   }
   if (!std::all_of(inputs.begin(), inputs.end(), replay)) return 1;
-  std::printf("%zu inputs, no promise broken\n", inputs.size());
+  std::printf("%zu inputs, all invariants held\n", inputs.size());
   return 0;
 }

@@ -109,7 +109,7 @@ class TutorialTest(unittest.TestCase):
                                stderr=subprocess.STDOUT, text=True, timeout=PATIENCE, check=False)
         printed = re.sub(r"[ \t]+$", "", ended.stdout, flags=re.MULTILINE)
         told = f"$ {command}\n{printed}"
-        fails = any("breaks a promise" in line for line in lines)
+        fails = any("violates an invariant" in line for line in lines)
         self.assertEqual(ended.returncode, 1 if fails else 0, told)
         if lines:
             self.assertTrue(pattern(lines, " sim " in command).fullmatch(printed), told)

@@ -193,7 +193,7 @@ TEST_F(Ending, IsLoggedWithItsEvidence) {
   grid_.stop(1);
   grid_.run(600ms);
   EXPECT_EQ(grid_[0].happened.with("down: silent for 50"), 1);
-  EXPECT_EQ(grid_[0].happened.with("offered 1, acknowledged 0, fate unknown 1"), 1);
+  EXPECT_EQ(grid_[0].happened.with("offered 1, acknowledged 0, in doubt 1"), 1);
 }
 
 }  // namespace

@@ -330,7 +330,7 @@ class TwoProcesses : public ::testing::Test {
 TEST_F(TwoProcesses, OfOneIdAreNamedByTally) {
   another_greets(2s);
   EXPECT_EQ(named(), 1);
-  EXPECT_EQ(grid_[0].happened.with("incarnation 0000000000000bad greets while"), 1);
+  EXPECT_EQ(grid_[0].happened.with("incarnation 0000000000000bad sends a hello while"), 1);
   another_greets(10s);
   EXPECT_EQ(named(), 2) << "the 1st and the 10th time";
   EXPECT_EQ(grid_[0].told, Told{"up 1"});

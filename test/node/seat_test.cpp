@@ -155,7 +155,7 @@ TEST_F(SeatTest, AnAgentThatCannotSayWhetherItNeedsAStoreIsNamed) {
   EXPECT_EQ(why(std::make_unique<CannotSay<std::runtime_error>>(std::runtime_error("no idea"))),
             "agent moody: needs_store() threw: no idea");
   EXPECT_EQ(why(std::make_unique<CannotSay<int>>(7)),
-            "agent moody: needs_store() threw: something that is no std::exception");
+            "agent moody: needs_store() threw: something that is not a std::exception");
 }
 
 }  // namespace

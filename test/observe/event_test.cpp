@@ -39,7 +39,7 @@ TEST(Event, IsOneLineWhateverItsTextsAre) {
   EXPECT_EQ(text_of(NodeFailed{odd}), shown);
   EXPECT_EQ(text_of(AgentNote{"chat", Severity::Info, odd}), shown);
   EXPECT_EQ(text_of(LineRead{{7}, odd}), "client 7 sent: " + shown);
-  EXPECT_EQ(text_of(Replied{{7}, odd + "\n"}), "answer to client 7: " + shown);
+  EXPECT_EQ(text_of(Replied{{7}, odd + "\n"}), "reply to client 7: " + shown);
   EXPECT_EQ(text_of(NodeFailed{"caf\xc3\xa9 \xe2\x82\xac \xf0\x9f\x98\x80 C:\\x"}),
             "caf\xc3\xa9 \xe2\x82\xac \xf0\x9f\x98\x80 C:\\x");
 }
@@ -76,7 +76,7 @@ TEST(Event, OfAnEndedSessionHasCauseAndCounts) {
                    9,         7,   2,   4};
   EXPECT_EQ(text_of(end),
             "down: silent for 600.2 ms while this node was on time; "
-            "offered 9, acknowledged 7, fate unknown 2, received 4");
+            "offered 9, acknowledged 7, in doubt 2, received 4");
   end.limit = 1700ms;
   end.late = 200ms;
   end.round_trip = 3ms;
@@ -85,7 +85,7 @@ TEST(Event, OfAnEndedSessionHasCauseAndCounts) {
       "messages up to 200.0 ms late);"));
   end.cause = base::EndCause::Unheard;
   EXPECT_TRUE(text_of(end).starts_with(
-      "down: its last message, 600.2 ms ago, said that nothing arrives there (limit"));
+      "down: its last message, 600.2 ms ago, reported that it receives nothing (limit"));
   end.cause = base::EndCause::QueueFull;
   EXPECT_TRUE(text_of(end).starts_with("down: too many unacknowledged records;"));
 }

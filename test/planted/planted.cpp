@@ -96,7 +96,7 @@ bool find_planted(std::uint64_t seeds, const std::string& part, const PlantedSea
     right = right && broken.empty() == (planted == 0);
     fmt::print("{}: ", name);
     if (broken.empty())
-      fmt::print("every promise held in {} seeds\n", last);
+      fmt::print("all invariants held in {} seeds\n", last);
     else if (all)
       fmt::print("{} of {} seeds, one after {} (median)\n", broken.size(), last,
                  median_until(broken));

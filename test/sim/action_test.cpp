@@ -116,9 +116,9 @@ TEST(Actions, HaveTheirAmountOnce) {
   EXPECT_EQ(again("t=1 deliver 0 > 1"), "t=1.000000 deliver 0 > 1 count=1");
   EXPECT_EQ(again("t=1 slow 0"), "error: slow needs by_ms=1..1000000");
   EXPECT_EQ(again("t=1 duplicate for_ms=3"), "error: duplicate needs per_thousand=1..1000");
-  EXPECT_EQ(again("t=1 slow 0 by_ms=3 by_ms=4"), "error: by_ms=4 contradicts what is set before");
+  EXPECT_EQ(again("t=1 slow 0 by_ms=3 by_ms=4"), "error: by_ms=4 contradicts an earlier setting");
   EXPECT_EQ(again("t=1 slow 0 by_ms=3 for_ms=1 for_ms=2"),
-            "error: for_ms=2 contradicts what is set before");
+            "error: for_ms=2 contradicts an earlier setting");
   EXPECT_EQ(again("t=1 slow 0 by_ms=3 by_ms=03"), "t=1.000000 slow 0 by_ms=3");
 }
 
@@ -130,7 +130,7 @@ TEST(Actions, HaveAQualityIfTheyMakeAPathPoor) {
             "t=1.000000 poor 0 > 1 delay_ms=1 loss_percent=2 for_ms=9");
   EXPECT_EQ(again("t=1 poor 0 > 1 delay_ms=0"), "t=1.000000 poor 0 > 1 delay_ms=0");
   EXPECT_EQ(again("t=1 poor 0 > 1 delay_ms=1 delay_ms=2"),
-            "error: delay_ms=2 contradicts what is set before");
+            "error: delay_ms=2 contradicts an earlier setting");
   for (const std::string word :
        {"rate_kbit=0", "rate_kbit=1.5", "delay_ms=-1", "delay_ms=10001", "queue_kib=0",
         "loss_percent=51", "loss_percent=", "by_ms=3", "mtu"})

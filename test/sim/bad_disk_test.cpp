@@ -38,7 +38,7 @@ TEST(ADiskWhoseSyncsFail, EndsItsNodeWithTheReason) {
       "t=4 restart 0\n"
       "t=5 line 1 not concerned\n");
   EXPECT_EQ(said_in(seen), "0: 1 a\n1: 1 not concerned\n");
-  EXPECT_NE(seen.find("node 0 ends because of its disk: sync 0000000001.log: Input/output error\n"),
+  EXPECT_NE(seen.find("node 0 exits on a disk failure: sync 0000000001.log: Input/output error\n"),
             std::string::npos)
       << seen;
 }

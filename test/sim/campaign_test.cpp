@@ -187,7 +187,7 @@ TEST(AReport, TellsPromiseFaultsLastEventsAndACommandThatShowsItAgain) {
   ASSERT_NE(seed, 0u);
   campaign.only_faults = shrink(campaign, seed);
   const std::string text = report(campaign, seed, "ovid sim --nodes 5");
-  EXPECT_NE(text.find("seed " + std::to_string(seed) + " breaks a promise: node "),
+  EXPECT_NE(text.find("seed " + std::to_string(seed) + " violates an invariant: node "),
             std::string::npos);
   EXPECT_NE(text.find("faults needed, 1 of 8:"), std::string::npos) << text;
   EXPECT_NE(text.find(" pause "), std::string::npos);

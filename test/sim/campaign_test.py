@@ -30,27 +30,27 @@ class ACampaign(unittest.TestCase):
     def test_with_all_faults_keeps_every_promise(self):
         told, trace = _sim("--seeds", f"1..{40 * _SCALE}", "--faults", "all")
         self.assertRegex(told, rf"^{40 * _SCALE} seeds, 1 to 9 nodes, 30 s each: "
-                         r"every promise held; \d+ records")
+                         r"all invariants held; \d+ records")
         self.assertRegex(trace, r"^trace hash [0-9a-f]{16}$")
 
     def test_of_echoes_keeps_every_promise(self):
         told, _ = _sim("--agents", "echo", "--seeds", f"1..{10 * _SCALE}")
-        self.assertRegex(told, rf"^{10 * _SCALE} seeds, .*: every promise held; ")
+        self.assertRegex(told, rf"^{10 * _SCALE} seeds, .*: all invariants held; ")
 
     def test_with_bad_disks_besides_all_other_faults_keeps_every_promise(self):
         told, _ = _sim("--faults", "all,disk", "--agents", "creatures",
                        "--seeds", f"1..{20 * _SCALE}")
-        self.assertIn("every promise held", told)
+        self.assertIn("all invariants held", told)
 
     def test_with_poor_paths_besides_all_other_faults_keeps_every_promise(self):
         told, _ = _sim("--faults", "all,poor", "--seeds", f"1..{20 * _SCALE}")
-        self.assertRegex(told, rf"^{20 * _SCALE} seeds, .*: every promise held; ")
+        self.assertRegex(told, rf"^{20 * _SCALE} seeds, .*: all invariants held; ")
 
     def test_of_grids_on_poor_paths_finds_them_healthy(self):
         for options in ([], ["--path", "delay_ms=50,rate_kbit=20000"],
                         ["--path", "drawn", "--faults", "none", "--draw", "none"]):
             told, _ = _sim("--healthy", "--seeds", f"1..{10 * _SCALE}", *options)
-            self.assertRegex(told, rf"^{10 * _SCALE} seeds, .*: every promise held; ")
+            self.assertRegex(told, rf"^{10 * _SCALE} seeds, .*: all invariants held; ")
 
     def test_of_grids_that_lose_packets_for_minutes_finds_them_healthy(self):
         for path in ("loss_percent=1", "loss_percent=5", "loss_percent=5,delay_ms=50"):
@@ -58,12 +58,12 @@ class ACampaign(unittest.TestCase):
                 told, _ = _sim("--healthy", "--seeds", f"1..{2 * _SCALE}", "--seconds", "300",
                                "--nodes", "3", "--agents", "chatroom", "--faults", "none",
                                "--draw", "none", "--path", path, "--broadcasts-per-s", said)
-                self.assertRegex(told, rf"^{2 * _SCALE} seeds, .*: every promise held; ")
+                self.assertRegex(told, rf"^{2 * _SCALE} seeds, .*: all invariants held; ")
 
     def test_with_a_quiet_minute_finds_that_silence_limits_have_returned(self):
         told, _ = _sim("--seeds", f"1..{6 * _SCALE}", "--nodes", "2", "--seconds", "110",
                        "--faults", "poor", "--fault-count", "1", "--agents", "chatroom")
-        self.assertRegex(told, rf"^{6 * _SCALE} seeds, .*: every promise held; ")
+        self.assertRegex(told, rf"^{6 * _SCALE} seeds, .*: all invariants held; ")
 
     def test_names_a_grid_that_is_not_healthy_and_how_to_see_it_again(self):
         options = ["--nodes", "3", "--healthy", "--faults", "none", "--path", "loss_percent=50"]
@@ -79,7 +79,7 @@ class ACampaign(unittest.TestCase):
         lines = _ovid("show", recording)
         self.assertRegex(lines[0], r"^0\.000000 node 0 ")
         self.assertTrue(lines[-1].startswith("broken: not healthy: "))
-        self.assertIn("seed 1 breaks a promise: not healthy: ", done.stdout)
+        self.assertIn("seed 1 violates an invariant: not healthy: ", done.stdout)
         self.assertRegex(done.stdout, "replay: ovid sim .* --path loss_percent=50 --healthy "
                          "--seeds 1 --only-faults none --trace")
 

@@ -98,13 +98,13 @@ TEST_F(TheCheckers, SeesAGap) {
   offer("a");
   offer("b");
   arrives("b");
-  EXPECT_EQ(violation(), "node 1: peer 0: record 1 of the session is another one than was offered");
+  EXPECT_EQ(violation(), "node 1: peer 0: record 1 of the session differs from the one offered");
 }
 
 TEST_F(TheCheckers, SeesAnotherOrder) {
   for (const char* text : {"a", "b", "c"}) offer(text);
   for (const char* text : {"a", "c", "b"}) arrives(text);
-  EXPECT_EQ(violation(), "node 1: peer 0: record 2 of the session is another one than was offered");
+  EXPECT_EQ(violation(), "node 1: peer 0: record 2 of the session differs from the one offered");
 }
 
 TEST_F(TheCheckers, AllowsAgentsToOvertakeEachOther) {
@@ -128,7 +128,7 @@ TEST_F(TheCheckers, SeeARecordThatLeftBeforeWhatWasAppendedWasDurable) {
   EXPECT_EQ(violation(), "none");
   checkers_.sessions.message(second(), {}, {kFirst, "early"}, 4999);
   EXPECT_EQ(violation(),
-            "node 1: peer 0: record 3 of the session left before what was appended was durable");
+            "node 1: peer 0: record 3 of the session left before earlier appends were durable");
 }
 
 TEST_F(TheCheckers, SeeARecordThatDependsOnALostValue) {
@@ -139,27 +139,27 @@ TEST_F(TheCheckers, SeeARecordThatDependsOnALostValue) {
   checkers_.commits.synced(kFirst, 1, base::Time(5ms));
   checkers_.sessions.message(second(), {}, {kFirst, "a"}, 6000);
   EXPECT_EQ(violation(),
-            "node 1: peer 0: record 1 of the session left before what was appended was durable");
+            "node 1: peer 0: record 1 of the session left before earlier appends were durable");
 }
 
 TEST_F(TheCheckers, SeesADuplicate) {
   offer("a");
   arrives("a");
   arrives("a");
-  EXPECT_EQ(violation(), "node 1: peer 0: a record more than the session was offered");
+  EXPECT_EQ(violation(), "node 1: peer 0: more records than the session was offered");
 }
 
 TEST_F(TheCheckers, SeesARecordThatWasNotSent) {
   offer("a");
   arrives("z");
-  EXPECT_EQ(violation(), "node 1: peer 0: record 1 of the session is another one than was offered");
+  EXPECT_EQ(violation(), "node 1: peer 0: record 1 of the session differs from the one offered");
 }
 
 TEST_F(TheCheckers, SeesARecordOfAnEarlierSession) {
   offer("before");
   restart_first();
   arrives("before");
-  EXPECT_EQ(violation(), "node 1: peer 0: a record more than the session was offered");
+  EXPECT_EQ(violation(), "node 1: peer 0: more records than the session was offered");
 }
 
 TEST_F(TheCheckers, SeesARecordBeforeItsPeerIsUp) {
@@ -181,12 +181,12 @@ TEST_F(TheCheckers, SeesAPeerUpOrDownTwice) {
 TEST_F(TheCheckers, SeesAnIncarnationThatNeverWas) {
   Checkers other(2, checked(), limits_);
   other.sessions.peer_up(first(), kSecond);
-  EXPECT_EQ(other.findings.first(), "node 0: peer 1 up with an incarnation that never was");
+  EXPECT_EQ(other.findings.first(), "node 0: peer 1 up with an incarnation that never existed");
 }
 
 TEST_F(TheCheckers, SeesAnIncarnationTwice) {
   checkers_.sessions.started(kFirst, first().incarnation());
-  EXPECT_EQ(violation(), "node 0: starts with an incarnation of before");
+  EXPECT_EQ(violation(), "node 0: reuses an earlier incarnation");
 }
 
 TEST_F(TheCheckers, SeesAnEpochTwice) {
@@ -237,13 +237,13 @@ TEST_F(TheCheckers, SeesADeadProcessShownAliveAndNoOther) {
 
 TEST_F(TheCheckers, SeesAHealthyPeerSuspected) {
   checkers_.sessions.peer_down(first(), agenda_.now(), kSecond);
-  EXPECT_EQ(violation(), "node 0: peer 1 down, and nothing had happened to it");
+  EXPECT_EQ(violation(), "node 0: peer 1 down, but no fault affected it");
 }
 
 TEST_F(TheCheckers, SeesOwnTroubleBlamedOnThePeer) {
   checkers_.troubles.add(kFirst, base::kNever);
   checkers_.sessions.peer_down(first(), agenda_.now(), kSecond);
-  EXPECT_EQ(violation(), "node 0: peer 1 down, and nothing had happened to it");
+  EXPECT_EQ(violation(), "node 0: peer 1 down, but no fault affected it");
 }
 
 TEST_F(TheCheckers, AllowsToFollowAPeerThatHasLeftForAReason) {
@@ -256,7 +256,7 @@ TEST_F(TheCheckers, AllowsToFollowAPeerThatHasLeftForAReason) {
 TEST_F(TheCheckers, SeesThatTroubleIsLongOver) {
   checkers_.troubles.add(kFirst, kSecond, agenda_.now() - 1ms);
   checkers_.sessions.peer_down(first(), agenda_.now(), kSecond);
-  EXPECT_EQ(violation(), "node 0: peer 1 down, and nothing had happened to it");
+  EXPECT_EQ(violation(), "node 0: peer 1 down, but no fault affected it");
 }
 
 TEST_F(TheCheckers, SeesThatARunningPeerIsNotUpAtTheEndOfTheRun) {

@@ -167,13 +167,13 @@ TEST_F(Replies, MustNotLeaveBeforeWhatWasAppendedIsDurable) {
   does(kFirstAgent, agent::Append{"value"});
   does(kFirstAgent, agent::Reply{{7}, "text"});
   replies("text");
-  EXPECT_EQ(violation(), "node 0: a reply leaves before what was appended is durable");
+  EXPECT_EQ(violation(), "node 0: a reply leaves before earlier appends are durable");
 }
 
 TEST_F(Replies, MustLeaveInOrder) {
   for (const char* text : {"a", "b"}) does(kFirstAgent, agent::Reply{{7}, text});
   replies("b");
-  EXPECT_EQ(violation(), "node 0: replies leave in another order than they were given");
+  EXPECT_EQ(violation(), "node 0: replies are sent out of order");
 }
 
 TEST_F(Replies, MustLeaveWithTheTurnInWhichTheyAreFreeToGo) {
@@ -188,7 +188,7 @@ TEST_F(Replies, AndValuesAreWaitedForByANodeThatCrashesWhenSent) {
   does(kFirstAgent, agent::Append{"value"});
   does(kFirstAgent, agent::CrashNode{agent::Crash::WhenSent});
   checker_.ends(host_);
-  EXPECT_EQ(violation(), "node 0: has ended before everything was durable");
+  EXPECT_EQ(violation(), "node 0: exited before everything was durable");
 }
 
 }  // namespace

@@ -94,7 +94,7 @@ TEST(AHealthyGrid, EndsNoSessionAlsoForAReasonThatOtherCheckersAccept) {
 
 TEST(AHealthyGrid, MeetsInTime) {
   EXPECT_EQ(broken("t=0 refuse 0 > 1\nt=0 refuse 1 > 0\n"),
-            "not healthy: nodes 0 and 1 have not met after 9.006 s");
+            "not healthy: nodes 0 and 1 have not connected after 9.006 s");
 }
 
 TEST(AHealthyGrid, GetsEverything) {

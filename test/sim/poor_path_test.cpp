@@ -393,7 +393,7 @@ TEST(PathQualities, ThatCannotBeReadAreNamed) {
                                   "delay_ms=-1", "loss_percent=51", "queue_kib=64,", "mtu=1500"})
     EXPECT_TRUE(std::holds_alternative<std::string>(parse_quality(wrong))) << wrong;
   EXPECT_EQ(std::get<std::string>(parse_quality("delay_ms=1,delay_ms=2")),
-            "delay_ms=2 contradicts what is set before");
+            "delay_ms=2 contradicts an earlier setting");
 }
 
 }  // namespace

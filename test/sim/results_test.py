@@ -97,7 +97,7 @@ class Results(unittest.TestCase):
                         ["--faults", "none", "--nodes", "1"]):
             done = _run("sim", *_SHORT, *options)
             self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn("every promise held", done.stdout)
+            self.assertIn("all invariants held", done.stdout)
 
     def test_of_the_longest_ranges_come_one_by_one(self) -> None:
         """A gigabyte of address space is enough for any range, and the run does not end at once.

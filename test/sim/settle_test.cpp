@@ -125,7 +125,7 @@ TEST(Settling, HoldsBackAlsoTheActionsThatHaveATime) {
 TEST(Settling, ThatNeverEndsEndsTheRun) {
   const std::string trace =
       trace_of("t=1 late 1 by_ms=1000000\nt=1.5 line 1 get\nt=1.6 settle\nt=2 line 0 get\n", 2, 9s);
-  EXPECT_NE(trace.find("settle is not over after 5 s: node"), std::string::npos) << trace;
+  EXPECT_NE(trace.find("settle did not finish within 5 s: node"), std::string::npos) << trace;
   EXPECT_NE(trace.find("not begun: t=2.000000 line 0 get\n"), std::string::npos) << trace;
 }
 

@@ -77,7 +77,7 @@ TEST_F(TheStreams, BeginNoSessionInAnother) {
 
 TEST_F(TheStreams, CountAtTheEndWhatTheyHaveTold) {
   tell(kTeller, end());  // acknowledges two records, which were never reported as acknowledged
-  expect_found("not what was told before");
+  expect_found("contradict earlier events");
 }
 
 TEST_F(TheStreams, BalanceTheirAccounts) {
@@ -85,7 +85,7 @@ TEST_F(TheStreams, BalanceTheirAccounts) {
   observe::SessionEnded lost = end();
   lost.fate_unknown = 0;
   tell(kTeller, lost);
-  expect_found("does not balance");
+  expect_found("do not balance");
 }
 
 TEST_F(TheStreams, DeliverNoMessageThatGoesOn) {

@@ -58,12 +58,12 @@ class Configuration(unittest.TestCase):
             done = self.ovid(command, text)
             self.assertEqual((done.returncode, done.stdout), (1, ""))
             self.assertEqual([line.split(";")[0] for line in done.stderr.splitlines()], [
-                "grid.json:2: agent 100: attrs.myname: this is missing",
-                "grid.json:2: agent 100: attrs.contacts: this is missing",
-                "grid.json:10: agent 200: attrs.myid: this is missing",
+                "grid.json:2: agent 100: attrs.myname: missing",
+                "grid.json:2: agent 100: attrs.contacts: missing",
+                "grid.json:10: agent 200: attrs.myid: missing",
                 "grid.json:10: agent 200: attrs.my id: agents of type kvs_client have no such "
                 "attribute",
-                "grid.json:11: agent 200: routes.2: there is no agent 320"])
+                "grid.json:11: agent 200: routes.2: unknown agent 320"])
             self.assertEqual([path.name for path in self.folder.iterdir()], ["grid.json"])
 
     def test_master_ports_are_kept_free(self) -> None:

@@ -40,12 +40,12 @@ class LogTest(grid.SystemTest):
             f" info: started: 2 nodes, mesh port {g.ports.mesh(0)}, master port {g.ports.master(0)}",
             up,
             r" peer 1 warning: down: connection lost[^;]+; "
-            r"offered [01], acknowledged [01], fate unknown [01], received 0",
+            r"offered [01], acknowledged [01], in doubt [01], received 0",
             up,
             " info: stopped by a signal: SIGTERM"]
         time_and_node = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z node 0"
         # On a busy machine, a node also says why it is patient.
-        lines = [line for line in g.nodes[0].log() if "silence limit" not in line]
+        lines = [line for line in g.nodes[0].log() if "failure timeout" not in line]
         self.assertRegex("\n".join(lines),
                          r"\A" + "\n".join(time_and_node + each for each in expected) + r"\Z")
 

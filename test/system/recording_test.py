@@ -89,7 +89,7 @@ class Recording(grid.SystemTest):
         replay = subprocess.run([grid.OVID, "replay", str(self.file)], capture_output=True,
                                 text=True, check=False, timeout=grid.PATIENCE)
         self.assertEqual((replay.returncode, replay.stdout), (1, ""))
-        self.assertIn("does not hold the inputs of nodes", replay.stderr)
+        self.assertIn("has no node inputs", replay.stderr)
 
     def test_what_happens_to_real_nodes_is_recorded(self) -> None:
         """The others: test/faults. Simulated nodes: test/sim/told_test.cpp."""

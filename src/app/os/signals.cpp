@@ -62,7 +62,7 @@ const char* meaning_of(int signal) {
     case SIGHUP:
       return "its terminal was closed; nohup prevents this";
     case SIGXCPU:
-      return "the soft limit of CPU time is reached; the hard limit ends the process";
+      return "the soft limit of CPU time is reached; the hard limit kills the process";
     default:
       return "";
   }

@@ -8,29 +8,30 @@
 namespace ovid::node {
 
 const char* name_of(const Entry& entry) {
-  constexpr std::array<const char*, std::variant_size_v<Entry>> kNames{"the start",
-                                                                       "the beginning of a turn",
-                                                                       "a report on a connection",
-                                                                       "a received message",
-                                                                       "a line",
-                                                                       "a client that comes",
-                                                                       "a client that leaves",
-                                                                       "a report of the store",
-                                                                       "a failure of the store",
-                                                                       "the end of a turn",
-                                                                       "a random number",
-                                                                       "a look for an own fault",
-                                                                       "a look for replies left",
-                                                                       "what was recovered",
-                                                                       "a connect",
-                                                                       "a sent message",
-                                                                       "a reply",
-                                                                       "replies that leave",
-                                                                       "an append",
-                                                                       "a checkpoint",
-                                                                       "a sync",
-                                                                       "a crash",
-                                                                       "a failure"};
+  constexpr std::array<const char*, std::variant_size_v<Entry>> kNames{
+      "the start",
+      "the beginning of a turn",
+      "a report on a connection",
+      "a received message",
+      "a line",
+      "a client connect",
+      "a client disconnect",
+      "a report of the store",
+      "a failure of the store",
+      "the end of a turn",
+      "a random number",
+      "a check for a local fault",
+      "a check for pending replies",
+      "what was recovered",
+      "a connect",
+      "a sent message",
+      "a reply",
+      "replies that leave",
+      "an append",
+      "a checkpoint",
+      "a sync",
+      "a crash",
+      "a failure"};
   return kNames[entry.index()];
 }
 

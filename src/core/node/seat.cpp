@@ -12,7 +12,7 @@ namespace ovid::node {
 namespace {
 
 bool asks_for_a_store(const std::string& name, const agent::Agent& agent) {
-  std::string how = "something that is no std::exception";
+  std::string how = "something that is not a std::exception";
   try {
     return agent.needs_store();
   } catch (const std::exception& error) {

@@ -39,7 +39,7 @@ std::string evidence(const SessionEnded& e) {
     case base::EndCause::QueueFull:
       return "too many unacknowledged records";
     case base::EndCause::Unheard:
-      return fmt::format("its last message, {:.1f} ms ago, said that nothing arrives there",
+      return fmt::format("its last message, {:.1f} ms ago, reported that it receives nothing",
                          silent_ms) +
              limit(e);
   }
@@ -52,8 +52,8 @@ std::string text(const SessionBegan& e) {
 }
 
 std::string text(const SessionEnded& e) {
-  return fmt::format("down: {}; offered {}, acknowledged {}, fate unknown {}, received {}",
-                     evidence(e), e.offered, e.acknowledged, e.fate_unknown, e.received);
+  return fmt::format("down: {}; offered {}, acknowledged {}, in doubt {}, received {}", evidence(e),
+                     e.offered, e.acknowledged, e.fate_unknown, e.received);
 }
 
 std::string text(const ConnectionMade& e) {
@@ -95,24 +95,24 @@ std::string text(const Backpressure& e) {
 }
 
 std::string text(const Late& e) {
-  return fmt::format("late by {:.1f} ms: silence limit extended by up to {:.1f} ms",
+  return fmt::format("late by {:.1f} ms: failure timeout extended by up to {:.1f} ms",
                      base::in_ms(e.by), base::in_ms(e.doubt));
 }
 
 std::string text(const SilenceLimit& e) {
-  return fmt::format("silence limit {:.1f} ms: {}", base::in_ms(e.limit),
+  return fmt::format("failure timeout {:.1f} ms: {}", base::in_ms(e.limit),
                      path(e.late, e.round_trip));
 }
 
 std::string text(const SilenceExcused& e) {
   return fmt::format(
-      "silent for {:.1f} ms, but this node itself {}: the silence limit is doubled this time",
+      "silent for {:.1f} ms, but this node itself {}: the failure timeout is doubled once",
       base::in_ms(e.silent), e.because);
 }
 
 std::string text(const SecondProcess& e) {
   return fmt::format(
-      "a second process with this id: incarnation {:016x} greets while {:016x} "
+      "a second process with this id: incarnation {:016x} sends a hello while {:016x} "
       "still answers on its port (seen {})",
       e.greets.value, e.answers.value, base::counted(e.count, "time"));
 }
@@ -142,7 +142,7 @@ std::string text(const LineRead& e) {
 }
 
 std::string text(const Replied& e) {
-  return fmt::format("answer to client {}: {}", e.client.value, line(e.text));
+  return fmt::format("reply to client {}: {}", e.client.value, line(e.text));
 }
 
 std::string text(const AgentNote& e) {
@@ -229,7 +229,7 @@ std::string text(const RecordText& e) {
 
 std::string text(const LinkFigures& e) {
   return fmt::format(
-      "{}; offered {}, acknowledged {}, fate unknown {}, received {}; {} bytes sent, {} received; "
+      "{}; offered {}, acknowledged {}, in doubt {}, received {}; {} bytes sent, {} received; "
       "round trip {:.1f} ms",
       text_of(e.state), e.offered, e.acknowledged, e.fate_unknown, e.received, e.bytes_sent,
       e.bytes_received, base::in_ms(e.round_trip));

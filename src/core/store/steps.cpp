@@ -14,7 +14,7 @@ std::string text_of(const Step& step) {
                    std::to_string(write.offset) + " of " + write.name;
           },
           [](const SyncFile& sync) { return "sync " + sync.name; },
-          [](const SyncFolder&) { return std::string("sync the folder"); },
+          [](const SyncFolder&) { return std::string("sync the directory"); },
           [](const RenameFile& rename) { return "rename " + rename.from + " to " + rename.to; },
           [](const RemoveFile& remove) { return "remove " + remove.name; }},
       step);

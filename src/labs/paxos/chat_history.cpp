@@ -64,7 +64,7 @@ std::optional<std::string> ChatHistory::answer(int node, std::string_view line) 
 
 std::optional<std::string> ChatHistory::acknowledge(Node& node, std::int64_t mid,
                                                     std::uint64_t slot) {
-  if (!texts_.contains(mid)) return fmt::format("acknowledges {}, which nobody has said", mid);
+  if (!texts_.contains(mid)) return fmt::format("acknowledges {}, which no client sent", mid);
   const std::uint64_t first_slot = slots_.emplace(mid, slot).first->second;
   if (first_slot != slot)
     return fmt::format("message {} has slot {}, and had slot {}", mid, slot, first_slot);
@@ -79,13 +79,13 @@ std::optional<std::string> ChatHistory::acknowledge(Node& node, std::int64_t mid
 std::optional<std::string> ChatHistory::show(Node& node, std::string_view log) {
   if (!begins(longest_, log)) {
     if (!begins(log, longest_))
-      return fmt::format("shows {}, and somebody has shown {}", log, longest_);
+      return fmt::format("shows {}, but an earlier log was {}", log, longest_);
     longest_ = log;
     std::set<std::string_view> said, shown;
     for (const auto& [mid, text] : texts_) said.insert(text);
     for (std::string_view left = log; !left.empty();) {
       const std::string_view text = take(left, ',');
-      if (!said.contains(text)) return fmt::format("shows {}, which nobody has said", text);
+      if (!said.contains(text)) return fmt::format("shows {}, which no client sent", text);
       if (!shown.insert(text).second) return fmt::format("shows {} twice", text);
     }
   }

@@ -115,7 +115,7 @@ class Agreement::OfProcess final : public agent::Promises {
       transaction.participants = texts_in(words[2], ',');
       transaction.operation = rest(words, 4);
       if (all_->asked_[words[3]] != transaction.operation)
-        broken(fmt::format("nobody has asked for {} {}", words[3], transaction.operation));
+        broken(fmt::format("no client requested {} {}", words[3], transaction.operation));
     } else if (words[0] == "yes") {
       all_->transactions_[pending_].agreed.insert(name_);
     } else if (words[0] == "commit" || words[0] == "abort") {
@@ -143,7 +143,7 @@ class Agreement::OfProcess final : public agent::Promises {
   void adopt(const Decision& decision) {
     if (decision.id == last().id) return;
     if (!all_->playlists_.contains(decision.id))
-      broken(fmt::format("process {} adopts a decision that nobody has made", name_));
+      broken(fmt::format("process {} adopts a decision that no process made", name_));
     node().decisions.push_back(decision);
   }
 
@@ -162,8 +162,8 @@ class Agreement::OfProcess final : public agent::Promises {
     const std::string request = fmt::format("{}.{}.{}", name_, life_, ++answered_);
     const auto decided = all_->decided_.find(request);
     if (decided == all_->decided_.end() || text != fmt::format("ack {}\n", decided->second.outcome))
-      return broken(fmt::format("process {} answers {} to {}, which was not decided so", name_,
-                                text.substr(0, text.size() - 1), request));
+      return broken(fmt::format("process {} answers {} to {}, which contradicts the decision",
+                                name_, text.substr(0, text.size() - 1), request));
     --node().unanswered;
     if (decided->second.outcome == "abort") all_->refused_.insert(request);
     if (decided->second.outcome == "commit")
@@ -179,7 +179,7 @@ class Agreement::OfProcess final : public agent::Promises {
     const auto newer = all_->acknowledged_.upper_bound(number_of(last().id));
     if (joined_ && newer != all_->acknowledged_.end())
       all_->stale_.push_back(
-          {newer->second, fmt::format("process {} does not show {}, of which a master knows", name_,
+          {newer->second, fmt::format("process {} does not show {}, which a master has seen", name_,
                                       newer->second)});
   }
 
@@ -206,7 +206,7 @@ std::optional<std::string> Agreement::judge_decisions() const {
   for (const auto& [process, node] : nodes_)
     for (const Decision& each : node.decisions) {
       if (outcomes.try_emplace(each.id, each.outcome).first->second != each.outcome)
-        return fmt::format("{} was committed and aborted, one of it by process {}", each.id,
+        return fmt::format("{} was committed and aborted, in one case by process {}", each.id,
                            process.value);
       if (each.outcome != "commit") continue;
       // A coordinator may abort a transaction and die before anybody learns of that. Then the
@@ -218,7 +218,7 @@ std::optional<std::string> Agreement::judge_decisions() const {
                            each.request);
       const auto& [number, first] = *commits.try_emplace(number_of(each.id), each.id).first;
       if (first != each.id)
-        return fmt::format("{} and {} were committed: one does not know the other", first, each.id);
+        return fmt::format("{} and {} were committed: neither builds on the other", first, each.id);
     }
   for (const Stale& each : stale_)
     if (outcomes.contains(each.id)) return each.text;

@@ -20,7 +20,7 @@ constexpr std::size_t kAppendedMin = std::size_t{64} << 10;
 
 void check_read(bool right) {
   if (!right)
-    throw std::runtime_error("this node's store holds something that this agent has not written");
+    throw std::runtime_error("this node's store holds a record that this agent did not write");
 }
 
 }  // namespace

@@ -38,7 +38,7 @@ void EchoPromises::event(const agent::Event& event) {
 }
 
 void EchoPromises::keep(std::optional<std::uint64_t> number) {
-  if (!number) return broken("a checkpoint is no number");
+  if (!number) return broken("a checkpoint is not a number");
   if (*number < kept_)
     broken(fmt::format("a checkpoint of {} forgets that {} numbers were given", *number, kept_));
   kept_ = *number;
@@ -50,7 +50,7 @@ void EchoPromises::effect(const agent::Effect& effect) {
     keep(number_of(checkpoint->value));
   const auto* reply = std::get_if<agent::Reply>(&effect);
   if (!reply) return;
-  if (!expected_) return broken(fmt::format("does what nobody asked for: {}", text_of(effect)));
+  if (!expected_) return broken(fmt::format("unexpected effect: {}", text_of(effect)));
   if (*reply != *expected_)
     broken(fmt::format("does {}, not {}", text_of(effect), text_of(*expected_)));
   expected_.reset();
@@ -58,9 +58,9 @@ void EchoPromises::effect(const agent::Effect& effect) {
 }
 
 void EchoPromises::stepped() {
-  if (expected_) broken(fmt::format("does not do: {}", text_of(*expected_)));
+  if (expected_) broken(fmt::format("missing effect: {}", text_of(*expected_)));
   if (kept_ < given_)
-    broken(fmt::format("gives the number {} and keeps only that {} were given", given_, kept_));
+    broken(fmt::format("issues number {} but persisted a count of only {}", given_, kept_));
 }
 
 }  // namespace ovid::agents

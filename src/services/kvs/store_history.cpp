@@ -108,9 +108,9 @@ void StorePromises::finish() {
     return ++looks < kSearchLooksMax && bytes < kSearchBytesMax;
   });
   if (outcome.verdict == history::Verdict::Undecided)
-    return broken("it takes too long to find out whether the answers to clients are linearizable");
+    return broken("the linearizability check exceeded its search limit");
   if (outcome.verdict != history::Verdict::NotLinearizable) return;
-  std::string text = "the answers to clients are not linearizable:";
+  std::string text = "the client history is not linearizable:";
   for (const Operation& each : outcome.conflict.operations)
     text += fmt::format(" client {} {}..{}: {};", each.client, each.invoked,
                         each.returned ? std::to_string(*each.returned) : "?", text_of(each));

@@ -20,7 +20,7 @@ std::string accept_record(const PValue& accepted) {
 }
 
 [[noreturn]] void refuse() {
-  throw std::runtime_error("this node's store holds something that Paxos has not written");
+  throw std::runtime_error("this node's store holds a record that Paxos did not write");
 }
 
 }  // namespace

@@ -134,8 +134,7 @@ void ReplicaPromises::show(const std::string& log) {
       at += line.size();
       if (line == "hole\n") continue;
       if (!shown_lines_.insert(line).second) return broken("committed twice: " + line);
-      if (!asked_lines_.contains(line))
-        return broken("committed, and nobody has asked for it: " + line);
+      if (!asked_lines_.contains(line)) return broken("committed but never requested: " + line);
     }
     longest_ = log;
   }

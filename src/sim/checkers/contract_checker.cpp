@@ -61,7 +61,7 @@ void ContractChecker::started(Host& host, agent::AgentId agent, const agent::Sta
   });
   if (!n.since.empty()) return;
   n.since.assign(1, Log());
-  broken(host, fmt::format("agent {} recovers what it did not leave: {} values after {}",
+  broken(host, fmt::format("agent {} recovers state that it did not write: {} values after {}",
                            agent.value, recovered.appended.size(),
                            recovered.checkpoint ? "a checkpoint" : "no checkpoint"));
 }
@@ -82,9 +82,9 @@ void ContractChecker::message(Host& host, agent::AgentId agent, const agent::Mes
   const Local sent = std::move(*found);
   n.local.erase(found);
   if (sent.to != agent || sent.contents != message.contents)
-    broken(host, "messages to itself arrive in another order than they were sent");
+    broken(host, "messages to itself arrive out of order");
   if (sent.value > n.free)
-    broken(host, "a message to itself arrives before what was appended is durable");
+    broken(host, "a message to itself arrives before earlier appends are durable");
   if (++n.local_in_turn > kLocalPerTurn)
     broken(host, fmt::format("more than {} messages to itself in a turn", kLocalPerTurn));
 }
@@ -93,7 +93,7 @@ void ContractChecker::fired(Host& host, base::Time local, agent::AgentId agent, 
   Node& n = node(host);
   const auto found = n.timers.find({agent, id});
   if (found == n.timers.end())
-    return broken(host, fmt::format("timer {} fires and is not set", id.value));
+    return broken(host, fmt::format("timer {} fires but is not set", id.value));
   if (local < found->second.min) broken(host, fmt::format("timer {} fires early", id.value));
   n.timers.erase(found);
 }
@@ -156,7 +156,7 @@ void ContractChecker::synced(Host& host, std::size_t values, base::Time local) {
 
 void ContractChecker::leaves(Host& host) {
   if (node(host).crashed == agent::Crash::AtOnce)
-    broken(host, "something leaves after a crash at once");
+    broken(host, "output is sent after an immediate crash");
 }
 
 /// A reply leaves. It must be the oldest one of some agent, and free to go. The only replies that
@@ -175,9 +175,8 @@ void ContractChecker::reply(Host& host, const base::Rope& text) {
     }
     early = &*each;
   }
-  if (early) return broken(host, "a reply leaves before what was appended is durable");
-  if (!said.starts_with("ledger"))
-    broken(host, "replies leave in another order than they were given");
+  if (early) return broken(host, "a reply leaves before earlier appends are durable");
+  if (!said.starts_with("ledger")) broken(host, "replies are sent out of order");
 }
 
 void ContractChecker::turn_begins(Host& host) {
@@ -193,7 +192,7 @@ void ContractChecker::turn_ends(Host& host, base::Time local) {
   const Node& n = node(host);
   if (n.crashed) return;
   if (n.asked < n.unsynced.size())
-    broken(host, "a turn ends and no sync was asked for what was appended");
+    broken(host, "a turn ends without requesting a sync of its appends");
   if (n.local_in_turn < kLocalPerTurn &&
       std::any_of(n.local.begin(), n.local.end(),
                   [&](const Local& each) { return each.turn < n.turn && each.value <= n.free; }))
@@ -207,8 +206,8 @@ void ContractChecker::turn_ends(Host& host, base::Time local) {
 void ContractChecker::ends(const Host& host) {
   const Node& n = nodes_[host.id().value];
   if (n.crashed != agent::Crash::WhenSent) return;
-  if (!n.unsynced.empty()) broken(host, "has ended before everything was durable");
-  if (!n.replies.empty()) broken(host, "has ended before every reply had left");
+  if (!n.unsynced.empty()) broken(host, "exited before everything was durable");
+  if (!n.replies.empty()) broken(host, "exited before every reply was sent");
 }
 
 /// Of what was not durable, the first few values are kept or none. A crash "at once" has lost those

@@ -20,7 +20,7 @@ void ConvergenceChecker::check(const std::vector<std::unique_ptr<Host>>& hosts, 
       if (host == other) continue;
       if (other->condition() != Processes::Condition::Running || network_.blocked(a, b) ||
           network_.blocked(b, a))
-        checkers_.sessions.must_not_show(a, b, "it is gone or cut off for ever");
+        checkers_.sessions.must_not_show(a, b, "it is permanently down or partitioned");
       else if (!checkers_.troubles.may_still_end(a, b, now))
         must_agree(*host, b, restless ? kUnderWayMax : 0);
     }

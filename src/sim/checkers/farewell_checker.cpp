@@ -24,10 +24,8 @@ void FarewellChecker::ends(const Host& host, base::Time now) {
     if (peer == node || sessions_.leaving(peer) || !sessions_.share_session(node, peer)) continue;
     if (host.peer(peer).session != sessions_.last_session(node, peer)) continue;
     if (const auto [offered, received] = sessions_.progress(node, peer); received != offered)
-      findings_.broken(
-          fmt::format("node {}: has ended with {} of its {} records at {}, to which it was to "
-                      "send them all",
-                      node.value, received, offered, id));
+      findings_.broken(fmt::format("node {}: exited with only {} of its {} records delivered to {}",
+                                   node.value, received, offered, id));
   }
 }
 

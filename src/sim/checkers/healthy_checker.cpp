@@ -27,8 +27,8 @@ void HealthyChecker::check_met(base::Time now, const Hosts& hosts) {
     for (const auto& peer : hosts) {
       if (host == peer || sessions_.share_session(host->id(), peer->id())) continue;
       return findings_.broken(
-          fmt::format("not healthy: nodes {} and {} have not met after {:.3f} s", host->id().value,
-                      peer->id().value, in_seconds(now)));
+          fmt::format("not healthy: nodes {} and {} have not connected after {:.3f} s",
+                      host->id().value, peer->id().value, in_seconds(now)));
     }
 }
 

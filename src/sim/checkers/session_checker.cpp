@@ -23,7 +23,7 @@ link::SessionName mirrored(const link::SessionName& name) {
 void SessionChecker::started(base::NodeId node, base::Incarnation incarnation) {
   auto& known = members_[node.value].incarnations;
   if (std::find(known.begin(), known.end(), incarnation) != known.end())
-    findings_.broken(fmt::format("node {}: starts with an incarnation of before", node.value));
+    findings_.broken(fmt::format("node {}: reuses an earlier incarnation", node.value));
   known.push_back(incarnation);
 }
 
@@ -55,8 +55,8 @@ void SessionChecker::peer_up(const Host& host, base::NodeId peer) {
   if (p.up) findings_.broken(fmt::format("node {}: peer {} up twice", node, peer.value));
   if (!state.session || !state.incarnation ||
       std::find(known.begin(), known.end(), *state.incarnation) == known.end())
-    return findings_.broken(
-        fmt::format("node {}: peer {} up with an incarnation that never was", node, peer.value));
+    return findings_.broken(fmt::format(
+        "node {}: peer {} up with an incarnation that never existed", node, peer.value));
   if (std::any_of(p.ranges.begin(), p.ranges.end(),
                   [&](const Range& r) { return r.name.mine == state.session->mine; }))
     findings_.broken(
@@ -84,8 +84,8 @@ void SessionChecker::peer_down(const Host& host, base::Time now, base::NodeId pe
   if (first_to_leave) left_.push_back({peer, node, there.name.mine});
   if (!first_to_leave) trouble = std::max(trouble, troubles_.until(node));
   if (now > trouble)
-    findings_.broken(fmt::format("node {}: peer {} down, and nothing had happened to {}",
-                                 node.value, peer.value, first_to_leave ? "it" : "either"));
+    findings_.broken(fmt::format("node {}: peer {} down, but no fault affected {}", node.value,
+                                 peer.value, first_to_leave ? "it" : "either"));
 }
 
 void SessionChecker::offered(const Host& host, agent::AgentId from, const agent::Send& send) {
@@ -130,12 +130,12 @@ void SessionChecker::message(const Host& host, agent::AgentId to, const agent::M
   const std::size_t place = next_of(message.from.agent, here, there, *range);
   if (range->life == members_[from.value].incarnations.size()) ledgers_.arrived(from, host.id());
   if (place >= range->end.value_or(there.records.size()))
-    return broken("a record more than the session was offered");
+    return broken("more records than the session was offered");
   const Record& record = there.records[place];
   if (record.hash != hash_of(message.from.agent, to, message.contents))
-    broken(fmt::format("record {} of the session is another one than was offered", here.received));
+    broken(fmt::format("record {} of the session differs from the one offered", here.received));
   if (!commits_.durable_when(from, record.value, left))
-    broken(fmt::format("record {} of the session left before what was appended was durable",
+    broken(fmt::format("record {} of the session left before earlier appends were durable",
                        here.received));
 }
 

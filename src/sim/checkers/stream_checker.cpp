@@ -34,16 +34,17 @@ void StreamChecker::tell(base::NodeId node, const observe::SessionEnded& e) {
   Side& s = side(node, e.peer);
   must(s.open && s.mine == e.mine && s.theirs == e.theirs, node, e.peer,
        "a session ends that has not begun");
-  must(e.offered == e.acknowledged + e.fate_unknown, node, e.peer, "an account does not balance");
+  must(e.offered == e.acknowledged + e.fate_unknown, node, e.peer,
+       "delivery counters do not balance");
   must(e.acknowledged == s.acknowledged.messages && e.received == s.delivered.messages &&
            e.offered >= s.sent.messages,
-       node, e.peer, "an account is not what was told before");
+       node, e.peer, "delivery counters contradict earlier events");
   s.open = false;
 }
 
 void StreamChecker::tell(base::NodeId node, const observe::RecordsSent& e) {
   Side& s = side(node, e.peer);
-  must(s.open, node, e.peer, "records are sent out of a session");
+  must(s.open, node, e.peer, "records are sent outside a session");
   must(e.count > 0 && e.first > 0 && e.first <= s.sent.last + 1, node, e.peer,
        "records are sent and those before them were not");
   const Reached reached{e.first + e.count - 1, e.messages};
@@ -52,7 +53,7 @@ void StreamChecker::tell(base::NodeId node, const observe::RecordsSent& e) {
 
 void StreamChecker::tell(base::NodeId node, const observe::RecordsDelivered& e) {
   Side& s = side(node, e.peer);
-  must(s.open, node, e.peer, "records are delivered out of a session");
+  must(s.open, node, e.peer, "records are delivered outside a session");
   must(e.count > 0 && e.first == s.delivered.last + 1, node, e.peer,
        "records are delivered twice, or with a gap");
   must(e.messages >= s.delivered.messages, node, e.peer, "messages are no longer delivered");
@@ -64,7 +65,7 @@ void StreamChecker::tell(base::NodeId node, const observe::RecordsDelivered& e) 
 
 void StreamChecker::tell(base::NodeId node, const observe::RecordsAcknowledged& e) {
   Side& s = side(node, e.peer);
-  must(s.open, node, e.peer, "records are acknowledged out of a session");
+  must(s.open, node, e.peer, "records are acknowledged outside a session");
   const Reached reached{e.last, e.messages};
   must(e.last > s.acknowledged.last && reached <= s.sent, node, e.peer,
        "records are acknowledged twice, or were not sent");

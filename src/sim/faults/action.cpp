@@ -156,7 +156,7 @@ class Settings {
     return contradicts(word);
   }
   static std::string contradicts(std::string_view word) {
-    return fmt::format("{} contradicts what is set before", word);
+    return fmt::format("{} contradicts an earlier setting", word);
   }
   std::string not_taken(std::string_view word) const {
     return fmt::format("{} does not take {}", grammar_.word, word);

@@ -26,8 +26,8 @@ void Sequence::look_again() {
   if (!unfinished_)
     injector_.finished(next_ - 1);
   else if (last.verb != Verb::Line && agenda_.now() >= base::Time(last.at) + kWaitMax)
-    findings_.broken(
-        fmt::format("{} is not over after {} s: {}", text_of(last), kWaitMax / 1s, *unfinished));
+    findings_.broken(fmt::format("{} did not finish within {} s: {}", text_of(last), kWaitMax / 1s,
+                                 *unfinished));
 }
 
 }  // namespace ovid::sim

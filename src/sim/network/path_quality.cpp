@@ -101,7 +101,7 @@ std::variant<PathQuality, std::string> parse_quality(std::string_view text) {
       case QualitySettings::Taken::Wrong:
         return fmt::format("{} is not one of {}", word, QualitySettings::all());
       case QualitySettings::Taken::Contradiction:
-        return fmt::format("{} contradicts what is set before", word);
+        return fmt::format("{} contradicts an earlier setting", word);
     }
     at = comma + 1;
   }

@@ -16,15 +16,15 @@ using Value = Attributes::Value;
 std::string looks_of(const AttributeRule& rule) {
   switch (rule.kind) {
     case AttributeKind::Text:
-      return rule.choices.empty() ? "a text in quotes" : either_of(rule.choices);
+      return rule.choices.empty() ? "a string" : either_of(rule.choices);
     case AttributeKind::Number:
-      return fmt::format("a whole number, {} to {}", rule.min, rule.max);
+      return fmt::format("an integer, {} to {}", rule.min, rule.max);
     case AttributeKind::Flag:
       return "true or false";
     case AttributeKind::Texts:
-      return "a list of texts in quotes";
+      return "a list of strings";
     case AttributeKind::Numbers:
-      return fmt::format("a list of whole numbers, {} to {}", rule.min, rule.max);
+      return fmt::format("a list of integers, {} to {}", rule.min, rule.max);
     case AttributeKind::Destinations:
       return "a list of virtual ids, such as [20, 30]";
   }
@@ -116,7 +116,7 @@ Attributes read_attributes(const Json& attrs, const AgentType& type, Complaints&
       if (auto value = ValueReader(rule, complaints).read(**said))
         attributes.set(rule.name, *std::move(value));
     } else if (rule.required) {
-      complaints.add(attrs.line, "attrs." + rule.name, "this is missing", looks_of(rule));
+      complaints.add(attrs.line, "attrs." + rule.name, "missing", looks_of(rule));
     } else if (rule.preset) {
       attributes.set(rule.name, *rule.preset);
     }

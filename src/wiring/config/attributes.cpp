@@ -18,7 +18,7 @@ template <typename Kind>
 const Kind& Attributes::get(std::string_view name) const {
   const auto found = values_.find(name);
   const Kind* value = found == values_.end() ? nullptr : std::get_if<Kind>(&found->second);
-  base::check(value, "an attribute is taken that its type does not describe so");
+  base::check(value, "an attribute is read with a type other than the declared one");
   return *value;
 }
 

@@ -49,12 +49,12 @@ std::optional<Spelling> spelling_of(const Json& box, Complaints& complaints) {
   const std::string shown = base::shown(text);
   const std::size_t colon = text.rfind(':');
   const bool is_bare_ipv6 = !text.starts_with('[') && std::count(text.begin(), text.end(), ':') > 1;
-  if (is_bare_ipv6) return complain(shown + " has no brackets", R"("[::1]:5000" or the like)");
+  if (is_bare_ipv6) return complain(shown + " has no brackets", R"("[::1]:5000" or similar)");
   if (colon == text.npos || text.ends_with(']'))
-    return complain(shown + " has no port", fmt::format("\"{}:5000\" or the like", shown));
+    return complain(shown + " has no port", fmt::format("\"{}:5000\" or similar", shown));
   const auto port = base::read_integer(text.substr(colon + 1), 1, 65535);
   if (!port)
-    return complain(fmt::format("\"{}\" is no port", base::shown(text.substr(colon + 1))),
+    return complain(fmt::format("\"{}\" is not a valid port", base::shown(text.substr(colon + 1))),
                     "1 to 65535");
   Spelling spelling{std::string(text.substr(0, colon)), static_cast<std::uint16_t>(*port)};
   for (char& each : spelling.host)
@@ -63,7 +63,7 @@ std::optional<Spelling> spelling_of(const Json& box, Complaints& complaints) {
     spelling.in_brackets = true;
     spelling.host = spelling.host.substr(1, spelling.host.size() - 2);
   }
-  if (!is_written_right(spelling)) return complain(shown + " names no host", kExamples);
+  if (!is_written_right(spelling)) return complain(shown + " has no host", kExamples);
   if (base::is_ambiguous_ipv4(spelling.host))
     return complain(shown + " is not a valid IPv4 address",
                     "four decimal numbers from 0 to 255 without leading zeros");
@@ -103,7 +103,7 @@ const BoxReader::Found* BoxReader::read(const Json& box, const std::string& agen
   const auto& address = address_of(spelling->host);
   if (!address) {
     complaints.add(box.line, "box",
-                   fmt::format("this machine knows no host {}", base::shown(spelling->host)),
+                   fmt::format("cannot resolve host {}", base::shown(spelling->host)),
                    "an address, or a name that can be resolved");
     return nullptr;
   }
@@ -132,7 +132,7 @@ void BoxReader::check(std::span<const Listener> masters, std::vector<Mistake>& m
   for (auto each = found_.begin(); each != found_.end(); ++each) {
     const auto complain = [&](const std::string& other) {
       mistakes.push_back({each->line, each->agent, "box",
-                          fmt::format("{} cannot listen beside {}", each->box.name, other),
+                          fmt::format("{} conflicts with {}", each->box.name, other),
                           "another port"});
     };
     const auto collides = [&each](const Found& other) {

@@ -33,7 +33,7 @@ void Complaints::add(int line, std::string key, std::string what, std::string ri
 }
 
 void Complaints::add_unfit(const Json& value, std::string key, std::string right) {
-  add(value.line, std::move(key), "this is " + in_words(value), std::move(right));
+  add(value.line, std::move(key), "got " + in_words(value), std::move(right));
 }
 
 std::vector<const Json*> Complaints::members(const Json& object, const std::string& path) {
@@ -45,7 +45,7 @@ std::vector<const Json*> Complaints::members(const Json& object, const std::stri
       members.push_back(&each);
     else
       add(each.line, path + each.key,
-          fmt::format("the same key is in line {} already", first->second), "one of the two");
+          fmt::format("duplicate key (first on line {})", first->second), "unique keys");
   }
   return members;
 }

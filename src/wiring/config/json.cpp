@@ -102,8 +102,7 @@ class Builder : public nlohmann::json_sax<nlohmann::json> {
   /// A value in `open_` stays where it is: only the last one grows.
   bool open(Json::Kind kind) {
     if (open_.size() == kJsonDepthMax)
-      return refuse(
-          fmt::format("there are more than {} brackets within one another", kJsonDepthMax));
+      return refuse(fmt::format("there are more than {} levels of nesting", kJsonDepthMax));
     if (!add(kind, {})) return false;
     open_.push_back(open_.empty() ? &root_ : &open_.back()->items.back());
     return true;

@@ -53,7 +53,7 @@ class Grammar {
     if (after_key_) return "a : after the key";
     if (expects_key()) return last_ == '{' ? "a key in quotes, or }" : "a key in quotes";
     if (last_ == '[') return "a value, or ]";
-    if (last_ == ':' || last_ == ',') return "a value: a text in quotes, a number, a list, {...}";
+    if (last_ == ':' || last_ == ',') return "a value: a string, a number, a list, {...}";
     if (open_.empty()) return "the end of the file";
     return open_.back().mark == '{' ? "a comma or }" : "a comma or ]";
   }
@@ -106,12 +106,11 @@ Mistake broken(std::string_view token, const Place& place, const Grammar& gramma
                       comment ? "no comment" : grammar.expected());
   }
   if (token.size() == 1 || token.back() != '"')
-    return mistake_in(place.line,
-                      fmt::format("the text that begins in column {} has no end", place.column),
-                      "a \" at its end, in the same line");
-  return mistake_in(place.line,
-                    fmt::format("the text in column {} has bytes that JSON forbids", place.column),
-                    R"(UTF-8, with \\ for \ and \t for a tab)");
+    return mistake_in(place.line, fmt::format("unterminated string in column {}", place.column),
+                      "a closing \" on the same line");
+  return mistake_in(
+      place.line, fmt::format("the string in column {} has bytes that JSON forbids", place.column),
+      R"(UTF-8, with \\ for \ and \t for a tab)");
 }
 
 /// Of a token that stands where another should.
@@ -137,8 +136,7 @@ Mistake cut_off(std::string_view file, const Grammar& grammar) {
 Mistake json_mistake(std::string_view file, std::size_t at) {
   if (at < file.size() && file[at] == '\0') {
     const Place place = place_of(file, at);
-    return mistake_in(place.line, fmt::format("there is a byte 0 in column {}", place.column),
-                      "a text in UTF-8");
+    return mistake_in(place.line, fmt::format("NUL byte in column {}", place.column), "UTF-8 text");
   }
   Grammar grammar;
   std::size_t start = file.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0;

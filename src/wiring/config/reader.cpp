@@ -51,8 +51,7 @@ Members members_of(const Json& agent, Complaints& complaints) {
     const auto place = std::find_if(std::begin(known), std::end(known),
                                     [&](const auto& each) { return each.first == member->key; });
     if (place == std::end(known))
-      complaints.add(member->line, member->key, "there is no such key",
-                     "type, box, attrs or routes");
+      complaints.add(member->line, member->key, "unknown key", "type, box, attrs or routes");
     else
       *place->second = member;
   }
@@ -96,12 +95,12 @@ class Reader {
     Complaints complaints(mistakes_, agent.key);
     const auto id = read_id(agent.key);
     if (!id)
-      return complaints.add(agent.line, {}, "this is no id of an agent",
+      return complaints.add(agent.line, {}, "invalid agent id",
                             "0 to 65535, without leading zeros");
     const auto [first, is_new] = lines_.emplace(PhysicalId{*id}, agent.line);
     if (!is_new)
-      complaints.add(agent.line, {}, fmt::format("it is in line {} already", first->second),
-                     "an id of its own");
+      complaints.add(agent.line, {}, fmt::format("duplicate id (first on line {})", first->second),
+                     "a unique id");
   }
 
   void read_agent(const Json& json) {
@@ -134,7 +133,7 @@ class Reader {
       }
     }
     if (!members.box)
-      complaints.add(json.line, "box", "this is missing", R"("127.0.0.1:5000" or the like)");
+      complaints.add(json.line, "box", "missing", R"("127.0.0.1:5000" or similar)");
     else if (const auto* box = boxes_.read(*members.box, json.key, complaints))
       box_of_.emplace(id, box);
     configuration_.agents.emplace(id, std::move(plan));
@@ -145,14 +144,14 @@ class Reader {
     const AgentType* found = type ? find_type(types_, type->text) : nullptr;
     if (found && found->built) return found;
     if (!type)
-      complaints.add(agent.line, "type", "this is missing", names_of(types_));
+      complaints.add(agent.line, "type", "missing", names_of(types_));
     else if (type->kind != Json::Kind::Text)
       complaints.add_unfit(*type, "type", names_of(types_));
     else
-      complaints.add(type->line, "type",
-                     (found ? "known type, not in this build: " : "there is no type ") +
-                         base::shown(type->text),
-                     names_of(types_));
+      complaints.add(
+          type->line, "type",
+          (found ? "known type, not in this build: " : "unknown type ") + base::shown(type->text),
+          names_of(types_));
     return nullptr;
   }
 
@@ -164,7 +163,7 @@ class Reader {
       if (const auto id = read_id(each.key)) routed.insert(*id);
     const auto check = [&](std::int64_t id, const Json& said, const std::string& key) {
       if (!routed.contains(id))
-        complaints.add(said.line, key, fmt::format("there is no route for {}", id),
+        complaints.add(said.line, key, fmt::format("no route for {}", id),
                        fmt::format(R"("{}": {{"<agent>": <port>}} in routes)", id));
     };
     for (const VirtualId each : type.destinations) check(each.value, routes, "routes");

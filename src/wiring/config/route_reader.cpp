@@ -44,8 +44,7 @@ class RouteReader {
     const std::string key = "routes." + route.key;
     const auto id = read_id(route.key);
     if (!id)
-      complaints_.add(route.line, key, "this is no virtual id",
-                      "0 to 65535, without leading zeros");
+      complaints_.add(route.line, key, "invalid virtual id", "0 to 65535, without leading zeros");
     const auto to = id ? std::optional(VirtualId{*id}) : std::nullopt;
     if (route.kind != Json::Kind::List) return read_targets(route, to, key);
     if (route.items.empty()) complain_about_nobody(route, key);
@@ -56,7 +55,7 @@ class RouteReader {
 
  private:
   void complain_about_nobody(const Json& value, const std::string& key) {
-    complaints_.add(value.line, key, "this leads to nobody", R"({"<agent>": <port>})");
+    complaints_.add(value.line, key, "empty route", R"({"<agent>": <port>})");
   }
 
   /// Without `to`, only to complain.
@@ -75,7 +74,7 @@ class RouteReader {
     const auto id = read_id(target.key);
     if (id && agents_.contains({*id})) return PhysicalId{*id};
     const int near = base::read_integer(target.key, 0, kIdMax).value_or(0);
-    complaints_.add(target.line, key, "there is no agent " + base::shown(target.key),
+    complaints_.add(target.line, key, "unknown agent " + base::shown(target.key),
                     agents_near(near, agents_));
     return std::nullopt;
   }
@@ -91,7 +90,7 @@ class RouteReader {
     const auto [first, is_new] = lines_.emplace(std::pair(to, target), said.line);
     if (is_new) return routes_[to].push_back(target);
     complaints_.add(said.line, key,
-                    fmt::format("port {} of agent {} is in line {} already", target.port,
+                    fmt::format("port {} of agent {} is already on line {}", target.port,
                                 target.agent.value, first->second),
                     "each target once");
   }

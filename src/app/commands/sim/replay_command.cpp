@@ -117,10 +117,10 @@ observe::WallTime last_moment(const record::Process& process) {
 
 void declare_replay(CLI::App& replay, RawReplay& raw) {
   add_text(replay, "file", "FILE", raw.file, "recording of a simulated run (*.ovr)").required();
-  add_integer(replay, "--node", raw.node, 0, base::kNodesMax - 1, "which node");
+  add_integer(replay, "--node", raw.node, 0, base::kNodesMax - 1, "node to replay");
   add_real(replay, "--at", raw.at, 0, kStopAtMax,
            "under a debugger, stop at each event from this time on, in seconds as `ovid show` "
-           "prints them; default: the node's last moment")
+           "prints them; default: the node's last event")
       .shown_default("");
 }
 
@@ -134,10 +134,10 @@ std::variant<ReplayOptions, std::string> replay_options_of(const RawReplay& raw)
 int run_replay(const ReplayOptions& options) {
   const RecordedRun run({options.file});
   if (!run->inputs())
-    throw base::CannotStart(fmt::format(
-        "{} does not hold the inputs of nodes, only recordings of `ovid sim` do; `ovid show` and "
-        "`ovid draw` tell what happened",
-        options.file));
+    throw base::CannotStart(
+        fmt::format("{} has no node inputs (only recordings of `ovid sim` do); inspect it with "
+                    "`ovid show` or `ovid draw`",
+                    options.file));
   const observe::WallTime beginning = beginning_of(*run);
   const Chosen chosen =
       choose(*run, options.node, options.at ? beginning + *options.at : observe::WallTime::max());
@@ -155,9 +155,8 @@ int run_replay(const ReplayOptions& options) {
   stream.give(comparison, observe::Kinds::all());
   node::replay(past.entries, past.config, std::move(past.agents), stream, true);
   if (!comparison.missing()) return 0;
-  throw base::CannotStart(
-      fmt::format("this version of Ovid does something else than the recorded one: {}",
-                  line_of(options.node, *comparison.missing(), beginning)));
+  throw base::CannotStart(fmt::format("this version of Ovid diverges from the recording: {}",
+                                      line_of(options.node, *comparison.missing(), beginning)));
 }
 
 }  // namespace ovid::app

@@ -186,7 +186,7 @@ int run_range(const SimOptions& options) {
   }
   if (runs.faults == 0 && faults_expected(options.campaign)) return no_fault(options);
   print_result(fmt::format(
-      "{} seeds, {} nodes, {:g} s each: every promise held; {} records delivered\n", runs.seeds,
+      "{} seeds, {} nodes, {:g} s each: all invariants held; {} records delivered\n", runs.seeds,
       options.campaign.nodes == 0 ? "1 to 9" : fmt::format("{}", options.campaign.nodes),
       std::chrono::duration<double>(options.campaign.length).count(), runs.delivered));
   if (options.campaign.service)
@@ -266,14 +266,11 @@ int run_script(const SimOptions& options) {
 
 void declare_sim(CLI::App& sim, RawSim& raw) {
   add_text(sim, "file", "FILE", raw.file,
-           "a configuration, whose agents run instead of --agents; people are simulated too");
-  add_integer(sim, "--nodes", raw.nodes, 0, base::kNodesMax,
-              "size of the grid; 0: the seed decides, 1 to 9");
+           "configuration to run instead of --agents, with simulated users");
+  add_integer(sim, "--nodes", raw.nodes, 0, base::kNodesMax, "number of nodes; 0: random, 1 to 9");
   add_real(sim, "--seconds", raw.seconds, 1, 100000,
-           "virtual seconds per run; in the last 6 there are no faults, except one that never "
-           "ends");
-  add_text(sim, "--seeds", "FIRST..LAST", raw.seeds,
-           "one seed, or the first and the last: 1..10000");
+           "virtual seconds per run; only permanent faults extend into the last 6");
+  add_text(sim, "--seeds", "FIRST..LAST", raw.seeds, "a seed or a range, such as 1..10000");
   add_text(sim, "--faults", "LIST", raw.faults,
            "all, none, or some of: crash pause partition block cut refuse slow late drift "
            "duplicate corrupt forge poor power_cut disk_slow disk_full disk_error disk_damage "
@@ -281,46 +278,45 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
            "separated by commas; disk: power_cut to disk_damage; all: crash to forge and, with a "
            "configuration, disk and wipes of redundant disks");
   add_integer(sim, "--fault-count", raw.fault_count, 0, kFaultsMax,
-              "faults in a run; 0: the seed decides, 1 to 12");
+              "faults per run; 0: random, 1 to 12");
   add_text(sim, "--only-faults", "LIST", raw.only_faults,
-           "only these of the seed's faults, by number, or none (to repeat a failure)");
+           "inject only the faults with these numbers, or none (to reproduce a failure)");
   add(sim, "--draw", "all|none", take_choice(raw.draw, kDraw),
-      "all: the seed also decides silence limit, latency, capacities, and failures that never end; "
+      "all: also randomize failure timeout, latency, capacities and permanent faults; "
       "none: fixed values")
       .shown_default("all");
   add(sim, "--agents", "chatroom|echo|creatures|both", take_choice(raw.agents, kAgents),
-      "which agents the nodes run; creatures do everything that an agent can do; both: the seed "
-      "decides between chatrooms and creatures")
+      "agents to run; creatures: fuzz agents that use every effect; both: chatroom or creatures, "
+      "chosen per seed")
       .shown_default("both");
   add(sim, "--lab", "none|threephase|paxos", take_choice(raw.lab, kLabs),
-      "the agents of a later lab, instead of --agents; their masters order crashes too")
+      "run a lab's protocol instead of --agents, including the master's crash commands")
       .shown_default("none");
   add_text(sim, "--path", "SETTINGS", raw.path,
            "quality of all paths, in both directions, separated by commas: rate_kbit=256 "
-           "delay_ms=50 (one way) queue_kib=64 loss_percent=1; drawn: the seed decides");
+           "delay_ms=50 (one way) queue_kib=64 loss_percent=1; drawn: random");
   add_flag(sim, "--healthy", raw.healthy,
-           "only poor paths as faults, and check that no session ends, all nodes meet and "
-           "everything arrives");
+           "inject only degraded links; check that all nodes connect, no session ends and every "
+           "message arrives");
   add_integer(sim, "--silence-ms-max", raw.silence_ms_max, 0, 60000,
-              "up to so many ms silence limits grow by themselves (see ovid node --help); 0: 3000 "
-              "if paths are poor, otherwise not at all");
+              "upper bound of the adaptive failure timeout; 0: 3000 with degraded links, otherwise "
+              "no adaptation");
   add_real(sim, "--broadcasts-per-s", raw.broadcasts_per_s, 0, 1e6,
            "chatroom broadcasts per second, over all nodes")
       .shown_default("20; 0 with a configuration");
-  add_integer(
-      sim, "--unacked-kib-max", raw.unacked_kib_max, 0, 1 << 20,
-      "KiB of unacknowledged records per peer at which clients' lines are no longer read; 0: "
-      "the seed decides, or 64");
+  add_integer(sim, "--unacked-kib-max", raw.unacked_kib_max, 0, 1 << 20,
+              "KiB of unacknowledged records per peer before backpressure applies to clients; 0: "
+              "random, or 64 with --draw none");
   add_integer(sim, "--long-text-bytes", raw.long_text_bytes, 1, kLongTextBytesMax,
-              "bytes of one in a hundred of their texts");
-  add_integer(sim, "--jobs", raw.jobs, 1, 256, "runs at the same time");
+              "size of large broadcasts (1% of all)");
+  add_integer(sim, "--jobs", raw.jobs, 1, 256, "number of parallel runs");
   add_text(sim, "--script", "FILE", raw.script,
            "run the scenario in this file and print its trace");
   add_text(sim, "--record", "FILE", raw.record,
-           "record the run of the scenario, of the first seed, or of the first that breaks a "
-           "promise (which is recorded in any case); ovid draw makes a picture of it");
+           "record the scenario, the first seed, or the first failing seed (which is always "
+           "recorded); view it with ovid draw");
   add_flag(sim, "--coverage", raw.coverage, "print how often each rare state was reached");
-  add_flag(sim, "--trace", raw.trace, "print everything that happens in the first seed's run");
+  add_flag(sim, "--trace", raw.trace, "print every event of the first seed");
 }
 
 std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
