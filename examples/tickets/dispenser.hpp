@@ -6,7 +6,7 @@
 
 #include <ovid/agent/agent.hpp>
 
-/// Whatever arrives at port n is a question of a customer; virtual id n gets the ticket.
+/// A message on port n is a request; the ticket is sent to virtual id n.
 class Dispenser final : public ovid::agent::Agent {
  public:
   bool needs_store() const override { return true; }

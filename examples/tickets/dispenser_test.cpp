@@ -7,7 +7,7 @@
 
 using namespace ovid::agent;
 
-/// The answer to one question.
+/// Sends one request and returns the reply.
 std::string ask(Dispenser& dispenser) {
   Recorder done;
   dispenser.step(Delivery{Port{7}, "please"}, done);
@@ -16,7 +16,7 @@ std::string ask(Dispenser& dispenser) {
   return "no answer";
 }
 
-/// A new process that finds this value on its disk.
+/// A dispenser that has recovered this checkpoint.
 Dispenser started_with(std::optional<std::string_view> saved) {
   Dispenser dispenser;
   Recorder done;

@@ -5,7 +5,7 @@
 #include "dispenser.hpp"
 #include <ovid/app/program.hpp>
 
-/// The simulator shows it all that happens to customers.
+/// Observes the events of all customers in a simulated run.
 class EachTicketOnce final : public ovid::agent::Promises {
  public:
   void event(const ovid::agent::Event& event) override {
