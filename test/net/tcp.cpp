@@ -18,7 +18,6 @@
 namespace ovid::net_test {
 namespace {
 
-
 sockaddr_in loopback(int port) {
   sockaddr_in address{};
   address.sin_family = AF_INET;

@@ -121,7 +121,7 @@ class PageTest(unittest.TestCase):
                 script = f"{function[0]}\n{row.command}".replace(OVID, self.ovid)
                 for factor in SLEEP_FACTORS if needs_ports(row) else (1,):
                     slower = f"sleep() {{ command sleep{' $1' * factor}; }}\n"  # sleep adds them
-                    output = self.output(row, slower + script)
+                    output = self.output(row, slower + script.replace("-w 1 ", f"-w {factor} "))
                     if not missing(row.seen, output):
                         break
                 self.assertEqual(missing(row.seen, output), "", output)

@@ -218,7 +218,7 @@ class LogTest(grid.SystemTest):
         self.assertEqual(g.client(0).count(), 1)
         clients = [g.connect(0, receive_buffer=4096) for _ in range(20)]
         for deaf in clients:
-            deaf.push(b"get\n" * 20 + b"count\n" * (1 << 20), 1.0)
+            deaf.push(b"get\n" * (1 << 20), grid.PATIENCE)
 
         def told() -> List[int]:
             return [event["count"] for event in
