@@ -158,6 +158,13 @@ TEST_F(Service, WhatItOnlyHearsOfIsKeptBeforeItIsTooMuchForOneValue) {
   EXPECT_LT(largest, 2 * kPageBytes);
 }
 
+TEST_F(Service, ALargeCommandIsRetransmittedLater) {
+  lead();
+  agent::Recorder done;
+  replica.step(from(kClients, "100 1 " + std::string(1 << 20, 'x')), done);
+  EXPECT_EQ(done.take_texts().back(), "timer 1: 1010..1060 ms");
+}
+
 TEST_F(Service, LogHasEachRequestOnce) {
   hears("2 decision 1 10:7:100 1 a ");
   hears("2 decision 2 0:");

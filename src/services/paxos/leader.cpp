@@ -65,9 +65,12 @@ void Leader::hear(MemberId from, const P1b& answer, Outside& out) {
   if (phase_ != Phase::Preparing || answer.ballot != ballot_) return;
   if (answer.promised != ballot_) return yield();
   if (answer.next != P1b::kNoMore) out.count_state("phase 1 in pages");
+  const P1a* const asked = scout_->next(from);
+  // A duplicate page must not start a second chain of questions.
+  const bool advances = asked && answer.next > asked->first;
   scout_->hear(from, answer);
   if (scout_->adopted()) return lead(out);
-  if (const P1a* next = scout_->next(from)) out.send({from}, *next);
+  if (advances) out.send({from}, *scout_->next(from));
 }
 
 /// Finds what may have been decided, and proposes it again for the same slots ([PMS] section 3).

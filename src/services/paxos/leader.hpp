@@ -41,6 +41,7 @@ class Leader {
   const Ballot& ballot() const { return ballot_; }
   /// It has proposed nothing for this slot or a later one.
   Slot next() const { return next_; }
+  std::size_t undecided_bytes() const { return undecided_bytes_; }
   /// Whether something is to be decided, or phase 1 is under way.
   bool busy() const;
   /// Whether a command that somebody wants here is not decided.

@@ -43,6 +43,12 @@ constexpr base::Duration kStartSpread = 200ms;
 /// So that the followers of a leader that is down do not all lead at once.
 constexpr base::Duration kSuccessionSpread = 15ms;
 
+/// Added to the wait before a retransmission: about a second for each MiB. Copies of large commands
+/// would otherwise fill a slow link faster than it drains.
+base::Duration transfer_time(std::size_t bytes) {
+  return static_cast<int>(bytes / kPageBytes) * 30ms;
+}
+
 std::vector<MemberId> without(const std::vector<MemberId>& members, MemberId one) {
   std::vector<MemberId> others;
   std::copy_if(members.begin(), members.end(), std::back_inserter(others),
@@ -120,6 +126,8 @@ void Member::hear(MemberId from, const P1a& m, Outside& out) {
 
 void Member::hear(MemberId from, const P1b& m, Outside& out) {
   notice(m.promised, out);
+  for (const PValue& each : m.accepted)
+    page_command_bytes_ = std::max(page_command_bytes_, each.command.size());
   const Phase before = leader_.phase();
   leader_.hear(from, m, out);
   if (before == leader_.phase() || leader_.phase() != Phase::Active) return;
@@ -166,7 +174,10 @@ void Member::hear(MemberId from, const Ask& m, Outside& out) {
 
 void Member::hear(MemberId from, const Told& m, Outside& out) {
   const Slot before = learner_.next();
-  for (const Decision& each : m.decisions) learn(each, out);
+  for (const Decision& each : m.decisions) {
+    page_command_bytes_ = std::max(page_command_bytes_, each.command.size());
+    learn(each, out);
+  }
   end_ = std::max(end_, m.end);
   if (learner_.next() == before || learner_.next() >= m.end) return;
   out.count_state("catch-up in pages");
@@ -262,11 +273,14 @@ Member::Retry Member::next_retry() const {
 }
 
 void Member::watch(Outside& out) {
+  if (page_command_bytes_ > 0 && idle()) page_command_bytes_ = 0;
   if (propose_ == Propose::Leader && leader_.phase() == Phase::Passive) leader_.drop();
   if (const Retry next = next_retry(); next != retry_) {
     retry_ = next;
-    if (next == Retry::AskAgain)
-      out.set(Alarm::Retry, kAnswerMin * threes(), kAnswerMax * threes());
+    if (next == Retry::AskAgain) {
+      const base::Duration extra = transfer_time(leader_.undecided_bytes() + page_command_bytes_);
+      out.set(Alarm::Retry, kAnswerMin * threes() + extra, kAnswerMax * threes() + extra);
+    }
     if (next == Retry::Campaign) {
       if (pause_ >= kPauseMax) ++campaigns_;
       pause_ =
@@ -279,7 +293,8 @@ void Member::watch(Outside& out) {
     rest_set_ = true;
   }
   if (behind() && !gap_set_) {
-    out.set(Alarm::Gap, kGapPause * threes(), kGapPause * threes());
+    const base::Duration pause = kGapPause * threes() + transfer_time(page_command_bytes_);
+    out.set(Alarm::Gap, pause, pause);
     gap_set_ = true;
   }
 }

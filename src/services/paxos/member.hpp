@@ -120,6 +120,9 @@ class Member {
   int campaigns_ = 0;             // after the longest pause, since one of them has helped
   bool gap_set_ = false;
   int gap_tries_ = 0;
+  // The largest command in a page that has arrived since it was last idle: a measure of what each
+  // repeated question makes a peer send.
+  std::size_t page_command_bytes_ = 0;
 
   // While it leads for all:
   std::vector<Decision> untold_;  // the others do not know them
