@@ -46,6 +46,7 @@ void ReplicaPromises::event(const agent::Event& event) {
                  },
                  [&](const agent::Delivery& e) {
                    if (e.port == kFromClient) ask(e.contents);
+                   if (e.port == kFromMember) check_decision(e.contents);
                    if (e.port == kFromMember) hear(e.contents);
                  },
                  [](const auto&) {},
@@ -65,6 +66,17 @@ void ReplicaPromises::hear(std::string_view message) {
   }
 }
 
+/// "<sender> decision <slot> <command>"
+void ReplicaPromises::check_decision(std::string_view message) {
+  constexpr std::string_view kDecision = "decision ";
+  if (!take_number(message) || !message.starts_with(kDecision)) return;
+  message.remove_prefix(kDecision.size());
+  const std::pair key(members_.at(turn_).group_agents.front(), take_number(message).value_or(0));
+  const std::size_t command = std::hash<std::string_view>()(message);
+  if (decided_.emplace(key, command).first->second != command)
+    broken(fmt::format("two different commands were decided for slot {}", key.second));
+}
+
 bool ReplicaPromises::tolerates_wipe(std::uint16_t agent,
                                      const std::set<std::uint16_t>& wiped) const {
   for (const auto& [id, member] : members_) {
@@ -80,10 +92,7 @@ bool ReplicaPromises::tolerates_wipe(std::uint16_t agent,
 }
 
 std::string ReplicaPromises::invariant_names() const {
-  const bool has_logs = std::any_of(members_.begin(), members_.end(),
-                                    [](const auto& each) { return !each.second.service; });
-  return has_logs ? "agreement of dumped logs, progress with a majority"
-                  : "progress with a majority";
+  return "agreement, progress with a majority";
 }
 
 /// "<client> <number> <text>"; number 0 asks for the last one, after a start of the client.

@@ -19,8 +19,8 @@ namespace ovid::paxos {
 /// that some end earlier. Validity: they have only what clients have asked for, once. Stability:
 /// what a process has committed is in its log until it ends.
 ///
-/// Of all. Liveness: once faults have ended, clients get answers from those who can reach a
-/// majority, and their service.
+/// Of all. Agreement: one command is announced for each slot. Liveness: once faults have ended,
+/// clients get answers from those who can reach a majority, and their service.
 class ReplicaPromises final : public agent::Promises {
  public:
   struct Member {
@@ -71,6 +71,7 @@ class ReplicaPromises final : public agent::Promises {
     bool wiped = false;  // since then
   };
 
+  void check_decision(std::string_view message);
   void hear(std::string_view message);
   bool has_service() const { return members_.at(turn_).service.has_value(); }
   void ask(std::string_view message);
@@ -82,6 +83,8 @@ class ReplicaPromises final : public agent::Promises {
   std::uint16_t turn_ = 0;
   std::map<std::uint16_t, State> states_;      // by id in the configuration
   std::map<std::uint16_t, Meeting> meetings_;  // likewise
+  // By a group's first agent and the slot: a hash of the command that was announced.
+  std::map<std::pair<std::uint16_t, std::uint64_t>, std::size_t> decided_;
   std::map<Client, Asked> clients_;
   std::map<std::pair<Client, std::uint64_t>, std::set<std::string>> lines_;  // of each request
   std::set<std::string> asked_lines_;                                        // all of these
