@@ -1,4 +1,4 @@
-# Prometheus alerting rules for `ovid metrics`; see docs/metrics.md. The scrape job is named ovid.
+# Prometheus alerting rules for `ovid metrics`; see docs/monitoring.md. The scrape job is ovid.
 # A large grid exports no `peer` label, so the rules must hold with and without it.
 groups:
   - name: ovid

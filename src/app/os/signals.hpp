@@ -1,6 +1,6 @@
 #pragma once
 // What each signal does to a node, independent of what its parent had blocked or ignored.
-// docs/signals.md has the table.
+// docs/options.md has the table.
 
 #include <csignal>
 #include <cstdint>
