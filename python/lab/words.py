@@ -1,5 +1,7 @@
 """The output of a child, and its last lines when it has ended."""
+import contextlib
 import fcntl
+import mmap
 import os
 import pathlib
 import stat
@@ -22,13 +24,12 @@ class Words:
                  ) -> None:
         self.fd, self._path, self._in_memory = fd, path, in_memory
         self._begin = os.fstat(fd).st_size if path else 0
-        self._kept = b""
 
     @staticmethod
     def kept() -> "Words":
         try:
             fd = os.memfd_create("words")
-            # Append mode, because all writers share it and trim() shortens it.
+            # Append mode, because all writers share it.
             fcntl.fcntl(fd, fcntl.F_SETFL, fcntl.fcntl(fd, fcntl.F_GETFL) | os.O_APPEND)
             return Words(fd, in_memory=True)
         except (OSError, AttributeError):
@@ -48,15 +49,21 @@ class Words:
 
     def trim(self) -> None:
         """Release memory if the child has written much."""
-        if self._in_memory and os.fstat(self.fd).st_size > _MEMORY_BYTES_MAX:
-            self._kept = self._end_of(self.fd)
-            os.ftruncate(self.fd, 0)
+        if not self._in_memory:
+            return
+        end = (os.fstat(self.fd).st_size - _TAIL_BYTES) // mmap.PAGESIZE * mmap.PAGESIZE
+        if end - self._begin > _MEMORY_BYTES_MAX:
+            # Punch a hole: truncating would lose what the child writes at the same moment.
+            with contextlib.suppress(OSError):
+                with mmap.mmap(self.fd, end - self._begin, offset=self._begin) as pages:
+                    pages.madvise(mmap.MADV_REMOVE)
+                self._begin = end
 
     def last(self, lines_max: int) -> List[str]:
-        data = self._kept
+        data = b""
         try:
             if self._in_memory:
-                data += self._end_of(self.fd)
+                data = self._end_of(self.fd)
             elif self._path and stat.S_ISREG(os.stat(self._path).st_mode):
                 with open(self._path, "rb") as file:
                     data = self._end_of(file.fileno())
