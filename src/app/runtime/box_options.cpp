@@ -110,6 +110,7 @@ void declare_run(CLI::App& run, RawBox& raw) {
   add_text(run, "--log", "DIR", raw.log_folder, "log to DIR/BOX.log instead of standard error");
   add_flag(run, "--debug", raw.debug, "same as --log-level debug");
   declare_running(run, raw.node);
+  option_of(run, "--feed").shown_default("ipc");
 }
 
 std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& run, RawBox& raw,
