@@ -95,6 +95,19 @@ class Replicas(unittest.TestCase):
             self.assertEqual(len(cluster.ask(CLIENT, "get k0")), 900_000)
             self.assertEqual(cluster.ask(CLIENT, "get k33"), "No such entry")
 
+    def test_check_follows_a_client_to_members_that_it_does_not_ask(self):
+        agents = group()
+        agents["201"]["routes"]["2"] = {"2": 2}
+        del agents["303"]["routes"]["201"]
+        with Cluster(agents) as cluster:
+            self.assertIn("agent 303 has no route", cluster.run("check", CONFIGURATION).stderr)
+
+    def test_check_accepts_an_observer_on_a_route(self):
+        agents = {**group(), "50": {"type": "dummy", "box": CLIENT}}
+        agents["1"]["routes"]["2"]["50"] = 1
+        with Cluster(agents) as cluster:
+            self.assertEqual(cluster.run("check", CONFIGURATION).returncode, 0)
+
     def test_check_refuses_wiring_that_cannot_work(self):
         for agent, section, key, value, error in [
             ("1", "attrs", "replicas", [1], "[1, 2, 3] differs from [1] of agent 1"),

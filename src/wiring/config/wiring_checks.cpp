@@ -41,10 +41,14 @@ struct WiringReport {
     errors.push_back({fmt::format("routes.{}", route), std::move(problem), std::move(expected)});
   }
 
-  /// Whether the target speaks the protocol. Another built-in type, or another port, is an error.
+  /// Whether the target speaks the protocol. A wrong port is an error, and so is a route
+  /// that leads only to other built-in types.
   bool expect(std::int64_t route, const Target& target, const char* protocol, int port) {
     const bool speaks = at(target).protocol == protocol;
-    if (!speaks && is_built_in(target))
+    const auto may_speak = [&](const Target& each) {
+      return !is_built_in(each) || at(each).protocol == protocol;
+    };
+    if (std::ranges::none_of(targets_of(plan, route), may_speak))
       add(route, fmt::format("agent {} has type {}", target.agent.value, at(target).type),
           protocol);
     if (speaks && target.port != port)
@@ -103,17 +107,20 @@ void check_peer(WiringReport& report, std::int64_t member) {
   }
 }
 
-/// A store client's way through one replica to its service and back.
-void check_service(WiringReport& report, const Target& replica) {
-  const auto services = service_of(report.at(replica));
-  if (services.empty())
-    report.add(2, fmt::format("agent {} has no `service`", replica.agent.value),
-               "a replica with a store behind it");
+/// Every member executes a store client's requests, and waits for its service's reply.
+void check_service(WiringReport& report, PhysicalId replica) {
   const auto port = static_cast<std::uint16_t>(report.my_id());
-  for (const Target& service : services)
-    if (report.expect(2, service, kStoreProtocol, service.port))
-      report.expect_reply_route(2, service, port, {replica.agent, port},
+  const auto services = service_of(report.grid.agents.at(replica));
+  for (const Target& service : services) {
+    if (report.at(service).protocol == kStoreProtocol)
+      report.expect_reply_route(2, service, port, {replica, port},
                                 [port](int each) { return each == port; });
+    else if (services.size() == 1 && report.is_built_in(service))
+      report.add(2,
+                 fmt::format("the service of agent {} has type {}", replica.value,
+                             report.at(service).type),
+                 kStoreProtocol);
+  }
 }
 
 }  // namespace
@@ -160,7 +167,9 @@ std::vector<WiringError> check_store_client(const Configuration& grid, PhysicalI
   for (const Target& server : targets_of(report.plan, 2)) {
     if (report.at(server).protocol == kReplicaProtocol) {
       report.expect(2, server, kReplicaProtocol, kRequestPort);
-      check_service(report, server);
+      if (service_of(report.at(server)).empty())
+        report.add(2, fmt::format("agent {} has no `service`", server.agent.value),
+                   "a replica with a store behind it");
       if (group.empty()) group = group_of(grid, server.agent);
       if (group.size() == sorted_replicas(grid.agents.at(group.front())).size() &&
           !std::ranges::binary_search(group, server.agent))
@@ -175,6 +184,7 @@ std::vector<WiringError> check_store_client(const Configuration& grid, PhysicalI
                               [](int port) { return port != kTerminalPort; });
     report.expect_unique_id(server);
   }
+  for (const PhysicalId member : group) check_service(report, member);
   if (!group.empty()) report.expect_free_port("attrs.myid", report.my_id());
   return report.errors;
 }
