@@ -12,6 +12,7 @@ std::string on_the_wire(std::string_view typed) {
 TEST(StoreRequest, CaseAndExtraBlanksDoNotReachTheWire) {
   EXPECT_EQ(on_the_wire(" PUT  Key Value"), "put Key Value");
   EXPECT_EQ(on_the_wire("get\ta  "), "get a");
+  EXPECT_EQ(on_the_wire("get a\n"), "get a");
   EXPECT_EQ(on_the_wire("Cas a  b c"), "cas a b c");
 }
 

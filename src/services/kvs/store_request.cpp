@@ -91,6 +91,7 @@ StoreRequest read_store_request(std::string_view text) {
 
 StoreRequest read_typed_request(std::string_view text) {
   text = skip_any(text, " \t");
+  if (text.ends_with('\n')) text.remove_suffix(1);  // the end of the line
   std::string verb(text.substr(0, text.find_first_of(" \t")));
   text.remove_prefix(std::min(verb.size() + 1, text.size()));
   std::string lower = verb;
