@@ -149,6 +149,13 @@ TEST_F(ReplicaSafety, AReplicaThatLearnsOfItsLossStaysOutAfterARestart) {
   EXPECT_EQ(peer("2 p1a 1.2 1"), Messages());
 }
 
+TEST_F(ReplicaSafety, AMemberOfAnotherGroupCannotDeclareItLost) {
+  meet();
+  peer("3 hello 0 1 1 97 2 98 3 99");
+  EXPECT_TRUE(logged("belongs to another group"));
+  EXPECT_EQ(peer("2 p1a 1.2 1"), Messages{"2: 1 p1b 1.2 1.2 0"});
+}
+
 TEST_F(ReplicaSafety, AReplicaBehindAnothersTruncationHasLostData) {
   peer("2 hello 0 300 1 11 2 22 3 33");
   EXPECT_TRUE(logged("replica 1 has lost its data"));

@@ -94,6 +94,8 @@ void Roster::verify(MemberId sender, Slot first, const Stores& stores, agent::Ef
   if (members_in(stores) != members_in(stores_))
     return reject(fmt::format("its `replicas` are {}, not {}; give every box the same file",
                               members_in(stores), members_in(stores_)));
+  if (differs(sender) && differs(self_))
+    return reject("its data belongs to another group; check the data directories of both (--data)");
   if (differs(sender))
     return reject("it has lost its data, or was started with another data directory");
   // Slots are truncated only after every member has reported them durable.
