@@ -125,7 +125,7 @@ class LastWordsTest(MasterTest):
         most = [0]
 
         def was_given_back() -> bool:
-            size = os.stat(words).st_size
+            size = os.stat(words).st_blocks
             most[0] = max(most[0], size)
             return size < most[0]
 
