@@ -65,6 +65,22 @@ class Replicas(unittest.TestCase):
             cluster.start(ONE)
             self.assertEqual(terminal.ask("get k"), "new")
 
+    def test_the_store_of_one_replica_opens_without_its_group(self):
+        with Cluster(group()) as cluster:
+            cluster.start(ONE, TWO, CLIENT)
+            self.assertEqual(cluster.ask(CLIENT, "put k v"), "ok")
+            cluster.stop(ONE, TWO, CLIENT)
+            cluster.configure(single_store([CLIENT], ONE))
+            values = []
+            for box, agent in [(ONE, "301"), (TWO, "302")]:
+                shutil.copytree(cluster.directory / "ovid-data" / box,
+                                cluster.directory / agent / f"{box}.retired")
+                cluster.run("data", agent, "--move", f"{box}.retired/kvs_replica-{agent}",
+                            "--to", f"{ONE}/kvs_replica-300").check_returncode()
+                values.append(cluster.run("grid", CONFIGURATION, "--", "--data", agent,
+                                          stdin="get k\n").stdout)
+            self.assertIn("v\n", values)  # at least the replica that replied has applied it
+
     def test_data_is_refused_under_another_membership(self):
         with Cluster(group()) as cluster:
             cluster.start(ONE, TWO, CLIENT)
