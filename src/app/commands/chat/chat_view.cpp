@@ -1,6 +1,7 @@
 #include "app/commands/chat/chat_view.hpp"
 
 #include <algorithm>
+#include <ctime>
 #include <variant>
 
 #include <fmt/chrono.h>
@@ -22,7 +23,10 @@ constexpr const char* kCommands =
     "A line that begins with // is sent with one slash.\n";
 
 std::string time_of(std::chrono::system_clock::time_point at) {
-  return fmt::format("{:%H:%M:%S}", fmt::localtime(std::chrono::system_clock::to_time_t(at)));
+  const std::time_t seconds = std::chrono::system_clock::to_time_t(at);
+  std::tm local{};
+  localtime_r(&seconds, &local);
+  return fmt::format("{:%H:%M:%S}", local);
 }
 
 const char* reason_of(base::EndCause cause) {
