@@ -39,9 +39,9 @@ class DemoTest(CommandsTest):
         self.run_command("demo")
         story = f"python3 {self.checkout}/python/demo.py"
         self.assertEqual(self.calls(), ["meson setup build",
-                                        "ninja -C build ovid ovid-bench", story])
+                                        "ninja -C build ovid", story])
         self.run_command("demo")
-        self.assertEqual(self.calls(), ["ninja -C build ovid ovid-bench", story])
+        self.assertEqual(self.calls(), ["ninja -C build ovid", story])
 
     def test_a_base_port_is_passed_on(self) -> None:
         self.run_command("demo")
