@@ -107,7 +107,9 @@ void shrink_threshold(AgentPlan& plan, const char* name, std::uint64_t bits,
 TerminalWorkload terminal_workload(const WorkloadContext& context) {
   const AgentPlan& plan = context.grid.agents.at(context.agent);
   const bool has_client = std::ranges::any_of(targets_of(plan, 1), [&](const auto& target) {
-    return context.grid.agents.at(target.agent).protocol == config::kStoreClientProtocol;
+    const AgentPlan& client = context.grid.agents.at(target.agent);
+    return client.protocol == config::kStoreClientProtocol &&
+           std::ranges::count(targets_of(client, 1), context.agent, &config::Target::agent) > 0;
   });
   // A program that has made the terminal its own uses it for some other protocol.
   if (!has_client && plan.type != plan.protocol) return {context.unique};

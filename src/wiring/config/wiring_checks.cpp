@@ -191,6 +191,10 @@ std::vector<WiringError> check_store_client(const Configuration& grid, PhysicalI
 
 std::vector<WiringError> check_terminal(const Configuration& grid, PhysicalId id) {
   WiringReport report{grid, id};
+  // Only the first terminal of a box gets input, so the others need no replies.
+  for (const auto& [other, plan] : grid.agents)
+    if (other < id && plan.box == report.plan.box && plan.protocol == report.plan.protocol)
+      return {};
   for (const Target& client : targets_of(report.plan, 1)) {
     if (report.at(client).protocol != kStoreClientProtocol) continue;
     report.expect(1, client, kStoreClientProtocol, kTerminalPort);
