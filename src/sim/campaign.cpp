@@ -202,7 +202,7 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
     world.restless = cast.restless;
     world.calm = std::move(cast.calm);
     if (!options.wipes_any_disk) world.permit_wipe = std::move(cast.permit_wipe);
-    if (!drawn.permanent) world.unanswered = std::move(cast.unanswered);
+    world.unanswered = std::move(cast.unanswered);
     coverage = std::move(cast.coverage);
     world.calm_at = quiet_from(options.length);
   } else if (has_creatures(options, seed)) {
@@ -219,6 +219,10 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
   const std::vector<Action> schedule = schedule_of(options, seed);
   std::vector<Action> actions;
   for (const std::size_t index : chosen_faults(options, seed)) actions.push_back(schedule[index]);
+  const auto is_permanent = [](const Action& fault) {
+    return (fault.verb == Verb::Crash || fault.verb == Verb::Partition) && fault.lasting == 0s;
+  };
+  if (std::any_of(actions.begin(), actions.end(), is_permanent)) world.unanswered = nullptr;
   return {std::move(world), std::move(actions), std::move(coverage)};
 }
 
