@@ -97,7 +97,7 @@ class Repeating final : public Tampered {
   }
 
   std::string asked_;
-  std::uint64_t count_ = std::uint64_t{1} << 40;
+  static inline std::uint64_t count_ = std::uint64_t{1} << 40;  // also rises across restarts
 };
 
 /// Three clients, each with somebody at a terminal, and a store, in four boxes.
@@ -175,6 +175,24 @@ TEST(BoxSimulation, JudgesAllAgentsOfAKindTogether) {
   AgentKind terminal = kind_of_ovid("tty");
   terminal.promises = [](const config::Configuration&) { return std::make_unique<TwoStart>(); };
   EXPECT_NE(first_broken(terminal, 1).value_or("").find("three have started"), std::string::npos);
+}
+
+TEST(BoxSimulation, FindsReplicasThatNeverCommit) {
+  AgentKinds kinds = kinds_of_ovid();
+  for (AgentKind& each : kinds) each.type.check_wiring = nullptr;
+  const char* const wrong_port = R"({
+    "1": {"type": "paxos_replica", "box": "127.0.0.1:5001",
+          "attrs": {"myid": 1, "replicas": [1], "clients": [7]},
+          "routes": {"1": {"1": 5}, "7": {"7": 1}}},
+    "7": {"type": "paxos_client", "box": "127.0.0.1:5007",
+          "attrs": {"myid": 7, "replicas": [1], "mode": "script"}, "routes": {"1": {"1": 2}}}})";
+  const auto same = [](const std::string& host) { return std::optional(host); };
+  sim::CampaignOptions campaign;
+  campaign.nodes = 2;
+  simulate_configuration(
+      std::get<config::Configuration>(config::read(wrong_port, types_of(kinds), same)), kinds,
+      campaign);
+  EXPECT_EQ(sim::run_seed(campaign, 1).violation, "request 0 of client 7 was never answered");
 }
 
 TEST(KindOfOvid, IsFoundByAnyOfItsNames) {

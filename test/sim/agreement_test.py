@@ -59,15 +59,6 @@ class Replicas(unittest.TestCase):
             agents[replica]["attrs"]["propose"] = "self"
         self.assert_kept(agents)
 
-    def test_requests_that_are_never_committed_are_noticed(self) -> None:
-        agents = log_of(1, 2)
-        for replica in "123":  # what others say is for a service, which it does not have
-            for other in set("123") - {replica}:
-                agents[replica]["routes"][other] = {other: 5}
-        done = self.simulate(agents, "1..1")
-        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
-        self.assertIn("was never answered", done.stdout + done.stderr)
-
 
 class ThreePhaseCommit(unittest.TestCase):
     def test_processes_that_are_separated_decide_differently(self) -> None:

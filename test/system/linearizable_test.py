@@ -84,7 +84,7 @@ class Linearizable(unittest.TestCase):
     def test_a_recorded_simulation_has_a_history(self) -> None:
         run = str(self.folder / "run.ovr")
         subprocess.run([os.environ["OVID"], "sim", str(REPOSITORY / "examples" / "kvs.json"),
-                        "--seeds", "3", "--seconds", "10", "--faults", "all", "--record", run],
+                        "--seeds", "3", "--seconds", "10", "--draw", "none", "--record", run],
                        check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE)
         done = self.command(run, "--history", str(self.file))
         self.assertEqual((done.returncode, done.stderr), (0, ""), done)
