@@ -119,7 +119,7 @@ void join(Action& fault, const Action& other, base::Duration length, SeededRando
   const base::Duration quiet = quiet_from(length);
   fault.at = std::min<base::Duration>(other.at + lasting(random, 500ms), quiet - 1ms);
   if (fault.lasting > base::Duration{})
-    fault.lasting = std::clamp<base::Duration>(whole_ms(quiet - fault.at), 1ms, fault.lasting);
+    fault.lasting = std::min(whole_ms(quiet - fault.at), fault.lasting);
 }
 
 /// A non-empty random subset in which each fault is repeated according to a random weight.
