@@ -46,7 +46,7 @@ done
 # process cannot be inspected and will only be reported, so a possible match is enough.
 is_driver() {
     case $(script_of "$1" 2>/dev/null) in
-    "$here/$2") [ -n "$mark" ] || sees_checkout "$1" ;;
+    "$here/$2") [ -n "$mark" ] || sees_checkout "$1" "$here/$2" ;;
     "?/$2") [ -n "$mark" ] ;;
     *) return 1 ;;
     esac

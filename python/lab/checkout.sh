@@ -93,10 +93,14 @@ $1
 "*) ;; *) return 1 ;; esac
 }
 
-# sees_checkout <pid>: whether the path of this checkout names the same directory for that process.
-# A container may have an unrelated checkout at the same path.
+# sees_checkout <pid> <file>: whether the paths of this checkout and of the file name the same
+# objects for that process. A container may have something else mounted on either. If the file was
+# deleted, its closest remaining ancestor decides.
 sees_checkout() {
-    [ "/proc/$1/root$repo" -ef "$repo" ]
+    while [ -n "$2" ] && [ ! -e "$2" ] && [ ! -e "/proc/$1/root$2" ]; do
+        set -- "$1" "${2%/*}"
+    done
+    [ "/proc/$1/root$repo" -ef "$repo" ] && [ "/proc/$1/root$2" -ef "${2:-/}" ]
 }
 
 # may_be_node <pid>: whether a process whose program is hidden can be a node of this checkout, going
@@ -128,7 +132,8 @@ nodes() {
         if [ -z "$program" ]; then
             may_be_node "$pid" && mark='? ' || continue
         else
-            is_ovid "${program% (deleted)}" && sees_checkout "$pid" && mark='' || continue
+            program=${program% (deleted)}
+            is_ovid "$program" && sees_checkout "$pid" "$program" && mark='' || continue
             is_node_command "$(argument_lines "$pid" | sed -n 2p)" || continue
         fi
         if stat_of "$pid" && [ "$state" != Z ] && [ "$started" -lt "$mine" ]; then

@@ -39,16 +39,23 @@ class OwnershipTest(commands_test.CheckoutTest):
 
     def test_a_container_with_another_checkout_at_the_same_path_survives(self):
         other = self.make_checkout("other")
-        container = ["unshare", "-rm", "sh", "-c", 'mount --bind "$0" "$1" && shift && exec "$@"',
-                     other, self.checkout, "env", f"PYTHONHOME={sys.base_prefix}"]
-        if subprocess.run([*container, "true"], capture_output=True).returncode != 0:
-            self.skipTest("needs a mount namespace")
         self.put_ovid(other)
-        self.assert_survive(
-            self.start_script(other / "python" / "master.py", *container, sys.executable,
-                              self.checkout / "python" / "master.py"),
-            self.start_script(self.folder / "node", *container, self.put_ovid(self.checkout),
-                              "node", cwd=self.folder))
+        ovid, master = self.put_ovid(self.checkout), self.checkout / "python" / "master.py"
+
+        def container(path):
+            return ["unshare", "-rm", "sh", "-c", 'mount --bind "$0" "$1" && shift && exec "$@"',
+                    other / path, self.checkout / path, "env", f"PYTHONHOME={sys.base_prefix}"]
+
+        if subprocess.run([*container("."), "true"], capture_output=True).returncode != 0:
+            self.skipTest("needs a mount namespace")
+        processes = [
+            *(self.start_script(other / "python/master.py", *container(path), sys.executable,
+                                master) for path in (".", "python", "python/master.py")),
+            *(self.start_script(self.folder / "node", *container(path), ovid, "node",
+                                cwd=self.folder) for path in (".", "build", "build/ovid"))]
+        self.assert_survive(*processes)
+        (other / "build/ovid").unlink()
+        self.assert_survive(*processes)
 
 
 if __name__ == "__main__":
