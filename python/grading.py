@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 """Run test scripts through master.py and compare their output with the expected output.
 
-Runs the implementation's ./build, if any, then feeds each NAME.input in DIR to master.py and
+Runs the implementation's ./build, if any, then feeds each NAME.input in SCRIPTS to master.py and
 compares the output with NAME.output. Leading and trailing whitespace is ignored, as are a byte
-order mark and CRLF line endings in NAME.output. If DIR contains exactly one *.json file, the
+order mark and CRLF line endings in NAME.output. If SCRIPTS contains exactly one *.json file, the
 scripts start the boxes of that configuration. Prints `NAME correct` or `NAME wrong`; a failure
 includes a diff and the last log lines of the master and of each node.
 
 With --process, each script runs in a fresh copy of the built directory; ./stopall is never run.
-Scripts listed in DIR/extras.txt go beyond the lab's requirements: they are counted separately and
-do not affect the exit status.
+Scripts listed in SCRIPTS/extras.txt go beyond the lab's requirements: they are counted separately
+and do not affect the exit status.
 
 example: grading.py --lab paxos --process ~/my-paxos --lab-timing
 
@@ -207,7 +207,8 @@ def build(process_dir: pathlib.Path) -> bool:
         tool.show(f"grading: {process_dir}/build cannot be run: {tool.reason(error)}")
         return False
     if result.returncode != 0:
-        tool.show(result.stdout.decode("utf-8", "backslashreplace").rstrip("\n"))
+        for line in result.stdout.splitlines():
+            tool.show(tool.printable(line.decode("utf-8", "backslashreplace")))
         tool.show(f"grading: {process_dir}/build failed with status {result.returncode}")
     return result.returncode == 0
 
@@ -222,7 +223,7 @@ class Progress:
 
     def begin(self, name: str) -> None:
         self._count += 1
-        line = f"[{self._count}/{self._total}] {name}"
+        line = f"[{self._count}/{self._total}] {tool.printable(name)}"
         if self.wrong:
             line += f" ({self.wrong} wrong so far)"
         self._write(f"\r\033[K{line}" if self._terminal else line + "\n")
@@ -237,7 +238,7 @@ class Progress:
             self._extras_wrong += bool(wrong)
         else:
             self.wrong += bool(wrong)
-        tool.show("\n    ".join([line, *wrong]))
+        tool.show("\n    ".join(map(tool.printable, [line, *wrong])))
 
     def _write(self, words: str) -> None:
         """Ignores errors: standard error may be closed."""
@@ -255,7 +256,7 @@ class Progress:
 
 
 def add_arguments(parser: arguments.Parser) -> None:
-    parser.add_argument("dir", metavar="DIR", nargs="?", type=pathlib.Path,
+    parser.add_argument("dir", metavar="SCRIPTS", nargs="?", type=pathlib.Path,
                         help="script directory (default: the lab's scripts in "
                              f"{checkout.REPOSITORY / 'test'})")
     labs.add_arguments(parser)
@@ -273,8 +274,8 @@ def add_arguments(parser: arguments.Parser) -> None:
     parser.add_argument("--jobs", metavar="N", type=arguments.integer(1, JOBS_MAX), default=1,
                         help="run N scripts in parallel, each in its own network namespace; "
                              "for Lab 0 with --lab-timing, at most half the CPU count")
-    parser.add_argument("--pictures", metavar="DIR", type=pathlib.Path,
-                        help="write a message diagram of each failed script to DIR/NAME.html")
+    parser.add_argument("--pictures", metavar="OUT", type=pathlib.Path,
+                        help="write a message diagram of each failed script to OUT/NAME.html")
     parser.add_argument("--timeout", metavar="S", type=arguments.seconds(0.001, 1e6),
                         help=f"timeout per script in seconds (default: {TIMEOUT_SECONDS:g}; with "
                              f"--lab-timing {LAB_TIMEOUT_SECONDS:g})")

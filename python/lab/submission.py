@@ -51,14 +51,16 @@ def _copy(path: pathlib.Path, source: pathlib.Path, copy: pathlib.Path) -> None:
 
 
 def missing_interpreter(program: pathlib.Path) -> str:
-    """An error message if the #! line names an interpreter that is not installed, else empty."""
+    """An error message if a script has no #! line or its interpreter is missing, else empty."""
     try:
         with program.open("rb") as file:
-            shebang = _SHEBANG.match(file.readline(256))
+            head = file.read(256)
     except OSError:
         return ""
+    shebang = _SHEBANG.match(head)
     if not shebang:
-        return ""
+        is_binary = b"\0" in head
+        return "" if is_binary else "the file must start with a shebang line, such as #!/bin/sh"
     name, argument = map(os.fsdecode, shebang.groups())
     directories = [""]
     if os.path.basename(name) == "env" and re.fullmatch(r"[^-=$'\"][^=$]*", argument):

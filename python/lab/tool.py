@@ -31,9 +31,14 @@ def reason(error: BaseException) -> str:
            f"{error.strerror}"
 
 
+def printable(line: str) -> str:
+    """Escapes control characters other than tabs."""
+    return "".join(c if c.isprintable() or c == "\t" else ascii(c)[1:-1] for c in line)
+
+
 def say(name: str, text: str) -> None:
     """A line of any characters to standard error; errors are ignored."""
-    line = "".join(c if c.isprintable() or c == "\t" else ascii(c)[1:-1] for c in text)
+    line = printable(text)
     try:
         os.write(2, f"{name}: {line}\n".encode("utf-8", "backslashreplace"))
     except OSError:

@@ -75,6 +75,19 @@ class SubmissionTest(grading_test.GraderCase):
         self.before_start("python1 server.py")
         self.assertRegex(self.grade(status=1)[0], "interpreter, command or library not .*python1")
 
+    def test_a_missing_shebang_is_reported_once(self):
+        for text in ("exec true\n", "\n#!/bin/sh\n", "#!\n", ""):
+            self.write_program(self.nodes / "process", text)
+            self.assertRegex(self.grade("--repeat", 2, status=1)[0], r"^grading: .*shebang.*\n$")
+
+    def test_control_characters_are_escaped(self):
+        self.before_start(r"printf 'log\033[2J\n'")
+        self.add("a", "0 alive\n", "diff\x1b[2J")
+        output = self.grade(status=1)[0]
+        self.assertNotIn("\x1b", output)
+        self.assertIn(r"log\x1b[2J", output)
+        self.assertIn(r"diff\x1b[2J", output)
+
 
 if __name__ == "__main__":
     unittest.main()
