@@ -114,6 +114,21 @@ TEST(Jepsen, ALogMayContainAnythingBetweenItsEvents) {
           << prefix;
 }
 
+TEST(Jepsen, NoEventOfALogIsDroppedSilently) {
+  const std::string call = "0 :invoke :read nil\n";
+  const std::string reply = "0 :ok :read 3\n";
+  const std::string logger = "INFO jepsen.util - ";
+  EXPECT_EQ(judge_text(call + reply + logger + ":nemesis :info :start nil\n"), "invalid 1");
+  for (const char* line : {"0 ok :read 3", "0 ok read 3", "0 :ok :read 3 jepsen.util said so"})
+    EXPECT_EQ(judge_text(call + line), "invalid 1") << line;
+  for (const char* line : {"0 okay :read 3", "O :ok :read 3", ":ok :read 3", "0:ok :read 3"})
+    EXPECT_TRUE(judge_text(call + line).starts_with("2: ")) << line;
+  EXPECT_TRUE(judge_text(logger + call + reply).starts_with("2: events with and without"));
+  EXPECT_TRUE(judge_text(call + logger + reply).starts_with("2: events with and without"));
+  EXPECT_EQ(judge_text(logger + call + logger + reply + "Not linearizable:\n" + call + reply),
+            "invalid 1");
+}
+
 TEST(Jepsen, DamagedInputGetsNoVerdict) {
   const std::string good = edn_call("write", "1") + "\n";
   EXPECT_EQ(judge_text("[" + good), "2: unexpected end of file");

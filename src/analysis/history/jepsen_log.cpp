@@ -18,20 +18,36 @@ std::size_t logged_message(std::string_view line) {
   return line.find_first_not_of(" \t-:", line.find_first_of(" \t", logger));
 }
 
-std::size_t bare_message(std::string_view line) {
-  return line.find(':') < line.size() ? line.find_first_not_of(" \t:") : kNoMessage;
+std::string_view take_log_column(std::string_view& rest) {
+  const std::string_view column = rest.substr(0, rest.find_first_of(" \t\r"));
+  rest.remove_prefix(std::min(rest.find_first_not_of(" \t\r", column.size()), rest.size()));
+  return column;
 }
 
-/// Whether the message has a process number, then a keyword or (if it was cut off) nothing. Any
-/// first word counts before :invoke or :ok, so that a damaged event is reported, not skipped.
-bool is_client_event(std::string_view message) {
-  const std::string_view process = message.substr(0, message.find_first_of(" \t\r"));
-  message.remove_prefix(
-      std::min(message.find_first_not_of(" \t\r", process.size()), message.size()));
+std::string_view after_last_colon(std::string_view column) {
+  return column.substr(column.rfind(':') + 1);
+}
+
+bool names_event_type(std::string_view column) {
+  const std::string_view name = after_last_colon(column);
+  return name == "invoke" || name == "ok" || name == "fail" || name == "info";
+}
+
+/// Whether the message resembles "process :type :operation". One column may be damaged or missing,
+/// so that such an event is reported, not skipped.
+bool is_client_event(std::string_view message, bool is_logged) {
+  const std::string_view process = take_log_column(message);
   if (process.empty() || process == "nemesis") return false;
+  if (message.starts_with(":invoke\t") || message.starts_with(":ok\t")) return true;
+  const std::string_view type = take_log_column(message);
+  const std::string_view operation = take_log_column(message);
+  const bool has_operation = kind_named(after_last_colon(operation)).has_value();
   if (process.find_first_not_of("0123456789") == std::string_view::npos)
-    return message.empty() || message.starts_with(':');
-  return message.starts_with(":invoke\t") || message.starts_with(":ok\t");
+    return (type.empty() && is_logged) || type.starts_with(':') ||
+           (has_operation && (operation.starts_with(':') || names_event_type(type)));
+  return type.starts_with(':') &&
+         ((names_event_type(type) && has_operation) ||
+          (names_event_type(process) && kind_named(after_last_colon(type))));
 }
 
 /// Reads the columns that `text` starts with. What follows them is free-form error text.
@@ -60,29 +76,40 @@ std::string without_colours(std::string_view text) {
   return plain.append(text);
 }
 
-void read_log_lines(std::string_view text, std::size_t (*find_message)(std::string_view),
-                    JepsenReader& jepsen) {
-  const Edn nemesis = EdnReader("{:process :nemesis :type :info}").next();
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    if (const std::size_t at = find_message(line); at != kNoMessage) {
-      const std::string_view message = line.substr(at);
-      if (is_client_event(message))
-        jepsen.read(logged_event(text.substr(at), number), number);
-      else if (message.starts_with("nemesis") && message.find(":info") != std::string_view::npos)
-        jepsen.read(nemesis, number);
-    }
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
-  }
+bool starts_final_analysis(std::string_view line) {
+  return line.find("Analy") < line.size() || line.find("inearizable") < line.size();
 }
 
 }  // namespace
 
 void read_jepsen_log(std::string_view text, JepsenReader& jepsen) {
   const std::string plain = without_colours(text);
-  read_log_lines(plain, logged_message, jepsen);
-  // In a log, bare events are quotations in the final analysis, not part of the history.
-  if (!jepsen.has_events()) read_log_lines(plain, bare_message, jepsen);
+  text = plain;
+  const Edn nemesis = EdnReader("{:process :nemesis :type :info}").next();
+  bool has_logged = false;
+  bool has_bare = false;
+  bool in_analysis = false;  // which quotes logged events without their prefix
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    std::size_t at = std::min(line.find_first_not_of(" \t:"), line.size());
+    // The value or error text of a bare event may mention a logger.
+    const bool is_logged =
+        logged_message(line) != kNoMessage && !is_client_event(line.substr(at), false);
+    if (is_logged) at = logged_message(line);
+    const std::string_view message = line.substr(at);
+    if (message.starts_with("nemesis") && message.find(":info") != std::string_view::npos) {
+      jepsen.read(nemesis, number);
+    } else if (!is_client_event(message, is_logged)) {
+      in_analysis |= has_logged && starts_final_analysis(line);
+    } else if (is_logged || !in_analysis) {
+      (is_logged ? has_logged : has_bare) = true;
+      if (has_logged && has_bare)
+        throw ParseError(number, "events with and without a logger prefix cannot be mixed");
+      in_analysis = false;
+      jepsen.read(logged_event(text.substr(at), number), number);
+    }
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+  }
 }
 
 }  // namespace ovid::history
