@@ -7,6 +7,8 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "core/base/shown.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -73,7 +75,7 @@ std::optional<std::string> PlainConsole::read_line() {
 }
 
 void PlainConsole::print(const std::string& text) {
-  write_all(text);
+  write_all(isatty(STDOUT_FILENO) != 0 ? base::printable_lines(text) : text);
 }
 
 }  // namespace ovid::app

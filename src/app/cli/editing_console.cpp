@@ -14,6 +14,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "core/base/shown.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -97,7 +99,7 @@ class EditingConsole final : public Console {
                                     static_cast<std::size_t>(typed->cursor - typed->buffer));
       clear_from((width_of(kPrompt) + width_of(before)) / columns());
     }
-    std::fwrite(text.data(), 1, text.size(), stdout);
+    std::fputs(base::printable_lines(text).c_str(), stdout);
     std::fflush(stdout);
     if (editing_) el_set(editor_, EL_REFRESH);
   }
