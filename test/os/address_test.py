@@ -62,6 +62,10 @@ class Addresses(sandbox.Case):
         self.assertEqual({each["peer"] for each in events if each["event"] == "connection_refused"},
                          {4, 5})
 
+    def test_doctor_names_a_missing_route(self):
+        self.assertIn("no route to 192.0.2.3:3000",
+                      self.ovid("doctor", "--nodes", 2, "--peer=1=192.0.2.3:3000", status=1))
+
 
 if __name__ == "__main__":
     sandbox.main()

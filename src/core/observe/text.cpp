@@ -69,7 +69,7 @@ std::string text(const ConnectionRefused&) {
 }
 
 std::string text(const ConnectionTimedOut&) {
-  return "connection timed out";
+  return "unreachable or timed out";
 }
 
 std::string range(std::uint64_t first, std::uint64_t count) {

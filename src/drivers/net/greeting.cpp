@@ -19,6 +19,7 @@ constexpr std::size_t kAtOnce = 200;
 
 Heard failure(int error) {
   if (error == ECONNREFUSED) return Heard::Refused;
+  if (error == EHOSTUNREACH || error == ENETUNREACH || error == EACCES) return Heard::NoRoute;
   return error == ECONNRESET || error == EPIPE ? Heard::Otherwise : Heard::Nothing;
 }
 

@@ -15,6 +15,7 @@ enum class Heard : std::uint8_t {
   Otherwise,  ///< other bytes, or the end of the connection
   Silence,    ///< connected, and nothing more
   Refused,    ///< no process listens there
+  NoRoute,    ///< the host or its network is unreachable
   Nothing,    ///< not even connected
 };
 

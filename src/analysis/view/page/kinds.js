@@ -47,7 +47,7 @@ const KINDS = {
   connection_made: ['connections', 'connected', 'small', 'hidden'],
   connection_lost: ['connections', 'connection lost', 'warning'],
   connection_refused: ['connections', 'connection refused', 'small', 'hidden'],
-  connection_timed_out: ['connections', 'connection timed out', 'small', 'hidden'],
+  connection_timed_out: ['connections', 'unreachable or timed out', 'small', 'hidden'],
   connected_to_itself: ['connections', 'connected to itself', 'small', 'hidden'],
   handshake_missing: ['connections', 'handshake missing', 'small', 'hidden'],
   socket_event: ['connections', 'socket event', 'small', 'hidden'],

@@ -68,6 +68,8 @@ std::string who_is_at(const MeshPort& port, std::size_t nodes) {
   switch (port.heard) {
     case net::Heard::Refused:
       return "no listener";
+    case net::Heard::NoRoute:
+      return "no route to host";
     case net::Heard::Nothing:
       return "no response";
     case net::Heard::ZeroMq:
@@ -91,7 +93,8 @@ Json json_of(const MeshPort& port, int id) {
   Json object{{"node", id},
               {"host", port.address.host},
               {"port", port.address.port},
-              {"open", port.heard != net::Heard::Refused && port.heard != net::Heard::Nothing},
+              {"open", port.heard != net::Heard::Refused && port.heard != net::Heard::Nothing &&
+                           port.heard != net::Heard::NoRoute},
               {"speaks_zeromq", port.heard == net::Heard::ZeroMq}};
   if (!port.user.empty()) object["user"] = port.user;
   if (port.holder) {

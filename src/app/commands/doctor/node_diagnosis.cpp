@@ -210,6 +210,10 @@ class NodeDoctor {
             "not_running",
             fmt::format("Node {} is not running: nothing is listening on {}.", id_, where_),
             "start it there; its --host must be that address or 0.0.0.0");
+      case Heard::NoRoute:
+        return finding("not_reached",
+                       fmt::format("Node {} is unreachable: no route to {}.", id_, where_),
+                       "check the address, the routing table, and that the host is up");
       case Heard::Nothing:
         return finding("not_reached",
                        fmt::format("Node {} is unreachable: no response from {}.", id_, where_),
