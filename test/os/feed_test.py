@@ -24,6 +24,7 @@ class IpcFeeds(sandbox.Case):
         for command in (("watch", "--for", "1s", *IPC), ("top", "--once", *IPC),
                         ("record", "--seconds", 1, *IPC), NODE):
             self.assertIn(error, self.ovid(*command, status=1))
+        self.assertNotIn("http://", self.ovid("metrics", *IPC, status=1))
         self.assertEqual(earlier.read_text(), "earlier")
         box = self.start(*BOX)
         self.wait_for_log(box, error)

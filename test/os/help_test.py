@@ -27,6 +27,7 @@ class Help(sandbox.Case):
                 self.assertLess(options_in(short), options_in(full))
                 self.assertLessEqual(len(options_in(short)), 10)
                 self.assertLessEqual(max(map(len, full.splitlines())), 80)
+                self.assertNotRegex(full, r"(?m)^  [a-z]+ (FILE|DIR|BOX) ")
                 example = re.search(rf"Examples:\n  ovid.{command} (.*)", short)[1]
                 own_options = re.findall(r"--[\w-]+", example.split(" -- ")[0])
                 self.assertLessEqual(set(own_options), options_in(short))

@@ -29,7 +29,10 @@ std::string help_entry(const CLI::Option& option) {
   if (!option.get_snames().empty()) term = "-" + option.get_snames().front() + ", " + term;
   if (option.get_items_expected_max() == 0) return help_entry(term, option.get_description());
   const std::string value = option.get_default_str();
-  return help_entry(term + " " + option.get_type_name(),
+  const std::string type = option.get_type_name();
+  // A placeholder such as FILE names an argument by itself; a range or a list of choices does not.
+  const bool is_placeholder = !type.empty() && type.front() >= 'A' && type.front() <= 'Z';
+  return help_entry(option.get_positional() && is_placeholder ? type : term + " " + type,
                     option.get_description() + (value.empty() ? "" : " (default: " + value + ")"));
 }
 

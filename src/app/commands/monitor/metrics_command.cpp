@@ -111,9 +111,9 @@ int run_metrics(const MetricsOptions& options) {
   const auto shared = std::make_shared<Shared>();
   const auto server = serve(options.port);
   server->RegisterCollectable(shared);
-  print_error(fmt::format("ovid: metrics are at http://127.0.0.1:{}/metrics\n", options.port));
   zmq::context_t context = net::make_context();
   net::FeedListener listener(context, options.feeds.endpoints(), {"figures_", "session_ended"});
+  print_error(fmt::format("ovid: metrics are at http://127.0.0.1:{}/metrics\n", options.port));
   for (FeedNews news(options.feeds);;) shared->update(listener, news);
 }
 

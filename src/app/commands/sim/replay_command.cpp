@@ -119,8 +119,8 @@ void declare_replay(CLI::App& replay, RawReplay& raw) {
   add_text(replay, "file", "FILE", raw.file, "recording of a simulated run (*.ovr)").required();
   add_integer(replay, "--node", raw.node, 0, base::kNodesMax - 1, "node to replay");
   add_real(replay, "--at", raw.at, 0, kStopAtMax,
-           "under a debugger, stop at each event from this time on, in seconds as `ovid show` "
-           "prints them; default: the node's last event")
+           "break into the attached debugger at every event from this timestamp, in seconds "
+           "(see ovid show; default: the node's last event)")
       .shown_default("");
 }
 
