@@ -1,4 +1,4 @@
-"""What release 5588f09 stored opens whole, accepts new writes, and survives another restart."""
+"""What earlier versions stored opens whole, accepts new writes, and survives another restart."""
 import contextlib
 import json
 import tarfile
@@ -10,7 +10,7 @@ from fixtures import CLIENT, HERE, REPLICAS, ask_lab, harness, start_lab
 @contextlib.contextmanager
 def unpacked(name):
     with harness.Cluster() as cluster:
-        with tarfile.open(HERE / "5588f09" / f"{name}.tar.xz") as archive:
+        with tarfile.open(next(HERE.glob(f"*/{name}.tar.xz"))) as archive:
             archive.extractall(cluster.directory)
         yield cluster, json.loads((cluster.directory / "expected.json").read_text())
 
@@ -58,6 +58,9 @@ class FixturesTest(unittest.TestCase):
 
     def test_replicas_stuck_on_an_oversized_batch_open(self):
         self.check_store("replicated-stuck")
+
+    def test_rosters_and_version_2_requests_open(self):
+        self.check_store("roster-and-version-2")
 
     def test_the_paxos_lab_keeps_its_chat_log(self):
         self.check_lab("paxos-lab", "paxos", "msg 9 new", "^ack 9 ")

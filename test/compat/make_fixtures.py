@@ -1,6 +1,6 @@
-"""Makes the fixtures of release 5588f09: OVID=ITS_PROGRAM python3 make_fixtures.py DIRECTORY
+"""Makes the fixtures of a commit: OVID=ITS_PROGRAM python3 make_fixtures.py test/compat/COMMIT
 
-The replies asserted here are that release's, including refusals and a crash that were fixed later.
+The replies asserted here are that commit's, including refusals and a crash that were fixed later.
 Committed fixtures are never regenerated."""
 import json
 import pathlib
@@ -120,6 +120,16 @@ def stuck(cluster):
     return expected
 
 
+def roster_and_version_2(cluster):
+    kvs = Store(cluster, replicated=True)
+    kvs.put("words", "a b")
+    kvs.expect(r'cas words "a b" c:\new d', "ok")
+    kvs.values["words"] = r"c:\new d"
+    expected = kvs.finish()
+    assert "roster" in dump(cluster) and "v2 cas" in dump(cluster)
+    return expected
+
+
 def paxos_lab(cluster):
     masters = start_lab(cluster, "paxos")
     texts = ["first", 'two  "words"', "back\\slash", "last"]
@@ -175,6 +185,9 @@ def make(name, write, **options):
 
 if __name__ == "__main__":
     harness.isolate()
+    if pathlib.Path(sys.argv[1]).name == "259cc9a":
+        make("roster-and-version-2", roster_and_version_2)
+        sys.exit()
     make("kvs", store)
     make("recording", recording)
     make("paxos-lab", paxos_lab)
