@@ -1,6 +1,7 @@
 #include "drivers/net/feed.hpp"
 
 #include <chrono>
+#include <filesystem>
 #include <string>
 #include <thread>
 #include <vector>
@@ -94,7 +95,8 @@ TEST_F(FeedTest, WhoListensToTextsOnlyDoesNotStopTheFeed) {
 }
 
 TEST(FeedInFileTest, MakesNothingForListenersThatHaveLeft) {
-  const std::string endpoint = fmt::format("ipc:///tmp/ovid-feed-test-{}", getpid());
+  const std::string endpoint = fmt::format(
+      "ipc://{}/ovid-feed-test-{}", std::filesystem::temp_directory_path().string(), getpid());
   zmq::context_t context{1};
   observe::Stream stream;
   base::Duration ahead{};

@@ -35,9 +35,9 @@ def network(count, stack):
     """The addresses of `count` boxes, and the cables between them if those can be made."""
     sys.path.append(str(ROOT / "test" / "faults"))
     import namespaces
+    isolate()  # first: a process with threads cannot enter a user namespace
     if reason := namespaces.impossible():
         print(f"skipping partitions: {reason}")
-        isolate()
         return configurations.loopback(count), None
     cables = stack.enter_context(contextlib.closing(namespaces.Cables(count)))
     return [f"{cables.address(index)}:5000" for index in range(count)], cables
