@@ -1,6 +1,7 @@
 #include "services/paxos/journal.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <stdexcept>
 #include <utility>
 
@@ -45,11 +46,15 @@ void Journal::read(std::string_view records) {
       const Slot slot = from.number();
       learner_.learn({slot, from.command()});
     } else if (kind == "chosen") {
-      const auto accepted = acceptor_.accepted().find(from.number());
+      const Slot slot = from.number();
+      if (slot < learner_.first()) continue;
+      const auto accepted = acceptor_.accepted().find(slot);
       if (accepted == acceptor_.accepted().end()) refuse();
       learner_.learn({accepted->first, accepted->second.command});
     } else if (kind == "roster") {
       roster_ = from.command();
+    } else if (kind == "epoch") {
+      enter_epoch(from.number());
     } else if (kind == "from") {
       learner_.begin_at(from.number());
     } else {
@@ -86,18 +91,28 @@ void Journal::set_roster(std::string roster) {
   add(FieldWriter().word("roster").string(roster_).take());
 }
 
-std::string Journal::state() const {
-  std::string state = FieldWriter()
-                          .word("promise")
-                          .word(text_of(acceptor_.promised()))
-                          .word("from")
-                          .number(learner_.first())
-                          .take();
-  for (const auto& [slot, accepted] : acceptor_.accepted()) state += ' ' + accept_record(accepted);
-  Journal decisions(acceptor_, learner_);
-  if (!roster_.empty()) decisions.set_roster(roster_);
-  for (const auto& [slot, command] : learner_.decided()) decisions.decide({slot, command});
-  return state + ' ' + decisions.unwritten_;
+bool Journal::enter_epoch(Slot first) {
+  if (first <= epoch_) return false;
+  epoch_ = first;
+  acceptor_.forget(std::numeric_limits<Slot>::max());
+  learner_.discard_from(first);
+  return true;
+}
+
+void Journal::begin_epoch(Slot first) {
+  if (enter_epoch(first)) add(FieldWriter().word("epoch").number(first).take());
+}
+
+std::string Journal::records_from(Slot first) const {
+  Journal all(acceptor_, learner_);
+  if (epoch_ != kFirstSlot) all.add(FieldWriter().word("epoch").number(epoch_).take());
+  all.promise();
+  for (const auto& [slot, accepted] : acceptor_.accepted())
+    if (slot >= first) all.accept(accepted);
+  if (!roster_.empty()) all.set_roster(roster_);
+  for (const auto& [slot, command] : learner_.decided())
+    if (slot >= first) all.decide({slot, command});
+  return std::move(all.unwritten_);
 }
 
 void Journal::write(Outside& out) {
@@ -105,7 +120,8 @@ void Journal::write(Outside& out) {
   bytes_ += unwritten_.size();
   out.keep(std::exchange(unwritten_, {}));
   if (bytes_ < bytes_max_) return;
-  const std::string all = state();
+  const std::string all =
+      FieldWriter().word("from").number(learner_.first()).word(records_from(kFirstSlot)).take();
   bytes_ = 0;
   bytes_max_ = std::max(checkpoint_bytes_, 2 * all.size());
   // Otherwise the records stay, until the state is shorter.

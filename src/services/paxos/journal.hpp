@@ -7,6 +7,7 @@
 //           / "decide " slot " " command         ; known to be decided
 //           / "chosen " slot                     ; the same, of the command that was accepted last
 //           / "from " slot                       ; the slots before it are forgotten
+//           / "epoch " slot                      ; a new membership decides from this slot on
 //           / "roster " command                  ; the last one counts (replication/roster.hpp)
 
 #include <cstddef>
@@ -35,6 +36,11 @@ class Journal {
   void accept(const PValue& accepted);
   void decide(const Decision& decision);
 
+  /// Voids what earlier memberships have accepted or decided for this slot and later ones.
+  void begin_epoch(Slot first);
+  Slot epoch() const { return epoch_; }
+  /// Records that replace all others, for the slots from `first` on.
+  std::string records_from(Slot first) const;
   void set_roster(std::string roster);
   const std::string& roster() const { return roster_; }
   /// Of records that are not written.
@@ -45,11 +51,12 @@ class Journal {
  private:
   void read(std::string_view records);
   void add(std::string_view record);
-  std::string state() const;
+  bool enter_epoch(Slot first);
 
   Acceptor& acceptor_;
   Learner& learner_;
   const std::size_t checkpoint_bytes_;
+  Slot epoch_ = kFirstSlot;
   std::string roster_;
   std::string unwritten_;
   std::size_t bytes_ = 0;                      // written since the last state

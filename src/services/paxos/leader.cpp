@@ -85,6 +85,7 @@ void Leader::lead(Outside& out) {
     while (next_ + recovered_.size() < slot) recovered_.push_back(kNoOp);
     recovered_.push_back(found.command);
   }
+  recovered_end_ = next_ + recovered_.size();
   proceed(out);
 }
 

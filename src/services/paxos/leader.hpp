@@ -41,6 +41,8 @@ class Leader {
   const Ballot& ballot() const { return ballot_; }
   /// It has proposed nothing for this slot or a later one.
   Slot next() const { return next_; }
+  /// While Active: earlier leaders have decided nothing for this slot or a later one.
+  Slot recovered_end() const { return recovered_end_; }
   std::size_t undecided_bytes() const { return undecided_bytes_; }
   /// Whether something is to be decided, or phase 1 is under way.
   bool busy() const;
@@ -94,6 +96,7 @@ class Leader {
   std::vector<MemberId> asked_;      // while Active: for each slot
   std::vector<MemberId> spared_;     // the others
   Slot waited_for_ = kFirstSlot;     // while Active: next_ at the last ask_spared()
+  Slot recovered_end_ = kFirstSlot;
   std::set<Slot> holes_;
 };
 

@@ -16,6 +16,17 @@ void Learner::forget(Slot before) {
   decided_.erase(decided_.begin(), decided_.lower_bound(first_));
 }
 
+void Learner::begin_at(Slot first) {
+  next_ = std::max(next_, first);
+  forget(first);
+  while (decided_.contains(next_)) ++next_;
+}
+
+void Learner::discard_from(Slot slot) {
+  decided_.erase(decided_.lower_bound(slot), decided_.end());
+  next_ = std::clamp(slot, first_, next_);
+}
+
 const Command* Learner::decision(Slot slot) const {
   const auto found = decided_.find(slot);
   return found == decided_.end() ? nullptr : &found->second;

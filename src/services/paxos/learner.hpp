@@ -17,8 +17,10 @@ class Learner {
   /// Every member knows what was decided for the slots before this one, for which decisions are
   /// known here.
   void forget(Slot before);
-  /// After a crash: it had forgotten the slots before this one.
-  void begin_at(Slot first) { first_ = next_ = first; }
+  /// The slots before this one are in a snapshot, or were forgotten before a crash.
+  void begin_at(Slot first);
+  /// Discards the decisions for this slot and later ones.
+  void discard_from(Slot slot);
 
   /// The first slot that is not forgotten.
   Slot first() const { return first_; }

@@ -74,6 +74,29 @@ void Member::start(const agent::Recovered& kept, Outside& out) {
   if (propose_ == Propose::Leader) await_leader(kStartMin, kStartSpread, out);
 }
 
+void Member::recover(std::string_view records) {
+  journal_.recover({records});
+  highest_ = acceptor_.promised();
+}
+
+void Member::skip_to(Slot slot, Outside& out) {
+  if (slot > learner_.next()) leader_.yield();
+  learner_.begin_at(slot);
+  acceptor_.forget(slot);
+  applied_ = std::max(applied_, slot);
+  apply(out);
+}
+
+void Member::reconfigure(std::vector<MemberId> members, Slot first, Outside& out) {
+  tell_decisions(out);
+  leader_.yield();
+  leader_.drop();
+  journal_.begin_epoch(first);
+  group_.members = std::move(members);
+  others_ = without(group_.members, group_.self);
+  end_ = first;
+}
+
 /// Whoever is the first has a majority before the next one tries: that takes longer in large
 /// groups.
 void Member::await_leader(base::Duration least, base::Duration spread_of_three, Outside& out) {

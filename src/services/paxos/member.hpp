@@ -51,6 +51,26 @@ class Member {
   /// forgotten when all members have kept them.
   void release(Slot before) { released_ = before; }
 
+  // For an owner with snapshots.
+  /// Forgets the slots before this one, whether or not the others have them, and never applies
+  /// them. The owner must be able to send its state instead.
+  void skip_to(Slot slot, Outside& out);
+  /// Instead of start(): reads one kept value, without applying anything.
+  void recover(std::string_view records);
+  /// Applies what is decided.
+  void apply(Outside& out);
+  /// Starts an independent instance of Paxos for the slots from `first` on. Call it when applying
+  /// the slot before, or with a snapshot. From then on pass only messages of the same epoch, and
+  /// decisions that their sender has applied. (L. Lamport, D. Malkhi and L. Zhou, "Reconfiguring a
+  /// State Machine", ACM SIGACT News 41(1), 2010.)
+  void reconfigure(std::vector<MemberId> members, Slot first, Outside& out);
+  /// Another member knows this ballot.
+  void notice(const Ballot& ballot, Outside& out);
+  const Ballot& highest() const { return highest_; }
+  const Leader& leader() const { return leader_; }
+  const Acceptor& acceptor() const { return acceptor_; }
+  Journal& journal() { return journal_; }
+
   /// Whether it proposes nothing, and knows every decision that it has heard of.
   bool idle() const { return !leader_.busy() && !behind(); }
   /// Whether somebody knows a decision that is missing here.
@@ -86,12 +106,10 @@ class Member {
   void announce(const Decision& decision, Outside& out);
   void tell_decisions(Outside& out);
   void learn(const Decision& decision, Outside& out);
-  void apply(Outside& out);
   /// After each event: alarms for what is not finished.
   void watch(Outside& out);
   Retry next_retry() const;
   void fill_gap(Outside& out);
-  void notice(const Ballot& ballot, Outside& out);
   void defer_to(const Ballot& ballot, Outside& out);
   void beat(Outside& out);
   /// Leads after a random time, `least` to `least` and the spread, unless somebody else does.
@@ -101,8 +119,8 @@ class Member {
   Slot kept_by_all() const;
   void forget_before(Slot slot, Outside& out);
 
-  const Group group_;
-  const std::vector<MemberId> others_;
+  Group group_;
+  std::vector<MemberId> others_;
   const Propose propose_;
   const Thresholds thresholds_;
   Acceptor acceptor_;
