@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/agent/observed.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::sim {
 namespace {
@@ -50,12 +51,15 @@ class Host::Observed final : public agent::Observed {
       : agent::Observed(std::move(hosted.agent)),
         host_(host),
         id_(id),
+        uses_platform_(hosted.attach),
         promises_(std::move(hosted.promises)) {}
 
  private:
   bool begins(const agent::Event& event) override {
     if (host_.killed()) return false;
-    host_.observer_.event(host_, id_, event);
+    const auto* timer = std::get_if<agent::Timer>(&event);
+    if (!uses_platform_ || !timer || timer->id != agent::kTurnEnd)
+      host_.observer_.event(host_, id_, event);
     if (promises_) promises_->event(event);
     crashed_ = false;
     return true;
@@ -78,6 +82,7 @@ class Host::Observed final : public agent::Observed {
 
   Host& host_;
   const agent::AgentId id_;
+  const bool uses_platform_;
   const std::unique_ptr<agent::Promises> promises_;
   bool crashed_ = false;  // in this step
 };
@@ -120,7 +125,9 @@ void Host::start() {
                               [](const node::Hosted& each) { return each.agent->needs_store(); });
   for (std::size_t i = 0; i < agents.size(); ++i) {
     const agent::AgentId agent{static_cast<std::uint16_t>(i)};
-    agents[i] = {agents[i].name, std::make_unique<Observed>(*this, agent, std::move(agents[i]))};
+    auto attach = agents[i].attach;
+    agents[i] = {agents[i].name, std::make_unique<Observed>(*this, agent, std::move(agents[i])),
+                 nullptr, std::move(attach)};
   }
   // Built here, because only this class can convert itself to its private bases.
   const node::Services services{*this, *this, random_, stream_, this};
@@ -359,12 +366,16 @@ void Host::fail(const std::string& why) {
 
 void Host::append(agent::AgentId agent, std::string_view value) {
   if (killed()) return;
+  if (agent.value >= agent::kFirstStream)
+    observer_.effect(*this, agent, agent::Append{base::shown(value)});
   disk_.append(agent, value);
   pass(Moment::Stored);
 }
 
 void Host::checkpoint(agent::AgentId agent, std::string_view value) {
   if (killed()) return;
+  if (agent.value >= agent::kFirstStream)
+    observer_.effect(*this, agent, agent::Checkpoint{base::shown(value)});
   disk_.checkpoint(agent, value);
   pass(Moment::Stored);
 }

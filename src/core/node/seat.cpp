@@ -36,8 +36,11 @@ Seat::Seat(agent::AgentId id, Hosted hosted, int nodes, TurnEffects& effects)
       name_(std::move(hosted.name)),
       agent_(std::move(hosted.agent)),
       needs_store_(asks_for_a_store(name_, *agent_)),
+      uses_platform_(hosted.attach),
       nodes_(nodes),
-      effects_(effects) {}
+      effects_(effects) {
+  if (uses_platform_) hosted.attach(effects);
+}
 
 void Seat::step(const agent::Event& event) {
   if (!effects_.obeys()) return;
@@ -54,6 +57,7 @@ void Seat::step(const agent::Event& event) {
 
 void Seat::fire_timers() {
   while (const auto due = timers_.pop_due(effects_.now())) step(agent::Timer{*due});
+  if (uses_platform_) step(agent::Timer{agent::kTurnEnd});
 }
 
 /// After a crash or an earlier breach this has no effect, like everything that the agent does.

@@ -2,6 +2,7 @@
 // An agent's place in a node: its name, its timers, and the checks of its calls (contract.hpp).
 // Correct calls become effects of the turn (turn_effects.hpp).
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -22,6 +23,8 @@ struct Hosted {
   std::unique_ptr<agent::Agent> agent;
   /// The agent's promises, for drivers that check them. A node does not.
   std::unique_ptr<agent::Promises> promises{};
+  /// Set for an agent that uses the platform, which it gets before its first step.
+  std::function<void(agent::Platform&)> attach{};
 };
 /// The agents of a node that hosts one.
 std::vector<Hosted> alone(std::string name, std::unique_ptr<agent::Agent> agent,
@@ -63,6 +66,7 @@ class Seat final : private agent::Effects {
   const std::string name_;
   std::unique_ptr<agent::Agent> agent_;
   const bool needs_store_;
+  const bool uses_platform_;
   const int nodes_;
   TurnEffects& effects_;
   base::Timers<agent::TimerId> timers_;

@@ -25,16 +25,12 @@
 #include <string_view>
 #include <vector>
 
+#include "core/agent/platform.hpp"
 #include "ovid/agent/address.hpp"
 
 namespace ovid::node {
 
-/// The values of one agent, as views into the store, valid until the first sync(): an agent may
-/// append while it reads them.
-struct Recovery {
-  std::optional<std::string_view> checkpoint{};
-  std::vector<std::string_view> appended{};  ///< after the checkpoint, in order
-};
+using agent::Recovery;
 
 class Store {
  public:

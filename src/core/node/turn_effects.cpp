@@ -60,6 +60,7 @@ void TurnEffects::keep(agent::AgentId from) {
 
 void TurnEffects::stored(std::uint64_t sync) {
   base::check(sync <= syncs_, "a sync that has begun");
+  synced_ = sync;
   held_.release(sync, [this](agent::AgentId from, HeldEffect effect) {
     if (auto* message = std::get_if<HeldMessage>(&effect))
       return routes_.release(from, std::move(*message));

@@ -27,7 +27,7 @@ enum class Life : std::uint8_t {
 
 /// Owned by a node; its seats call it, after they have checked the contract. Holds the state of the
 /// node, because agents can end it.
-class TurnEffects {
+class TurnEffects final : public agent::Platform {
  public:
   /// All arguments are borrowed.
   TurnEffects(const Services& services, Routes& routes, link::LinkManager& links);
@@ -38,7 +38,7 @@ class TurnEffects {
 
   void begin(base::Time now) { now_ = now; }
   /// Of the present turn.
-  base::Time now() const { return now_; }
+  base::Time now() const override { return now_; }
   /// A time in [min, max] from now.
   base::Time later(base::Duration min, base::Duration max);
 
@@ -72,6 +72,17 @@ class TurnEffects {
   base::Time deadline() const { return peers_.deadline(); }
 
  private:
+  // agent::Platform
+  Recovery recover(agent::StreamId stream) override { return services_.store->recover({stream}); }
+  void write(agent::StreamId stream, std::string_view value) override {
+    if (obeys()) append({stream}, value);
+  }
+  void replace(agent::StreamId stream, std::string_view value) override {
+    if (obeys()) checkpoint({stream}, value);
+  }
+  std::uint64_t written() const override { return syncs_ + (unsynced_ ? 1 : 0); }
+  std::uint64_t durable() const override { return synced_; }
+
   void end(Life life);
   void keep(agent::AgentId from);
   void reply_now(base::ClientId client, base::Rope text);
@@ -86,8 +97,9 @@ class TurnEffects {
   base::Time now_{};
   HeldEffects held_;
   const std::size_t held_bytes_max_;
-  std::uint64_t syncs_ = 0;  // begun so far
-  bool unsynced_ = false;    // something was appended since the last one
+  std::uint64_t syncs_ = 0;   // begun so far
+  std::uint64_t synced_ = 0;  // completed
+  bool unsynced_ = false;     // something was appended since the last one
 };
 
 }  // namespace ovid::node
