@@ -13,6 +13,7 @@ from findings import Finding
 
 _NODE = {"core/agent", "core/link", "core/node", "core/observe", "core/store", "core/wire"}
 _AGENT = {"core/agent", "core/wire"}
+_CLUSTER = {"core/agent", "services/paxos", "wiring/config"}
 
 # The layers that a layer may include, besides itself and core/base.
 _PURE: Dict[str, Set[str]] = {
@@ -33,6 +34,10 @@ _PURE: Dict[str, Set[str]] = {
     "services/paxos": _AGENT,
     "services/replication": {*_AGENT, "services/paxos"},
     "services/kvs": {*_AGENT, "analysis/history", "services/replication", "wiring/config"},
+    "cluster/layout": _CLUSTER,
+    "cluster/machine": {*_CLUSTER, "cluster/layout"},
+    "cluster/replica": {*_CLUSTER, "cluster/layout", "cluster/machine"},
+    "cluster/box": {*_CLUSTER, "cluster/layout", "cluster/machine", "cluster/replica"},
     "labs/chatroom": _AGENT,
     "labs/paxos": {*_AGENT, "services/paxos"},
     "labs/three_phase_commit": _AGENT,

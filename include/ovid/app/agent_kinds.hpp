@@ -12,6 +12,7 @@
 
 #include "ovid/agent/agent.hpp"
 #include "ovid/agent/promises.hpp"
+#include "ovid/agent/state.hpp"
 #include "ovid/config/agent_type.hpp"
 #include "ovid/config/attributes.hpp"
 #include "ovid/config/configuration.hpp"
@@ -70,6 +71,11 @@ struct AgentKind {
   /// The names that its agents pass to Effects::count_state, so that `--coverage` can also list
   /// those that were never reached.
   std::vector<std::string> rare_states{};
+  /// For agents of a service file.
+  agent::Traits traits{};
+  /// The requests of one simulated caller of an agent in a service file. Called by several threads
+  /// at once. Empty: unique words, unless the agent is interactive or a route leads to it.
+  std::function<TerminalWorkload(const WorkloadContext&)> calls{};
 };
 using AgentKinds = std::vector<AgentKind>;
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -54,6 +55,8 @@ struct AgentType {
   std::string protocol{};
   /// Validates one agent against the rest of an otherwise valid configuration. May be empty.
   std::function<std::vector<WiringError>(const Configuration&, PhysicalId)> check_wiring{};
+  /// Names that a service file may use instead of virtual ids.
+  std::map<std::string, VirtualId> route_names{};
 };
 
 }  // namespace ovid::config

@@ -28,6 +28,8 @@ class Attributes {
   const std::vector<std::int64_t>& numbers(std::string_view name) const;
   const std::vector<std::string>& texts(std::string_view name) const;
 
+  const std::map<std::string, Value, std::less<>>& all() const { return values_; }
+
   bool operator==(const Attributes&) const = default;
 
  private:

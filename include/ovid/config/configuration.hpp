@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,13 +38,21 @@ struct Target {
 /// The targets of a virtual id: at least one, in the order of the file, none twice.
 using Routes = std::map<VirtualId, std::vector<Target>>;
 
-/// A process that hosts agents, named by its address.
+struct Endpoint {
+  std::string host;  ///< a name or a numeric address, without brackets
+  std::uint16_t port = 0;
+  bool operator==(const Endpoint&) const = default;
+};
+
+/// A process that hosts agents. A service file names it; a JSON file uses its address as its name.
 struct Box {
   /// "127.0.0.1:5000", "[::1]:5001" or "host.example:5002": the same on every machine. Of several
   /// spellings in a file, the first one.
   std::string name;
-  std::string host;  ///< numeric, without brackets; what a host name stands for on this machine
-  std::uint16_t port = 0;  ///< TCP, never 0
+  std::string host;                 ///< a name or a numeric address, without brackets
+  std::uint16_t port = 0;           ///< TCP, never 0
+  std::optional<Endpoint> bind{};   ///< where it listens, if not at its address
+  std::vector<std::string> keys{};  ///< public CURVE keys in Z85; two while one is replaced
   bool operator==(const Box&) const = default;
 };
 
@@ -54,13 +63,37 @@ struct AgentPlan {
   Routes routes;
   int line = 0;            ///< of the file; 0: there is none
   std::string protocol{};  ///< AgentType::protocol
+  // In a service file, where `box` is the first of `boxes`:
+  std::string name{};
+  std::vector<std::size_t> boxes{};  ///< those that may host it, at least `replicas`
+  int replicas = 1;
+  int shards = 1;
   bool operator==(const AgentPlan&) const = default;
+};
+
+/// Accepts calls from programs outside the grid.
+struct Gateway {
+  std::string name;
+  std::string protocol;                    ///< "resp" or "zmq"
+  std::string to;                          ///< the name of an agent
+  std::map<std::string, Endpoint> listen;  ///< by box
+  std::vector<std::string> keys{};         ///< zmq: the public keys of its clients
+  std::string password_file{};             ///< resp: as written; relative to the service file
+  bool operator==(const Gateway&) const = default;
 };
 
 struct Configuration {
   /// By name, in byte order. A box's place is its node's id, so all boxes count alike.
   std::vector<Box> boxes;
   std::map<PhysicalId, AgentPlan> agents;
+  // In a service file, whose agents are numbered from 1 in the order of their names:
+  std::string name{};
+  std::vector<Gateway> gateways{};
+  std::string security{};  ///< "curve", "none", or empty if the file does not say
+  std::vector<std::string> operator_keys{};
+  std::string text{};  ///< the file itself
+
+  bool is_service() const { return !name.empty(); }
   bool operator==(const Configuration&) const = default;
 };
 

@@ -14,6 +14,7 @@ app_runtime_files = files(
   'node_recording.cpp',
   'node_store.cpp',
   'person_thread.cpp',
+  'service_spec.cpp',
   'stored_agents.cpp',
   'terminal_thread.cpp',
   'workloads.cpp',

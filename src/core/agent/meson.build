@@ -3,4 +3,5 @@ core_agent_files = files(
   'effect.cpp',
   'event.cpp',
   'recorder.cpp',
+  'state.cpp',
 )

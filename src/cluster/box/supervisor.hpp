@@ -1,0 +1,67 @@
+#pragma once
+
+// The agent that runs one box of a service file. It founds the grid, follows its layout, hosts a
+// replica of each group that is placed here, and forwards calls from outside.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/layout/calls.hpp"
+#include "cluster/layout/report.hpp"
+#include "cluster/layout/settings.hpp"
+
+#include "core/agent/platform.hpp"
+
+namespace ovid::cluster {
+
+/// Owned by its node, at the same place in every box, and used on the loop's thread inside a turn.
+/// Lines of agent::kTerminal go to the first interactive agent of the box.
+class Supervisor : public agent::Agent {
+ public:
+  bool needs_store() const final { return true; }
+  /// For node::Hosted::attach.
+  virtual void attach(agent::Platform& platform) = 0;
+
+  virtual Calls& calls() = 0;
+  /// Until the box has joined a grid, it has only the `spec` of the local file.
+  virtual const Layout& layout() const = 0;
+  /// With this box's own, once it has started. Counters of other boxes are up to 200 ms old.
+  virtual const Reports& reports() const = 0;
+  virtual std::map<GroupId, GroupMetrics> metrics() const = 0;
+
+  /// On the group's leader: a linearizable image, or nullopt if this box does not lead.
+  virtual void backup(GroupId group, std::function<void(std::optional<Image>)> done) = 0;
+
+  // Requests to the leader of the controller group. Each returns the reasons for a refusal. An
+  // empty result promises nothing: repeat the request, at the current leader, until the layout
+  // shows `token` (random, not 0) or `aborted`. If the controller is_lost(), send the request to
+  // the box with the lowest number, which rebuilds it.
+  using Refusal = std::vector<std::string>;
+  /// `seen` is the version that the operator has compared the file with.
+  virtual Refusal apply(const Spec& target, Version seen, bool delete_data,
+                        std::uint64_t token) = 0;
+  virtual Refusal abort() = 0;
+  /// Replaces the agent's data. The images must cover each slot once.
+  virtual Refusal restore(const std::string& agent, const std::vector<Image>& shards,
+                          std::uint64_t token) = 0;
+};
+
+std::unique_ptr<Supervisor> make_supervisor(Settings settings);
+
+/// Reads a stream from the store of a box that is not running.
+using ReadStream = std::function<agent::Recovery(agent::StreamId)>;
+
+/// Its `grid` is 0 if the box has not joined one.
+Layout stored_layout(const ReadStream& read);
+
+/// The shards of an agent that this store has. They may lack the latest acknowledged writes, and
+/// may contain writes that were never acknowledged.
+std::vector<Image> salvage(const ReadStream& read, const std::string& agent,
+                           const FindKind& find_kind);
+
+}  // namespace ovid::cluster

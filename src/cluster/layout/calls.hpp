@@ -1,0 +1,55 @@
+#pragma once
+
+// How gateways and other callers outside the grid reach an agent.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <tuple>
+
+#include "ovid/base/ids.hpp"
+#include "ovid/base/time.hpp"
+
+namespace ovid::cluster {
+
+enum class Outcome : std::uint8_t {
+  Replied,
+  NotExecuted,  ///< the request has had no effect and never will
+  Unknown,      ///< the request may have taken effect, or may still do so
+  CrossShard,   ///< not executed: it spans several shards
+  Redirected,   ///< between boxes only: not executed, because the slots have moved
+};
+
+struct Result {
+  Outcome outcome = Outcome::Replied;
+  std::string text{};  ///< the reply, or the cause of the failure
+
+  static auto fields(auto& self) { return std::tie(self.outcome, self.text); }
+  bool operator==(const Result&) const = default;
+};
+
+/// A caller that may not read its results should have no more calls open than this. Further ones
+/// wait in the box.
+inline constexpr std::size_t kClientWindow = 64;
+
+/// Used on the loop's thread, inside a turn; the work happens at the end of that turn.
+class Calls {
+ public:
+  /// Gets one result for each call, in the order of the calls, and never from within call(). It may
+  /// use this interface.
+  using OnResult = std::function<void(Result)>;
+  static constexpr base::Duration kReplyTimeout = std::chrono::seconds(10);
+
+  virtual ~Calls() = default;
+  /// A call fails after 2.5 s without progress, or if the agent does not reply within `timeout`.
+  virtual base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) = 0;
+  /// Executes at most once, and after the client's earlier calls on the same slots. Requests and
+  /// replies have at most agent::kContentsBytesMax bytes.
+  virtual void call(base::ClientId client, std::string request) = 0;
+  /// No further results are delivered. Open calls may or may not take effect.
+  virtual void disconnect(base::ClientId client) = 0;
+};
+
+}  // namespace ovid::cluster

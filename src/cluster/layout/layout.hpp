@@ -1,0 +1,172 @@
+#pragma once
+
+// What a grid runs and where. The controller group decides each version of the layout, and every
+// box stores the latest one that it has seen.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "ovid/agent/state.hpp"
+#include "ovid/config/attributes.hpp"
+
+namespace ovid::cluster {
+
+/// The node id of a box. It stays with the box's name until the box is removed.
+using BoxNumber = std::uint16_t;
+inline constexpr BoxNumber kBoxesMax = 128;
+inline constexpr int kReplicasMax = 9;
+inline constexpr int kShardsMax = 256;
+/// Agents times their shards.
+inline constexpr std::size_t kGroupsMax = 1024;
+
+/// Never reused within a grid.
+using GroupId = std::uint64_t;
+/// Random, and stored with the data of a replica: one that has lost its data is a new member.
+using ReplicaId = std::uint64_t;
+using Voters = std::map<BoxNumber, ReplicaId>;
+using Version = std::uint64_t;
+
+/// The agent name of the controller group. No file can use it.
+inline constexpr const char* kController = "(controller)";
+
+/// What the log of a group contains.
+enum class Logging : std::uint8_t {
+  Effects,  ///< inputs and the leader's effects, so that recovery needs no volatile state
+  Inputs,   ///< inputs alone, for an agent::Snapshotting
+  None,     ///< nothing is stored: a single replica of an agent that needs no store
+};
+
+struct RouteTarget {
+  std::string agent;
+  std::uint16_t port = 0;
+
+  static auto fields(auto& self) { return std::tie(self.agent, self.port); }
+  bool operator==(const RouteTarget&) const = default;
+};
+
+struct AgentSpec {
+  std::string type;
+  config::Attributes attributes{};
+  std::map<std::uint16_t, std::vector<RouteTarget>> routes{};
+  std::vector<std::string> boxes{};  ///< those that may host it
+  std::uint16_t replicas = 1;
+  std::uint16_t shards = 1;
+  Logging logging = Logging::Effects;
+
+  static auto fields(auto& self) {
+    return std::tie(self.type, self.attributes, self.routes, self.boxes, self.replicas, self.shards,
+                    self.logging);
+  }
+  bool operator==(const AgentSpec&) const = default;
+};
+
+/// What a service file asks for.
+struct Spec {
+  std::string name;
+  /// Outside a layout, a number is only a preference.
+  std::map<std::string, BoxNumber> boxes{};
+  std::map<std::string, AgentSpec> agents{};
+  std::string file{};  ///< its text, for addresses, keys and gateways
+
+  static auto fields(auto& self) { return std::tie(self.name, self.boxes, self.agents, self.file); }
+  bool operator==(const Spec&) const = default;
+};
+
+/// Ascending, and neither overlapping nor adjacent.
+using SlotSet = std::vector<agent::SlotRange>;
+SlotSet with(SlotSet slots, agent::SlotRange added);
+SlotSet without(SlotSet slots, const SlotSet& removed);
+bool covers(const SlotSet& slots, agent::SlotRange range);
+std::size_t count_of(const SlotSet& slots);
+
+/// One shard of an agent, replicated by one Paxos log.
+struct GroupPlan {
+  std::string agent;
+  std::uint16_t shard = 1;
+  Logging logging = Logging::Effects;
+  /// Those that should vote, the preferred leader first. Empty: whichever vote now.
+  std::vector<BoxNumber> boxes{};
+  std::set<BoxNumber> leaving{};  ///< keep their replicas until `boxes` have taken over
+  SlotSet slots{};
+  Version gained = 0;  ///< when it last gained slots; requests routed earlier are redirected
+  Version created = 0;
+  Voters founders{};      ///< the first voters, with the ids of their boxes' stores
+  bool restored = false;  ///< it starts from a backup, never empty
+
+  static auto fields(auto& self) {
+    return std::tie(self.agent, self.shard, self.logging, self.boxes, self.leaving, self.slots,
+                    self.gained, self.created, self.founders, self.restored);
+  }
+  bool operator==(const GroupPlan&) const = default;
+
+  bool is_on(BoxNumber box) const;
+};
+using GroupPlans = std::map<GroupId, GroupPlan>;
+
+/// Slots that their owner has stopped serving, and that are being copied.
+struct SlotMove {
+  Version id = 0;
+  GroupId from = 0;
+  GroupId to = 0;
+  agent::SlotRange slots{};
+
+  static auto fields(auto& self) { return std::tie(self.id, self.from, self.to, self.slots); }
+  bool operator==(const SlotMove&) const = default;
+};
+
+enum class Stage : std::uint8_t { AdmitBoxes, MoveReplicas, MoveSlots, Retire, Abort };
+
+struct Change {
+  Spec target;
+  GroupPlans goals{};  ///< the groups once it is complete
+  std::set<std::string> added_boxes{};
+  Stage stage = Stage::AdmitBoxes;
+
+  static auto fields(auto& self) {
+    return std::tie(self.target, self.goals, self.added_boxes, self.stage);
+  }
+  bool operator==(const Change&) const = default;
+};
+
+/// Consecutive slots with one owner.
+struct Assignment {
+  GroupId group = 0;
+  agent::SlotRange slots{};
+};
+
+struct Layout {
+  std::uint64_t grid = 0;      ///< random; 0: not founded
+  Version version = 0;         ///< grows with every step of a change
+  std::uint64_t revision = 0;  ///< of the file, from 1: the version that users see
+  Spec spec{};                 ///< during a change, with both the old and the new boxes and agents
+  /// Files whose boxes and keys are still valid, oldest first, until a change completes.
+  std::vector<std::string> earlier_files{};
+  GroupPlans groups{};
+  GroupId last_group = 0;
+  std::optional<SlotMove> move{};
+  std::optional<Change> change{};
+  std::uint64_t token = 0;  ///< of the request that began the latest change
+  bool aborted = false;     ///< the latest change
+
+  static auto fields(auto& self) {
+    return std::tie(self.grid, self.version, self.revision, self.spec, self.earlier_files,
+                    self.groups, self.last_group, self.move, self.change, self.token, self.aborted);
+  }
+  bool operator==(const Layout&) const = default;
+
+  GroupId controller() const;
+  /// The owner of the first of these slots, and how far it owns them. Group 0: unknown agent.
+  Assignment owner(std::string_view agent, agent::SlotRange slots) const;
+  /// "kv", or "kv/shard2".
+  std::string group_name(GroupId group) const;
+  std::string box_name(BoxNumber box) const;
+};
+
+}  // namespace ovid::cluster

@@ -1,0 +1,30 @@
+#pragma once
+
+// The transformations: pure functions that turn a service file into groups on boxes, and compare it
+// with a running grid.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cluster/layout/report.hpp"
+
+namespace ovid::cluster {
+
+/// Equal for files with the same name, box names and agents.
+std::uint64_t fingerprint_of(const Spec& spec);
+
+/// The first layout, without a grid id and founders.
+Layout initial_layout(const Spec& spec);
+
+/// Places `target` so that as little as possible moves.
+Change plan_change(const Layout& layout, Spec target);
+
+/// One line for each step. Empty if boxes and agents stay as they are.
+std::vector<std::string> describe(const Layout& layout, const Change& change);
+
+/// Why the change must not begin; empty if it may.
+std::vector<std::string> objections(const Layout& layout, const Change& change,
+                                    const Reports& reports, bool delete_data);
+
+}  // namespace ovid::cluster

@@ -1,0 +1,91 @@
+#pragma once
+
+// What each box tells all others about itself, when a session begins and whenever it has changed.
+// Elections, catch-up, routing, the controller and `ovid status` all work from these reports.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "cluster/layout/layout.hpp"
+
+#include "services/paxos/values.hpp"
+
+namespace ovid::cluster {
+
+struct ReplicaStatus {
+  ReplicaId id = 0;
+  /// The first log slot of the present membership. 0: the replica has no durable state yet.
+  std::uint64_t epoch = 0;
+  Voters voters{};
+  bool settled = false;  ///< these voters have committed an entry, so a majority has the whole log
+  std::uint64_t retained = 0;  ///< the first log slot that it can send
+  std::uint64_t applied = 0;   ///< the first log slot that it has not applied
+  paxos::Ballot ballot{};      ///< the highest that it knows
+  bool leads = false;
+  bool follows = false;          ///< it is connected to a leader
+  std::uint32_t priority = 0;    ///< as a candidate; 0: it cannot lead now
+  Version configured = 0;        ///< the layout that it has applied
+  Version imported = 0;          ///< the last SlotMove whose data it has
+  std::uint64_t bytes = 0;       ///< of the agent's durable state
+  std::uint64_t deliveries = 0;  ///< logged messages and calls; 0: the agent was never used
+  std::uint64_t digest = 0;      ///< of the effects before `applied`
+  bool confirmed = false;        ///< a majority has the same digests
+  std::string problem{};         ///< a failed start, or non-determinism
+
+  static auto fields(auto& self) {
+    return std::tie(self.id, self.epoch, self.voters, self.settled, self.retained, self.applied,
+                    self.ballot, self.leads, self.follows, self.priority, self.configured,
+                    self.imported, self.bytes, self.deliveries, self.digest, self.confirmed,
+                    self.problem);
+  }
+  bool operator==(const ReplicaStatus&) const = default;
+
+  bool votes(BoxNumber box) const { return voters.contains(box) && voters.at(box) == id; }
+};
+
+/// Detects a data directory that was replaced by an older copy.
+struct StoreStamp {
+  std::uint64_t store = 0;  ///< random id
+  std::uint64_t incarnation = 0;
+  std::uint64_t recovered = 0;   ///< the generation that this incarnation started from
+  std::uint64_t generation = 0;  ///< durable; grows at each start, and while the box writes
+
+  static auto fields(auto& self) {
+    return std::tie(self.store, self.incarnation, self.recovered, self.generation);
+  }
+  bool operator==(const StoreStamp&) const = default;
+};
+
+struct Report {
+  static constexpr std::string_view kName = "report";
+  std::string box;
+  std::uint64_t grid = 0;
+  Version version = 0;  ///< of its layout
+  Version drained = 0;  ///< that layout is durable, and no call routed by an earlier one is open
+  std::uint64_t fingerprint = 0;  ///< of the boxes and agents in its own file
+  StoreStamp stamp{};
+  std::map<GroupId, ReplicaStatus> replicas{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
+                    self.replicas);
+  }
+  bool operator==(const Report&) const = default;
+};
+
+/// Of the boxes that are up.
+using Reports = std::map<BoxNumber, Report>;
+
+/// Null if the box is down or has no such replica.
+const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group);
+std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group);
+/// The replica that has applied the most; null if none with data is up.
+const ReplicaStatus* most_advanced(const Reports& reports, GroupId group);
+/// Whether so many voters are back without their data that only a restore can help.
+bool is_lost(const Layout& layout, const Reports& reports, GroupId group);
+
+}  // namespace ovid::cluster

@@ -1,0 +1,66 @@
+#pragma once
+
+// What a program gives to the supervisor of a box, and the values that it gets back.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "cluster/layout/layout.hpp"
+
+#include "ovid/agent/agent.hpp"
+
+namespace ovid::cluster {
+
+struct Kind {
+  std::function<std::unique_ptr<agent::Agent>(const std::string& name, const config::Attributes&)>
+      make;
+  agent::Traits traits{};
+  bool interactive = false;
+};
+/// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
+using FindKind = std::function<const Kind*(const std::string& type)>;
+
+/// Thresholds that do not affect safety, and may differ between boxes.
+struct Tuning {
+  std::size_t chunk_bytes = std::size_t{256} << 10;  ///< of a log slot, or a part of a snapshot
+  /// A snapshot replaces at least this much log, and at least its own size.
+  std::size_t snapshot_bytes = std::size_t{8} << 20;
+  std::size_t retained_bytes = std::size_t{8} << 20;  ///< of log in memory, for lagging replicas
+  std::size_t move_bytes = std::size_t{512} << 10;    ///< of slots that are unavailable together
+  std::size_t pipeline_slots = 2;
+};
+
+class Observer;
+
+struct Settings {
+  std::string box;
+  Spec spec;  ///< of the local file; a stored layout takes precedence
+  FindKind find_kind;
+  /// Called within a step with the stored layout, and with each later one. May be empty.
+  std::function<void(const Layout&)> on_layout{};
+  Tuning tuning{};
+  Observer* observer = nullptr;  ///< for the simulator
+};
+
+/// The durable state of one shard of an agent, as Start::recovered presents it.
+struct Image {
+  SlotSet slots{};
+  bool has_checkpoint = false;  ///< the first of `values` is the checkpoint
+  base::Rope values{};
+};
+
+/// Of one replica, since its process started.
+struct GroupMetrics {
+  static constexpr std::array<std::int64_t, 8> kCommitBucketsUs{
+      250, 1000, 2500, 10'000, 25'000, 100'000, 250'000, 1'000'000};
+  std::uint64_t leader_changes = 0;
+  std::uint64_t commits = 0;     ///< batches that it has proposed and applied
+  base::Duration commit_time{};  ///< their sum
+  std::array<std::uint64_t, kCommitBucketsUs.size()> commits_within{};  ///< cumulative
+};
+
+}  // namespace ovid::cluster
