@@ -71,6 +71,8 @@ class Lines:
 class Cluster(contextlib.ExitStack):
     """Closing it kills the processes and removes the directory. An exception prints their logs."""
 
+    file = CONFIGURATION
+
     def __init__(self, agents=None, machines=None):
         """`machines` maps a box to its network namespace (faults/namespaces.py)."""
         super().__init__()
@@ -86,6 +88,9 @@ class Cluster(contextlib.ExitStack):
     def configure(self, agents, file=CONFIGURATION):
         (self.directory / file).write_text(json.dumps(agents, indent=1))
 
+    def on_machine(self, name):
+        return self.machines[name].entered() if name in self.machines else contextlib.nullcontext()
+
     def run(self, *arguments, stdin=""):
         """Runs an `ovid` command to completion."""
         return subprocess.run([OVID, *arguments], input=stdin, capture_output=True, text=True,
@@ -94,8 +99,7 @@ class Cluster(contextlib.ExitStack):
     def spawn(self, name, *arguments):
         """Starts an `ovid` command and returns its terminal."""
         assert name not in self.processes
-        machine = self.machines[name].entered() if self.machines else contextlib.nullcontext()
-        with machine, open(self.directory / f"{name}.stderr", "ab") as log:
+        with self.on_machine(name), open(self.directory / f"{name}.stderr", "ab") as log:
             process = subprocess.Popen([OVID, *arguments], stdin=subprocess.PIPE, stderr=log,
                                        stdout=subprocess.PIPE, cwd=self.directory,
                                        env=self.environment)
@@ -105,7 +109,7 @@ class Cluster(contextlib.ExitStack):
 
     def start(self, *boxes):
         for box in boxes:
-            self.spawn(box, "run", CONFIGURATION, box)
+            self.spawn(box, "run", self.file, box)
 
     def ask(self, box, line):
         return self.terminals[box].ask(line)

@@ -1,4 +1,4 @@
-"""Configurations of the key-value store, as the dictionaries that their JSON files contain."""
+"""Configurations of the key-value store, as the dictionaries that their files contain."""
 
 
 def loopback(count):
@@ -39,3 +39,13 @@ def replicated_store(client_boxes, replica_boxes):
         agents[str(store)] = {"type": "kvs", "box": box,
                               "routes": {str(id_): {str(replica): id_} for id_ in client_ids}}
     return agents
+
+
+def store_service(boxes="abc", **agent):
+    """The settings of examples/store.toml, with one box per letter and more keys for agent kv."""
+    def addresses(first_port):
+        return {box: f"127.0.0.1:{first_port + ord(box) - ord('a')}" for box in boxes}
+
+    return {"name": "store", "boxes": addresses(5101),
+            "agents": {"kv": {"type": "kvs", "replicas": min(3, len(boxes)), **agent}},
+            "gateways": {"redis": {"protocol": "resp", "to": "kv", "listen": addresses(6381)}}}
