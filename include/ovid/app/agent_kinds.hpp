@@ -41,6 +41,8 @@ struct WorkloadContext {
   std::function<std::string()> unique;  ///< a word that occurs only once in the run
 };
 
+class KindLoader;
+
 struct AgentKind {
   config::AgentType type;
   /// Called for each agent of a box that starts. The attributes are checked, and borrowed during
@@ -76,6 +78,8 @@ struct AgentKind {
   /// The requests of one simulated caller of an agent in a service file. Called by several threads
   /// at once. Empty: unique words, unless the agent is interactive or a route leads to it.
   std::function<TerminalWorkload(const WorkloadContext&)> calls{};
+  /// For Ovid's language bindings: provides the kinds whose types `type.load` finds.
+  std::shared_ptr<KindLoader> loader{};
 };
 using AgentKinds = std::vector<AgentKind>;
 

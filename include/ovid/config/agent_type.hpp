@@ -57,6 +57,9 @@ struct AgentType {
   std::function<std::vector<WiringError>(const Configuration&, PhysicalId)> check_wiring{};
   /// Names that a service file may use instead of virtual ids.
   std::map<std::string, VirtualId> route_names{};
+  /// If set, `name` is a prefix such as "python:", and this finds the types that begin with it.
+  /// Throws std::runtime_error with the reason.
+  std::function<const AgentType&(const std::string& name)> load{};
 };
 
 }  // namespace ovid::config

@@ -88,6 +88,16 @@ void exec_program(const std::string& path, std::vector<std::string> arguments) {
   _exit(127);
 }
 
+void exec_self(std::vector<std::string> arguments) {
+  const char* const python = std::getenv("OVID_PYTHON");
+  std::error_code error;
+  if (!python || !std::filesystem::equivalent(python, "/proc/self/exe", error))
+    exec_program("/proc/self/exe", arguments);
+  arguments.front() = "ovid";
+  arguments.insert(arguments.begin(), {python, "-P", "-m"});
+  exec_program(python, arguments);
+}
+
 std::string program_beside(const std::string& name) {
   return std::filesystem::read_symlink("/proc/self/exe").replace_filename(name).string();
 }

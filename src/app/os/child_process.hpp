@@ -47,6 +47,8 @@ class ChildProcess {
 
 /// Replaces this process, or exits with 127 and a message. `arguments` begins with argv[0].
 [[noreturn]] void exec_program(const std::string& path, std::vector<std::string> arguments);
+/// Like exec_program, for this program. Under the Python package that is `$OVID_PYTHON -m ovid`.
+[[noreturn]] void exec_self(std::vector<std::string> arguments);
 /// The path of `name` in the directory of the running executable.
 std::string program_beside(const std::string& name);
 /// Searches PATH; empty if the program is not found.

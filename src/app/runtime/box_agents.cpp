@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "app/runtime/kind_loader.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/paxos/lab_node.hpp"
 #include "labs/three_phase_commit/process.hpp"
@@ -35,6 +36,7 @@ const AgentKind& kind_of(const AgentKinds& kinds, const config::AgentPlan& plan)
 }
 
 const AgentKind& kind_of(const AgentKinds& kinds, const std::string& type) {
+  if (KindLoader* loader = loader_of(kinds, type)) return loader->load(type);
   return *std::find_if(kinds.begin(), kinds.end(),
                        [&type](const AgentKind& each) { return each.type.name == type; });
 }
@@ -50,7 +52,10 @@ std::vector<node::Hosted> agents_of_box(const AgentKinds& kinds, const config::C
   hosted.push_back(std::move(chatroom));
   for (const config::PhysicalId id : box::agents_of(grid, box)) {
     const config::AgentPlan& plan = grid.agents.at(id);
-    std::unique_ptr<agent::Agent> agent = kind_of(kinds, plan).make(plan.attributes);
+    config::Attributes attributes = plan.attributes;
+    if (loader_of(kinds, plan.type))
+      attributes.set(kLoadedAgentIdAttribute, std::to_string(id.value));
+    std::unique_ptr<agent::Agent> agent = kind_of(kinds, plan).make(attributes);
     if (around) agent = around(id, std::move(agent));
     hosted.push_back({hosted_name(id, plan), std::make_unique<box::Wired>(
                                                  std::move(agent), box::routing_table(grid, id))});

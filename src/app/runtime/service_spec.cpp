@@ -7,6 +7,8 @@
 #include <string>
 
 #include "app/runtime/box_agents.hpp"
+#include "app/runtime/kind_loader.hpp"
+#include "core/base/cannot_start.hpp"
 
 namespace ovid::app {
 
@@ -45,9 +47,16 @@ cluster::FindKind kind_finder(const AgentKinds& kinds) {
   const auto known = std::make_shared<std::map<std::string, cluster::Kind>>();
   for (const AgentKind& kind : kinds)
     if (kind.make) known->emplace(kind.type.name, cluster_kind(kind));
-  return [known](const std::string& type) -> const cluster::Kind* {
+  return [known, kinds](const std::string& type) -> const cluster::Kind* {
     const auto found = known->find(type);
-    return found == known->end() ? nullptr : &found->second;
+    if (found != known->end()) return &found->second;
+    KindLoader* const loader = loader_of(kinds, type);
+    if (!loader) return nullptr;
+    try {
+      return &known->emplace(type, cluster_kind(loader->load(type))).first->second;
+    } catch (const base::CannotStart&) {
+      return nullptr;  // the loader has logged the reason
+    }
   };
 }
 

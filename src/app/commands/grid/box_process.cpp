@@ -31,7 +31,7 @@ void BoxProcess::start(const std::vector<std::string>& more) {
   const auto results = make_pipe(outputs_[0], true);
   const auto log = make_pipe(outputs_[1], true);
   process_.emplace(ChildProcess::Setup{input.number(), results.number(), log.number(), true},
-                   [&] { exec_program("/proc/self/exe", command); });
+                   [&] { exec_self(command); });
 }
 
 bool BoxProcess::type(std::string_view line) {

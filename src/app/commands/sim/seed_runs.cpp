@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <sched.h>
+
 namespace ovid::app {
 namespace {
 
@@ -98,6 +100,20 @@ SeedRuns run_seeds(const SeedRange& range, int jobs,
   work();
   for (std::thread& worker : workers) worker.join();
   return progress.result(range.first);
+}
+
+SeedRuns run_seeds(const AgentKinds& kinds, const SeedRange& range, int jobs,
+                   const std::function<sim::Verdict(std::uint64_t)>& run,
+                   const std::function<void(std::uint64_t)>& tell) {
+  for (const AgentKind& kind : kinds)
+    if (auto* runner = dynamic_cast<CampaignRunner*>(kind.loader.get()))
+      return runner->run_campaign(range, jobs, run, tell);
+  return run_seeds(range, jobs, run, tell);
+}
+
+int default_jobs() {
+  cpu_set_t cores;
+  return sched_getaffinity(0, sizeof cores, &cores) == 0 ? std::min(CPU_COUNT(&cores), 256) : 2;
 }
 
 }  // namespace ovid::app

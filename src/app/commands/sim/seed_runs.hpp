@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 
+#include "app/runtime/kind_loader.hpp"
 #include "sim/campaign.hpp"
 
 namespace ovid::app {
@@ -34,5 +35,22 @@ inline constexpr std::uint64_t kSeedsAhead = 1024;
 SeedRuns run_seeds(const SeedRange& range, int jobs,
                    const std::function<sim::Verdict(std::uint64_t)>& run,
                    const std::function<void(std::uint64_t)>& tell = nullptr);
+
+/// A loader whose agents cannot run on several threads, so it runs campaigns itself.
+class CampaignRunner : public KindLoader {
+ public:
+  /// Like run_seeds.
+  virtual SeedRuns run_campaign(const SeedRange& range, int jobs,
+                                const std::function<sim::Verdict(std::uint64_t)>& run,
+                                const std::function<void(std::uint64_t)>& tell) = 0;
+};
+
+/// Leaves the campaign to the CampaignRunner of these kinds, if they have one.
+SeedRuns run_seeds(const AgentKinds& kinds, const SeedRange& range, int jobs,
+                   const std::function<sim::Verdict(std::uint64_t)>& run,
+                   const std::function<void(std::uint64_t)>& tell);
+
+/// One for each available core.
+int default_jobs();
 
 }  // namespace ovid::app

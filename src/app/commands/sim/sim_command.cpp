@@ -171,7 +171,7 @@ int run_range(const SimOptions& options) {
     print_error(fmt::format("\r{} seeds of {}..{}", done, options.seeds.first, options.seeds.last));
   };
   const SeedRuns runs = run_seeds(
-      options.seeds, options.jobs,
+      options.kinds, options.seeds, options.jobs,
       [&](std::uint64_t seed) { return sim::run_seed(options.campaign, seed); },
       show ? tell : std::function<void(std::uint64_t)>());
   if (show) print_error(fmt::format("\r{:70}\r", ""));
@@ -366,6 +366,7 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
                             campaign.length))
     return fmt::format("--faults {}: no fault fits into {} s of {} nodes; use --faults none",
                        raw.faults, raw.seconds, raw.nodes);
+  options.kinds = raw.kinds;
   options.jobs = raw.jobs;
   options.script = raw.script;
   options.trace = raw.trace;

@@ -40,7 +40,7 @@ struct RawSim {
   bool coverage = false;
   int unacked_kib_max = 0;
   int long_text_bytes = sim::kLongTextBytes;
-  int jobs = 2;
+  int jobs = default_jobs();
   std::string script;
   bool trace = false;
   std::string record;  // empty: only a run that breaks a promise is recorded
@@ -48,6 +48,7 @@ struct RawSim {
 
 struct SimOptions {
   sim::CampaignOptions campaign;
+  AgentKinds kinds;
   SeedRange seeds;
   int jobs = 2;
   std::string script;  ///< a file's path; empty: seeds

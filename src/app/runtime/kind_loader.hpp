@@ -1,0 +1,31 @@
+#pragma once
+
+// Kinds that are loaded when a file names them, such as "python:tickets.Dispenser".
+
+#include <string>
+
+#include "ovid/app/agent_kinds.hpp"
+
+namespace ovid::app {
+
+/// Shared by all copies of the program's kinds.
+class KindLoader {
+ public:
+  virtual ~KindLoader() = default;
+  /// Later loads look in the directory of this configuration file.
+  virtual void search_beside(const std::string& file) = 0;
+  /// The result is valid while the loader lives. Throws base::CannotStart with the reason.
+  virtual const AgentKind& load(const std::string& type) = 0;
+};
+
+/// Null if this type is not loaded on demand.
+inline KindLoader* loader_of(const AgentKinds& kinds, const std::string& type) {
+  for (const AgentKind& kind : kinds)
+    if (kind.loader && type.starts_with(kind.type.name)) return kind.loader.get();
+  return nullptr;
+}
+
+/// An attribute of a loaded agent in a JSON configuration: its id.
+inline constexpr const char* kLoadedAgentIdAttribute = "ovid.id";
+
+}  // namespace ovid::app
