@@ -37,6 +37,7 @@ subdir('sim/faults')
 subdir('sim/network')
 subdir('wiring/box')
 subdir('wiring/config')
+subdir('wiring/service')
 
 threads = dependency('threads')
 nlohmann_json = dependency('nlohmann_json', include_type: 'system')
@@ -113,6 +114,10 @@ sim_dep = declare_dependency(link_with: sim, dependencies: core_dep)
 config = static_library('ovid_config', wiring_config_files,
   override_options: cold, dependencies: [core_dep, nlohmann_json])
 
+tomlplusplus = dependency('tomlplusplus', include_type: 'system')
+service_file = static_library('ovid_service_file', wiring_service_files,
+  override_options: cold, dependencies: [core_dep, tomlplusplus])
+
 paxos_sources = [services_paxos_files, labs_paxos_files, services_replication_files]
 paxos = static_library('ovid_paxos', paxos_sources, dependencies: core_dep)
 
@@ -160,7 +165,7 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, drivers, paxos, services, sim, history, three_phase_commit, runtime,
-  analysis, config, commands]
+  analysis, config, service_file, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

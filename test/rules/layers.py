@@ -30,6 +30,7 @@ _PURE: Dict[str, Set[str]] = {
     "analysis/view": {"core/observe", "core/record"},
     "wiring/config": set(),
     "wiring/box": {"core/agent", "wiring/config"},
+    "wiring/service": {"cluster/layout", "core/agent", "wiring/config"},
     "services/agents": _AGENT,
     "services/paxos": _AGENT,
     "services/replication": {*_AGENT, "services/paxos"},

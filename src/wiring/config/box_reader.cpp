@@ -36,13 +36,14 @@ bool is_written_right(const Spelling& box) {
 }
 
 /// Nothing after a complaint.
-std::optional<Spelling> spelling_of(const Json& box, Complaints& complaints) {
+std::optional<Spelling> spelling_of(const Json& box, const std::string& key,
+                                    Complaints& complaints) {
   const auto complain = [&](const std::string& what, const std::string& right) {
-    complaints.add(box.line, "box", what, right);
+    complaints.add(box.line, key, what, right);
     return std::nullopt;
   };
   if (box.kind != Json::Kind::Text) {
-    complaints.add_unfit(box, "box", kExamples);
+    complaints.add_unfit(box, key, kExamples);
     return std::nullopt;
   }
   const std::string_view text = box.text;
@@ -80,7 +81,20 @@ std::string name_of(const std::string& host, std::uint16_t port) {
   return is_ipv6(host) ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
-/// Whether only one of them can listen at a port.
+bool is_usable(const std::optional<std::string>& address, const Spelling& spelling, int line,
+               const std::string& key, Complaints& complaints) {
+  if (!address)
+    complaints.add(line, key, fmt::format("cannot resolve host {}", base::shown(spelling.host)),
+                   "an address, or a name that can be resolved");
+  else if (base::is_multicast_or_broadcast(*address))
+    complaints.add(line, key, *address + " is not a unicast address", kExamples);
+  else
+    return true;
+  return false;
+}
+
+}  // namespace
+
 bool overlap(const std::string& x, const std::string& y) {
   const auto covers = [](const std::string& all, const std::string& one) {
     return all == one || all == kAll || (all == kAllIpv4 && !is_ipv6(one));
@@ -88,7 +102,18 @@ bool overlap(const std::string& x, const std::string& y) {
   return covers(x, y) || covers(y, x);
 }
 
-}  // namespace
+std::string address_text(const Endpoint& endpoint) {
+  return name_of(endpoint.host, endpoint.port);
+}
+
+std::optional<Endpoint> read_endpoint(const Json& value, const std::string& key,
+                                      const Resolve& resolve, Complaints& complaints) {
+  const auto spelling = spelling_of(value, key, complaints);
+  if (!spelling) return std::nullopt;
+  const auto address = resolve(spelling->host);
+  if (!is_usable(address, *spelling, value.line, key, complaints)) return std::nullopt;
+  return Endpoint{*address, spelling->port};
+}
 
 const std::optional<std::string>& BoxReader::address_of(const std::string& host) {
   const auto known = addresses_.find(host);
@@ -98,19 +123,10 @@ const std::optional<std::string>& BoxReader::address_of(const std::string& host)
 
 const BoxReader::Found* BoxReader::read(const Json& box, const std::string& agent,
                                         Complaints& complaints) {
-  const auto spelling = spelling_of(box, complaints);
+  const auto spelling = spelling_of(box, "box", complaints);
   if (!spelling) return nullptr;
   const auto& address = address_of(spelling->host);
-  if (!address) {
-    complaints.add(box.line, "box",
-                   fmt::format("cannot resolve host {}", base::shown(spelling->host)),
-                   "an address, or a name that can be resolved");
-    return nullptr;
-  }
-  if (base::is_multicast_or_broadcast(*address)) {
-    complaints.add(box.line, "box", *address + " is not a unicast address", kExamples);
-    return nullptr;
-  }
+  if (!is_usable(address, *spelling, box.line, "box", complaints)) return nullptr;
   Found*& found = by_address_[{*address, spelling->port}];
   if (!found) {
     const std::string& host = is_numeric(*spelling) ? *address : spelling->host;

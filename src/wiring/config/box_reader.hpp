@@ -19,6 +19,14 @@
 
 namespace ovid::config {
 
+/// "host:port" or "[::1]:port".
+std::string address_text(const Endpoint& endpoint);
+/// The reverse; nullopt after an error.
+std::optional<Endpoint> read_endpoint(const Json& value, const std::string& key,
+                                      const Resolve& resolve, Complaints& complaints);
+/// Whether only one of two hosts can listen at a port.
+bool overlap(const std::string& x, const std::string& y);
+
 class BoxReader {
  public:
   struct Found {

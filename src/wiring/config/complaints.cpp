@@ -21,7 +21,7 @@ std::string in_words(const Json& value) {
     case Json::Kind::List:
       return "a list";
     case Json::Kind::Object:
-      return "an object";
+      return value.text.empty() ? "an object" : value.text;  // TOML calls it a table
   }
   return {};
 }

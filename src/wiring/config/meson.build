@@ -11,5 +11,6 @@ wiring_config_files = files(
   'route_reader.cpp',
   'table.cpp',
   'topology.cpp',
+  'type_reader.cpp',
   'wiring_checks.cpp',
 )

@@ -12,7 +12,7 @@ std::string text_of(const Mistake& mistake, std::string_view file) {
   std::string text = fmt::format("{}:{}: ", file, mistake.line);
   if (!mistake.agent.empty()) text += fmt::format("agent {}: ", base::shown(mistake.agent));
   if (!mistake.key.empty()) text += base::shown(mistake.key) + ": ";
-  return text + fmt::format("{}; expected {}", mistake.what, mistake.right);
+  return text + mistake.what + (mistake.right.empty() ? "" : "; expected " + mistake.right);
 }
 
 std::string either_of(const std::vector<std::string>& choices) {

@@ -6,32 +6,17 @@
 
 #include <fmt/format.h>
 
-#include "core/base/shown.hpp"
 #include "wiring/config/attribute_reader.hpp"
 #include "wiring/config/box_reader.hpp"
 #include "wiring/config/complaints.hpp"
 #include "wiring/config/json.hpp"
 #include "wiring/config/route_reader.hpp"
+#include "wiring/config/type_reader.hpp"
 
 namespace ovid::config {
 namespace {
 
 using Types = std::span<const AgentType>;
-
-const AgentType* find_type(Types types, const std::string& name) {
-  const auto found = std::find_if(types.begin(), types.end(), [&name](const AgentType& each) {
-    return each.name == name ||
-           std::find(each.aliases.begin(), each.aliases.end(), name) != each.aliases.end();
-  });
-  return found == types.end() ? nullptr : &*found;
-}
-
-std::string names_of(Types types) {
-  std::vector<std::string> names;
-  for (const AgentType& each : types)
-    if (each.built) names.push_back(each.name);
-  return names.empty() ? "none" : either_of(names);
-}
 
 /// What an agent's object says, as far as it is there.
 struct Members {
@@ -123,7 +108,7 @@ class Reader {
     const Json* const routes = object(members.routes);
     if (routes) plan.routes = read_routes(*routes, lines_, complaints);
     const Json* const attrs = object(members.attrs);
-    if (const AgentType* type = read_type(json, members.type, complaints)) {
+    if (const AgentType* type = read_type(types_, json, members.type, complaints)) {
       plan.type = type->name;
       plan.protocol = type->protocol;
       if (attrs) plan.attributes = read_attributes(*attrs, *type, complaints);
@@ -139,53 +124,17 @@ class Reader {
     configuration_.agents.emplace(id, std::move(plan));
   }
 
-  /// nullptr after a complaint.
-  const AgentType* read_type(const Json& agent, const Json* type, Complaints& complaints) const {
-    const AgentType* found = type ? find_type(types_, type->text) : nullptr;
-    if (found && found->built) return found;
-    if (!type)
-      complaints.add(agent.line, "type", "missing", names_of(types_));
-    else if (type->kind != Json::Kind::Text)
-      complaints.add_unfit(*type, "type", names_of(types_));
-    else
-      complaints.add(
-          type->line, "type",
-          (found ? "known type, not in this build: " : "unknown type ") + base::shown(type->text),
-          names_of(types_));
-    return nullptr;
-  }
-
   /// An agent that sends to somebody without a route would talk to nobody.
   static void check_destinations(const AgentType& type, const Attributes& attributes,
                                  const Json& attrs, const Json& routes, Complaints& complaints) {
     std::set<std::int64_t> routed;  // also those whose routes are wrong
     for (const Json& each : routes.items)
       if (const auto id = read_id(each.key)) routed.insert(*id);
-    const auto check = [&](std::int64_t id, const Json& said, const std::string& key) {
-      if (!routed.contains(id))
-        complaints.add(said.line, key, fmt::format("no route for {}", id),
-                       fmt::format(R"("{}": {{"<agent>": <port>}} in routes)", id));
-    };
-    for (const VirtualId each : type.destinations) check(each.value, routes, "routes");
-    for (const AttributeRule& rule : type.attributes)
-      if (rule.kind == AttributeKind::Destinations && attributes.has(rule.name))
-        for (const std::int64_t each : attributes.numbers(rule.name))
-          check(each, attrs, "attrs." + rule.name);
-  }
-
-  static void check_counts(const AgentType& type, const AgentPlan& plan, const Json& attrs,
-                           Complaints& complaints) {
-    for (const AttributeRule& rule : type.attributes) {
-      const auto route = rule.agents_of ? plan.routes.find(*rule.agents_of) : plan.routes.end();
-      if (route == plan.routes.end() || !plan.attributes.has(rule.name)) continue;
-      const std::int64_t said = plan.attributes.number(rule.name);
-      const std::size_t routed = route->second.size();
-      if (said != static_cast<std::int64_t>(routed))
-        complaints.add(attrs.line, "attrs." + rule.name,
-                       fmt::format("{} is not the number of agents that {} stands for", said,
-                                   rule.agents_of->value),
-                       std::to_string(routed));
-    }
+    for (const auto& [id, key] : required_routes(type, attributes))
+      if (!routed.contains(id.value))
+        complaints.add((key == "routes" ? routes : attrs).line, key,
+                       fmt::format("no route for {}", id.value),
+                       fmt::format(R"("{}": {{"<agent>": <port>}} in routes)", id.value));
   }
 
   Types types_;

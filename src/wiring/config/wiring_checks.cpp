@@ -35,6 +35,9 @@ struct WiringReport {
 
   std::int64_t my_id() const { return plan.attributes.number("myid"); }
   const AgentPlan& at(const Target& target) const { return grid.agents.at(target.agent); }
+  std::string name(PhysicalId agent) const {
+    return grid.is_service() ? grid.agents.at(agent).name : std::to_string(agent.value);
+  }
   bool is_built_in(const Target& target) const { return !at(target).protocol.empty(); }
 
   void add(std::int64_t route, std::string problem, std::string expected) {
@@ -49,10 +52,10 @@ struct WiringReport {
       return !is_built_in(each) || at(each).protocol == protocol;
     };
     if (std::ranges::none_of(targets_of(plan, route), may_speak))
-      add(route, fmt::format("agent {} has type {}", target.agent.value, at(target).type),
+      add(route, fmt::format("agent {} has type {}", name(target.agent), at(target).type),
           protocol);
     if (speaks && target.port != port)
-      add(route, fmt::format("wrong port {} of agent {}", target.port, target.agent.value),
+      add(route, fmt::format("wrong port {} of agent {}", target.port, name(target.agent)),
           std::to_string(port));
     return speaks;
   }
@@ -62,8 +65,10 @@ struct WiringReport {
                           const std::function<bool(int port)>& accepts) {
     for (const Target& each : targets_of(at(server), back))
       if (each.agent == to.agent ? accepts(each.port) : !is_built_in(each)) return;
-    add(route, fmt::format("agent {} has no route for its replies", server.agent.value),
-        fmt::format(R"("{}": {{"{}": {}}} in its routes)", back, to.agent.value, to.port));
+    add(route, fmt::format("agent {} has no route for its replies", name(server.agent)),
+        grid.is_service()
+            ? fmt::format(R"({} = "{}:{}" in its routes)", back, name(to.agent), to.port)
+            : fmt::format(R"("{}": {{"{}": {}}} in its routes)", back, name(to.agent), to.port));
   }
 
   /// Two clients with one id would take each other's replies.
@@ -71,8 +76,8 @@ struct WiringReport {
     for (const Target& each : targets_of(at(server), my_id()))
       if (each.agent != id && at(each).protocol == plan.protocol)
         errors.push_back({"attrs.myid",
-                          fmt::format("agent {} also uses {} for agent {}", server.agent.value,
-                                      my_id(), each.agent.value),
+                          fmt::format("agent {} also uses {} for agent {}", name(server.agent),
+                                      my_id(), name(each.agent)),
                           "a different id for each client"});
   }
 
@@ -88,7 +93,7 @@ void check_peer(WiringReport& report, std::int64_t member) {
   for (const Target& target : targets_of(report.plan, member)) {
     if (!report.expect(member, target, kReplicaProtocol, kPeerPort)) continue;
     const AgentPlan& peer = report.at(target);
-    const int agent = target.agent.value;
+    const std::string agent = report.name(target.agent);
     if (const std::int64_t its_id = peer.attributes.number("myid"); its_id != member)
       report.add(member, fmt::format("agent {} has myid {}", agent, its_id),
                  fmt::format("the replica with myid {}", member));
@@ -117,10 +122,22 @@ void check_service(WiringReport& report, PhysicalId replica) {
                                 [port](int each) { return each == port; });
     else if (services.size() == 1 && report.is_built_in(service))
       report.add(2,
-                 fmt::format("the service of agent {} has type {}", replica.value,
+                 fmt::format("the service of agent {} has type {}", report.name(replica),
                              report.at(service).type),
                  kStoreProtocol);
   }
+}
+
+/// In a service file, a store replies to the virtual id that equals the port of the request.
+void check_direct_store(WiringReport& report, const Target& store) {
+  report.expect_reply_route(1, store, store.port, {report.id, 1}, [](int) { return true; });
+  for (const auto& [other, plan] : report.grid.agents)
+    if (other < report.id && plan.protocol == report.plan.protocol &&
+        std::ranges::count(targets_of(plan, 1), store) > 0)
+      report.add(1,
+                 fmt::format("agent {} also uses port {} of agent {}", plan.name, store.port,
+                             report.name(store.agent)),
+                 "a different port for each terminal");
 }
 
 }  // namespace
@@ -152,7 +169,7 @@ std::vector<WiringError> check_paxos_client(const Configuration& grid, PhysicalI
     for (const Target& target : targets_of(report.plan, member)) {
       if (!report.expect(member, target, kReplicaProtocol, kRequestPort)) continue;
       if (!service_of(report.at(target)).empty())
-        report.add(member, fmt::format("agent {} has a `service`", target.agent.value),
+        report.add(member, fmt::format("agent {} has a `service`", report.name(target.agent)),
                    "a replica without one, or a client of type kvs_client");
       report.expect_reply_route(member, target, report.my_id(), {id, 1},
                                 [](int port) { return port != kControlPort; });
@@ -168,14 +185,14 @@ std::vector<WiringError> check_store_client(const Configuration& grid, PhysicalI
     if (report.at(server).protocol == kReplicaProtocol) {
       report.expect(2, server, kReplicaProtocol, kRequestPort);
       if (service_of(report.at(server)).empty())
-        report.add(2, fmt::format("agent {} has no `service`", server.agent.value),
+        report.add(2, fmt::format("agent {} has no `service`", report.name(server.agent)),
                    "a replica with a store behind it");
       if (group.empty()) group = group_of(grid, server.agent);
       if (group.size() == sorted_replicas(grid.agents.at(group.front())).size() &&
           !std::ranges::binary_search(group, server.agent))
         report.add(2,
-                   fmt::format("agents {} and {} are in different groups", group.front().value,
-                               server.agent.value),
+                   fmt::format("agents {} and {} are in different groups",
+                               report.name(group.front()), report.name(server.agent)),
                    "replicas with the same `replicas`");
     } else if (report.at(server).protocol != kStoreProtocol) {
       continue;
@@ -193,9 +210,12 @@ std::vector<WiringError> check_terminal(const Configuration& grid, PhysicalId id
   WiringReport report{grid, id};
   // Only the first terminal of a box gets input, so the others need no replies.
   for (const auto& [other, plan] : grid.agents)
-    if (other < id && plan.box == report.plan.box && plan.protocol == report.plan.protocol)
+    if (!grid.is_service() && other < id && plan.box == report.plan.box &&
+        plan.protocol == report.plan.protocol)
       return {};
   for (const Target& client : targets_of(report.plan, 1)) {
+    if (grid.is_service() && report.at(client).protocol == kStoreProtocol)
+      check_direct_store(report, client);
     if (report.at(client).protocol != kStoreClientProtocol) continue;
     report.expect(1, client, kStoreClientProtocol, kTerminalPort);
     report.expect_reply_route(1, client, 1, {id, 1}, [](int) { return true; });

@@ -1,0 +1,6 @@
+wiring_service_files = files(
+  'agent_section.cpp',
+  'section.cpp',
+  'service_reader.cpp',
+  'toml.cpp',
+)
