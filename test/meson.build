@@ -113,6 +113,7 @@ unit_tests = {
     'echo_test.cpp',
     'key_value_store_test.cpp',
     'mutex_test.cpp',
+    'service_store_test.cpp',
     'store_client_test.cpp',
     'store_request_test.cpp',
     'terminal_test.cpp',

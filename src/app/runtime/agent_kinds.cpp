@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "app/runtime/service_spec.hpp"
 #include "app/runtime/workloads.hpp"
 #include "labs/paxos/client.hpp"
 #include "labs/paxos/controller.hpp"
@@ -22,6 +23,7 @@
 #include "services/kvs/key_value_store.hpp"
 #include "services/kvs/store_client.hpp"
 #include "services/kvs/store_history.hpp"
+#include "services/kvs/store_traits.hpp"
 #include "services/replication/replica.hpp"
 #include "services/replication/replica_promises.hpp"
 #include "wiring/config/topology.hpp"
@@ -78,7 +80,26 @@ void override_threshold(const Attributes& attributes, const char* name, Number& 
   if (attributes.has(name)) value = static_cast<Number>(attributes.number(name));
 }
 
+std::vector<config::WiringError> check_kvs(const config::Configuration& grid,
+                                           config::PhysicalId store) {
+  const config::AgentPlan& plan = grid.agents.at(store);
+  if (!grid.is_service() && plan.attributes.has("capacity"))
+    return {{"attrs.capacity", "the capacity is fixed in a JSON configuration", "a service file"}};
+  for (const auto& [id, client] : grid.agents)
+    if (plan.shards > 1 && client.protocol == config::kStoreClientProtocol &&
+        std::ranges::count(targets_of(client, 2), store, &config::Target::agent) > 0)
+      return {{"shards", "a kvs_client cannot use a sharded store",
+               "1, or a direct route to the store instead of " + client.name}};
+  return {};
+}
+
 MadeAgent make_store(const Attributes& attributes) {
+  if (attributes.has(kServiceAgentAttribute)) {
+    agents::KeyValueStore::Service service;
+    if (attributes.has("capacity"))
+      service.capacity = static_cast<std::size_t>(attributes.number("capacity"));
+    return std::make_unique<agents::KeyValueStore>(service);
+  }
   std::size_t checkpoint_bytes = agents::KeyValueStore::kCheckpointBytes;
   override_threshold(attributes, "checkpoint_bytes", checkpoint_bytes);
   return std::make_unique<agents::KeyValueStore>(checkpoint_bytes);
@@ -137,6 +158,23 @@ std::unique_ptr<agent::Promises> promise_of_replicas(const config::Configuration
     members.emplace(id.value, std::move(member));
   }
   return std::make_unique<paxos::ReplicaPromises>(std::move(members));
+}
+
+AgentKind store_kind() {
+  return {.type = {.name = config::kStoreProtocol,
+                   .aliases = {"kvs"},
+                   .attributes = {{.name = "log", .required = false},
+                                  {.name = "capacity",
+                                   .kind = AttributeKind::Number,
+                                   .required = false,
+                                   .min = 1,
+                                   .max = std::int64_t{1} << 40}},
+                   .check_wiring = check_kvs},
+          .make = make_store,
+          .randomize = randomize_store,
+          .rare_states = {"duplicate write suppressed", "store checkpointed"},
+          .traits = agents::store_traits(),
+          .calls = store_calls};
 }
 
 /// Replicas, their clients, and somebody who controls both.
@@ -198,12 +236,7 @@ AgentKinds kinds_of_ovid() {
                        script()}},
        make_chat,
        true},
-      {.type = {.name = config::kStoreProtocol,
-                .aliases = {"kvs"},
-                .attributes = {{.name = "log", .required = false}}},
-       .make = make_store,
-       .randomize = randomize_store,
-       .rare_states = {"duplicate write suppressed", "store checkpointed"}},
+      store_kind(),
       {{.name = config::kStoreClientProtocol,
         .aliases = {"client"},
         .attributes = {my_id},

@@ -113,9 +113,12 @@ TerminalWorkload terminal_workload(const WorkloadContext& context) {
   });
   // A program that has made the terminal its own uses it for some other protocol.
   if (!has_client && plan.type != plan.protocol) return {context.unique};
-  TerminalWorkload workload{.next = StoreRequests(context), .awaits_replies = has_client};
-  if (has_client)
-    for (const char key : kWorkloadKeys) workload.final_lines.push_back(fmt::format("get {}", key));
+  return has_client ? store_calls(context) : TerminalWorkload{StoreRequests(context)};
+}
+
+TerminalWorkload store_calls(const WorkloadContext& context) {
+  TerminalWorkload workload{.next = StoreRequests(context), .awaits_replies = true};
+  for (const char key : kWorkloadKeys) workload.final_lines.push_back(fmt::format("get {}", key));
   return workload;
 }
 

@@ -8,6 +8,8 @@ namespace ovid::app {
 
 /// Reads and writes of unique values on a few keys, then a read of every key.
 TerminalWorkload terminal_workload(const WorkloadContext& context);
+/// Text requests to a store, each of which gets a reply.
+TerminalWorkload store_calls(const WorkloadContext& context);
 TerminalWorkload controller_workload(const WorkloadContext& context);
 TerminalWorkload mutex_workload(const WorkloadContext& context);
 

@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include <fmt/compile.h>
 #include <fmt/format.h>
@@ -13,6 +14,8 @@
 #include "core/base/fields.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
+#include "services/kvs/redis_commands.hpp"
+#include "services/kvs/store_traits.hpp"
 #include "services/replication/client_request.hpp"
 
 namespace ovid::agents {
@@ -29,8 +32,27 @@ void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
   if (const auto* begins = std::get_if<agent::Start>(&event)) start(*begins);
   if (std::holds_alternative<agent::Timer>(event) && deferred_)
     serve_lines(*std::exchange(deferred_, std::nullopt), effects);
-  if (const auto* delivery = std::get_if<agent::Delivery>(&event))
+  const auto* delivery = std::get_if<agent::Delivery>(&event);
+  if (!delivery) return;
+  const std::uint16_t port = delivery->port.value;
+  if (service_ && (port >= agent::kFirstCallPort || !is_numbered_request(delivery->contents)))
+    effects.send(agent::Route{{port}}, serve_call(delivery->contents));
+  else
     serve_lines(delivery->contents, effects);
+}
+
+std::string KeyValueStore::serve_call(std::string_view message) {
+  const auto range = take_slot_range(message);
+  if (message.starts_with('*'))
+    return execute_redis(message,
+                         {values_, service_->capacity, range.value_or(agent::SlotRange{})});
+  const StoreRequest request = read_typed_request(message);
+  if (range && request.verb == Verb::List) {
+    KeyListing listing;
+    listing.add_table(values_, *range, request.key);
+    return listing.part();
+  }
+  return text_for_people(request.writes() ? write(request, service_) : read(request));
 }
 
 void KeyValueStore::serve_lines(std::string_view lines, agent::Effects& effects) {
@@ -41,6 +63,7 @@ void KeyValueStore::serve_lines(std::string_view lines, agent::Effects& effects)
     if (deferred_) {
       deferred_->append(line) += '\n';
     } else if (replied += serve(line, effects); replied > kReplyBurstBytes) {
+      if (service_) return;  // it has no volatile state; the clients repeat the other requests
       deferred_.emplace();
       effects.timer({1}, {}, {});
     }
@@ -51,11 +74,15 @@ void KeyValueStore::serve_lines(std::string_view lines, agent::Effects& effects)
 void KeyValueStore::start(const agent::Start& start) {
   if (start.recovered->checkpoint) restore(*start.recovered->checkpoint);
   for (const std::string_view message : start.recovered->appended) {
+    if (service_ && KeyTable::is_page(message)) {
+      values_.load_page(message);
+      continue;
+    }
     const auto asked = paxos::read_request(message);
     const StoreRequest request = asked ? read_store_request(asked->text) : StoreRequest();
     if (!request.writes())
       throw std::runtime_error("the store holds a record that kvs did not write");
-    done_[asked->client] = {asked->number, write(request)};
+    done_[asked->client] = {asked->number, write(request, std::nullopt)};
     appended_ += message.size();
   }
 }
@@ -81,63 +108,83 @@ std::size_t KeyValueStore::serve(std::string_view message, agent::Effects& effec
   }
   const StoreRequest request = read_store_request(asked->text);
   if (!request.writes()) return answer(read(request));
+  Done& done = done_[asked->client];
+  done = {asked->number, write(request, service_)};
+  if (service_) return answer(done.answer);
   // Also if nothing changes: the answer must stay the same when the request comes again.
   effects.append(message);
   appended_ += message.size();
-  Done& done = done_[asked->client];
-  done = {asked->number, write(request)};
-  if (appended_ >= std::max(checkpoint_bytes_, bytes_)) {
+  if (appended_ >= std::max(checkpoint_bytes_, values_.bytes())) {
     effects.count_state("store checkpointed");
-    effects.checkpoint(checkpoint());
+    effects.checkpoint(checkpoint(values_));
     appended_ = 0;
   }
   return answer(done.answer);
 }
 
-std::string KeyValueStore::write(const StoreRequest& request) {
+std::string KeyValueStore::write(const StoreRequest& request,
+                                 const std::optional<Service>& service) {
   if (request.verb == Verb::Begin) return "ok";
-  const auto at = values_.lower_bound(request.key);
-  const bool exists = at != values_.end() && at->first == request.key;
-  if (!exists && request.verb != Verb::Put) return "none";
-  if (request.verb == Verb::Cas && at->second != request.old) return "differs";
-  const std::size_t entry = kEntryBytes + request.key.size();
-  const std::size_t others = bytes_ - (exists ? entry + at->second.size() : 0);
+  const auto old = values_.find(request.key);
+  if (!old && request.verb != Verb::Put) return "none";
+  if (request.verb == Verb::Cas && old != request.old) return "differs";
   if (request.verb == Verb::Delete) {
-    bytes_ = others;
-    values_.erase(at);
+    values_.assign(request.key, std::nullopt);
     return "ok";
   }
-  const std::size_t after = others + entry + request.value.size();
+  const std::size_t entry = kEntryBytes + request.key.size();
+  const std::size_t before = values_.bytes();
+  const std::size_t after = before - (old ? entry + old->size() : 0) + entry + request.value.size();
   const std::size_t version1_needs =
-      bytes_ + request.value.size() + (request.verb == Verb::Put ? entry : 0);
-  if ((request.version == 1 ? version1_needs : after) > kBytesMax) return std::string(kStoreFull);
-  values_.insert_or_assign(at, request.key, request.value);
-  bytes_ = after;
+      before + request.value.size() + (request.verb == Verb::Put ? entry : 0);
+  if (!service) {
+    if ((request.version == 1 ? version1_needs : after) > kBytesMax) return std::string(kStoreFull);
+  } else if (request.value.size() > kStoredValueBytesMax) {
+    return fmt::format("refused the value is longer than {} bytes", kStoredValueBytesMax);
+  } else if (after > std::max(before, service->capacity)) {
+    return fmt::format("refused the store is full: its capacity is {} bytes", service->capacity);
+  }
+  values_.assign(request.key, request.value);
   return "ok";
 }
 
 std::string KeyValueStore::read(const StoreRequest& request) const {
   if (request.verb == Verb::Invalid) return "refused " + request.value;
-  if (request.verb == Verb::List) return list(request.key);
-  const auto found = values_.find(request.key);
-  return found == values_.end() ? "none" : "value " + found->second;
-}
-
-std::string KeyValueStore::list(std::string_view prefix) const {
-  std::string answer = "keys";
-  for (auto each = values_.lower_bound(prefix);
-       each != values_.end() && each->first.starts_with(prefix); ++each) {
-    if (answer.size() + each->first.size() > kListBytesMax) return answer + " ...";
-    answer += ' ';
-    answer += each->first;
+  if (request.verb == Verb::List) {
+    KeyListing listing;
+    listing.add_table(values_, {}, request.key);
+    return listing.reply();
   }
-  return answer;
+  const auto found = values_.find(request.key);
+  return found ? std::string("value ").append(*found) : "none";
 }
 
-std::string KeyValueStore::checkpoint() const {
+base::Rope KeyValueStore::export_slots(agent::SlotRange slots) const {
+  base::Rope pieces;
+  if (slots.contains(0)) pieces.push_back(base::Bytes::of(checkpoint({})));
+  values_.share_pages(slots, pieces);
+  return pieces;
+}
+
+void KeyValueStore::import_piece(std::string_view piece, agent::Effects& /*effects*/) {
+  KeyTable::is_page(piece) ? values_.load_page(piece) : restore(piece);
+}
+
+void KeyValueStore::drop_slots(agent::SlotRange slots, agent::Effects& /*effects*/) {
+  if (slots.contains(0)) done_.clear();
+  values_.drop(slots);
+}
+
+std::string KeyValueStore::checkpoint(const KeyTable& values) const {
+  std::vector<std::pair<std::string_view, std::string_view>> entries;
+  values.scan({}, 0, [&](KeyTable::Position, std::string_view key, std::string_view value) {
+    entries.emplace_back(key, value);
+    return true;
+  });
+  std::sort(entries.begin(), entries.end());
   base::FieldWriter all(',');
-  all.string(std::to_string(values_.size()));
-  for (const auto& [key, value] : values_) all.string(key).string(value);
+  all.string(std::to_string(entries.size()));
+  for (const auto& [key, value] : entries) all.string(key).string(value);
   for (const auto& [client, done] : done_)
     all.string(std::to_string(client)).string(std::to_string(done.number)).string(done.answer);
   return all.take() + ',';
@@ -147,9 +194,7 @@ void KeyValueStore::restore(std::string_view checkpoint) {
   base::FieldReader from(checkpoint, ',');
   for (std::uint64_t left = from.number_in(from.string()); left > 0 && from.ok(); --left) {
     const std::string_view key = from.string();
-    const std::string_view value = from.string();
-    values_.emplace_hint(values_.end(), key, value);
-    bytes_ += kEntryBytes + key.size() + value.size();
+    values_.assign(key, from.string());
   }
   while (from.more()) {
     Done& done = done_[from.number_in<std::uint16_t>(from.string())];

@@ -31,15 +31,6 @@ std::uint64_t next_block(std::uint64_t number) {
   return (number / kNumbersInLife + 1) * kNumbersInLife;
 }
 
-/// What people read.
-std::string text_for_people(std::string_view answer) {
-  const auto [kind, rest] = base::first_word(answer);
-  if (kind == "ok") return "ok";
-  if (kind == "none") return "No such entry";
-  if (kind == "differs") return "Not changed: the value is another one";
-  return std::string(rest);
-}
-
 void note(const StoreNote& what, agent::Effects& effects) {
   effects.note(base::Severity::Debug, text_of(what));
 }

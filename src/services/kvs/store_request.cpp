@@ -123,4 +123,12 @@ std::string text_of(const StoreRequest& request) {
   return text;
 }
 
+std::string text_for_people(std::string_view answer) {
+  const auto [kind, rest] = base::first_word(answer);
+  if (kind == "ok") return "ok";
+  if (kind == "none") return "No such entry";
+  if (kind == "differs") return "Not changed: the value is another one";
+  return std::string(rest);
+}
+
 }  // namespace ovid::agents

@@ -46,4 +46,7 @@ StoreRequest read_typed_request(std::string_view text);
 /// The wire form of a request that a person can type.
 std::string text_of(const StoreRequest& request);
 
+/// A reply of the store as a terminal shows it.
+std::string text_for_people(std::string_view answer);
+
 }  // namespace ovid::agents
