@@ -81,6 +81,8 @@ struct Config {
   /// ends at twice this limit plus unstoppable_bytes, which a source may add before it can stop.
   std::size_t unacked_bytes_max = std::size_t{64} << 20;
   std::size_t unstoppable_bytes = 0;
+  /// The node starts without peers, and the driver adds and removes them; `nodes` bounds their ids.
+  bool dynamic = false;
 
   std::size_t overfull_bytes() const { return 2 * unacked_bytes_max + unstoppable_bytes; }
 };

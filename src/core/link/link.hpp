@@ -124,6 +124,13 @@ class Link {
   void flush(base::Time now);
   /// Ends the session and greets the peer for a new one. Precondition: there is a session.
   void leave_session(base::Time now, Cause cause);
+  /// The peer has left the grid: ends the session, if there is one, and cancels all timers.
+  void close(base::Time now) {
+    if (session_) end_session(now, Cause::PeerLeft);
+    using Kind = TimerKey::Kind;
+    for (const Kind kind : {Kind::Hello, Kind::Connect, Kind::Acknowledge})
+      shared_.timers.cancel({kind, peer_});
+  }
 
  private:
   void connected(base::Time now);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <memory>
 #include <utility>
 #include <variant>
 
@@ -33,8 +34,9 @@ constexpr int kGroupNodes = 16;
 constexpr int kGroupsMax = 4;
 
 /// The next of these instants, `interval` apart.
-base::Time next_ping(base::Time now, const Config& config, base::Duration interval) {
-  const int groups = std::min((config.nodes + kGroupNodes - 1) / kGroupNodes, kGroupsMax);
+base::Time next_ping(base::Time now, const Config& config, std::size_t peers,
+                     base::Duration interval) {
+  const int groups = std::min(static_cast<int>(peers) / kGroupNodes + 1, kGroupsMax);
   const base::Duration phase = config.ping * (config.self.value % groups) / groups;
   return now + (interval - (now - phase).time_since_epoch() % interval);
 }
@@ -69,6 +71,8 @@ LinkManager::LinkManager(const Config& config, Transport& transport, base::Rando
   links_.reserve(static_cast<std::size_t>(config.nodes));
   for (int id = 0; id < config.nodes; ++id)
     links_.emplace_back(base::NodeId{static_cast<std::uint16_t>(id)}, shared_);
+  for (const Link& each : links_)
+    if (!config.dynamic && each.peer() != config.self) peers_.insert(each.peer());
   stream.tell(observe::IncarnationDrawn{shared_.incarnation});
 }
 
@@ -95,11 +99,10 @@ PeerState LinkManager::state(base::NodeId peer) const {
 
 void LinkManager::tell_figures() const {
   if (!shared_.stream.wants<observe::LinkFigures>()) return;
-  for (const Link& each : links_) {
-    if (each.peer() == config_.self) continue;
-    const PeerState at = state(each.peer());
+  for (const base::NodeId peer : peers_) {
+    const PeerState at = state(peer);
     shared_.stream.tell(observe::LinkFigures{
-        each.peer(), at.phase, at.ledger.offered, at.ledger.acknowledged, at.ledger.unacknowledged,
+        peer, at.phase, at.ledger.offered, at.ledger.acknowledged, at.ledger.unacknowledged,
         at.queued, at.ledger.fate_unknown, at.traffic.messages_received, at.traffic.bytes_sent,
         at.traffic.bytes_received, at.unacked_bytes, at.round_trip, at.silence_limit});
   }
@@ -142,11 +145,24 @@ void LinkManager::withhold_acknowledgements(bool withholds) {
 }
 
 void LinkManager::start(base::Time now) {
-  ping_all_due_ = next_ping(now, config_, config_.ping);
+  ping_all_due_ = next_ping(now, config_, peers_.size(), config_.ping);
   shared_.timers.set(kPingTimer, ping_all_due_);
   unreached_due_ = now + kUnreachedAgain;
-  for (Link& each : links_)
-    if (each.peer() != config_.self) each.connect(now);
+  for (const base::NodeId peer : peers_) link(peer).connect(now);
+}
+
+void LinkManager::set_peer(base::Time now, base::NodeId peer, bool is_member) {
+  if (peers_.contains(peer) == is_member) return;
+  Link& changed = link(peer);
+  up_changed_ = true;
+  if (is_member) {
+    peers_.insert(peer);
+    return changed.connect(now);
+  }
+  peers_.erase(peer);
+  changed.close(now);
+  std::destroy_at(&changed);
+  std::construct_at(&changed, peer, shared_);
 }
 
 void LinkManager::turn_begins(base::Time now) {
@@ -192,10 +208,10 @@ void LinkManager::hand_over(base::Time now) {
 
 void LinkManager::ping(base::Time now) {
   const bool all = now >= ping_all_due_;
-  if (all) ping_all_due_ = next_ping(now, config_, config_.ping);
+  if (all) ping_all_due_ = next_ping(now, config_, peers_.size(), config_.ping);
   bool more_often = false;
-  for (Link& each : links_) {
-    if (each.peer() == config_.self) continue;
+  for (const base::NodeId peer : peers_) {
+    Link& each = links_[peer.value];
     const bool unsure = each.unsure(now);
     if (all)
       each.ping_due();
@@ -203,19 +219,19 @@ void LinkManager::ping(base::Time now) {
       each.ping_between();
     more_often = more_often || unsure;
   }
-  const base::Time sooner = next_ping(now, config_, config_.ping / kMoreOften);
+  const base::Time sooner = next_ping(now, config_, peers_.size(), config_.ping / kMoreOften);
   shared_.timers.set(kPingTimer, more_often ? std::min(ping_all_due_, sooner) : ping_all_due_);
 }
 
 void LinkManager::name_unreached(base::Time now) {
-  observe::NotReached unreached{now - up_since_, {}, links_.size() - 1 - fan_out_.peers().size()};
+  observe::NotReached unreached{now - up_since_, {}, peers_.size() - fan_out_.peers().size()};
   unreached_due_ = now + kUnreachedAgain;
   if (unreached.more == 0) return;
   shared_.timers.set(kUnreachedTimer, unreached_due_);
   if (!shared_.stream.wants<observe::NotReached>()) return;
   for (const Link& each : links_) {
     if (unreached.peers.size() == kUnreachedNamed) break;
-    if (each.peer() == config_.self || each.up()) continue;
+    if (!peers_.contains(each.peer()) || each.up()) continue;
     unreached.peers.push_back(
         {each.peer(), shared_.transport.address(each.peer()), each.failure()});
     --unreached.more;
@@ -244,7 +260,8 @@ void LinkManager::frames(base::Time now, const Frames& frames) {
   if (e.to != config_.self)
     return shared_.drops.count(std::nullopt, DropReason::Stranger, "a message for another node");
   if (e.greeting && !greets_this_grid(e, frames.body)) return;
-  if (e.from == config_.self || e.from.value >= links_.size())
+  if (e.from == config_.self || e.from.value >= links_.size() ||
+      (config_.dynamic && !peers_.contains(e.from)))
     return shared_.drops.count(std::nullopt, DropReason::Stranger,
                                "a message from outside this grid");
   link(e.from).frame(now, e, frames.body);

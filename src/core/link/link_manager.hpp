@@ -31,6 +31,10 @@ class LinkManager final : private SessionKeeper {
               observe::Stream& stream, Listener& listener);
 
   base::Incarnation incarnation() const { return shared_.incarnation; }
+  /// Up or not.
+  const base::NodeSet& peers() const { return peers_; }
+  /// Why a peer is not up.
+  std::string failure(base::NodeId peer) const { return link(peer).failure(); }
   PeerState state(base::NodeId peer) const;
   /// True while the unacknowledged bytes of some peer are at or over their limit: then the source
   /// of records should wait.
@@ -53,6 +57,8 @@ class LinkManager final : private SessionKeeper {
   /// Hands over what is to be sent.
   void flush(base::Time now);
 
+  /// Adds or removes a peer (Config::dynamic). A later peer with the same id inherits nothing.
+  void set_peer(base::Time now, base::NodeId peer, bool is_member);
   /// What became of a connection. Peers are 0..n-1 without this node.
   void report(base::Time now, base::NodeId peer, Report what) { link(peer).report(now, what); }
   /// A message of this peer will arrive soon. Only loads memory into the processor's caches.
@@ -101,6 +107,7 @@ class LinkManager final : private SessionKeeper {
   Listener& listener_;
   Shared shared_;
   std::vector<Link> links_;     // by id; this node's own place is never used
+  base::NodeSet peers_;         // the links that are in use
   FanOut fan_out_;              // to the peers that are up, as the listener knows
   Addressees addressees_;       // of messages that the node holds
   base::NodeSet receivers_;     // of the message that is released; kept for its memory

@@ -56,9 +56,14 @@ struct Stored {
 struct StoreFailed {
   std::string_view why;  ///< one line for people, with the name of the file
 };
+/// A peer has joined or left the grid (link::Config::dynamic).
+struct PeerChanged {
+  base::NodeId peer;
+  bool is_member;
+};
 struct TurnEnds {};
 
 using Input = std::variant<Starts, TurnBegins, Reported, Arrived, Said, Came, Left, Stored,
-                           StoreFailed, TurnEnds>;
+                           StoreFailed, TurnEnds, PeerChanged>;
 
 }  // namespace ovid::node

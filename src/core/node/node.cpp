@@ -59,25 +59,26 @@ void Node::turn(base::Time now, Sources& sources) {
 void Node::take(const Input& input) {
   if (services_.inputs) services_.inputs->read(input);
   if (effects_.life() == Life::Ended) return;
-  std::visit(base::Match{
-                 [this](const Starts& e) { begin(e.now); },
-                 [this](const TurnBegins& e) { begin_turn(e.now); },
-                 [this](const Reported& e) { links_.report(effects_.now(), e.peer, e.what); },
-                 [this](const Arrived& e) { links_.frames(effects_.now(), e.frames); },
-                 [this](const Said& e) { hear_line(e); },
-                 [this](const Came& e) {
-                   if (e.to.value < seats_.size())
-                     seats_[e.to.value].step(agent::ClientCame{e.client});
-                 },
-                 [this](const Left& e) {
-                   if (e.from.value < seats_.size())
-                     seats_[e.from.value].step(agent::ClientGone{e.client});
-                 },
-                 [this](const Stored& e) { effects_.stored(e.number); },
-                 [this](const StoreFailed& e) { effects_.fail(std::string(e.why)); },
-                 [this](const TurnEnds&) { end_turn(); },
-             },
-             input);
+  std::visit(
+      base::Match{
+          [this](const Starts& e) { begin(e.now); },
+          [this](const TurnBegins& e) { begin_turn(e.now); },
+          [this](const Reported& e) { links_.report(effects_.now(), e.peer, e.what); },
+          [this](const Arrived& e) { links_.frames(effects_.now(), e.frames); },
+          [this](const Said& e) { hear_line(e); },
+          [this](const Came& e) {
+            if (e.to.value < seats_.size()) seats_[e.to.value].step(agent::ClientCame{e.client});
+          },
+          [this](const Left& e) {
+            if (e.from.value < seats_.size())
+              seats_[e.from.value].step(agent::ClientGone{e.client});
+          },
+          [this](const Stored& e) { effects_.stored(e.number); },
+          [this](const StoreFailed& e) { effects_.fail(std::string(e.why)); },
+          [this](const PeerChanged& e) { links_.set_peer(effects_.now(), e.peer, e.is_member); },
+          [this](const TurnEnds&) { end_turn(); },
+      },
+      input);
 }
 
 void Node::begin_turn(base::Time now) {
@@ -119,12 +120,10 @@ void Node::hear_line(const Said& said) {
 /// `ledger 1:offered=9,acknowledged=7,unacknowledged=0,fate_unknown=2 2:...`
 std::string Node::ledger_line() const {
   std::string line = "ledger";
-  for (int id = 0; id < config_.nodes; ++id) {
-    const base::NodeId peer{static_cast<std::uint16_t>(id)};
-    if (peer == config_.self) continue;
+  for (const base::NodeId peer : links_.peers()) {
     const link::Ledger ledger = links_.state(peer).ledger;
     fmt::format_to(std::back_inserter(line),
-                   " {}:offered={},acknowledged={},unacknowledged={},fate_unknown={}", id,
+                   " {}:offered={},acknowledged={},unacknowledged={},fate_unknown={}", peer.value,
                    ledger.offered, ledger.acknowledged, ledger.unacknowledged, ledger.fate_unknown);
   }
   return line += '\n';

@@ -47,6 +47,8 @@ class Node final : private link::Listener, private link::Receiver {
   base::Time deadline() const;
   base::Incarnation incarnation() const { return links_.incarnation(); }
   link::PeerState peer(base::NodeId id) const { return links_.state(id); }
+  /// Why a peer is not up.
+  std::string failure(base::NodeId id) const { return links_.failure(id); }
   /// How many records peers that are up have not acknowledged.
   std::uint64_t owed() const { return links_.owed(); }
   /// How many messages of other nodes were dropped, for all reasons.

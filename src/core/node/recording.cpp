@@ -31,7 +31,8 @@ const char* name_of(const Entry& entry) {
       "a checkpoint",
       "a sync",
       "a crash",
-      "a failure"};
+      "a failure",
+      "a change of peers"};
   return kNames[entry.index()];
 }
 

@@ -95,7 +95,7 @@ struct DidFail {
 using Entry = std::variant<Starts, TurnBegins, Reported, SawMessage, SawLine, Came, Left, Stored,
                            SawStoreFail, TurnEnds, Drew, FoundFault, FoundRepliesLeft, GotRecovered,
                            DidConnect, DidSend, DidReply, DidSendReplies, DidAppend, DidCheckpoint,
-                           DidSync, DidCrash, DidFail>;
+                           DidSync, DidCrash, DidFail, PeerChanged>;
 
 /// A short text for an entry, without its contents.
 const char* name_of(const Entry& entry);

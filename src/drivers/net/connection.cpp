@@ -76,6 +76,8 @@ disk::Descriptor bind_at(const Address& address, int number_min) {
   if (disk::Descriptor moved{fcntl(tcp.number(), F_DUPFD_CLOEXEC, number_min)})
     tcp = std::move(moved);
   const int on = 1;
+  const int off = 0;
+  if (address.host == "::") setsockopt(tcp.number(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
   if (setsockopt(tcp.number(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
       bind(tcp.number(), here.data(), here.size()) == 0)
     return tcp;
@@ -89,14 +91,13 @@ int error_of(int socket) {
   return error;
 }
 
-/// The error of a connection so far, 0 if there is none. A connection to itself counts as refused.
-int answer_of(int socket) {
+}  // namespace
+
+int connection_error(int socket) {
   if (!is_own_connection(socket)) return error_of(socket);
   abort_connection(socket);
   return ECONNREFUSED;
 }
-
-}  // namespace
 
 std::string text_of(const Address& address) {
   const std::string host = address.is_ipv6() ? "[" + address.host + "]" : address.host;
@@ -145,7 +146,7 @@ int begin_connection(const Address& to) {
   disk::Descriptor tcp(socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!tcp) return -1;
   int error = ::connect(tcp.number(), address.data(), address.size()) == 0 ? 0 : errno;
-  if (error == 0 || error == EINPROGRESS) error = answer_of(tcp.number());
+  if (error == 0 || error == EINPROGRESS) error = connection_error(tcp.number());
   errno = error;
   return error == 0 ? tcp.release() : -1;
 }
@@ -171,7 +172,7 @@ Probe::Outcome Probe::begin(const Address& to) {
 }
 
 Probe::Outcome Probe::read() {
-  const int error = answer_of(descriptor());
+  const int error = connection_error(descriptor());
   end();
   return error == ECONNREFUSED ? Outcome::Refused : Outcome::Other;
 }

@@ -10,7 +10,7 @@
 namespace ovid::net {
 
 struct Address {
-  std::string host;  ///< numeric, without brackets: "127.0.0.1", "::1"
+  std::string host;  ///< without brackets; the functions here need it numeric
   int port = 0;
   bool is_ipv6() const { return host.find(':') != std::string::npos; }
   auto operator<=>(const Address&) const = default;
@@ -48,6 +48,8 @@ bool is_port_taken(const Address& address);
 /// failed at once. A connection to itself counts as refused.
 int begin_connection(const Address& to);
 bool is_connected(int socket);
+/// The error of a connection so far, 0 if there is none. A connection to itself counts as refused.
+int connection_error(int socket);
 /// Waits until everything is sent; false if nobody reads it any more.
 bool send_all(int socket, std::string_view text);
 

@@ -16,6 +16,7 @@
 #include "analysis/feed/json.hpp"
 #include "analysis/feed/topics.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/words.hpp"
 #include "drivers/net/now.hpp"
 #include "drivers/net/reply_stream.hpp"
 
@@ -46,6 +47,11 @@ constexpr base::Duration kBesides = std::chrono::microseconds(4);
 constexpr base::Duration kWakeUps = std::chrono::microseconds(80);
 /// More than that is no work, but another process that had the processor.
 constexpr base::Duration kTookMax = std::chrono::microseconds(50);
+
+constexpr std::size_t kPollersMax = 64;
+/// Of the events that wait for a poll; further ones are left out.
+constexpr std::size_t kPollBytesMax = std::size_t{1} << 20;
+constexpr base::Duration kPollerTimeout = std::chrono::seconds(5);
 
 using observe::kTexts;
 /// One or more for each message of a session.
@@ -95,7 +101,7 @@ Feed::Feed(zmq::context_t& context, base::NodeId self, const std::string& endpoi
   socket_.set(zmq::sockopt::sndhwm, kEventsMax);
   socket_.set(zmq::sockopt::maxmsgsize, kSubscriptionMax);
   socket_.set(zmq::sockopt::xpub_verboser, true);
-  if (zmq_bind(socket_.handle(), endpoint.c_str()) != 0)
+  if (!endpoint.empty() && zmq_bind(socket_.handle(), endpoint.c_str()) != 0)
     throw base::CannotStart(why_not(endpoint, zmq_errno()));
 }
 
@@ -111,8 +117,26 @@ void Feed::serve(base::Time now, bool ready) {
   bool changed = now >= next_look_ && forget_who_left(now);
   if (std::exchange(published_, false) || unread_ || ready)
     changed = read_subscriptions() || changed;
-  if (!changed) return;
+  if (changed) update_wanted();
+}
+
+std::string Feed::poll(const std::string& subscriber, std::string_view subscriptions) {
+  if (pollers_.size() >= kPollersMax && !pollers_.contains(subscriber)) return {};
+  observe::Kinds kinds;
+  for (int count = 0; count < kSubscriptionsPerTurn && !subscriptions.empty(); ++count) {
+    const auto [topic, rest] = base::halves_of(subscriptions, '\n');
+    kinds = kinds | feed::kinds_of(topic);
+    subscriptions = rest;
+  }
+  Poller& poller = pollers_[subscriber];
+  poller.expires = now() + kPollerTimeout;
+  if (std::exchange(poller.kinds, kinds) != kinds) update_wanted();
+  return std::exchange(poller.events, {});
+}
+
+void Feed::update_wanted() {
   wanted_ = {};
+  for (const auto& [subscriber, poller] : pollers_) wanted_ = wanted_ | poller.kinds;
   for (const auto& [descriptor, listener] : listeners_)
     for (const std::string& topic : listener.topics) wanted_ = wanted_ | feed::kinds_of(topic);
   go_on();
@@ -182,7 +206,8 @@ bool Feed::forget_who_left(base::Time now) {
     return each.first < 0 ? each.second.topics.empty() : !is_connected(each.first);
   });
   for (auto& [descriptor, listener] : listeners_) listener.is_refused = false;
-  return left > 0;
+  const auto has_expired = [now](const auto& each) { return now >= each.second.expires; };
+  return left + std::erase_if(pollers_, has_expired) > 0;
 }
 
 void Feed::take(const observe::Stamp& stamp, const observe::Event& event) {
@@ -190,7 +215,11 @@ void Feed::take(const observe::Stamp& stamp, const observe::Event& event) {
   const bool is_frequent = kTexts.has(event) || kRanges.has(event);
   if (is_frequent && !budget_.allows(stamp.at)) return pause();
   if (!budget_.allows(stamp.at, -observe::Budget::kSavedMax)) return;
+  const std::size_t begin = objects_.size();
   feed::append_object(objects_, self_, stamp, event, kTextMax);
+  for (auto& [subscriber, poller] : pollers_)
+    if (poller.kinds.has(event) && poller.events.size() < kPollBytesMax)
+      poller.events.append(objects_, begin) += '\n';
   waiting_.push_back({observe::name_of(event), objects_.size()});
   budget_.spend(std::min(now() - stamp.at, kTookMax) + kBesides);
 }

@@ -27,7 +27,7 @@ namespace ovid::net {
 class Feed final : private observe::Sink {
  public:
   /// Binds the endpoint, or throws CannotStart. Listeners are not authenticated, so it must be one
-  /// of this machine.
+  /// of this machine. If it is empty, only poll() delivers events.
   Feed(zmq::context_t& context, base::NodeId self, const std::string& endpoint,
        observe::Chronicle& chronicle);
   ~Feed();
@@ -42,14 +42,20 @@ class Feed final : private observe::Sink {
   /// `ready`: whether the descriptor was readable.
   void turn(base::Time now, bool ready) {
     // Usually nobody listens, and that has to cost nothing.
-    if (ready || published_ || unread_ || !listeners_.empty() || watch_.listens())
+    if (ready || published_ || unread_ || !listeners_.empty() || !pollers_.empty() ||
+        watch_.listens())
       serve(now, ready);
   }
+
+  /// For a subscriber on the mesh port: its events since its last poll, one on each line.
+  /// `subscriptions` has one on each line. A subscriber that stops polling is forgotten.
+  std::string poll(const std::string& subscriber, std::string_view subscriptions);
 
  private:
   void take(const observe::Stamp& stamp, const observe::Event& event) override;
   void serve(base::Time now, bool ready);
   void publish();
+  void update_wanted();
   void pause();
   void go_on();
   bool read_subscriptions();
@@ -69,6 +75,12 @@ class Feed final : private observe::Sink {
     std::uint64_t useless = 0;  // messages that changed nothing, unknown topics among them
     bool is_refused = false;
   };
+  struct Poller {
+    observe::Kinds kinds{};
+    std::string events{};
+    base::Time expires{};
+  };
+  std::map<std::string, Poller> pollers_;
   std::map<int, Listener> listeners_;  // by descriptor
   base::Time next_look_{};             // for those that have left
   observe::Kinds wanted_;              // by listeners

@@ -32,7 +32,15 @@ FeedListener::FeedListener(zmq::context_t& context,
   }
 }
 
+FeedListener::FeedListener(zmq::context_t& context, const std::map<base::NodeId, Member>& boxes,
+                           std::optional<KeyPair> key,
+                           const std::vector<std::string>& subscriptions)
+    : FeedListener(context, {}, {}) {
+  poller_.emplace(context, boxes, std::move(key), subscriptions);
+}
+
 std::optional<std::string> FeedListener::next(std::chrono::milliseconds longest) {
+  if (poller_) return poller_->next(longest);
   zmq::message_t topic;
   if (!receive(socket_, topic)) {
     zmq_pollitem_t item{socket_.handle(), 0, ZMQ_POLLIN, 0};
@@ -48,6 +56,7 @@ std::optional<std::string> FeedListener::next(std::chrono::milliseconds longest)
 }
 
 std::vector<FeedListener::Change> FeedListener::take_changes() {
+  if (poller_) return poller_->take_changes();
   std::vector<Change> changes;
   while (const auto event = monitor_.next()) {
     const auto node = nodes_.find(event->endpoint);

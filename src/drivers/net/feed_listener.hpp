@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "drivers/net/feed_poller.hpp"
 #include "drivers/net/monitor.hpp"
 #include "drivers/net/zmq.hpp"
 #include "ovid/base/ids.hpp"
@@ -19,18 +20,19 @@ class FeedListener {
   /// `endpoints`: where the feeds are. Subscriptions: see feed/topics.hpp.
   FeedListener(zmq::context_t& context, const std::map<base::NodeId, std::string>& endpoints,
                const std::vector<std::string>& subscriptions);
+  /// Through the mesh ports of these boxes, with an operator's key if they use keys.
+  FeedListener(zmq::context_t& context, const std::map<base::NodeId, Member>& boxes,
+               std::optional<KeyPair> key, const std::vector<std::string>& subscriptions);
 
   /// The next event, a JSON object; nullopt if there is none within `longest`.
   std::optional<std::string> next(std::chrono::milliseconds longest);
 
-  struct Change {
-    base::NodeId node;
-    bool there = false;  ///< its feed was found; otherwise it was lost, or not found at first
-  };
+  using Change = FeedChange;
   /// What has become of the feeds since the last call.
   std::vector<Change> take_changes();
 
  private:
+  std::optional<FeedPoller> poller_;
   zmq::socket_t socket_;  // a SUB
   Monitor monitor_;
   std::map<std::string, base::NodeId> nodes_;          // by endpoint

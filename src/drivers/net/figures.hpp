@@ -15,6 +15,7 @@ class Figures {
  public:
   Figures(observe::Stream& stream, int nodes) : stream_(stream), nodes_(nodes) {}
 
+  void set_nodes(int nodes) { nodes_ = nodes; }
   /// When tell() has something to do; base::kNever while nobody reads figures.
   base::Time due() const { return wanted() ? due_ : base::kNever; }
   /// Of the node, with so many clients; `dropped`: messages that did not get as far as the node.
@@ -26,7 +27,7 @@ class Figures {
   }
 
   observe::Stream& stream_;
-  const int nodes_;
+  int nodes_;
   base::Time began_{};  // when the node did
   base::Time due_{};
 };

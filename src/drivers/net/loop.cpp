@@ -1,7 +1,6 @@
 #include "drivers/net/loop.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -55,17 +54,69 @@ Loop::Loop(zmq::context_t& context, const MeshConfig& mesh, const DoorConfig& do
       store_(store),
       node_(links, std::move(agents),
             node::through(between, {mesh_, *this, random, stream, store})),
-      figures_(stream, links.nodes) {
+      figures_(stream, links.nodes),
+      relays_feed_(mesh.dynamic || mesh.key) {
   mesh_.name_peers_by([this, links](base::NodeId peer) { return present(node_, links, peer); });
+  mesh_.listener().on_request(Topic::Identity, [this, links](const OperatorRequest& request) {
+    respond(request.reply_to, encode(identity(links)));
+  });
   if (door.connections_max == 0) door_.limit(connections_for_clients(mesh.nodes - 1));
 } catch (const zmq::error_t& error) {
   cannot_start(error);
 }
 
+NodeIdentity Loop::identity(const link::Config& links) {
+  const Membership& membership = mesh_.listener().membership();
+  NodeIdentity own{wire::kVersion, membership.release, links.grid, "", membership.fingerprint};
+  for (const auto& [id, member] : membership.members) {
+    if (id == links.self)
+      own.name = member.name;
+    else if (id.value < links.nodes && !node_.peer(id).session)
+      own.peers_down[member.name] = mesh_.address(id) + " " + node_.failure(id);
+  }
+  return own;
+}
+
+void Loop::serve(Feed& feed) {
+  feed_ = &feed;
+  if (!relays_feed_) return;
+  mesh_.listener().on_request(Topic::Feed, [this](const OperatorRequest& request) {
+    if (request.role != Role::Operator) return mesh_.listener().respond(request.reply_to, {});
+    respond(request.reply_to, feed_->poll(request.reply_to.connection, request.body));
+  });
+}
+
+void Loop::remove(Source& source) {
+  for (Registered& each : sources_)
+    if (each.source == &source) each.source = nullptr;
+}
+
+void Loop::respond(const ReplyTo& to, std::string_view body) {
+  mesh_.listener().respond(to, body);
+  inbound_left_ = true;
+}
+
+void Loop::apply_membership() {
+  if (!next_membership_ || turn_began_ < membership_retry_) return;
+  // An agent may set the next one when it learns that a peer is down.
+  const Membership membership = *next_membership_;
+  next_membership_.reset();
+  figures_.set_nodes(static_cast<int>(membership.members.size()));
+  try {
+    mesh_.set_membership(membership, [this](base::NodeId peer, bool is_member) {
+      node_.take(node::PeerChanged{peer, is_member});
+    });
+  } catch (const zmq::error_t& error) {  // out of descriptors
+    authenticator().warn(std::string("cannot add a peer: ") + error.what());
+    if (!next_membership_) next_membership_ = membership;
+    membership_retry_ = turn_began_ + 1s;
+  }
+}
+
 void Loop::run(int call_descriptor, const std::function<bool()>& is_over) {
   node_.start(now());
   if (crashed_) end_as_if_killed();
-  while (!ended() && (!wait(call_descriptor) || !is_over())) turn();
+  while (!stopped_ && !ended() && (!wait(call_descriptor) || !is_over())) turn();
 }
 
 bool Loop::ended() const {
@@ -75,7 +126,19 @@ bool Loop::ended() const {
 bool Loop::wait(int call_descriptor) {
   const bool reads = node_.accepts_lines();
   const bool looks = reads || !door_.holds_much();
-  const base::Time deadline = std::min(node_.deadline(), figures_.due());
+  base::Time deadline = std::min(node_.deadline(), figures_.due());
+  if (next_membership_) deadline = std::min(deadline, membership_retry_);
+  poll_set_.clear();
+  const auto watch = [this](int descriptor) {  // poll(2) ignores a negative one
+    poll_set_.push_back({nullptr, descriptor, ZMQ_POLLIN, 0});
+    return poll_set_.size() - 1;
+  };
+  sources_.remove_if([](const Registered& each) { return each.source == nullptr; });
+  for (const Registered& each : sources_) {
+    const Source::Wait wanted = each.source ? each.source->wait(reads) : Source::Wait{};
+    watch(wanted.descriptor);
+    deadline = std::min(deadline, wanted.deadline);
+  }
   base::Duration longest = std::max(base::Duration{}, deadline - now());
   if (replies_left_) longest = std::min(longest, kReplyRetry);
   if (feed_ && feed_->has_more()) longest = {};
@@ -86,41 +149,41 @@ bool Loop::wait(int call_descriptor) {
   // Polls the sockets' descriptors, because zmq_poll queries each socket four times. But a
   // descriptor reports only what is new (zmq_getsockopt(3), ZMQ_FD), so the loop remembers where
   // something is left.
-  std::array<zmq_pollitem_t, 7> items{{
-      {nullptr, call_descriptor, ZMQ_POLLIN, 0},
-      {nullptr, mesh_.descriptor(), ZMQ_POLLIN, 0},
-      {nullptr, inbound_descriptor_, ZMQ_POLLIN, 0},
-  }};
-  std::size_t count = 3;
+  const std::size_t call = watch(call_descriptor);
+  const std::size_t connections = watch(mesh_.descriptor());
+  const std::size_t inbound = watch(inbound_descriptor_);
   // While too much is unacknowledged, clients' lines are not taken: a slow peer slows the source.
   // New clients are noticed all the same, until too much input is held.
-  if (looks) items[count++] = {nullptr, door_descriptor_, ZMQ_POLLIN, 0};
-  if (store_) items[count++] = {nullptr, store_->descriptor(), ZMQ_POLLIN, 0};
-  const bool listens = reads && terminal_ && terminal_->descriptor() >= 0;
-  const std::size_t typed_at = count;
-  if (listens) items[count++] = {nullptr, terminal_->descriptor(), ZMQ_POLLIN, 0};
-  if (feed_) items[count++] = {nullptr, feed_->descriptor(), ZMQ_POLLIN, 0};
-  if (zmq_poll(items.data(), static_cast<int>(count), timeout.count()) < 0)
+  const std::size_t door = watch(looks ? door_descriptor_ : -1);
+  const std::size_t terminal = watch(reads && terminal_ ? terminal_->descriptor() : -1);
+  const std::size_t feed = watch(feed_ ? feed_->descriptor() : -1);
+  if (store_) watch(store_->descriptor());
+  if (zmq_poll(poll_set_.data(), static_cast<int>(poll_set_.size()), timeout.count()) < 0)
     base::check(zmq_errno() == EINTR, "zmq_poll");
-  connections_changed_ = items[1].revents != 0;
-  inbound_left_ |= items[2].revents != 0;
-  lines_left_ |= looks && items[3].revents != 0;
-  typed_ = holds || (listens && items[typed_at].revents != 0);
-  feed_ready_ = feed_ && items[count - 1].revents != 0;
-  return items[0].revents != 0;
+  const auto readable = [this](std::size_t index) { return poll_set_[index].revents != 0; };
+  std::size_t index = 0;
+  for (Registered& each : sources_) each.readable = readable(index++);
+  connections_changed_ = readable(connections);
+  inbound_left_ |= readable(inbound);
+  lines_left_ |= readable(door);
+  typed_ = holds || readable(terminal);
+  feed_ready_ = readable(feed);
+  return readable(call);
 }
 
 void Loop::turn() {
-  const base::Time began = now();
+  const base::Time began = turn_began_ = now();
   node_.turn(began, *this);
   if (crashed_ && !ended()) end_as_if_killed();
+  for (const Registered& each : sources_)
+    if (each.source) each.source->flush(began);
   // Where messages come one by one, the first one's effects have left before anybody looks for a
   // second one: to look costs two system calls.
   if (one_by_one_ && inbound_left_) {
-    inbound_left_ = mesh_.has_messages();
+    inbound_left_ = mesh_.listener().has_messages();
     one_by_one_ = !inbound_left_;
   }
-  figures_.tell(began, node_, door_.connections(), mesh_.dropped());
+  figures_.tell(began, node_, door_.connections(), mesh_.listener().dropped());
   if (feed_) feed_->turn(began, feed_ready_);
 }
 
@@ -136,6 +199,7 @@ std::size_t Loop::reply_bytes_left() {
 }
 
 void Loop::give_reports(link::Receiver& to) {
+  apply_membership();
   mesh_.adjust_monitors(to);
   if (connections_changed_) mesh_.report_connections(to);
 }
@@ -163,6 +227,8 @@ void Loop::give_lines(node::Node& to) {
   greet();
   for (const base::ClientId client : door_.take_gone()) to.take(node::Left{client});
   if (typed_) terminal_->give_lines(to);
+  for (const Registered& each : sources_)
+    if (each.source) each.source->read({turn_began_, each.readable, to.accepts_lines()});
 }
 
 void Loop::reply(base::ClientId client, base::Rope text) {

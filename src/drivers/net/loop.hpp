@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +19,7 @@
 #include "drivers/net/master_door.hpp"
 #include "drivers/net/mesh.hpp"
 #include "drivers/net/reporting_store.hpp"
+#include "drivers/net/source.hpp"
 #include "drivers/net/terminal.hpp"
 
 namespace ovid::net {
@@ -37,11 +40,30 @@ class Loop final : private node::Outside, private node::Sources {
        observe::Stream& stream, ReportingStore* store = nullptr, const node::Between& between = {});
 
   /// From now on, who listens to the feed is served too. It is borrowed.
-  void serve(Feed& feed) { feed_ = &feed; }
+  void serve(Feed& feed);
   /// The same for somebody at a terminal. An agent that crashes its node after the last of their
   /// lines only ends run().
   void serve(Terminal& terminal) { terminal_ = &terminal; }
 
+  /// The source is borrowed until remove(). Both may be called at any time, also by a source.
+  void add(Source& source) { sources_.push_back({&source}); }
+  void remove(Source& source);
+  /// False under backpressure.
+  bool accepts_input() const { return node_.accepts_lines(); }
+  Authenticator& authenticator() { return mesh_.listener().authenticator(); }
+
+  /// The handler gets requests of Topic::Command inside a turn, also under backpressure.
+  void on_request(RequestHandler handler) {
+    mesh_.listener().on_request(Topic::Command, std::move(handler));
+  }
+  /// At most kOperatorBytesMax. The reply is dropped if its connection has closed.
+  void respond(const ReplyTo& to, std::string_view body);
+
+  /// Takes effect in the next turn. Requires `dynamic` in the configurations of mesh and links.
+  void set_membership(Membership membership) { next_membership_ = std::move(membership); }
+
+  /// Makes run() return after the current turn.
+  void stop() { stopped_ = true; }
   /// Serves until `is_over` returns true, which is called whenever `call_descriptor` is readable,
   /// or until an agent has broken its contract. An agent that crashes its node ends the process.
   void run(
@@ -67,6 +89,8 @@ class Loop final : private node::Outside, private node::Sources {
   /// True if `call_descriptor` is readable.
   bool wait(int call_descriptor);
   void turn();
+  void apply_membership();
+  NodeIdentity identity(const link::Config& links);
   bool ended() const;
   [[noreturn]] void end_as_if_killed();
 
@@ -77,6 +101,16 @@ class Loop final : private node::Outside, private node::Sources {
   ReportingStore* const store_;  // null: no agent needs one
   node::Node node_;
   Figures figures_;
+  const bool relays_feed_;  // to operators, on the mesh port
+  struct Registered {
+    Source* source = nullptr;  // null: removed
+    bool readable = false;
+  };
+  std::list<Registered> sources_;  // may grow while it is traversed
+  std::vector<zmq_pollitem_t> poll_set_;
+  std::optional<Membership> next_membership_;
+  base::Time membership_retry_{};
+  base::Time turn_began_{};
   Feed* feed_ = nullptr;
   Terminal* terminal_ = nullptr;
   bool feed_ready_ = false;
@@ -89,6 +123,7 @@ class Loop final : private node::Outside, private node::Sources {
   bool replies_left_ = false;  // a client's connection was full, or a node waits: try again soon
   bool crashed_ = false;       // by its agent
   bool failed_ = false;
+  bool stopped_ = false;
 };
 
 }  // namespace ovid::net

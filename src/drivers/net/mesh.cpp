@@ -6,10 +6,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
-#include "core/base/check.hpp"
-#include "core/wire/body.hpp"
 #include "drivers/net/descriptors.hpp"
-#include "drivers/net/reply_stream.hpp"
 
 namespace ovid::net {
 namespace {
@@ -22,85 +19,66 @@ using std::chrono::milliseconds;
 /// connection is soon sent again. With 4, nodes wake up so often to refill the queue that they need
 /// 10 % more CPU time; with 32, batches hardly ever grow.
 constexpr int kSendQueueMax = 12;
-/// Messages per connection between TCP and the loop.
-constexpr int kReceiveQueueMax = 64;
 /// A DEALER here receives nothing but the handshake.
 constexpr std::int64_t kForeignBytesMax = 4096;
-/// An interval in milliseconds after which libzmq would reconnect by itself: never. Not -1, which
-/// would close the endpoint some time after a disconnection, together with a newer connection.
-constexpr int kReconnectNever = 24 * 3600 * 1000;
-/// Connections may be pending when all nodes start at once. The kernel's own limit applies as well.
-constexpr int kBacklog = 1024;
-
-/// The numbers of descriptors that peers need, and others but those of many clients.
-constexpr int kDescriptorsPerPeer = 8;
-constexpr int kDescriptorsBesides = 100;
 
 // What a ready descriptor stands for: the kind in the upper half, the peer in the lower.
 constexpr std::uint64_t kMonitor = std::uint64_t{1} << 32;
 constexpr std::uint64_t kDealer = std::uint64_t{2} << 32;
 constexpr std::uint64_t kRouterMonitor = std::uint64_t{4} << 32;
 constexpr std::uint64_t kProbe = std::uint64_t{8} << 32;
+constexpr std::uint64_t kZap = std::uint64_t{16} << 32;
+constexpr std::uint64_t kResolver = std::uint64_t{32} << 32;
 
-constexpr int kBadHandshakes = ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |
-                               ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
-                               ZMQ_EVENT_HANDSHAKE_FAILED_AUTH;
-/// A turn ends after so many bytes, about one full batch: what they cause then leaves while this
-/// node reads on. With all that has arrived in one turn, the nodes and their disks would work one
-/// after the other, and a store would keep 450 k values/s instead of 580 k.
-constexpr std::size_t kBytesPerTurn = 30'000;
+constexpr int kRejections = ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH;
 /// Changing a monitor takes up to a millisecond.
 constexpr int kAdjustedPerTurn = 8;
 
 }  // namespace
 
-Address address_of(const MeshConfig& config, base::NodeId id) {
-  const auto elsewhere = config.elsewhere.find(id);
-  return elsewhere != config.elsewhere.end() ? elsewhere->second
-                                             : Address{config.host, config.base_port + id.value};
-}
-
 Mesh::Mesh(zmq::context_t& context, const MeshConfig& config, observe::Stream& stream)
     : config_(config),
       context_(context),
       stream_(stream),
-      drops_(stream),
       teller_(stream),
       tells_all_(teller_.listens()),
       adjusted_(static_cast<std::size_t>(config.nodes)),
-      router_(context, zmq::socket_type::router) {
-  router_.set(zmq::sockopt::linger, 0);
-  router_.set(zmq::sockopt::rcvhwm, kReceiveQueueMax);
-  router_.set(zmq::sockopt::maxmsgsize, static_cast<std::int64_t>(wire::kBodyBytesMax));
-  router_.set(zmq::sockopt::handshake_ivl, static_cast<int>(config_.handshake_max.count()));
-  router_.set(zmq::sockopt::backlog, kBacklog);
-  keep_alive(router_);
-  router_monitor_.emplace(context, router_, "mesh.router",
-                          tells_all_ ? ZMQ_EVENT_ALL : kBadHandshakes);
-  listen();
-  epoll_.watch(router_monitor_->descriptor(), kRouterMonitor);
-  read_port_monitor();
-  peers_.resize(static_cast<std::size_t>(config_.nodes));
-  for (int id = 0; id < config_.nodes; ++id)
-    if (id != config_.self.value) open({static_cast<std::uint16_t>(id)});
+      listener_(context, config, stream, teller_),
+      peers_(static_cast<std::size_t>(config.nodes)) {
+  epoll_.watch(listener_.monitor_descriptor(), kRouterMonitor);
+  if (config.key) epoll_.watch(listener_.authenticator().descriptor(), kZap);
+  if (config.dynamic) return;
+  Membership all = config.membership;
+  for (base::NodeId id{0}; id.value < config.nodes; ++id.value) {
+    Member& member = all.members[id];
+    if (member.name.empty()) member.name = std::to_string(id.value);
+    member.address = address_of(config, id);
+  }
+  set_membership(std::move(all), [](base::NodeId, bool) {});
 }
 
-/// When a process ends, Linux closes its descriptors from the highest number to the lowest. If the
-/// port were closed last, like one that was opened first, peers that have lost their connection
-/// would find that it still listens, and connect again to a process that is ending.
-void Mesh::listen() {
-  const Address here = address_of(config_, config_.self);
-  const int descriptor =
-      listen_at(here, kBacklog, kDescriptorsBesides + kDescriptorsPerPeer * config_.nodes);
-  if (descriptor < 0) cannot_bind(here, "mesh", errno);
-  router_.set(zmq::sockopt::use_fd, descriptor);
-  bind_or_throw(router_, here, "mesh");
+void Mesh::set_membership(Membership membership, const OnPeerChange& changed) {
+  listener_.set_membership(std::move(membership));
+  const auto& members = listener_.membership().members;
+  for (base::NodeId id{0}; id.value < config_.nodes; ++id.value) {
+    Peer& peer = peers_[id.value];
+    const bool wanted = id != config_.self && members.contains(id);
+    if (peer.sockets && !(wanted && peer.route.update(members.at(id)))) {
+      changed(id, false);
+      peer = Peer();
+    }
+    if (wanted && !peer.sockets) {
+      open(id, members.at(id));
+      changed(id, true);
+    }
+  }
 }
 
-void Mesh::open(base::NodeId id) {
+void Mesh::open(base::NodeId id, const Member& member) {
   Peer& peer = peers_[id.value];
-  peer.address = address_of(config_, id);
-  peer.endpoint = "tcp://" + text_of(peer.address);
+  peer.route = PeerRoute(member);
+  if (peer.route.is_named() && !resolver_)
+    epoll_.watch(resolver_.emplace().descriptor(), kResolver);
   peer.sockets = make_sockets(id);
 }
 
@@ -128,19 +106,67 @@ std::unique_ptr<Mesh::Sockets> Mesh::make_sockets(base::NodeId id) {
 /// The options of a socket concern connections that are made later.
 void Mesh::connect(base::NodeId id, const link::AttemptLimits& limits) {
   Peer& peer = peers_[id.value];
-  if (peer.attempt != Attempt::None) give_up(id);
+  if (peer.attempt == Attempt::Begun || peer.attempt == Attempt::Made) peer.route.next_address();
+  if (!peer.endpoint.empty()) give_up(id);
+  peer.endpoint.clear();
   peer.probe.end();
-  peer.attempt = Attempt::Begun;
-  peer.active = true;
+  peer.attempt = Attempt::Resolving;
   peer.full = false;
-  peer.attempt_at = Clock::now();
   peer.connect_max = std::chrono::ceil<milliseconds>(limits.connect);
   zmq::socket_t& dealer = peer.sockets->dealer;
   dealer.set(zmq::sockopt::connect_timeout, static_cast<int>(peer.connect_max.count()));
   dealer.set(zmq::sockopt::handshake_ivl,
              static_cast<int>(std::chrono::ceil<milliseconds>(limits.handshake).count()));
+  // An attempt waits for the lookup only if no address is known.
+  if (resolver_ && peer.route.is_named()) resolver_->look_up(peer.route.member().address.host);
+  if (peer.route.has_address()) dial(id);
+}
+
+void Mesh::dial(base::NodeId id) {
+  Peer& peer = peers_[id.value];
+  peer.attempt = Attempt::Begun;
+  peer.active = true;
+  peer.attempt_at = Clock::now();
+  peer.address = peer.route.address();
+  peer.endpoint = "tcp://" + text_of(peer.address);
+  zmq::socket_t& dealer = peer.sockets->dealer;
   dealer.set(zmq::sockopt::ipv6, peer.address.is_ipv6());
+  if (config_.key) use_curve_client(dealer, *config_.key, peer.route.key());
   dealer.connect(peer.endpoint);
+  const std::string own = address_of(config_, config_.self).host;
+  if (!config_.bind && !is_loopback_host(own) && is_loopback_host(listener_.address().host) &&
+      !is_loopback_host(peer.address.host))
+    warn(
+        fmt::format("{} resolves to the loopback address {} here, so other hosts cannot connect; "
+                    "correct /etc/hosts, or use --bind",
+                    own, listener_.address().host));
+}
+
+void Mesh::read_resolver(link::Receiver& to) {
+  if (!resolver_) return;
+  const auto results = resolver_->take();
+  for (base::NodeId id{0}; id.value < config_.nodes; ++id.value) {
+    Peer& peer = peers_[id.value];
+    const auto found = results.find(peer.route.member().address.host);
+    if (found == results.end()) continue;
+    const auto& [host, result] = *found;
+    peer.route.resolved(result);
+    if (result.addresses.empty())
+      warn(fmt::format("cannot resolve {}: {}", host,
+                       result.no_such_name ? "no such host name" : "the resolver failed"));
+    if (peer.attempt == Attempt::Resolving)
+      peer.route.has_address() ? dial(id) : over(to, id, Report::Unreachable);
+  }
+}
+
+void Mesh::explain_rejection(Peer& peer, const MonitorEvent& event) {
+  peer.rejected = true;
+  const Member& member = peer.route.member();
+  const std::string who = fmt::format("peer {} at {}", member.name, text_of(member.address));
+  const HandshakeFailure failure = handshake_failure_of(event);
+  if (failure == HandshakeFailure::KeyRejected) warn(who + " rejected this node's key");
+  if (failure == HandshakeFailure::MechanismMismatch)
+    warn(who + (config_.key ? " does not use keys" : " requires a key"));
 }
 
 /// The I/O thread learns only later that an attempt is given up. What it still reports of one that
@@ -150,7 +176,7 @@ void Mesh::give_up(base::NodeId id) {
   Peer& peer = peers_[id.value];
   while (next_event(id)) {
   }
-  if (peer.active) {
+  if (std::exchange(peer.rejected, false) || peer.active) {
     try {
       peer.sockets = make_sockets(id);
       return;
@@ -162,7 +188,7 @@ void Mesh::give_up(base::NodeId id) {
 
 int Mesh::events_needed() const {
   return (config_.may_meet_itself ? ZMQ_EVENT_CONNECTED : 0) | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |
-         ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED;
+         ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED | kRejections;
 }
 
 /// What the monitor reports next of what is needed. After these two kinds it reports nothing more
@@ -173,23 +199,27 @@ std::optional<MonitorEvent> Mesh::next_event(base::NodeId id) {
     teller_.of_dialer(id, *event);
     if (event->kind == ZMQ_EVENT_DISCONNECTED || event->kind == ZMQ_EVENT_CLOSED)
       peer.active = false;
-    if ((event->kind & events_needed()) != 0) return event;
+    if ((event->kind & kRejections) != 0)
+      explain_rejection(peer, *event);
+    else if ((event->kind & events_needed()) != 0)
+      return event;
   }
   return std::nullopt;
 }
 
 void Mesh::adjust_monitors(link::Receiver& to) try {
   if (tells_all_ != teller_.listens()) {
-    router_monitor_->change(tells_all_ ? kBadHandshakes : ZMQ_EVENT_ALL);
-    epoll_.watch(router_monitor_->descriptor(), kRouterMonitor);
+    listener_.report_all(!tells_all_);
+    epoll_.watch(listener_.monitor_descriptor(), kRouterMonitor);
     tells_all_ = !tells_all_;
     adjusted_ = 0;
     if (tells_all_) teller_.begin();
-    read_port_monitor();
+    listener_.read_monitor();
   }
-  for (int left = kAdjustedPerTurn; left > 0 && adjusted_ < peers_.size(); --left, ++adjusted_) {
+  for (int left = kAdjustedPerTurn; left > 0 && adjusted_ < peers_.size(); ++adjusted_) {
     const base::NodeId id{static_cast<std::uint16_t>(adjusted_)};
-    if (id == config_.self) continue;
+    if (!peers_[id.value].sockets) continue;
+    --left;
     Monitor& monitor = peers_[id.value].sockets->monitor;
     monitor.change(tells_all_ ? ZMQ_EVENT_ALL : events_needed());
     epoll_.watch(monitor.descriptor(), kMonitor | id.value);
@@ -224,14 +254,22 @@ bool Mesh::send(base::NodeId id, const wire::Envelope& envelope, const base::Byt
 }
 
 std::string Mesh::address(base::NodeId id) const {
-  return text_of(peers_[id.value].address);
+  const PeerRoute& route = peers_[id.value].route;
+  return (config_.dynamic ? route.member().name + " at " : "") + text_of(route.member().address) +
+         (route.has_address() ? "" : " unresolved,");
 }
 
 void Mesh::report_connections(link::Receiver& to) {
   for (const std::uint64_t tag : epoll_.ready()) {
     const base::NodeId id{static_cast<std::uint16_t>(tag & 0xffff)};
     if (tag == kRouterMonitor) {
-      read_port_monitor();
+      listener_.read_monitor();
+    } else if (tag == kZap) {
+      listener_.authenticator().serve();
+    } else if (tag == kResolver) {
+      read_resolver(to);
+    } else if (!peers_[id.value].sockets) {
+      continue;  // libzmq closes the descriptors of a removed peer later
     } else if ((tag & kMonitor) != 0) {
       report(to, id);
     } else if ((tag & kProbe) != 0) {
@@ -250,7 +288,7 @@ void Mesh::report_connections(link::Receiver& to) {
 void Mesh::report(link::Receiver& to, base::NodeId id) {
   Peer& peer = peers_[id.value];
   while (const auto event = next_event(id)) {
-    if (peer.attempt == Attempt::Over) continue;
+    if (peer.attempt == Attempt::Over || peer.attempt == Attempt::Resolving) continue;
     if (event->kind == ZMQ_EVENT_CONNECTED) {
       if (drop_own(id, static_cast<int>(event->value)))
         refused(to, id);  // no process listens there
@@ -273,7 +311,12 @@ void Mesh::report(link::Receiver& to, base::NodeId id) {
 }
 
 void Mesh::over(link::Receiver& to, base::NodeId id, Report what) {
-  peers_[id.value].attempt = Attempt::Over;
+  Peer& peer = peers_[id.value];
+  // The route may have moved on with a lookup since the attempt began.
+  if (peer.attempt == Attempt::Begun && peer.route.has_address() &&
+      peer.route.address() == peer.address)
+    what == Report::Disconnected ? peer.route.next_key() : peer.route.next_address();
+  peer.attempt = Attempt::Over;
   to.report(id, what);
 }
 
@@ -338,60 +381,6 @@ link::OwnFault Mesh::own_fault(base::Time now) {
       return {Verdict::Found, "has an I/O thread that gets no CPU time"};
   }
   return {Verdict::None};
-}
-
-void Mesh::read_port_monitor() {
-  while (const auto event = router_monitor_->next()) {
-    teller_.of_port(*event);
-    if ((event->kind & kBadHandshakes) == 0) continue;
-    // A peer that checks whether this port listens (probe) closes at once; so may other programs.
-    const bool closed = event->value == EPIPE || event->value == ECONNRESET;
-    std::uint64_t& count = closed ? closed_early_ : bad_handshakes_;
-    stream_.tell(observe::HandshakeMissing{closed, ++count});
-  }
-}
-
-bool Mesh::has_messages() {
-  const bool has = (router_.get(zmq::sockopt::events) & ZMQ_POLLIN) != 0;
-  if (!has) teller_.port_emptied();
-  return has;
-}
-
-Mesh::Received Mesh::receive_some(link::Receiver& to, int budget) {
-  zmq::message_t id;  // libzmq's routing id, which does not identify the peer
-  zmq::message_t envelope;
-  zmq::message_t body;
-  zmq::message_t excess;
-  int messages = 0;
-  for (std::size_t bytes = 0; messages < budget && bytes < kBytesPerTurn; ++messages) {
-    if (!receive(router_, id)) {
-      teller_.port_emptied();
-      return {messages, false};
-    }
-    int frames = 0;
-    for (bool more = id.more(); more; ++frames) {
-      zmq::message_t& part = frames == 0 ? envelope : frames == 1 ? body : excess;
-      base::check(receive(router_, part), "libzmq delivers messages whole");
-      more = part.more();
-    }
-    if (frames == 2) {
-      bytes += body.size();
-      to.frames({view_of(envelope), view_of(body)});
-      if (teller_.listens()) name_sender(envelope);
-    } else {
-      drops_.count(std::nullopt, observe::DropReason::Frames,
-                   [frames] { return fmt::format("a message of {} frames, not 2", frames); });
-    }
-  }
-  return {messages, true};
-}
-
-/// Whose connection it is that the message has come over.
-void Mesh::name_sender(zmq::message_t& envelope) {
-  const int descriptor = descriptor_of(envelope);
-  if (!teller_.asks_about(descriptor)) return;
-  read_port_monitor();  // the connection may have ended since, and its descriptor be another's
-  if (teller_.asks_about(descriptor)) teller_.heard(descriptor, view_of(envelope));
 }
 
 }  // namespace ovid::net

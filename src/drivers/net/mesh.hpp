@@ -1,6 +1,6 @@
 #pragma once
-// The node's connections to its peers, on ZeroMQ: one ROUTER that all peers connect to and that
-// only receives; for every peer one DEALER that only sends, and its monitor.
+// The node's connections to its peers, on ZeroMQ: one ROUTER that all peers connect to
+// (mesh_listener.hpp); for every peer one DEALER that only sends, and its monitor.
 //
 // libzmq never reconnects by itself here (see Mesh::connect): after a connection was lost, the link
 // decides which records to send first on the new one.
@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -17,35 +18,16 @@
 
 #include "core/link/receiver.hpp"
 #include "core/link/transport.hpp"
-#include "core/observe/drops.hpp"
 #include "core/observe/stream.hpp"
 #include "drivers/net/connection.hpp"
 #include "drivers/net/epoll.hpp"
 #include "drivers/net/io_thread.hpp"
+#include "drivers/net/mesh_listener.hpp"
 #include "drivers/net/monitor.hpp"
+#include "drivers/net/peer_route.hpp"
 #include "drivers/net/socket_teller.hpp"
 
 namespace ovid::net {
-
-struct MeshConfig {
-  base::NodeId self;
-  int nodes = 1;
-  std::string host = "127.0.0.1";  ///< IPv4 address to bind and where the peers are
-  int base_port = 3000;            ///< node i listens on base_port + i
-  /// Addresses of nodes that are not at host:base_port + i, for example behind a relay.
-  std::map<base::NodeId, Address> elsewhere;
-  /// Whether some peer's port may be ephemeral, so that a connection to an absent peer can be
-  /// connected to itself. The check costs a wake-up per connection.
-  bool may_meet_itself = true;
-  /// A connection to this node's port is closed if its ZMTP greeting and handshake
-  /// (rfc.zeromq.org/spec/23) are not done by then. They take two round trips after the connection
-  /// was accepted. One value for all peers, because it cannot be changed without binding the port
-  /// again; for a round trip of 2 s and a reserve.
-  std::chrono::milliseconds handshake_max{5000};
-};
-
-/// Where a node is, for the one with this configuration.
-Address address_of(const MeshConfig& config, base::NodeId id);
 
 /// Used on the loop's thread. Context and stream are borrowed.
 class Mesh final : public link::Transport {
@@ -53,8 +35,10 @@ class Mesh final : public link::Transport {
   /// Binds, or throws CannotStart. Nothing is connected yet.
   Mesh(zmq::context_t& context, const MeshConfig& config, observe::Stream& stream);
 
-  /// How many messages that were not of two frames were dropped.
-  std::uint64_t dropped() const { return drops_.total(); }
+  MeshListener& listener() { return listener_; }
+  using OnPeerChange = std::function<void(base::NodeId peer, bool is_member)>;
+  /// A peer whose connection is no longer valid is removed, and then added again.
+  void set_membership(Membership membership, const OnPeerChange& changed);
 
   void connect(base::NodeId peer, const link::AttemptLimits& limits) override;
   [[nodiscard]] bool send(base::NodeId peer, const wire::Envelope& envelope,
@@ -63,7 +47,7 @@ class Mesh final : public link::Transport {
   link::OwnFault own_fault(base::Time now) override;
 
   /// For the poll set: its descriptor is readable when there is something new.
-  zmq::socket_t& inbound() { return router_; }
+  zmq::socket_t& inbound() { return listener_.socket(); }
   /// For the poll set: readable when report_connections has something to do.
   int descriptor() const { return epoll_.descriptor(); }
 
@@ -75,14 +59,10 @@ class Mesh final : public link::Transport {
   void adjust_monitors(link::Receiver& to);
   /// Reports what became of connections.
   void report_connections(link::Receiver& to);
-  struct Received {
-    int messages = 0;
-    bool maybe_more = false;
-  };
-  /// Hands over received messages, at most `budget`, and of large ones fewer.
-  Received receive_some(link::Receiver& to, int budget);
-  /// Whether messages wait.
-  bool has_messages();
+  using Received = MeshListener::Received;
+  Received receive_some(link::Receiver& to, int budget) {
+    return listener_.receive_some(to, budget);
+  }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -92,10 +72,11 @@ class Mesh final : public link::Transport {
     Monitor monitor;       // of the dealer
     bool watched = false;  // the dealer has been full
   };
-  enum class Attempt : std::uint8_t { None, Begun, Made, Over };
+  enum class Attempt : std::uint8_t { None, Resolving, Begun, Made, Over };
   struct Peer {
-    std::unique_ptr<Sockets> sockets;
-    Address address;
+    std::unique_ptr<Sockets> sockets;  // null: not a peer
+    PeerRoute route;
+    Address address;       // of the attempt
     std::string endpoint;  // of the address, as libzmq names it
     Clock::time_point attempt_at;
     std::chrono::milliseconds connect_max{};  // of the attempt
@@ -104,11 +85,15 @@ class Mesh final : public link::Transport {
     bool full = false;         // refused a message; to be reported when writable again
     bool met = false;          // a connection was made since the last refusal
     bool has_refused = false;  // at least once
+    bool rejected = false;     // libzmq has closed the endpoint after a failed handshake
     Probe probe{};             // whether the port listens, after a failed attempt
   };
 
-  void listen();
-  void open(base::NodeId id);
+  void open(base::NodeId id, const Member& member);
+  void dial(base::NodeId id);
+  void read_resolver(link::Receiver& to);
+  void explain_rejection(Peer& peer, const MonitorEvent& event);
+  void warn(const std::string& text) { listener_.authenticator().warn(text); }
   std::unique_ptr<Sockets> make_sockets(base::NodeId id);
   void give_up(base::NodeId id);
   int events_needed() const;
@@ -119,24 +104,19 @@ class Mesh final : public link::Transport {
   void judge_failure(link::Receiver& to, base::NodeId id);
   void refused(link::Receiver& to, base::NodeId id);
   void read_probe(link::Receiver& to, base::NodeId id);
-  void read_port_monitor();
-  void name_sender(zmq::message_t& envelope);
 
   const MeshConfig config_;
   zmq::context_t& context_;
   observe::Stream& stream_;
-  observe::Drops drops_;
   SocketTeller teller_;
   bool tells_all_;            // whether monitors are to report everything
   std::size_t adjusted_ = 0;  // peers whose monitors do so, or not, as they should
   Epoll epoll_;
-  zmq::socket_t router_;
-  std::optional<Monitor> router_monitor_;
-  std::vector<Peer> peers_;  // by id; this node's own entry has no socket
+  MeshListener listener_;
+  std::optional<Resolver> resolver_;  // if a peer has a host name
+  std::vector<Peer> peers_;           // by id
   IoThread io_thread_;
   std::uint64_t sockets_ = 0;  // that were made for peers
-  std::uint64_t bad_handshakes_ = 0;
-  std::uint64_t closed_early_ = 0;
   std::uint64_t own_connections_ = 0;
 };
 

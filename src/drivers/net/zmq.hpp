@@ -12,6 +12,10 @@
 
 namespace ovid::net {
 
+/// An interval in milliseconds after which libzmq would reconnect by itself: never. Not -1, which
+/// would close the endpoint some time after a disconnection, together with a newer connection.
+inline constexpr int kReconnectNever = 24 * 3600 * 1000;
+
 /// Throws CannotStart with libzmq's error text.
 [[noreturn]] void cannot_start(const zmq::error_t& error);
 

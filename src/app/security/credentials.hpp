@@ -1,0 +1,56 @@
+#pragma once
+
+// Finds the secret key of a box or an operator, and decides whom a box trusts. These functions
+// throw base::CannotStart with a message that names the remedy.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "drivers/net/membership.hpp"
+#include "ovid/config/configuration.hpp"
+
+namespace ovid::app {
+
+inline constexpr const char* kKeyOptionHelp =
+    "secret key file, or the directory that contains it (or OVID_KEY); default: NAME.keys next to "
+    "the service file";
+
+struct KeyLocation {
+  std::string file;   ///< the path of the configuration
+  std::string key{};  ///< the value of --key; empty: $OVID_KEY, or else key_directory()
+};
+
+/// NAME.keys next to the file. NAME is the name of the service, or the stem of a JSON file.
+std::string key_directory(const config::Configuration& grid, const std::string& file);
+
+bool uses_keys(const config::Configuration& service);
+/// Why the service must not be started or applied as it is; empty if it may.
+std::vector<std::string> security_objections(const config::Configuration& service,
+                                             const std::string& file);
+
+/// Nullopt if the service uses no keys. Also throws if there are security_objections().
+std::optional<net::KeyPair> box_key(const config::Configuration& service, const std::string& box,
+                                    const KeyLocation& location);
+/// Nullopt if the service uses no keys.
+std::optional<net::KeyPair> operator_key(const config::Configuration& service,
+                                         const KeyLocation& location);
+
+net::Member member_of(const config::Box& box);
+std::vector<net::Member> members_of(const config::Configuration& service);
+
+/// Equal for service files that differ only in comments, formatting and addresses.
+std::string file_fingerprint(const config::Configuration& service);
+
+/// `applied` has the files that are in force, oldest first; it is empty before founding. Addresses
+/// come from the local file if it has the box. Keys come from the applied files, so that an
+/// outdated local file cannot bring a removed key back; the local keys count only if those files
+/// have none, or with `trust_local_keys`.
+net::Membership membership_of(const config::Configuration& local,
+                              const std::vector<config::Configuration>& applied,
+                              const std::map<std::string, std::uint16_t>& numbers,
+                              bool trust_local_keys);
+
+}  // namespace ovid::app
