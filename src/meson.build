@@ -24,6 +24,8 @@ subdir('core/store')
 subdir('core/wire')
 subdir('drivers/disk')
 subdir('drivers/net')
+subdir('gateways')
+subdir('gateways/protocol')
 subdir('labs/chatroom')
 subdir('labs/paxos')
 subdir('labs/three_phase_commit')
@@ -128,6 +130,9 @@ three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commi
 services_sources = [services_agents_files, services_kvs_files, wiring_box_files]
 services = static_library('ovid_services', services_sources, dependencies: [core_dep, xxhash])
 
+gateways = static_library('ovid_gateways', gateways_files, gateways_protocol_files,
+  dependencies: net_dep)
+
 version_args = '-DOVID_VERSION="@0@"'.format(meson.project_version())
 
 # Compresses the pages of `ovid draw`.
@@ -165,7 +170,7 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, drivers, paxos, services, sim, history, three_phase_commit, runtime,
-  analysis, config, service_file, commands]
+  gateways, analysis, config, service_file, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

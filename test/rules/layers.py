@@ -39,11 +39,12 @@ _PURE: Dict[str, Set[str]] = {
     "cluster/machine": {*_CLUSTER, "cluster/layout"},
     "cluster/replica": {*_CLUSTER, "cluster/layout", "cluster/machine"},
     "cluster/box": {*_CLUSTER, "cluster/layout", "cluster/machine", "cluster/replica"},
+    "gateways/protocol": {*_AGENT, "cluster/layout", "services/kvs"},
     "labs/chatroom": _AGENT,
     "labs/paxos": {*_AGENT, "services/paxos"},
     "labs/three_phase_commit": _AGENT,
 }
-_BELOW_APP = {*_PURE, "drivers/disk", "drivers/net"}
+_BELOW_APP = {*_PURE, "drivers/disk", "drivers/net", "gateways"}
 _BELOW_COMMANDS = {*_BELOW_APP, "app/cli", "app/os", "app/runtime"}
 _SIM = {"sim", "sim/network"}
 _COMMANDS = {
@@ -62,6 +63,8 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "sim": {*_NODE, "core/record", "sim/network"},  # with its checkers and faults
     "drivers/disk": {"core/record", "core/store"},
     "drivers/net": {*_NODE, "analysis/feed", "drivers/disk"},
+    "gateways": {"core/agent", "cluster/layout", "drivers/disk", "drivers/net",
+                 "gateways/protocol", "wiring/config"},
     "app/os": {"core/observe", "drivers/disk", "drivers/net"},
     "app/cli": {"core/wire", "app/os"},
     "app/runtime": {*_BELOW_APP, "app/cli", "app/os"},

@@ -1,0 +1,60 @@
+#pragma once
+
+// The gateways of one box, opened and closed as its service file changes.
+
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/layout/calls.hpp"
+
+#include "drivers/net/loop.hpp"
+#include "drivers/net/resolver.hpp"
+#include "ovid/config/configuration.hpp"
+
+namespace ovid::gateways {
+
+/// Used on the loop's thread, and destroyed before the loop.
+class Gateways {
+ public:
+  struct Settings {
+    net::Loop& loop;
+    zmq::context_t& context;
+    cluster::Calls& calls;
+    std::string box;
+    std::filesystem::path directory;  ///< of the service file
+    int connections_max = 10'000;     ///< of Redis clients, over all gateways
+  };
+
+  explicit Gateways(Settings settings);
+  Gateways(const Gateways&) = delete;
+  Gateways& operator=(const Gateways&) = delete;
+  ~Gateways();
+
+  /// Opens and closes gateways to match; unchanged ones keep their connections. Returns one error
+  /// for each that could not be opened; call it again to retry. Only the first call waits for name
+  /// resolution.
+  std::vector<std::string> configure(const std::vector<config::Gateway>& gateways);
+
+ private:
+  struct Running {
+    config::Gateway gateway;
+    std::unique_ptr<net::Source> source;
+  };
+
+  bool is_unchanged(const config::Gateway& before, const config::Gateway& after) const;
+  void update(const config::Gateway& gateway);
+  net::Address address_of(const config::Gateway& gateway);
+  std::unique_ptr<net::Source> open(const config::Gateway& gateway);
+
+  const Settings settings_;
+  int connections_left_;
+  bool starting_ = true;
+  net::Resolver resolver_;
+  std::map<std::string, net::Resolution> resolved_;  // since the previous configure()
+  std::map<std::string, Running> running_;           // by name
+};
+
+}  // namespace ovid::gateways

@@ -1,0 +1,5 @@
+gateways_files = files(
+  'gateways.cpp',
+  'resp_gateway.cpp',
+  'zmq_gateway.cpp',
+)

@@ -1,0 +1,181 @@
+#include "gateways/resp_gateway.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+
+#include "core/base/cannot_start.hpp"
+#include "drivers/net/keep_alive.hpp"
+
+namespace ovid::gateways {
+namespace {
+
+constexpr std::size_t kReceiveBytes = std::size_t{64} << 10;
+constexpr std::size_t kRespBufferedBytesMax = std::size_t{256} << 20;
+constexpr int kAcceptsPerTurn = 256;
+constexpr std::chrono::milliseconds kAcceptRetry{100};
+
+}  // namespace
+
+RespGateway::Connection::Connection(RespGateway& gateway, disk::Descriptor accepted)
+    : socket(std::move(accepted)),
+      session(gateway.calls_, gateway.server_, ++gateway.accepted_,
+              [this, &gateway] { gateway.activate(*this); }) {}
+
+RespGateway::RespGateway(disk::Descriptor listener, RespServer server, cluster::Calls& calls,
+                         int& connections_left, Warn warn)
+    : listener_(std::move(listener)),
+      epoll_(epoll_create1(EPOLL_CLOEXEC)),
+      server_(std::move(server)),
+      calls_(calls),
+      connections_left_(connections_left),
+      warn_(std::move(warn)),
+      scratch_(kReceiveBytes) {
+  if (!epoll_ || !watch(listener_.number(), nullptr))
+    throw base::CannotStart(std::string("epoll: ") + std::strerror(errno));
+}
+
+RespGateway::~RespGateway() {
+  connections_left_ += static_cast<int>(connections_.size());
+}
+
+bool RespGateway::watch(int descriptor, Connection* connection) {
+  epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
+                    .data = {.ptr = connection}};
+  return epoll_ctl(epoll_.number(), EPOLL_CTL_ADD, descriptor, &event) == 0;
+}
+
+net::Source::Wait RespGateway::wait(bool accepts_input) {
+  return {epoll_.number(), accepts_input && !active_.empty() ? base::Time{} : accept_at_};
+}
+
+void RespGateway::read(const Turn& turn) {
+  if (turn.readable) take_events();
+  std::erase_if(active_, [this](const Connection* connection) {
+    if (!connection->closing) return false;
+    const int descriptor = connection->socket.number();
+    // Closing is not enough if a child process shares the socket.
+    epoll_ctl(epoll_.number(), EPOLL_CTL_DEL, descriptor, nullptr);
+    connections_.erase(descriptor);
+    ++connections_left_;
+    return true;
+  });
+  if (accept_at_ <= turn.now) accept_clients(turn.now);
+  server_.connections = connections_.size();
+  if (!turn.accepts_input) return;
+  for (Connection* const connection : active_) {
+    receive(*connection);
+    connection->session.run();
+  }
+}
+
+void RespGateway::take_events() {
+  std::array<epoll_event, 1024> events;
+  const int count = epoll_wait(epoll_.number(), events.data(), static_cast<int>(events.size()), 0);
+  for (int i = 0; i < count; ++i) {
+    const epoll_event& event = events[static_cast<std::size_t>(i)];
+    auto* const connection = static_cast<Connection*>(event.data.ptr);
+    if (!connection) {
+      accept_at_ = {};
+      continue;
+    }
+    connection->hung_up |= (event.events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+    connection->readable |= connection->hung_up || (event.events & EPOLLIN) != 0;
+    connection->writable |= connection->hung_up || (event.events & EPOLLOUT) != 0;
+    activate(*connection);
+  }
+}
+
+void RespGateway::accept_clients(base::Time now) {
+  for (int left = kAcceptsPerTurn; left > 0; --left) {
+    disk::Descriptor socket(
+        accept4(listener_.number(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    const int descriptor = socket.number();
+    if (!socket) {
+      accept_at_ = errno == EAGAIN ? base::kNever : now + kAcceptRetry;
+      return;
+    }
+    if (connections_left_ <= 0) {
+      const std::string error = resp::error("ERR max number of clients reached");
+      ::send(descriptor, error.data(), error.size(), MSG_NOSIGNAL);
+      warn_("refused a client: too many connections");
+      continue;
+    }
+    const auto set = [descriptor](int level, int option, int value) {
+      setsockopt(descriptor, level, option, &value, sizeof value);
+    };
+    set(IPPROTO_TCP, TCP_NODELAY, 1);
+    set(SOL_SOCKET, SO_KEEPALIVE, 1);
+    set(IPPROTO_TCP, TCP_KEEPIDLE, net::kKeepAliveIdleSeconds);
+    set(IPPROTO_TCP, TCP_KEEPCNT, net::kKeepAliveProbes);
+    set(IPPROTO_TCP, TCP_KEEPINTVL, net::kKeepAliveProbeSeconds);
+    if (watch(descriptor,
+              &connections_.try_emplace(descriptor, *this, std::move(socket)).first->second))
+      --connections_left_;
+    else
+      connections_.erase(descriptor);
+  }
+}
+
+void RespGateway::activate(Connection& connection) {
+  if (!std::exchange(connection.active, true)) active_.push_back(&connection);
+}
+
+void RespGateway::receive(Connection& connection) {
+  if (!connection.readable || !connection.session.wants_input()) return;
+  const ssize_t count = recv(connection.socket.number(), scratch_.data(), scratch_.size(), 0);
+  // A short read has emptied the socket, which saves the call that would fail with EAGAIN.
+  connection.readable = count == std::ssize(scratch_) || (count > 0 && connection.hung_up);
+  if (count >= 0)
+    connection.session.receive({scratch_.data(), static_cast<std::size_t>(count)});
+  else if (errno != EAGAIN)
+    connection.closing = true;
+}
+
+void RespGateway::send(Connection& connection) {
+  const std::string_view output = connection.session.output();
+  if (connection.writable && !output.empty()) {
+    const ssize_t count =
+        ::send(connection.socket.number(), output.data(), output.size(), MSG_NOSIGNAL);
+    connection.writable = count >= 0;
+    if (count >= 0)
+      connection.session.sent(static_cast<std::size_t>(count));
+    else if (errno != EAGAIN)
+      connection.closing = true;
+  }
+  connection.closing |= connection.session.finished();
+  buffered_ -= connection.buffered;
+  connection.buffered = connection.closing ? 0 : connection.session.buffered_bytes();
+  buffered_ += connection.buffered;
+}
+
+void RespGateway::flush(base::Time /*now*/) {
+  std::erase_if(active_, [this](Connection* connection) {
+    send(*connection);
+    const RespSession& session = connection->session;
+    connection->active = connection->closing || session.can_run() ||
+                         (connection->readable && session.wants_input()) ||
+                         (connection->writable && !session.output().empty());
+    return !connection->active;
+  });
+  while (buffered_ > kRespBufferedBytesMax) evict_largest();
+}
+
+void RespGateway::evict_largest() {
+  Connection& largest = std::ranges::max_element(connections_, {}, [](const auto& each) {
+                          return each.second.buffered;
+                        })->second;
+  buffered_ -= std::exchange(largest.buffered, 0);
+  largest.closing = true;
+  activate(largest);
+  warn_("client buffers exceed 256 MiB; disconnecting the clients that hold the most");
+}
+
+}  // namespace ovid::gateways

@@ -1,0 +1,69 @@
+#pragma once
+
+// The TCP listener for Redis clients. A turn reads and writes each active connection at most once;
+// idle connections cost nothing.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "drivers/disk/descriptor.hpp"
+#include "drivers/net/source.hpp"
+#include "gateways/protocol/resp_session.hpp"
+
+namespace ovid::gateways {
+
+class RespGateway final : public net::Source {
+ public:
+  using Warn = std::function<void(const std::string&)>;
+
+  /// Borrows `calls`, and the number of connections that all gateways together may still accept.
+  /// Throws CannotStart.
+  RespGateway(disk::Descriptor listener, RespServer server, cluster::Calls& calls,
+              int& connections_left, Warn warn);
+  ~RespGateway() override;
+
+  Wait wait(bool accepts_input) override;
+  void read(const Turn& turn) override;
+  void flush(base::Time now) override;
+
+ private:
+  struct Connection {
+    Connection(RespGateway& gateway, disk::Descriptor accepted);
+
+    disk::Descriptor socket;
+    RespSession session;
+    std::size_t buffered = 0;  // its share of buffered_
+    bool active = false;       // it is in active_
+    bool readable = false;
+    bool writable = true;
+    bool hung_up = false;  // the end of its input is waiting to be read
+    bool closing = false;
+  };
+
+  bool watch(int descriptor, Connection* connection);
+  void take_events();
+  void accept_clients(base::Time now);
+  void activate(Connection& connection);
+  void receive(Connection& connection);
+  void send(Connection& connection);
+  void evict_largest();
+
+  const disk::Descriptor listener_;
+  const disk::Descriptor epoll_;  // edge-triggered
+  RespServer server_;
+  cluster::Calls& calls_;
+  int& connections_left_;
+  const Warn warn_;
+  base::Time accept_at_ = base::kNever;
+  std::uint64_t accepted_ = 0;
+  std::size_t buffered_ = 0;
+  std::vector<char> scratch_;
+  std::vector<Connection*> active_;
+  std::map<int, Connection> connections_;  // by descriptor
+};
+
+}  // namespace ovid::gateways
