@@ -190,7 +190,8 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
                      .long_text_bytes = options.long_text_bytes,
                      .healthy = options.healthy,
                      .record = options.record,
-                     .broadcasts = options.broadcasts};
+                     .broadcasts = options.broadcasts,
+                     .names = options.names};
   if (options.service && options.draw)
     world.kills_inside_turns = SeededRandom(seed ^ 0x6b696c6c).chance(1, 2);
   std::shared_ptr<const Coverage> coverage;
@@ -282,9 +283,10 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
       fmt::format("seed {} violates an invariant: {}\n  faults needed, {} of {}:\n", seed,
                   verdict.violation.value_or("?"), faults.size(), schedule.size());
   for (const std::size_t index : faults)
-    text += fmt::format(
-        "    {}: {}{}\n", index, text_of(schedule[index]),
-        not_wiped.contains(text_of(schedule[index])) ? " (not wiped: a power cut)" : "");
+    text += fmt::format("    {}: {}{}\n", index, text_of(schedule[index], options.names),
+                        not_wiped.contains(text_of(schedule[index], options.names))
+                            ? " (not wiped: a power cut)"
+                            : "");
   if (const PathQuality path = drawn_by(options, seed).network.path; !path.perfect())
     text += fmt::format("  all paths: {}\n", text_of(path));
   text += "  last events:\n";

@@ -77,6 +77,7 @@ struct CampaignOptions {
   bool service = false;
   bool broadcasts = true;       ///< see OutsiderOptions
   bool wipes_any_disk = false;  ///< ignore Cast::permit_wipe
+  observe::Names names{};       ///< of the boxes of a service
 };
 
 /// The limit of unacknowledged bytes in a run whose seed does not draw it.

@@ -38,7 +38,8 @@ bool Lives::wipe(Host& host) {
 
 void Lives::ended_by_itself(Host& host) {
   if (!host.failure().empty())
-    return checkers_.findings.broken(fmt::format("node {}: {}", host.id().value, host.failure()));
+    return checkers_.findings.broken(
+        fmt::format("{}: {}", checkers_.findings.names().title(host.id()), host.failure()));
   checkers_.ended(host.id());
   liveness_.node_ended();
   if (crashes_until_ == 0s) return checkers_.troubles.add(host.id(), base::Time(kForever));

@@ -50,7 +50,8 @@ void Witness::effect(Host& host, agent::AgentId agent, const agent::Effect& effe
 
 void Witness::promise_broken(Host& host, agent::AgentId agent, const std::string& what) {
   checkers_.findings.broken(
-      fmt::format("node {}, agent {}: {}", host.id().value, agent.value, what));
+      names().empty() ? fmt::format("node {}, agent {}: {}", host.id().value, agent.value, what)
+                      : fmt::format("{}: {}", names().title(host.id()), what));
 }
 
 void Witness::ends(Host& host) {
@@ -65,14 +66,14 @@ void Witness::killed_inside_turn(Host& host, const Unfinished& unfinished) {
   killed_.push_back({host.id(), host.life(), unfinished});
   if (!trace_) return;
   tell(fmt::format(
-      "node {} is killed inside a turn, when {}: {} of {} unsynced values are kept, {} messages "
+      "{} is killed inside a turn, when {}: {} of {} unsynced values are kept, {} messages "
       "and {} replies do not leave",
-      host.id().value, text_of(unfinished.moment), unfinished.kept, unfinished.unsynced,
+      names().title(host.id()), text_of(unfinished.moment), unfinished.kept, unfinished.unsynced,
       unfinished.messages, unfinished.replies));
 }
 
 void Witness::disk_failed(Host& host, const std::string& why) {
-  if (trace_) tell(fmt::format("node {} exits on a disk failure: {}", host.id().value, why));
+  if (trace_) tell(fmt::format("{} exits on a disk failure: {}", names().title(host.id()), why));
 }
 
 void Witness::reply(Host& host, const base::Rope& text) {
@@ -80,7 +81,7 @@ void Witness::reply(Host& host, const base::Rope& text) {
   if (!trace_) return;
   std::string line = base::flatten(text);
   if (line.ends_with('\n')) line.pop_back();
-  trace(fmt::format("{:.6f} node {} says: {}", seconds(agenda_.now()), host.id().value, line));
+  trace(fmt::format("{:.6f} {} says: {}", seconds(agenda_.now()), names().title(host.id()), line));
 }
 
 observe::Kinds Witness::kinds() const {
@@ -93,9 +94,8 @@ void Witness::happened(Host& host, const observe::Event& event) {
   if (recording_) recording_->happened(host.id(), host.life(), host.clock().local(now), now, event);
   checkers_.streams.happened(host.id(), event);
   if (!trace_ || observe::severity_of(event) < kTraced || !observe::is_worth_a_line(event)) return;
-  const auto peer = observe::peer_of(event);
-  trace(fmt::format("{:.6f} node {}{} {}", seconds(now), host.id().value,
-                    peer ? fmt::format(" peer {}", peer->value) : "", observe::text_of(event)));
+  trace(fmt::format("{:.6f} {} {}", seconds(now), names().title(host.id(), observe::peer_of(event)),
+                    observe::text_of(event, names())));
 }
 
 void Witness::packet(Host& host, const Packet& packet) {

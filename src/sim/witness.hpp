@@ -37,6 +37,7 @@ class Witness final : public Observer {
   const std::vector<Killed>& killed() const { return killed_; }
   /// Null if none is wanted.
   Recording* recording() { return recording_ ? &*recording_ : nullptr; }
+  const observe::Names& names() const { return checkers_.findings.names(); }
   void trace(const std::string& line);
   /// The same, with the time before it.
   void tell(std::string_view what);

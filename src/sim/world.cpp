@@ -17,6 +17,9 @@ Traits traits_of(const WorldOptions& options) {
 
 std::optional<Recording> recording_of(const WorldOptions& options) {
   if (!options.record) return std::nullopt;
+  record::Writer names(record::kNobody, options.nodes, options.record);
+  names.write_names(options.names);
+  names.finish();
   return Recording(options.nodes, options.record);
 }
 
@@ -47,6 +50,7 @@ World::World(const WorldOptions& options, std::vector<Action> actions, Trace tra
       injector_(actions_, states_, hosts_, lives_, agenda_, network_, checkers_.troubles, liveness_,
                 outsiders_, witness_),
       sequence_(actions_, agenda_, injector_, checkers_.findings) {
+  checkers_.findings.set_names(options.names);
   for (int id = 0; id < options.nodes; ++id) {
     link::Config config = options.links;
     config.nodes = options.nodes;

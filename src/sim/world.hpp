@@ -65,6 +65,7 @@ struct WorldOptions {
   /// Describes a request that still needs a reply. The run is extended until there is none, and
   /// fails if that takes more than 30 s. May be empty.
   std::function<std::optional<std::string>()> unanswered{};
+  observe::Names names{};  ///< for the trace, findings and the recording
 };
 
 class World final : private Processes {

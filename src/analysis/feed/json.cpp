@@ -121,8 +121,18 @@ void append_members(std::string& to, const observe::Event& event, std::size_t te
   std::visit([&](const auto& e) { e.fields(fields); }, event);
 }
 
+std::string name_members(base::NodeId node, const observe::Event& event,
+                         const observe::Names& names) {
+  std::string members;
+  if (names.empty()) return members;
+  if (!names.find(node).empty()) append_text(members += ",\"box\":", names.find(node));
+  if (const auto peer = observe::peer_of(event); peer && !names.find(*peer).empty())
+    append_text(members += ",\"peer_box\":", names.find(*peer));
+  return members;
+}
+
 void append_object(std::string& to, base::NodeId node, const observe::Stamp& stamp,
-                   const observe::Event& event, std::size_t text_max) {
+                   const observe::Event& event, std::size_t text_max, const observe::Names& names) {
   to += "{\"node\":";
   append_number(to, node.value);
   to.append(",\"kind\":\"").append(observe::name_of(event)).append("\",\"seq\":");
@@ -132,6 +142,7 @@ void append_object(std::string& to, base::NodeId node, const observe::Stamp& sta
   to += ",\"clock\":";
   append_seconds(to, stamp.at.time_since_epoch());
   to.append(",\"severity\":\"").append(base::text_of(observe::severity_of(event))).append("\"");
+  to += name_members(node, event, names);
   append_members(to, event, text_max);
   to += '}';
 }

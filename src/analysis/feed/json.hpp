@@ -7,6 +7,7 @@
 #include <string>
 
 #include "core/observe/event.hpp"
+#include "core/observe/names.hpp"
 #include "core/observe/stamp.hpp"
 #include "ovid/base/ids.hpp"
 
@@ -18,10 +19,15 @@ namespace ovid::feed {
 void append_members(std::string& to, const observe::Event& event,
                     std::size_t text_max = std::numeric_limits<std::size_t>::max());
 
+/// `,"box":"a","peer_box":"b"`, as far as the node and the peer of the event have names.
+std::string name_members(base::NodeId node, const observe::Event& event,
+                         const observe::Names& names);
+
 /// Appends one object in one line, without its end:
 /// `{"node":0,"kind":"connection_lost","seq":1,...}`, as docs/monitoring.md describes it.
 void append_object(std::string& to, base::NodeId node, const observe::Stamp& stamp,
                    const observe::Event& event,
-                   std::size_t text_max = std::numeric_limits<std::size_t>::max());
+                   std::size_t text_max = std::numeric_limits<std::size_t>::max(),
+                   const observe::Names& names = {});
 
 }  // namespace ovid::feed

@@ -1,6 +1,7 @@
 #include "analysis/feed/metrics.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <variant>
 
@@ -103,11 +104,17 @@ const std::vector<Metrics::OfLink>& Metrics::of_links() {
 
 void Metrics::take(const Told& told) {
   const base::Time now = told.stamp.at;
+  told.add_names_to(names_);
   if (const auto* own = std::get_if<NodeFigures>(&told.event)) {
     Node& node = nodes_[told.node];
     // An earlier process of the node has counted on its own.
     if (node.own && node.own->incarnation != own->incarnation) node = {};
     node.own = *own;
+    const auto is_gone = [now](const auto& each) { return now - each.second.at > kFiguresExpire; };
+    std::erase_if(node.groups, is_gone);
+    if (std::ssize(node.links) >= own->nodes) std::erase_if(node.links, is_gone);
+  } else if (const auto* group = std::get_if<observe::GroupFigures>(&told.event)) {
+    nodes_[told.node].groups[group->group] = {*group, now};
   } else if (const auto* figures = std::get_if<LinkFigures>(&told.event)) {
     Link& link = this->link(told.node, figures->peer, now);
     if (figures->state == LinkPhase::Up) link.last_up = now;
@@ -123,6 +130,7 @@ void Metrics::take(const Told& told) {
 
 Metrics::Link& Metrics::link(base::NodeId node, base::NodeId peer, base::Time now) {
   const auto [link, is_new] = nodes_[node].links.try_emplace(peer);
+  link->second.at = now;
   if (is_new) {
     link->second.last_up = now;
     limit_series();
@@ -182,6 +190,37 @@ Family Metrics::detections() const {
   return family;
 }
 
+void Metrics::add_groups(std::vector<Family>& families) const {
+  using observe::GroupFigures;
+  const auto add = [&](Family family, const auto& value) {
+    for (const auto& [id, node] : nodes_)
+      for (const auto& [name, group] : node.groups) {
+        Histogram commits{.count = group.now.commits};
+        std::ranges::copy(group.now.within, commits.up_to.begin());
+        family.series.push_back(
+            {id, {}, {}, static_cast<double>(std::invoke(value, group.now)), commits, name});
+      }
+    families.push_back(std::move(family));
+  };
+  add({"ovid_is_leader", "1 if the replica leads its group"}, &GroupFigures::leads);
+  add({"ovid_has_leader", "1 if the replica leads or is connected to a leader"},
+      &GroupFigures::has_leader);
+  add({"ovid_is_voter", "1 if the replica votes"}, &GroupFigures::votes);
+  add({"ovid_applied_slots", "Log slots that the replica has applied"}, &GroupFigures::applied);
+  add({"ovid_replication_lag_slots", "Log slots behind the most advanced reachable replica"},
+      &GroupFigures::lag);
+  add({"ovid_state_bytes", "Size of the agent's durable state"}, &GroupFigures::bytes);
+  add({"ovid_leader_changes_total", "Leader changes that the replica has seen",
+       MetricType::Counter},
+      &GroupFigures::leader_changes);
+  add({"ovid_commit_seconds",
+       "Time from proposing a batch to applying it, on the leader",
+       MetricType::Histogram,
+       {},
+       GroupFigures::kCommitBounds},
+      [](const GroupFigures& group) { return seconds(group.commit_time); });
+}
+
 std::vector<Family> Metrics::families() const {
   std::vector<Family> families;
   for (const OfNode& each : of_nodes()) {
@@ -197,6 +236,7 @@ std::vector<Family> Metrics::families() const {
   }
   families.push_back(ended_sessions());
   families.push_back(detections());
+  if (!names_.empty()) add_groups(families);
   return families;
 }
 

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -35,6 +37,7 @@ struct Series {
   std::string_view reason;  ///< empty: it has no such label
   double value = 0;         ///< of a histogram: the sum
   Histogram histogram{};
+  std::string group{};  ///< empty: it has no such label
 };
 
 struct Family {
@@ -42,6 +45,7 @@ struct Family {
   std::string_view help;
   MetricType type = MetricType::Gauge;
   std::vector<Series> series{};
+  std::span<const double> bounds = kDetectionBounds;  ///< of a histogram
 };
 
 /// Pure: the figures come with their times.
@@ -56,6 +60,7 @@ class Metrics {
   void forget(base::NodeId node) { nodes_.erase(node); }
 
   std::vector<Family> families() const;
+  const observe::Names& names() const { return names_; }
   /// There would have been more series than allowed. Since then, a node has one in each family, for
   /// all its peers and reasons.
   bool per_node_only() const { return per_node_only_; }
@@ -66,6 +71,11 @@ class Metrics {
     base::Time last_up{};  ///< or when it was first heard of
     base::Duration outage{};
     std::map<base::EndCause, std::uint64_t> ended{};
+    base::Time at{};  ///< of the last report
+  };
+  struct Group {
+    observe::GroupFigures now{};
+    base::Time at{};
   };
   struct Detections {
     double seconds = 0;
@@ -75,6 +85,7 @@ class Metrics {
     std::optional<observe::NodeFigures> own{};
     std::map<base::NodeId, Link> links{};
     std::map<base::EndCause, Detections> detections{};
+    std::map<std::string, Group> groups{};
   };
   struct OfNode;
   struct OfLink;
@@ -86,10 +97,12 @@ class Metrics {
   void put(Family& family, Series series, bool adds_up = true) const;
   Family ended_sessions() const;
   Family detections() const;
+  void add_groups(std::vector<Family>& families) const;
 
   const std::size_t series_max_;
   bool per_node_only_ = false;
   std::map<base::NodeId, Node> nodes_;
+  observe::Names names_;
 };
 
 }  // namespace ovid::feed

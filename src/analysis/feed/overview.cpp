@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "core/base/shown.hpp"
+
 namespace ovid::feed {
 namespace {
 
@@ -34,8 +36,8 @@ std::string short_ms(double ms) {
   return ms == 0 ? "-" : fmt::format("{:.{}f}", ms, ms < 99.95 ? 1 : 0);
 }
 
-/// All but the links in a row, with the spaces between them.
-constexpr int kWidthOfOthers = 72;
+/// All but the name and the links in a row, with the spaces between them.
+constexpr int kWidthOfOthers = 68;
 constexpr int kLinksWidthMin = 5;
 constexpr std::string_view kLinks = "links";
 
@@ -84,10 +86,18 @@ void Overview::renew(Latest<Figures>& latest, const Figures& figures, base::Time
 }
 
 void Overview::take(const Told& told) {
+  told.add_names_to(names_);
   if (const auto* own = std::get_if<NodeFigures>(&told.event)) {
     Node& node = nodes_[told.node];
     if (node.own.now.incarnation != own->incarnation) node = {};
     renew(node.own, *own, told.stamp.at);
+    const auto is_gone = [&](const auto& each) {
+      return told.stamp.at - each.second.at > kFiguresExpire;
+    };
+    std::erase_if(node.groups, is_gone);
+    if (std::ssize(node.links) >= own->nodes) std::erase_if(node.links, is_gone);
+  } else if (const auto* group = std::get_if<observe::GroupFigures>(&told.event)) {
+    renew(nodes_[told.node].groups[group->group], *group, told.stamp.at);
   } else if (const auto* link = std::get_if<LinkFigures>(&told.event)) {
     renew(nodes_[told.node].links[link->peer], *link, told.stamp.at);
   }
@@ -137,18 +147,26 @@ double Overview::round_trip_ms(const Node& node) {
   return longest;
 }
 
+int Overview::name_width() const {
+  std::size_t width = 4;
+  for (const auto& [id, name] : names_.all()) width = std::max(width, name.size());
+  return static_cast<int>(width);
+}
+
 /// A character for each link if there is room, or else room for their number.
 int Overview::links_width(const View& view) const {
   std::int64_t nodes = 0;
   for (const auto& [id, node] : nodes_) nodes = std::max(nodes, node.own.now.nodes);
-  return nodes <= view.width - kWidthOfOthers ? std::max(static_cast<int>(nodes), kLinksWidthMin)
-                                              : kLinksWidthMin;
+  return nodes <= view.width - name_width() - kWidthOfOthers
+             ? std::max(static_cast<int>(nodes), kLinksWidthMin)
+             : kLinksWidthMin;
 }
 
 /// "+.+-": up to node 0, itself, up to node 2, down to node 3.
-std::string Overview::link_states(const std::pair<const base::NodeId, Node>& node) {
+std::string Overview::link_states(const std::pair<const base::NodeId, Node>& node) const {
   std::string states(static_cast<std::size_t>(node.second.own.now.nodes), ' ');
-  const auto set = [&states](base::NodeId peer, char state) {
+  const auto set = [&](base::NodeId peer, char state) {
+    if (!names_.empty() && peer.value >= states.size()) states.resize(peer.value + 1U, ' ');
     if (peer.value < states.size()) states[peer.value] = state;
   };
   set(node.first, '.');
@@ -156,6 +174,7 @@ std::string Overview::link_states(const std::pair<const base::NodeId, Node>& nod
     set(peer, link.now.state == LinkPhase::Up     ? '+'
               : link.now.state == LinkPhase::Down ? '-'
                                                   : '~');
+  if (!names_.empty()) std::erase(states, ' ');  // the ids of removed boxes
   return states;
 }
 
@@ -165,6 +184,7 @@ std::size_t Overview::columns() {
 
 std::string Overview::head(const View& view) const {
   std::string line = view.sort == 0 ? "NODE" : "node";
+  if (!names_.empty()) line = fmt::format("{:>{}}", view.sort == 0 ? "BOX" : "box", name_width());
   for (std::size_t i = 0; i < all_columns().size(); ++i) {
     const Column& column = all_columns()[i];
     std::string name(column.name);
@@ -184,7 +204,7 @@ std::vector<Overview::Row> Overview::rows(const View& view) const {
   std::vector<std::pair<double, Row>> found;
   for (const auto& each : nodes_) {
     const auto& [id, node] = each;
-    Row row{id, fmt::format("{:>4}", id.value)};
+    Row row{id, fmt::format("{:>{}}", names_.of(id), name_width())};
     for (const Column& column : all_columns()) {
       const std::string text = column.text(column.value(node));
       if (column.name != kLinks)
@@ -207,25 +227,49 @@ std::vector<std::string> Overview::links_of(base::NodeId id) const {
   const auto node = nodes_.find(id);
   if (node == nodes_.end()) return {};
   const NodeFigures& own = node->second.own.now;
-  std::vector<std::string> lines{fmt::format("node {}, incarnation {:016x}, {} clients", id.value,
-                                             own.incarnation.value, own.clients),
-                                 fmt::format("dropped: {} invalid, {} for nodes that were not up",
-                                             own.dropped, own.unreachable),
-                                 "peer state      out/s  in/s queue unack   rtt silence limit ms"};
+  std::vector<std::string> lines{
+      fmt::format("{}, incarnation {:016x}, {} clients", names_.title(id), own.incarnation.value,
+                  own.clients),
+      fmt::format("dropped: {} invalid, {} for nodes that were not up", own.dropped,
+                  own.unreachable),
+      fmt::format("{:>{}} state      out/s  in/s queue unack   rtt silence limit ms", "peer",
+                  name_width())};
   for (const auto& [peer, link] : node->second.links)
-    lines.push_back(
-        fmt::format("{:>4} {:<10} {:>5} {:>5} {:>5} {:>5} {:>5} {:>16.0f}", peer.value,
-                    text_of(link.now.state), short_number(rate(link, &LinkFigures::offered)),
-                    short_number(rate(link, &LinkFigures::received)),
-                    short_number(static_cast<double>(link.now.queued)),
-                    short_number(static_cast<double>(link.now.unacknowledged)),
-                    short_ms(base::in_ms(link.now.round_trip)), base::in_ms(link.now.limit)));
+    lines.push_back(fmt::format(
+        "{:>{}} {:<10} {:>5} {:>5} {:>5} {:>5} {:>5} {:>16.0f}", names_.of(peer), name_width(),
+        text_of(link.now.state), short_number(rate(link, &LinkFigures::offered)),
+        short_number(rate(link, &LinkFigures::received)),
+        short_number(static_cast<double>(link.now.queued)),
+        short_number(static_cast<double>(link.now.unacknowledged)),
+        short_ms(base::in_ms(link.now.round_trip)), base::in_ms(link.now.limit)));
+  return lines;
+}
+
+std::vector<std::string> Overview::replicas(std::optional<base::NodeId> box) const {
+  std::size_t width = 5;
+  for (const auto& [id, node] : nodes_)
+    for (const auto& [name, group] : node.groups) width = std::max(width, name.size());
+  const auto line = [&](std::string_view group, std::string_view on, const auto&... rest) {
+    return fmt::format("{:<{}} {:<{}} {:<8} {:>9} {:>7} {:>5}", base::shown(group), width, on,
+                       name_width(), rest...);
+  };
+  std::vector<std::string> lines;
+  for (const auto& [id, node] : nodes_)
+    for (const auto& [name, group] : node.groups)
+      if (box.value_or(id) == id)
+        lines.push_back(line(name, names_.of(id), group.now.role(),
+                             short_number(rate(group, &observe::GroupFigures::applied)),
+                             group.now.lag, short_number(static_cast<double>(group.now.bytes))));
+  std::ranges::sort(lines);
+  if (!lines.empty())
+    lines.insert(lines.begin(), line("group", "box", "role", "commits/s", "lag", "size"));
   return lines;
 }
 
 bool Overview::complete() const {
   return std::all_of(nodes_.begin(), nodes_.end(), [](const auto& each) {
-    return each.second.own.before &&
+    const auto has_rate = [](const auto& group) { return group.second.before.has_value(); };
+    return each.second.own.before && std::ranges::all_of(each.second.groups, has_rate) &&
            each.second.links.size() + 1 == static_cast<std::size_t>(each.second.own.now.nodes);
   });
 }

@@ -38,6 +38,8 @@ class Overview {
   std::vector<Row> rows(const View& view) const;
   /// The links of a node, a line each, below lines about the node and about the columns.
   std::vector<std::string> links_of(base::NodeId node) const;
+  /// A table of the replicas on one box, or on all; empty outside a service.
+  std::vector<std::string> replicas(std::optional<base::NodeId> box = {}) const;
 
   /// Whether there are rates of every node: they need two reports.
   bool complete() const;
@@ -54,6 +56,7 @@ class Overview {
   struct Node {
     Latest<observe::NodeFigures> own;
     std::map<base::NodeId, Latest<observe::LinkFigures>> links;
+    std::map<std::string, Latest<observe::GroupFigures>> groups;
   };
   struct Column;
   static const std::vector<Column>& all_columns();
@@ -66,12 +69,14 @@ class Overview {
   template <typename Member>
   static double rate_of_links(const Node& node, Member member);
   static double links_up(const Node& node);
+  int name_width() const;
   int links_width(const View& view) const;
-  static std::string link_states(const std::pair<const base::NodeId, Node>& node);
+  std::string link_states(const std::pair<const base::NodeId, Node>& node) const;
   static double cpu_percent(const Node& node);
   static double round_trip_ms(const Node& node);
 
   std::map<base::NodeId, Node> nodes_;
+  observe::Names names_;
 };
 
 }  // namespace ovid::feed

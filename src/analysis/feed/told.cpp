@@ -104,6 +104,12 @@ bool read_event(const Json& object, observe::Event& to) {
 
 }  // namespace
 
+bool Told::add_names_to(observe::Names& names) const {
+  const auto peer = observe::peer_of(event);
+  const bool has_new_peer = peer && names.set(*peer, peer_box);
+  return names.set(node, box) || has_new_peer;
+}
+
 std::optional<Told> told_of(std::string_view text) try {
   const Json object = Json::parse(text);
   Told told;
@@ -111,6 +117,9 @@ std::optional<Told> told_of(std::string_view text) try {
   read(object.at("seq"), told.stamp.seq);
   told.stamp.at = base::Time(rounded(object.at("clock").get<double>(), 1e6));
   told.stamp.wall = observe::WallTime(rounded(object.at("at").get<double>(), 1e6));
+  FieldsOf fields(object);
+  fields("box", told.box);
+  fields("peer_box", told.peer_box);
   if (!read_event(object, told.event)) return std::nullopt;
   return told;
 } catch (const Json::exception&) {

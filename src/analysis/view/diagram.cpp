@@ -34,9 +34,9 @@ std::vector<std::string> remarks_on(const Run& run, const DrawnTimes& times) {
   for (const auto& [node, shift] : times.shifts)
     if (shift != base::Duration{})
       remarks.push_back(fmt::format(
-          "The clock of node {} is drawn {:.3f} ms {}: otherwise messages would arrive before they "
+          "The clock of {} is drawn {:.3f} ms {}: otherwise messages would arrive before they "
           "were sent.",
-          node.value, base::in_ms(std::chrono::abs(shift)),
+          run.names.title(node), base::in_ms(std::chrono::abs(shift)),
           shift.count() > 0 ? "later" : "earlier"));
   if (times.delayed > 0)
     remarks.push_back(fmt::format("Clocks drifted or were stepped: {} drawn up to {:.3f} ms late.",

@@ -32,6 +32,7 @@ class Diagram {
 
   /// Ascending: those with a recording, and those that were in a session with them.
   const std::vector<base::NodeId>& nodes() const { return nodes_; }
+  const observe::Names& names() const { return run_.names; }
   /// The column of a node; nothing if it has none.
   std::optional<std::uint16_t> column(base::NodeId node) const;
   const std::vector<Row>& rows() const { return rows_; }

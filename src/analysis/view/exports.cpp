@@ -50,10 +50,15 @@ class VectorClocks {
   std::map<std::uint32_t, Clock> kept_;
 };
 
+std::string shiviz_host(const Diagram& diagram, std::size_t column) {
+  const base::NodeId node = diagram.nodes()[column];
+  return (diagram.names().find(node).empty() ? "node" : "") + diagram.names().of(node);
+}
+
 /// "sent record 5, 40 bytes (peer 2)"
-std::string line_of(const Told& told) {
+std::string line_of(const Told& told, const observe::Names& names) {
   const auto peer = peer_of(told);
-  return peer ? fmt::format("{} (peer {})", text_of(told), peer->value) : text_of(told);
+  return peer ? fmt::format("{} (peer {})", text_of(told), names.of(*peer)) : text_of(told, names);
 }
 
 constexpr double in_us(base::Duration time) {
@@ -104,17 +109,17 @@ std::string shiviz_log_of(const Diagram& diagram) {
   VectorClocks clocks(diagram);
   for (std::uint32_t row = 0; row < diagram.rows().size(); ++row) {
     const auto& [at, column, cause_lost, told] = diagram.rows()[row];
-    std::string line = line_of(*told);
+    std::string line = line_of(*told, diagram.names());
     // ShiViz would take a text of the form "word {...}" for a host and its clock.
     if (const std::size_t gap = line.find(" {"); gap < line.size() && gap == line.find(' '))
       line.insert(gap, 1, ' ');
-    fmt::format_to(to_log, "{}\nnode{} {{", line, diagram.nodes()[column].value);
+    fmt::format_to(to_log, "{}\n{} {{", line, shiviz_host(diagram, column));
     const VectorClocks::Clock& clock = clocks.at(row);
     std::string_view separator;
     for (std::size_t node = 0; node < clock.size(); ++node) {
       if (clock[node] == 0) continue;
-      fmt::format_to(to_log, "{}\"node{}\":{}", std::exchange(separator, ", "),
-                     diagram.nodes()[node].value, clock[node]);
+      fmt::format_to(to_log, "{}\"{}\":{}", std::exchange(separator, ", "),
+                     shiviz_host(diagram, node), clock[node]);
     }
     log += "}\n";
   }
@@ -128,7 +133,7 @@ std::string chrome_trace_of(const Diagram& diagram) {
     append(lines, {{"ph", "M"},
                    {"name", "process_name"},
                    {"pid", trace_pid_of(node)},
-                   {"args", {{"name", fmt::format("node {}", node.value)}}}});
+                   {"args", {{"name", diagram.names().title(node)}}}});
   std::uint64_t flow = 0;
   const auto add = [&](std::uint32_t row, nlohmann::json object) {
     const int pid = trace_pid_of(diagram.nodes()[diagram.rows()[row].column]);
@@ -140,7 +145,7 @@ std::string chrome_trace_of(const Diagram& diagram) {
     add(number, {{"ph", "X"},
                  {"name", name_of(*row.told)},
                  {"dur", in_us(slices[number].length)},
-                 {"args", {{"text", line_of(*row.told)}}}});
+                 {"args", {{"text", line_of(*row.told, diagram.names())}}}});
     for (const std::uint32_t cause : diagram.causes(number)) {
       if (diagram.rows()[cause].column == row.column) continue;
       ++flow;

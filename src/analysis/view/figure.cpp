@@ -34,18 +34,18 @@ std::string beginning(std::string_view text) {
 
 /// What stands beside an event; empty for messages, whose arrows say enough. Nothing for events
 /// that the figure leaves out.
-std::optional<std::string> label_of(const Told& told) {
+std::optional<std::string> label_of(const Told& told, const observe::Names& names) {
   const auto of_event = base::Match{
       [](const observe::RecordsSent&) -> std::optional<std::string> { return ""; },
       [](const observe::RecordsDelivered&) -> std::optional<std::string> { return ""; },
       [](const observe::LineRead& e) -> std::optional<std::string> { return e.text; },
       [](const observe::Replied& e) -> std::optional<std::string> { return beginning(e.text); },
       [](const observe::AgentNote& e) -> std::optional<std::string> { return e.text; },
-      [](const observe::SessionBegan& e) -> std::optional<std::string> {
-        return fmt::format("peer {} up", e.peer.value);
+      [&](const observe::SessionBegan& e) -> std::optional<std::string> {
+        return fmt::format("peer {} up", names.of(e.peer));
       },
-      [](const observe::SessionEnded& e) -> std::optional<std::string> {
-        return fmt::format("peer {} down", e.peer.value);
+      [&](const observe::SessionEnded& e) -> std::optional<std::string> {
+        return fmt::format("peer {} down", names.of(e.peer));
       },
       [](const observe::IncarnationDrawn&) -> std::optional<std::string> { return "starts"; },
       [](const observe::SignalEndsNode&) -> std::optional<std::string> { return "stops"; },
@@ -79,7 +79,7 @@ class Figure {
 
   std::optional<std::string> draw() {
     for (std::uint32_t row = 0; row < diagram_.rows().size(); ++row) {
-      const auto label = label_of(*diagram_.rows()[row].told);
+      const auto label = label_of(*diagram_.rows()[row].told, diagram_.names());
       if (!label || is_answered(row) || is_old_news(row)) continue;
       if (++shown_ > kFigureEventsMax) return std::nullopt;
       place(row, !label->empty());
@@ -169,7 +169,7 @@ class Figure {
     std::string lines;
     for (std::size_t column = 0; column < diagram_.nodes().size(); ++column) {
       const int x = kLeft + kColumnWidth * static_cast<int>(column);
-      lines += svg::text(x, 16, fmt::format("node {}", diagram_.nodes()[column].value),
+      lines += svg::text(x, 16, diagram_.names().title(diagram_.nodes()[column]),
                          "text-anchor='middle' font-weight='bold'");
       lines += svg::path(fmt::format("M{} 24V{}", x, bottom), "stroke='#999'");
     }

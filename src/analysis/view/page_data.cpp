@@ -113,8 +113,8 @@ class Encoder {
     append_number(columns_.peer, column ? *column + 1U : 0U);
     append_number(columns_.first, records.first);
     append_number(columns_.count, records.count);
-    append_number(columns_.pattern,
-                  patterns_.place_of(without_numbers(text_of(*row.told), columns_.numbers)));
+    append_number(columns_.pattern, patterns_.place_of(without_numbers(
+                                        text_of(*row.told, diagram_.names()), columns_.numbers)));
     const auto causes = diagram_.causes(number);
     append_number(columns_.causes, causes.size() * 2 + row.cause_lost);
     for (const std::uint32_t cause : causes) append_number(columns_.cause, number - cause);
@@ -129,7 +129,10 @@ class Encoder {
         {"nodes", nlohmann::json::array()},
         {"broken", nullptr},
     };
-    for (const base::NodeId node : diagram_.nodes()) head["nodes"].push_back({{"id", node.value}});
+    for (const base::NodeId node : diagram_.nodes()) {
+      head["nodes"].push_back({{"id", node.value}});
+      if (!diagram_.names().empty()) head["nodes"].back()["id"] = diagram_.names().of(node);
+    }
     if (const auto& broken = diagram_.broken())
       head["broken"] = {{"at", broken->at.count()}, {"why", broken->why}};
     return head.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);

@@ -60,9 +60,9 @@ std::string_view name_of(const Told& told) {
                     told.what);
 }
 
-std::string text_of(const Told& told) {
+std::string text_of(const Told& told, const observe::Names& names) {
   return std::visit(base::Match{
-                        [](const observe::Event& e) { return observe::text_of(e); },
+                        [&](const observe::Event& e) { return observe::text_of(e, names); },
                         [](const record::Unknown& e) { return text(e); },
                         [](const record::Missing& e) { return base::on_one_line(text(e)); },
                         [](const Crashed&) -> std::string {
@@ -103,6 +103,7 @@ Records records_of(const Told& told) {
 
 Run read(const record::Run& recorded) {
   Run run;
+  run.names = recorded.names();
   for (const record::Process& each : recorded.processes()) run.processes.push_back(read(each, run));
   if (const auto& verdict = recorded.verdict()) run.broken = Run::Broken{verdict->at, verdict->why};
   return run;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/observe/event.hpp"
+#include "core/observe/names.hpp"
 #include "core/observe/stamp.hpp"
 #include "core/record/entry.hpp"
 #include "ovid/base/ids.hpp"
@@ -33,7 +34,7 @@ struct Told {
 /// As in a recording; those that are no event of a node are "events_lost" and "crashed".
 std::string_view name_of(const Told& told);
 /// In one line, for people, without the peer.
-std::string text_of(const Told& told);
+std::string text_of(const Told& told, const observe::Names& names = {});
 std::optional<base::NodeId> peer_of(const Told& told);
 
 /// Which records of its session with the peer an event is about; `first` is 0 if it is about none.
@@ -59,6 +60,7 @@ struct Run {
   };
   std::optional<Broken> broken;
   std::vector<std::string> damage;  ///< a line for each recording that cannot be read to its end
+  observe::Names names{};
 };
 
 /// Number of an event in its run.

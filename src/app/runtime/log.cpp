@@ -14,7 +14,7 @@ void Log::read(const observe::Event& event) {
 
 void Log::write(const observe::Event& event) {
   LineBuffer line;
-  append_line(line, options_.format, self_, event);
+  append_line(line, options_.format, self_, event, names_);
   writer_.push({line.data(), line.size()});
 }
 

@@ -1,6 +1,8 @@
 #pragma once
 // Writes the events of a node to standard error, one line for each.
 
+#include <utility>
+
 #include "app/runtime/log_line.hpp"
 #include "app/runtime/log_writer.hpp"
 #include "core/observe/stream.hpp"
@@ -20,6 +22,8 @@ class Log final : public observe::Reader {
   /// Starts a thread, or throws CannotStart.
   Log(base::NodeId self, const Options& options);
 
+  /// Lines call boxes by these names.
+  void set_names(observe::Names names) { names_ = std::move(names); }
   /// The kinds of events that it logs.
   observe::Kinds kinds() const { return observe::Kinds::at_least(options_.severity); }
   void read(const observe::Event& event) override;
@@ -31,6 +35,7 @@ class Log final : public observe::Reader {
  private:
   const base::NodeId self_;
   const Options options_;
+  observe::Names names_;
   LogWriter writer_;
 };
 

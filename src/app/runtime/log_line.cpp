@@ -26,14 +26,12 @@ void append_time(LineBuffer& line) {
                  time.seconds().count(), time.subseconds().count());
 }
 
-void append_text(LineBuffer& line, base::NodeId self, std::optional<base::NodeId> peer,
-                 base::Severity severity, std::string_view text) {
+void append_text(LineBuffer& line, std::string_view who, base::Severity severity,
+                 std::string_view text) {
   constexpr std::string_view kCut = "...\n";
   const std::size_t begin = line.size();
   append_time(line);
-  fmt::format_to(std::back_inserter(line), " node {} ", self.value);
-  if (peer) fmt::format_to(std::back_inserter(line), "peer {} ", peer->value);
-  fmt::format_to(std::back_inserter(line), "{}: {}\n", base::text_of(severity), text);
+  fmt::format_to(std::back_inserter(line), " {} {}: {}\n", who, base::text_of(severity), text);
   if (line.size() - begin <= kLineBytesMax) return;
   const std::size_t end = begin + kLineBytesMax - kCut.size();
   line.resize(base::character_boundary({line.data(), line.size()}, end));
@@ -47,10 +45,12 @@ void append_head(LineBuffer& line, base::NodeId self, base::Severity severity) {
                  base::text_of(severity));
 }
 
-void append_json(LineBuffer& line, base::NodeId self, const observe::Event& event) {
+void append_json(LineBuffer& line, base::NodeId self, const observe::Event& event,
+                 const observe::Names& names) {
   const std::size_t begin = line.size();
   append_head(line, self, observe::severity_of(event));
   fmt::format_to(std::back_inserter(line), ",\"event\":\"{}\"", observe::name_of(event));
+  line.append(feed::name_members(self, event, names));
   constexpr std::string_view kEnd = "}\n";
   const std::size_t room = kLineBytesMax - (line.size() - begin) - kEnd.size();
   std::size_t text_max = room;
@@ -65,11 +65,11 @@ void append_json(LineBuffer& line, base::NodeId self, const observe::Event& even
 
 }  // namespace
 
-void append_line(LineBuffer& line, LogFormat format, base::NodeId self,
-                 const observe::Event& event) {
-  if (format == LogFormat::Json) return append_json(line, self, event);
-  append_text(line, self, observe::peer_of(event), observe::severity_of(event),
-              observe::text_of(event));
+void append_line(LineBuffer& line, LogFormat format, base::NodeId self, const observe::Event& event,
+                 const observe::Names& names) {
+  if (format == LogFormat::Json) return append_json(line, self, event, names);
+  append_text(line, names.title(self, observe::peer_of(event)), observe::severity_of(event),
+              observe::text_of(event, names));
 }
 
 void append_lost(LineBuffer& line, LogFormat format, base::NodeId self, std::uint64_t lost,
@@ -83,7 +83,7 @@ void append_lost(LineBuffer& line, LogFormat format, base::NodeId self, std::uin
   }
   fmt::basic_memory_buffer<char, 160> text;
   fmt::format_to(std::back_inserter(text), "{} line{} lost: {}", lost, lost == 1 ? "" : "s", why);
-  append_text(line, self, std::nullopt, kSeverity, {text.data(), text.size()});
+  append_text(line, fmt::format("node {}", self.value), kSeverity, {text.data(), text.size()});
 }
 
 }  // namespace ovid::app

@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include "core/observe/event.hpp"
+#include "core/observe/names.hpp"
 #include "ovid/base/ids.hpp"
 
 namespace ovid::app {
@@ -28,8 +29,8 @@ constexpr std::size_t kLineBytesMax = 4096;
 using LineBuffer = fmt::basic_memory_buffer<char, 512>;
 
 /// Appends one line with the present time and its end.
-void append_line(LineBuffer& line, LogFormat format, base::NodeId self,
-                 const observe::Event& event);
+void append_line(LineBuffer& line, LogFormat format, base::NodeId self, const observe::Event& event,
+                 const observe::Names& names = {});
 
 /// Appends one line about lost lines: how many, and why. Allocates nothing if the buffer is large
 /// enough, and does not use the time zone.

@@ -50,7 +50,9 @@ NodeRecording::~NodeRecording() {
 
 void NodeRecording::take(const observe::Stamp& stamp, const observe::Event& event) {
   if (!tape_) return;
-  if (!tape_->append(encoder_.encode(stamp, event)) && begin_segment(stamp))
+  const bool has_new_names =
+      std::holds_alternative<observe::SessionBegan>(event) && names_ != chronicle_.stream().names();
+  if ((has_new_names || !tape_->append(encoder_.encode(stamp, event))) && begin_segment(stamp))
     tape_->append(encoder_.encode(stamp, event));
   if (tape_) keep_to_budget(stamp);
 }
@@ -75,7 +77,8 @@ void NodeRecording::read(const node::Input& input) {
 bool NodeRecording::begin_segment(const observe::Stamp& first) {
   try {
     const base::Time began = net::now();
-    tape_->begin_segment(encoder_.begin_segment(disk::Tape::kSegmentBytes, first));
+    names_ = chronicle_.stream().names();
+    tape_->begin_segment(encoder_.begin_segment(disk::Tape::kSegmentBytes, first, names_));
     budget_.spend(std::min(net::now() - began, observe::Budget::kSavedMax));
     return true;
   } catch (const std::system_error& error) {

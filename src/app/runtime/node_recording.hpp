@@ -33,7 +33,8 @@ class NodeRecording final : public observe::Sink, public node::InputReader {
   };
   /// Everything but the figures that somebody may ask for each second.
   static constexpr observe::Kinds kKinds =
-      observe::Kinds::all() - observe::Kinds::of<observe::LinkFigures, observe::NodeFigures>();
+      observe::Kinds::all() -
+      observe::Kinds::of<observe::LinkFigures, observe::NodeFigures, observe::GroupFigures>();
 
   /// Makes the file, or throws std::system_error. Records what the chronicle tells, which is
   /// borrowed. `tell` gets a line for people if the recording ends early, because the disk is full;
@@ -60,6 +61,7 @@ class NodeRecording final : public observe::Sink, public node::InputReader {
   const std::function<void(const std::string&)> tell_;
   record::Encoder encoder_;
   std::optional<disk::Tape> tape_;  // none after it has ended
+  observe::Names names_;            // in the header of the current segment
   observe::Budget budget_;
   unsigned taken_ = 0;  // events
   bool without_texts_ = false;

@@ -11,6 +11,7 @@
 #include <utility>
 #include <variant>
 
+#include "core/observe/group_events.hpp"
 #include "core/observe/link_events.hpp"
 #include "core/observe/node_events.hpp"
 #include "core/observe/record_events.hpp"
@@ -26,7 +27,7 @@ using Event =
                  Dropped, LineRead, Replied, AgentNote, NodeFailed, NodeStarted, OptionRemark,
                  SignalEndsNode, SignalIgnored, ClientDisconnected, LineTooLong, ConnectedToItself,
                  HandshakeMissing, LinkState, EpochDrawn, RecordsOffered, RecordText, LinkFigures,
-                 NodeCrashes, IncarnationDrawn, NodeFigures, SocketEvent>;
+                 NodeCrashes, IncarnationDrawn, NodeFigures, SocketEvent, GroupFigures>;
 
 /// The severity of each kind, in the order of the variant; of a kind with several, the highest.
 template <typename... E>

@@ -1,6 +1,7 @@
 core_observe_files = files(
   'chronicle.cpp',
   'event.cpp',
+  'names.cpp',
   'stream.cpp',
   'text.cpp',
 )

@@ -62,5 +62,6 @@ template void Stream::publish(NodeCrashes) const;
 template void Stream::publish(IncarnationDrawn) const;
 template void Stream::publish(NodeFigures) const;
 template void Stream::publish(SocketEvent) const;
+template void Stream::publish(GroupFigures) const;
 
 }  // namespace ovid::observe

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/observe/event.hpp"
+#include "core/observe/names.hpp"
 
 namespace ovid::observe {
 
@@ -36,6 +37,10 @@ class Stream {
       publish(std::move(event));
   }
 
+  /// What readers call the nodes that events refer to.
+  const Names& names() const { return names_; }
+  void set_names(Names names) { names_ = std::move(names); }
+
  private:
   struct Subscription {
     Reader* reader;
@@ -49,6 +54,7 @@ class Stream {
 
   Kinds wanted_;
   std::vector<Subscription> subscriptions_;
+  Names names_;
 };
 
 }  // namespace ovid::observe

@@ -117,12 +117,13 @@ std::string text(const SecondProcess& e) {
       e.greets.value, e.answers.value, base::counted(e.count, "time"));
 }
 
-std::string text(const NotReached& e) {
+std::string text(const NotReached& e, const Names& names) {
   std::string line = fmt::format("not reached for {} s:",
                                  std::chrono::floor<std::chrono::seconds>(e.lasting).count());
   for (const NotReached::Peer& each : e.peers)
     fmt::format_to(std::back_inserter(line), "{} {} ({}{}{})", &each == e.peers.data() ? "" : ",",
-                   each.peer.value, each.address, each.address.empty() ? "" : " ", each.failure);
+                   names.of(each.peer), each.address, each.address.empty() ? "" : " ",
+                   each.failure);
   if (e.more > 0) fmt::format_to(std::back_inserter(line), ", and {} more", e.more);
   return line;
 }
@@ -261,10 +262,22 @@ std::string text(const SocketEvent& e) {
   return line;
 }
 
+std::string text(const GroupFigures& e) {
+  return fmt::format("{}: {}; applied {}, lag {}, {}; {}, {}", e.group, e.role(), e.applied, e.lag,
+                     base::counted(e.bytes, "byte"), base::counted(e.commits, "commit"),
+                     base::counted(e.leader_changes, "leader change"));
+}
+
+/// Most events mention no node in their text.
+template <typename E>
+std::string text(const E& e, const Names&) {
+  return text(e);
+}
+
 }  // namespace
 
-std::string text_of(const Event& event) {
-  return base::on_one_line(std::visit([](const auto& e) { return text(e); }, event));
+std::string text_of(const Event& event, const Names& names) {
+  return base::on_one_line(std::visit([&](const auto& e) { return text(e, names); }, event));
 }
 
 }  // namespace ovid::observe

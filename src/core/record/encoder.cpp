@@ -6,13 +6,14 @@
 
 namespace ovid::record {
 
-std::string_view Encoder::begin_segment(std::uint32_t bytes, const observe::Stamp& first) {
+std::string_view Encoder::begin_segment(std::uint32_t bytes, const observe::Stamp& first,
+                                        const observe::Names& names) {
   if (header_.number++ == 0) header_.began = first.wall;
   header_.at = first.at;
   header_.wall = first.wall;
   last_ = first;
   seen_ = {};
-  return bytes_ = record::encode(header_, encoded_schema(), bytes);
+  return bytes_ = record::encode(header_, encoded_schema() + record::encode(names), bytes);
 }
 
 /// Leaves room for the number of bytes that follow.

@@ -26,7 +26,8 @@ class Encoder {
   }
 
   /// Begins the next segment, which has this size; the stamp is that of its first entry.
-  std::string_view begin_segment(std::uint32_t bytes, const observe::Stamp& first);
+  std::string_view begin_segment(std::uint32_t bytes, const observe::Stamp& first,
+                                 const observe::Names& names = {});
   // Entries, for the present segment.
   std::string_view encode(const observe::Stamp& stamp, const observe::Event& event);
   std::string_view encode_closed();

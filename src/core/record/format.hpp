@@ -6,7 +6,8 @@
 //   segment   "OVR" and the version (1), its size in bytes (32 bits, little-endian), its number in
 //             the recording of its process (64 bits, little-endian, from 1), header, entries
 //   header    node, nodes of the grid, incarnation, begin of the recording, and time on the node's
-//             own and on the wall clock before the first entry, as numbers; the schema as a text
+//             own and on the wall clock before the first entry, as numbers; the schema as a text,
+//             which in a service ends with the id and the name of each box
 //   entry     bytes that follow, kind * 2 + unexpected, time since the entry before, (if it is
 //             unexpected: how far its seq and its wall time are from what was expected,) its fields
 //

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "core/observe/budget.hpp"
+#include "core/record/codec.hpp"
 
 namespace ovid::record {
 namespace {
@@ -65,6 +66,13 @@ void Run::add(const File& file, std::size_t at, const Segment& segment) {
   if (header.incarnation.value != 0) process->incarnation = header.incarnation;
   process->pieces.push_back({file.name, at, segment});
   process->runs = process->runs || file.is_written;
+  if (segment.schema == encoded_schema()) return;
+  const observe::Names names = decode_names(segment.schema);
+  for (const auto& [node, name] : names.all()) {
+    const std::string_view known = names_.find(node);
+    if (fmt::format("+{}+", known).find(fmt::format("+{}+", name)) == std::string::npos)
+      names_.set(node, known.empty() ? name : fmt::format("{}+{}", known, name));
+  }
 }
 
 /// Puts everything in order, and takes out the processes that are none.

@@ -65,6 +65,8 @@ class Run {
   const std::optional<Verdict>& verdict() const { return verdict_; }
   /// Only simulated runs have them.
   const std::optional<Inputs>& inputs() const { return inputs_; }
+  /// Of the boxes of a service. "c+d" if an id has passed from a removed box to a new one.
+  const observe::Names& names() const { return names_; }
 
  private:
   std::optional<std::string> add(const File& file);
@@ -74,6 +76,7 @@ class Run {
   std::vector<Process> processes_;
   std::optional<Verdict> verdict_;
   std::optional<Inputs> inputs_;
+  observe::Names names_;
 };
 
 /// Gives the entries of a process, which is borrowed, in the order in which they happened.

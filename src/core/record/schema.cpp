@@ -17,6 +17,17 @@ Field take_field(Input& from) {
   return field;
 }
 
+Schema take_schema(Input& from) {
+  Schema schema;
+  for (std::uint64_t kinds = from.number(); kinds > 0 && from.ok(); --kinds) {
+    Kind& kind = schema.emplace_back();
+    kind.name = from.text();
+    for (std::uint64_t fields = from.number(); fields > 0 && from.ok(); --fields)
+      kind.fields.push_back(take_field(from));
+  }
+  return schema;
+}
+
 std::string take_peers(Input& from) {
   std::string all;
   for (std::uint64_t left = from.number(); left > 0 && from.ok(); --left) {
@@ -48,14 +59,28 @@ std::string encode(const Schema& schema) {
 
 std::optional<Schema> decode_schema(std::string_view bytes) {
   Input from(bytes);
-  Schema schema;
-  for (std::uint64_t kinds = from.number(); kinds > 0 && from.ok(); --kinds) {
-    Kind& kind = schema.emplace_back();
-    kind.name = from.text();
-    for (std::uint64_t fields = from.number(); fields > 0 && from.ok(); --fields)
-      kind.fields.push_back(take_field(from));
-  }
+  const Schema schema = take_schema(from);
   return from.ok() ? std::optional(schema) : std::nullopt;
+}
+
+std::string encode(const observe::Names& names) {
+  std::string bytes;
+  for (const auto& [node, name] : names.all()) {
+    append_number(bytes, node.value);
+    append_text(bytes, name);
+  }
+  return bytes;
+}
+
+observe::Names decode_names(std::string_view schema) {
+  Input from(schema);
+  take_schema(from);
+  observe::Names names;
+  while (from.ok() && !from.rest().empty()) {
+    const base::NodeId node{static_cast<std::uint16_t>(from.number())};
+    names.set(node, from.text());
+  }
+  return names;
 }
 
 std::string take_as_text(const Field& field, Input& from) {

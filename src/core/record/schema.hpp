@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/observe/names.hpp"
 #include "core/record/numbers.hpp"
 
 namespace ovid::record {
@@ -43,6 +44,10 @@ using Schema = std::vector<Kind>;
 
 std::string encode(const Schema& schema);
 std::optional<Schema> decode_schema(std::string_view bytes);
+
+/// The names of boxes follow the encoded schema, where older readers ignore them.
+std::string encode(const observe::Names& names);
+observe::Names decode_names(std::string_view schema);
 
 /// The value of a field, for people. Takes its bytes from the input.
 std::string take_as_text(const Field& field, Input& from);

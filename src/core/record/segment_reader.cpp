@@ -34,7 +34,7 @@ std::vector<std::size_t> places_of(const Schema& theirs) {
 
 SegmentReader::SegmentReader(const Segment& segment)
     : rest_(segment.entries), is_cut_(segment.is_cut), schema_(&schema()) {
-  if (segment.schema != encoded_schema()) {
+  if (!segment.schema.starts_with(encoded_schema())) {
     own_ = decode_schema(segment.schema);
     damaged_ = !own_;
     if (own_) schema_ = &*own_;

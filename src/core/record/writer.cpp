@@ -30,6 +30,10 @@ void Writer::write_inputs(const Inputs& inputs) {
   segment_ += encoder_.encode_inputs(inputs);
 }
 
+void Writer::write_names(const observe::Names& names) {
+  if (!names.empty()) segment_ = encoder_.begin_segment(0, {}, names);
+}
+
 void Writer::finish() {
   if (segment_.empty()) return;
   set_size(segment_);

@@ -32,6 +32,7 @@ class Writer {
   // Each is the only entry of a writer for kNobody.
   void write_broken(observe::WallTime at, std::string_view why);
   void write_inputs(const Inputs& inputs);
+  void write_names(const observe::Names& names);
   void finish();
 
  private:

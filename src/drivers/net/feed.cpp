@@ -216,7 +216,7 @@ void Feed::take(const observe::Stamp& stamp, const observe::Event& event) {
   if (is_frequent && !budget_.allows(stamp.at)) return pause();
   if (!budget_.allows(stamp.at, -observe::Budget::kSavedMax)) return;
   const std::size_t begin = objects_.size();
-  feed::append_object(objects_, self_, stamp, event, kTextMax);
+  feed::append_object(objects_, self_, stamp, event, kTextMax, chronicle_.stream().names());
   for (auto& [subscriber, poller] : pollers_)
     if (poller.kinds.has(event) && poller.events.size() < kPollBytesMax)
       poller.events.append(objects_, begin) += '\n';

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "core/observe/names.hpp"
+
 namespace ovid::sim {
 
 class Findings {
@@ -15,8 +17,13 @@ class Findings {
   }
   const std::optional<std::string>& first() const { return first_; }
 
+  /// What findings and the trace call the nodes.
+  const observe::Names& names() const { return names_; }
+  void set_names(observe::Names names) { names_ = std::move(names); }
+
  private:
   std::optional<std::string> first_;
+  observe::Names names_;
 };
 
 }  // namespace ovid::sim

@@ -80,9 +80,9 @@ std::string_view separator_of(Form form) {
   return "";
 }
 
-std::string ids(const std::vector<base::NodeId>& nodes) {
-  std::vector<int> values;
-  for (const base::NodeId id : nodes) values.push_back(id.value);
+std::string ids(const std::vector<base::NodeId>& nodes, const observe::Names& names) {
+  std::vector<std::string> values;
+  for (const base::NodeId id : nodes) values.push_back(names.of(id));
   return fmt::format("{}", fmt::join(values, ","));
 }
 
@@ -203,13 +203,13 @@ std::string settings_of(Verb verb) {
   return settings_of(grammar_of(verb));
 }
 
-std::string text_of(const Action& action) {
+std::string text_of(const Action& action, const observe::Names& names) {
   const Grammar& grammar = grammar_of(action.verb);
   std::string line =
       fmt::format("t={:.6f} {}", std::chrono::duration<double>(action.at).count(), grammar.word);
-  if (!action.left.empty()) line += " " + ids(action.left);
+  if (!action.left.empty()) line += " " + ids(action.left, names);
   if (!action.right.empty())
-    line += fmt::format(" {} {}", separator_of(grammar.form), ids(action.right));
+    line += fmt::format(" {} {}", separator_of(grammar.form), ids(action.right, names));
   if (!action.text.empty()) line += " " + action.text;
   if (grammar.quality) line += " " + text_of(action.quality);
   if (!grammar.amount.empty()) line += fmt::format(" {}={}", grammar.amount, action.amount);

@@ -57,6 +57,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/observe/names.hpp"
 #include "ovid/base/ids.hpp"
 #include "ovid/base/time.hpp"
 #include "sim/network/path_quality.hpp"
@@ -117,7 +118,7 @@ struct Action {
 };
 
 /// The action as a line of a script.
-std::string text_of(const Action& action);
+std::string text_of(const Action& action, const observe::Names& names = {});
 /// The name of a verb in scripts and in the option --faults.
 std::string_view word_of(Verb verb);
 std::optional<Verb> verb_of(std::string_view word);

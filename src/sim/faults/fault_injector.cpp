@@ -46,7 +46,7 @@ void FaultInjector::begin(std::size_t index) {
   const Action& action = actions_[index];
   ActionState& state = states_[index];
   state = {true, agenda_.now(), agenda_.now(), 0};
-  witness_.trace(text_of(action));
+  witness_.trace(text_of(action, witness_.names()));
   troubles_.add(action, actions_, agenda_.now());
   switch (action.verb) {
     case Verb::Partition:
@@ -172,7 +172,7 @@ void FaultInjector::end(std::size_t index) {
   ActionState& state = states_[index];
   if (!std::exchange(state.on, false)) return;
   state.changed = agenda_.now();
-  witness_.trace(fmt::format("end of: {}", text_of(action)));
+  witness_.trace(fmt::format("end of: {}", text_of(action, witness_.names())));
   switch (action.verb) {
     case Verb::Partition:
     case Verb::Block:

@@ -29,8 +29,8 @@ class Cards {
     const {run, columns, colours} = this._model;
     const {id} = run.nodes[node];
     const narrow = columns.width < CARD_STATE_LEAST;
-    const card = make('div', {className: `card ${state.life}`, title: `Node ${id}`},
-                      make('b', {}, narrow ? `${id}` : `Node ${id}`));
+    const card = make('div', {className: `card ${state.life}`, title: `${run.noun} ${id}`},
+                      make('b', {}, narrow ? `${id}` : `${run.noun} ${id}`));
     const part = (pixels) => `${pixels / columns.pictureWidth * 100}%`;  // right on paper, too
     card.style.left = part(columns.x(node) - columns.width / 2);
     card.style.width = part(columns.width);

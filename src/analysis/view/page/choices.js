@@ -16,7 +16,7 @@ class Choices {
     });
     const groups = Object.entries(GROUPS).map(([group, title]) => this._group(group, title));
     find('choices').replaceChildren(
-      make('h3', {}, 'Nodes'), make('div', {className: 'row'}, ...nodes),
+      make('h3', {}, run.nouns), make('div', {className: 'row'}, ...nodes),
       make('h3', {}, 'Events'), ...groups);
   }
 

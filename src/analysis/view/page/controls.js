@@ -155,14 +155,14 @@ class Controls {
       const name = run.nodes[run.node[spot.event]].id;
       const {title} = filter.kinds[run.kind[spot.event]];
       const texts = [title, run.text(spot.event), ...run.contents(spot.event)];
-      return `Node ${name}, ${moment(run.time[spot.event])}\n${texts.join('\n')}`;
+      return `${run.noun} ${name}, ${moment(run.time[spot.event])}\n${texts.join('\n')}`;
     }
     const {density} = this._page.picture;
     const node = columns.nodeAt(event.offsetX);
     if (!density || node === undefined) return undefined;
     const [sent, others] = density.at(node, event.offsetY);
     if (sent + others === 0) return undefined;
-    return `Node ${run.nodes[node].id}\n${sent} sent, ${others} received or other\n` +
+    return `${run.noun} ${run.nodes[node].id}\n${sent} sent, ${others} received or other\n` +
         'Zoom in for single events';
   }
 

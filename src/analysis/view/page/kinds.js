@@ -53,6 +53,7 @@ const KINDS = {
   socket_event: ['connections', 'socket event', 'small', 'hidden'],
   backpressure: ['details', 'backpressure', 'small', 'hidden'],
   late: ['details', 'event loop stall', 'small', 'hidden'],
+  figures_of_group: ['details', 'replica statistics', 'small', 'hidden'],
   figures_of_link: ['details', 'link statistics', 'small', 'hidden'],
   figures_of_node: ['details', 'node statistics', 'small', 'hidden'],
 };

@@ -45,7 +45,8 @@ class Page {
 
   _describe() {
     const {run} = this.model;
-    const nodes = run.nodes.length === 1 ? '1 node' : `${run.nodes.length} nodes`;
+    const noun = run.nodes.length === 1 ? run.noun : run.nouns;
+    const nodes = `${run.nodes.length} ${noun.toLowerCase()}`;
     const start = run.start < VIRTUAL_MS_MAX
         ? 'simulated'
         : new Date(run.start).toISOString().replace('T', ' ').replace(/\..*/, ' UTC');
@@ -82,7 +83,7 @@ class Page {
   _breaking() {
     const {run, filter} = this.model;
     const telling = ['received', 'warning', 'loss', 'suspects', 'answer'];
-    const node = /node (\d+)/.exec(run.broken.why)?.[1];
+    const node = /(?:node (?=\d)|^box )([\w-]+)/.exec(run.broken.why)?.[1];
     const score = (event) => (String(run.nodes[run.node[event]].id) === node ? 10 : 0) +
         telling.indexOf(filter.kinds[run.kind[event]].mark);
     const end = run.at(run.broken.at + 1);

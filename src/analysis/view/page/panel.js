@@ -14,7 +14,7 @@ class Panel {
   /** "Node 1" in its colour. */
   _nodeName(index) {
     const {run, colours} = this._model;
-    const name = make('b', {}, `Node ${run.nodes[index].id}`);
+    const name = make('b', {}, `${run.noun} ${run.nodes[index].id}`);
     name.style.color = colours.node(index);
     return name;
   }

@@ -60,6 +60,9 @@ class Run {
   constructor(bytes) {
     const reader = new ByteReader(bytes);
     Object.assign(this, JSON.parse(reader.text()));  // the head
+    // The boxes of a service have names as their ids.
+    const named = this.nodes.some(({id}) => typeof id === 'string');
+    [this.noun, this.nouns] = named ? ['Box', 'Boxes'] : ['Node', 'Nodes'];
     const count = reader.number();
     this.count = count;
     /** Nanoseconds since the first event. */

@@ -14,8 +14,8 @@ namespace ovid::app {
 namespace {
 
 /// What happened, after the node and its peer.
-std::string in_words(const observe::Event& event) {
-  return fmt::format("{}: {}", observe::name_of(event), observe::text_of(event));
+std::string in_words(const observe::Event& event, const observe::Names& names = {}) {
+  return fmt::format("{}: {}", observe::name_of(event), observe::text_of(event, names));
 }
 std::string in_words(const record::Unknown& unknown) {
   std::string text = unknown.kind + ":";
@@ -52,13 +52,16 @@ RecordedRun::RecordedRun(const std::vector<std::string>& paths)
   if (const auto* wrong = std::get_if<std::string>(&run_)) throw base::CannotStart(*wrong);
 }
 
-std::string line_of(base::NodeId node, const record::Entry& entry, observe::WallTime beginning) {
+std::string line_of(base::NodeId node, const record::Entry& entry, observe::WallTime beginning,
+                    const observe::Names& names) {
   const auto* event = std::get_if<observe::Event>(&entry.what);
   const auto peer = event ? observe::peer_of(*event) : std::nullopt;
   return fmt::format(
-      "{:.6f} node {}{} {}", std::chrono::duration<double>(entry.stamp.wall - beginning).count(),
-      node.value, peer ? fmt::format(" peer {}", peer->value) : "",
-      base::on_one_line(std::visit([](const auto& what) { return in_words(what); }, entry.what)));
+      "{:.6f} {} {}", std::chrono::duration<double>(entry.stamp.wall - beginning).count(),
+      names.title(node, peer),
+      base::on_one_line(
+          event ? in_words(*event, names)
+                : std::visit([](const auto& what) { return in_words(what); }, entry.what)));
 }
 
 observe::WallTime beginning_of(const record::Run& run) {

@@ -27,7 +27,8 @@ class RecordedRun {
 };
 
 /// "0.001234 node 0 peer 2 records_sent: sent record 7, 12 bytes"; seconds since `beginning`.
-std::string line_of(base::NodeId node, const record::Entry& entry, observe::WallTime beginning);
+std::string line_of(base::NodeId node, const record::Entry& entry, observe::WallTime beginning,
+                    const observe::Names& names = {});
 
 /// When the first process began. Times are counted from there.
 observe::WallTime beginning_of(const record::Run& run);

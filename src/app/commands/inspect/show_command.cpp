@@ -38,7 +38,7 @@ std::string print(const record::Run& run) {
   const observe::WallTime beginning = next.empty() ? observe::WallTime() : next.begin()->first;
   while (!next.empty()) {
     const Next first = std::move(next.extract(next.begin()).mapped());
-    print_result(line_of(first.process->node, first.entry, beginning) + "\n");
+    print_result(line_of(first.process->node, first.entry, beginning, run.names()) + "\n");
     if (const std::string what = add(*first.process, *first.reader); damage.empty()) damage = what;
   }
   return damage;

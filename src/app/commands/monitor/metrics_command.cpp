@@ -47,16 +47,18 @@ prometheus::MetricType type_of(feed::MetricType type) {
   return prometheus::MetricType::Untyped;
 }
 
-prometheus::ClientMetric metric_of(const feed::Series& series) {
+prometheus::ClientMetric metric_of(const feed::Series& series, std::span<const double> bounds,
+                                   const observe::Names& names) {
   prometheus::ClientMetric metric;
-  metric.label.push_back({"node", std::to_string(series.node.value)});
-  if (series.peer) metric.label.push_back({"peer", std::to_string(series.peer->value)});
+  metric.label.push_back({"node", names.of(series.node)});
+  if (series.peer) metric.label.push_back({"peer", names.of(*series.peer)});
+  if (!series.group.empty()) metric.label.push_back({"group", series.group});
   if (!series.reason.empty()) metric.label.push_back({"reason", std::string(series.reason)});
   // The type of the family says which of these counts.
   metric.counter.value = metric.gauge.value = metric.histogram.sample_sum = series.value;
   metric.histogram.sample_count = series.histogram.count;
-  for (std::size_t i = 0; i < feed::kDetectionBounds.size(); ++i)
-    metric.histogram.bucket.push_back({series.histogram.up_to[i], feed::kDetectionBounds[i]});
+  for (std::size_t i = 0; i < bounds.size(); ++i)
+    metric.histogram.bucket.push_back({series.histogram.up_to[i], bounds[i]});
   return metric;
 }
 
@@ -88,7 +90,8 @@ class Shared : public prometheus::Collectable {
     for (const feed::Family& each : metrics_.families()) {
       prometheus::MetricFamily family{
           std::string(each.name), std::string(each.help), type_of(each.type), {}};
-      for (const feed::Series& series : each.series) family.metric.push_back(metric_of(series));
+      for (const feed::Series& series : each.series)
+        family.metric.push_back(metric_of(series, each.bounds, metrics_.names()));
       families.push_back(std::move(family));
     }
     return families;

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "analysis/feed/overview.hpp"
 #include "app/cli/arguments.hpp"
 #include "app/cli/results.hpp"
@@ -37,6 +39,8 @@ int print_once(net::FeedListener& listener) {
   if (overview.nodes() == 0) throw base::CannotStart("no node is publishing statistics");
   print_result(overview.head({}) + '\n');
   for (const auto& row : overview.rows({})) print_result(row.text + '\n');
+  if (const auto replicas = overview.replicas(); !replicas.empty())
+    print_result(fmt::format("\n{}\n", fmt::join(replicas, "\n")));
   return 0;
 }
 

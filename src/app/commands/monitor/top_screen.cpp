@@ -146,8 +146,9 @@ void TopScreen::show(const feed::Overview& overview) {
     line = draw_table(overview, rows) + 1;
     if (overview.nodes() == 0) print(1, "no node found yet; see ovid top --help for other ports");
     if (selected_)
-      for (const std::string& each : overview.links_of(*selected_))
-        if (line < LINES - 1) print(line++, each);
+      for (const auto& table : {overview.links_of(*selected_), overview.replicas(selected_)})
+        for (const std::string& each : table)
+          if (line < LINES - 1) print(line++, each);
   }
   const std::string filter = edits_filter_ || !view_.filter.empty() ? "  /" + view_.filter : "";
   print(LINES - 1, "q quit  ? help  s sort  / filter" + filter, A_DIM);

@@ -1,0 +1,45 @@
+#pragma once
+// Events about the replication groups of a service. See link_events.hpp for what each event has.
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "ovid/base/severity.hpp"
+#include "ovid/base/time.hpp"
+
+namespace ovid::observe {
+
+/// One replica, once a second while there is a subscriber. Counters start with its process.
+struct GroupFigures {
+  static constexpr std::string_view kName = "figures_of_group";
+  static constexpr base::Severity kSeverity = base::Severity::Trace;
+  /// The upper bounds of `within`, in seconds.
+  static constexpr std::array kCommitBounds{0.00025, 0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1.0};
+  std::string group;  ///< "kv", or "kv/shard2"
+  bool leads = false;
+  bool has_leader = false;
+  bool votes = false;
+  std::uint64_t applied = 0;  ///< log slots
+  std::uint64_t lag = 0;      ///< log slots behind the most advanced replica that is reachable
+  std::uint64_t bytes = 0;    ///< of the agent's durable state
+  std::uint64_t leader_changes = 0;
+  std::uint64_t commits = 0;
+  base::Duration commit_time{};                              ///< of all commits
+  std::array<std::uint64_t, kCommitBounds.size()> within{};  ///< commits, cumulative
+
+  std::string_view role() const { return leads ? "leader" : votes ? "follower" : "learner"; }
+  template <typename F>
+  void fields(F&& f) const {
+    f("group", group), f("leads", leads), f("has_leader", has_leader), f("votes", votes);
+    f("applied", applied), f("lag", lag), f("bytes", bytes), f("leader_changes", leader_changes);
+    f("commits", commits), f("commit_ms", commit_time);
+    f("within_250us", within[0]), f("within_1ms", within[1]), f("within_2500us", within[2]);
+    f("within_10ms", within[3]), f("within_25ms", within[4]), f("within_100ms", within[5]);
+    f("within_250ms", within[6]), f("within_1s", within[7]);
+  }
+  bool operator==(const GroupFigures&) const = default;
+};
+
+}  // namespace ovid::observe
