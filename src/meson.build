@@ -14,6 +14,7 @@ subdir('app/commands/monitor')
 subdir('app/commands/sim')
 subdir('app/os')
 subdir('app/runtime')
+subdir('app/security')
 subdir('bench')
 subdir('core/agent')
 subdir('core/link')
@@ -155,6 +156,8 @@ app_settings = {
   'dependencies': [net_dep, cli11, libedit, ncurses, nlohmann_json, prometheus, zlib],
 }
 runtime = static_library('ovid_runtime', app_os_files, app_runtime_files, kwargs: app_settings)
+security = static_library('ovid_security', app_security_files,
+  override_options: cold, cpp_args: version_args, dependencies: [net_dep, tomlplusplus])
 commands = static_library('ovid_commands',
   app_files,
   app_cli_files,
@@ -170,7 +173,7 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, drivers, paxos, services, sim, history, three_phase_commit, runtime,
-  gateways, analysis, config, service_file, commands]
+  gateways, analysis, config, service_file, security, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -88,6 +88,14 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
               {"FILE [options]", "show a configuration as a table and a diagram", "--output",
                "examples/kvs.json -o kvs.svg"},
               declare_plan, with_kinds<PlanOptions>(surroundings)),
+      command("keys",
+              {"FILE [options]", "create or rotate the keys of a grid",
+               "--rotate --retire --operator --nodes --dir", "store.toml"},
+              declare_keys,
+              [&surroundings](KeysOptions& options) {
+                options.kinds = surroundings.kinds;
+                return keys_options_of(options);
+              }),
   };
 }
 
@@ -119,8 +127,8 @@ std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
                "--config --nodes --base-port --port", "--nodes 3 --port 9600"},
               declare_metrics, with_feeds),
       command("doctor",
-              {"[options]", "diagnose why nodes do not connect",
-               "--config --nodes --base-port --json", "--nodes 3"},
+              {"[FILE] [options]", "diagnose why nodes do not connect",
+               "--config --nodes --base-port --key --json", "--nodes 3"},
               declare_doctor, doctor_options),
       command("record",
               {"[id...] [options]", "record the events of running nodes",

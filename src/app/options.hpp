@@ -22,13 +22,14 @@
 #include "app/commands/sim/sim_command.hpp"
 #include "app/runtime/box_options.hpp"
 #include "app/runtime/node_options.hpp"
+#include "app/security/keys_command.hpp"
 
 namespace ovid::app {
 
-using Parsed =
-    std::variant<NodeOptions, SimOptions, DataOptions, ShowOptions, DrawOptions, ReplayOptions,
-                 DoctorOptions, WatchOptions, TopOptions, RecordOptions, MetricsOptions,
-                 CheckOptions, PlanOptions, GridOptions, LinearizableOptions, BenchOptions, Answer>;
+using Parsed = std::variant<NodeOptions, SimOptions, DataOptions, ShowOptions, DrawOptions,
+                            ReplayOptions, DoctorOptions, WatchOptions, TopOptions, RecordOptions,
+                            MetricsOptions, CheckOptions, KeysOptions, PlanOptions, GridOptions,
+                            LinearizableOptions, BenchOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

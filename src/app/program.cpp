@@ -23,6 +23,7 @@
 #include "app/runtime/node_recording.hpp"
 #include "app/runtime/node_store.hpp"
 #include "app/runtime/terminal_thread.hpp"
+#include "app/security/node_keys.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/loop.hpp"
@@ -112,7 +113,7 @@ struct Serve {
   const Surroundings& around;
 
   int operator()(const Answer& answer) const { return give(answer); }
-  int operator()(const NodeOptions& options) const { return run(options); }
+  int operator()(const NodeOptions& options) const { return run(with_node_keys(options)); }
   int operator()(const BenchOptions& options) const { run_bench(options); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
   int operator()(const DataOptions& options) const { return ended(run_data(options)); }
@@ -129,6 +130,7 @@ struct Serve {
   int operator()(const LinearizableOptions& options) const {
     return ended(run_linearizable(options));
   }
+  int operator()(const KeysOptions& options) const { return ended(run_keys(options)); }
   int operator()(const PlanOptions& options) const { return ended(run_plan(options)); }
 
   static int ended(int status) { return with_results_written(status); }

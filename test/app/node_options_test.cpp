@@ -128,10 +128,10 @@ TEST(NodeOptions, ATextThatIsNoNumberIsNamedAndRefused) {
   expect_refused("node 0 3 10000 --silence-ms soon", "soon");
 }
 
-TEST(NodeOptions, AHostIsAnIpv4Address) {
-  expect_refused("node 0 3 10000 --host localhost", "localhost");
+TEST(NodeOptions, AHostIsANameOrAnAddress) {
+  EXPECT_EQ(options_of("node 0 3 10000 --host localhost").mesh.host, "localhost");
   expect_refused("node 0 3 10000 --host 127.0.0.256", "127.0.0.256");
-  expect_refused("node 0 3 10000 --host ::1", "::1");
+  EXPECT_EQ(options_of("node 0 3 10000 --host ::1").mesh.host, "::1");
   expect_refused("node 0 3 10000 --host *", "*");
 }
 

@@ -45,7 +45,7 @@ _PURE: Dict[str, Set[str]] = {
     "labs/three_phase_commit": _AGENT,
 }
 _BELOW_APP = {*_PURE, "drivers/disk", "drivers/net", "gateways"}
-_BELOW_COMMANDS = {*_BELOW_APP, "app/cli", "app/os", "app/runtime"}
+_BELOW_COMMANDS = {*_BELOW_APP, "app/cli", "app/os", "app/runtime", "app/security"}
 _SIM = {"sim", "sim/network"}
 _COMMANDS = {
     "app/commands/chat": _BELOW_COMMANDS,
@@ -68,6 +68,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/os": {"core/observe", "drivers/disk", "drivers/net"},
     "app/cli": {"core/wire", "app/os"},
     "app/runtime": {*_BELOW_APP, "app/cli", "app/os"},
+    "app/security": _BELOW_COMMANDS,
     **_COMMANDS,
     "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS},
     "bench": {*_BELOW_COMMANDS, "app"},
@@ -84,6 +85,7 @@ _EXCEPTIONS = {
     ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
     ("app/os", "app/runtime/feed_places.hpp"),
     ("app/runtime", "app/commands/chat/chat.hpp"),
+    ("app/runtime", "app/security/node_keys.hpp"),
 }
 
 # Headers of clocks, devices, threads, files and sockets, and of containers without an order.

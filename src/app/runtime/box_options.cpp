@@ -14,6 +14,7 @@
 #include "app/os/host_address.hpp"
 #include "app/runtime/box_agents.hpp"
 #include "app/runtime/configuration_file.hpp"
+#include "app/security/node_keys.hpp"
 #include "core/base/numbers.hpp"
 #include "wiring/box/placement.hpp"
 
@@ -135,6 +136,7 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   NodeOptions options = options_of(raw.node);
   place(options, grid);
   options.links.grid = box::grid_name(grid);
+  options.key_directory = find_key_directory(raw.node.key, raw.file);
   options.data = raw.data;
   // A box keeps what it has when other boxes get more agents.
   options.store = {.grid = grid.boxes[*box].name, .nodes = 1, .node = 0, .agents = {}};

@@ -1,4 +1,5 @@
 app_runtime_files = files(
+  'address_options.cpp',
   'agent_kinds.cpp',
   'box_agents.cpp',
   'box_data.cpp',

@@ -45,6 +45,10 @@ std::unique_ptr<net::Feed> open_feed(zmq::context_t& context, base::NodeId self,
     stream.tell(observe::OptionRemark{fmt::format(
         "no feed: {}{}; use --feed-port to choose a port, or --no-feed to disable the feed",
         error.what(), holder_at(options.endpoint))});
+  }
+  try {
+    return std::make_unique<net::Feed>(context, self, "", chronicle);  // for the mesh port alone
+  } catch (const zmq::error_t&) {
     return nullptr;
   }
 }

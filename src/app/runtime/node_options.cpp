@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 
+#include "app/runtime/address_options.hpp"
 #include "app/runtime/box_agents.hpp"
 #include "core/base/ip_address.hpp"
 #include "core/base/numbers.hpp"
@@ -81,21 +81,6 @@ Take take_grid(std::string& grid) {
   };
 }
 
-bool is_address(const std::string& host) {
-  in_addr address{};
-  return inet_pton(AF_INET, host.c_str(), &address) == 1;
-}
-
-Take take_address(std::string& host) {
-  return [&host](const std::string& called, const std::vector<std::string>& texts) {
-    for (const std::string& text : texts) {
-      if (!is_address(text)) refuse(called, text, "is not an IPv4 address");
-      if (base::is_multicast_or_broadcast(text)) refuse(called, text, "is not a unicast address");
-    }
-    take_text(host)(called, texts);
-  };
-}
-
 /// An environment variable that sets an option which was not given.
 struct Variable {
   const char* name;
@@ -123,7 +108,7 @@ void declare_arguments(CLI::App& node, RawNode& raw) {
       take_integer(raw.master_port, kMasterPortMin, kPortMax), "TCP port for clients")
       .required();
   declare_grid(node, raw);
-  add(node, "--master-host", "ADDRESS", take_address(raw.master_host),
+  add(node, "--master-host", "ADDRESS", take_ipv4_address(raw.master_host),
       "IPv4 address to listen on for clients, independent of --host; clients are not authenticated")
       .shown_default(raw.master_host);
 }
@@ -132,14 +117,11 @@ void declare_arguments(CLI::App& node, RawNode& raw) {
 std::optional<std::pair<base::NodeId, net::Address>> read_peer(std::string_view text,
                                                                const RawNode& raw) {
   const std::size_t equals = text.find('=');
-  const std::size_t colon = text.rfind(':');
-  if (equals == std::string_view::npos || colon == std::string_view::npos || colon < equals)
-    return std::nullopt;
+  if (equals == std::string_view::npos) return std::nullopt;
   const auto id = base::read_integer(text.substr(0, equals), 0, raw.nodes - 1);
-  const std::string host(text.substr(equals + 1, colon - equals - 1));
-  const auto port = base::read_integer(text.substr(colon + 1), 1, kPortMax);
-  if (!id || *id == raw.id || !is_address(host) || !port) return std::nullopt;
-  return std::pair(base::NodeId{static_cast<std::uint16_t>(*id)}, net::Address{host, *port});
+  const auto address = read_host_and_port(text.substr(equals + 1));
+  if (!id || *id == raw.id || !address) return std::nullopt;
+  return std::pair(base::NodeId{static_cast<std::uint16_t>(*id)}, *address);
 }
 
 /// The first error in the addresses of peers; empty if there is none.
@@ -148,8 +130,8 @@ std::string complaint_about_peers(const RawNode& raw) {
   for (const std::string& text : raw.peers) {
     const auto peer = read_peer(text, raw);
     if (!peer)
-      return fmt::format("--peer {} is not <id of a peer, 0..{}>=<IPv4 address>:<port, 1..{}>",
-                         text, raw.nodes - 1, kPortMax);
+      return fmt::format("--peer {} is not <id of a peer, 0..{}>=<host>:<port, 1..{}>", text,
+                         raw.nodes - 1, kPortMax);
     const auto& [id, address] = *peer;
     if (base::is_multicast_or_broadcast(address.host))
       return fmt::format("--peer {} is not a unicast address", text);
@@ -201,8 +183,7 @@ std::string complaint(const RawNode& raw, const Surroundings& surroundings) {
 
 /// Within one machine no packet is lost. Behind a relay there may be any network.
 bool within_this_machine(const RawNode& raw) {
-  constexpr std::string_view kLoopback = "127.";
-  return raw.host.starts_with(kLoopback) && raw.peers.empty();
+  return net::is_loopback_host(raw.host) && raw.peers.empty();
 }
 
 base::Duration silence_max_of(const RawNode& raw) {
@@ -210,8 +191,8 @@ base::Duration silence_max_of(const RawNode& raw) {
   return within_this_machine(raw) ? base::Duration{} : link::kSilenceMax;
 }
 
-/// What the arguments of a node stand for: boxes that are called by their ids, without agents
-/// besides the one that each box has for its clients.
+}  // namespace
+
 config::Configuration grid_of(const net::MeshConfig& mesh) {
   config::Configuration grid;
   for (int id = 0; id < mesh.nodes; ++id) {
@@ -221,16 +202,14 @@ config::Configuration grid_of(const net::MeshConfig& mesh) {
   return grid;
 }
 
-}  // namespace
-
 void declare_grid(CLI::App& command, RawNode& raw) {
   add_integer(command, "--base-port", raw.base_port, kPortMin, kPortMax,
               "node i listens for its peers on base-port + i (or OVID_BASE_PORT)");
-  add(command, "--host", "ADDRESS", take_address(raw.host),
-      "IPv4 address of this node and, unless --peer is given, of its peers")
+  add(command, "--host", "HOST", take_host(raw.host),
+      "name or address of this node and, unless --peer is given, of its peers")
       .shown_default(raw.host);
   add(
-      command, "--peer", "ID=ADDRESS:PORT",
+      command, "--peer", "ID=HOST:PORT",
       [&raw](const std::string&, const std::vector<std::string>& texts) { raw.peers = texts; },
       "address of a peer that is not at host:base-port + id, for example behind a relay; "
       "repeatable");
@@ -263,6 +242,11 @@ void declare_chatroom(CLI::App& node, RawNode& raw) {
 }
 
 void declare_running(CLI::App& node, RawNode& raw) {
+  add(node, "--bind", "HOST[:PORT]", take_listen_address(raw.bind),
+      "where to listen for peers, if not at the address that they connect to");
+  add_text(node, "--key", "PATH", raw.key,
+           "key directory from `ovid keys`; for a service file also the box's secret key file (or "
+           "OVID_KEY)");
   add(node, "--log-level", "trace|debug|info|warning|error",
       take_choice(raw.log.severity, kSeverities), "minimum severity logged to standard error")
       .shown_default("info");
@@ -338,7 +322,9 @@ NodeOptions options_of(const RawNode& raw) {
                   .nodes = raw.nodes,
                   .host = raw.host,
                   .base_port = raw.base_port,
-                  .elsewhere = {}};
+                  .elsewhere = {},
+                  .bind = raw.bind};
+  options.key_directory = raw.key;
   for (const std::string& peer : raw.peers) options.mesh.elsewhere.insert(*read_peer(peer, raw));
   link::Config& links = options.links;
   links = link::Config::for_grid(self, raw.nodes, raw.sharing());

@@ -51,6 +51,9 @@ struct RawNode {
   NodeRecording::Options recording;
   int record_mb = 64;
   RawFeed feed;
+  std::string key;
+  std::optional<net::Address> bind;
+  bool trust_local_keys = false;
 
   /// The nodes that share this machine.
   int sharing() const { return nodes_here > 0 ? nodes_here : nodes; }
@@ -81,6 +84,7 @@ struct NodeOptions {
   bool chat = false;      ///< with a person at the terminal
   NodeRecording::Options recording;
   FeedOptions feed;
+  std::string key_directory;  ///< of `ovid node` or a JSON configuration; empty: no keys
   /// Warnings about the options, for the log.
   std::vector<std::string> remarks;
 };
@@ -106,6 +110,8 @@ void declare_running(CLI::App& node, RawNode& raw);
 void complete_node(const CLI::App& command, const Environment& variable, RawNode& raw);
 /// Where the nodes are, for somebody who is none of them (raw.id is -1), or an error.
 std::variant<net::MeshConfig, std::string> mesh_of(const RawNode& raw);
+/// What the arguments of a node stand for: boxes that are named by their ids, without agents.
+config::Configuration grid_of(const net::MeshConfig& mesh);
 /// The options as they were typed. They are not checked against each other.
 NodeOptions options_of(const RawNode& raw);
 /// The options, or an error that names the wrong value.

@@ -31,7 +31,9 @@ constexpr int kDescriptorsBesides = 100;
 /// after the other, and a store would keep 450 k values/s instead of 580 k.
 constexpr std::size_t kBytesPerTurn = 30'000;
 
-constexpr std::chrono::seconds kOwnNameTimeout{3};
+/// For the lookup of a node's own name, if the node can start without it, and if it cannot.
+constexpr std::chrono::seconds kOwnNameTimeout{2};
+constexpr std::chrono::seconds kRequiredNameTimeout{30};
 /// Debian's installer maps the machine's own name to this address in /etc/hosts.
 constexpr std::string_view kDebianOwnAddress = "127.0.1.1";
 
@@ -88,8 +90,9 @@ Address MeshListener::choose_address(const MeshConfig& config) {
   Address wanted = config.bind.value_or(own);
   if (wanted.port == 0) wanted.port = own.port;
   if (is_numeric_host(wanted.host)) return wanted;
-  const std::vector<std::string> hosts = resolve(wanted.host, kOwnNameTimeout).addresses;
   const bool may_widen = config.key && !config.bind && !is_loopback_host(wanted.host);
+  const std::vector<std::string> hosts =
+      resolve(wanted.host, may_widen ? kOwnNameTimeout : kRequiredNameTimeout).addresses;
   for (const bool loopback : {false, true})
     for (const std::string& host : hosts)
       if (is_loopback_host(host) == loopback && can_listen_on(host) &&

@@ -37,7 +37,8 @@ void check_calls(const Examination& all, int id, const std::vector<int>& sound,
   std::string peers;
   Finding finding{.kind = "not_connected", .nodes = {id}, .what = {}, .to_do = {}};
   for (const int peer : sound) {
-    const net::Address address = sought_by(*port_of(all, id).node, peer);
+    net::Address address = sought_by(*port_of(all, id).node, peer);
+    if (!net::is_numeric_host(address.host)) address.host = port_of(all, peer).address.host;
     if (peer == id || sees(all, id, peer) || port_of(all, id).connected_to.contains(address))
       continue;
     finding.nodes.push_back(peer);

@@ -14,6 +14,8 @@
 
 #include "app/cli/results.hpp"
 #include "app/runtime/configuration_file.hpp"
+#include "app/security/credentials.hpp"
+#include "app/security/node_keys.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "wiring/box/placement.hpp"
@@ -61,6 +63,7 @@ std::string sight_of(const MeshPort& port, std::size_t nodes) {
 }
 
 std::string who_is_at(const MeshPort& port, std::size_t nodes) {
+  if (port.unresolved) return "cannot resolve the host name";
   if (port.holder)
     return fmt::format("process {}{}: {}", port.holder->id, sight_of(port, nodes),
                        port.holder->command());
@@ -123,11 +126,7 @@ std::string nobody_runs(const GridPlan& wanted) {
       which, program_invocation_name);
 }
 
-/// Nothing if the configuration cannot be used, after standard error has said why.
-std::optional<GridPlan> plan_of(const RawDoctor& raw) {
-  const auto file = read_configuration(raw.file, raw.kinds);
-  if (std::holds_alternative<Unusable>(file)) return std::nullopt;
-  const auto& grid = std::get<config::Configuration>(file);
+GridPlan plan_of(const RawDoctor& raw, const config::Configuration& grid) {
   GridPlan plan;
   plan.mesh.nodes = static_cast<int>(grid.boxes.size());
   plan.grid = box::grid_name(grid);
@@ -138,6 +137,57 @@ std::optional<GridPlan> plan_of(const RawDoctor& raw) {
     plan.boxes.push_back(each.name);
   }
   return plan;
+}
+
+std::string with_findings(std::string text, const std::vector<Finding>& findings) {
+  const auto wrong = std::count_if(findings.begin(), findings.end(), is_wrong);
+  text += wrong == 0 ? "\nNothing wrong was found.\n" : "\nProblems:\n";
+  append(text, findings, true);
+  if (wrong < static_cast<std::ptrdiff_t>(findings.size())) text += "\nNotes:\n";
+  append(text, findings, false);
+  return base::printable_lines(text);
+}
+
+std::string json_with_findings(Json object, const std::vector<Finding>& findings) {
+  object["findings"] = Json::array();
+  for (const Finding& each : findings)
+    object["findings"].push_back({{"kind", each.kind},
+                                  {"wrong", each.wrong},
+                                  {"nodes", each.nodes},
+                                  {"what", each.what},
+                                  {"to_do", each.to_do}});
+  // Command lines of processes may hold any bytes.
+  return object.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+int run_remote_doctor(RemoteGrid plan, const DoctorOptions& options) {
+  if (!plan.grid.is_service()) plan.grid = with_public_keys(plan.grid, options.key);
+  zmq::context_t context = net::make_context();
+  net::OperatorClient client(context, operator_key(plan.grid, {plan.file, options.key}));
+  const Clock::time_point end = Clock::now() + kSettlingMax;
+  std::vector<RemoteBox> boxes = ask_identities(client, plan);
+  while (may_pass(diagnose(plan, boxes)) && Clock::now() < end) {
+    std::this_thread::sleep_for(kPause);
+    boxes = ask_identities(client, plan);
+  }
+  const std::vector<Finding> findings = diagnose(plan, boxes);
+  const bool well = std::none_of(findings.begin(), findings.end(), is_wrong);
+  std::string text =
+      fmt::format("A grid of {} box{}:\n", boxes.size(), boxes.size() == 1 ? "" : "es");
+  Json nodes = Json::array();
+  for (const auto& [member, error, identity] : boxes) {
+    const bool responds = error == net::RequestError::None;
+    text += fmt::format("  box {} at {}: {}\n", member.name, net::text_of(member.address),
+                        responds ? "responds" : net::text_of(error));
+    nodes.push_back({{"node", nodes.size()},
+                     {"box", member.name},
+                     {"host", member.address.host},
+                     {"port", member.address.port},
+                     {"responds", responds}});
+  }
+  const Json object{{"well", well}, {"n", boxes.size()}, {"grid", plan.name}, {"nodes", nodes}};
+  print_result(options.json ? json_with_findings(object, findings) : with_findings(text, findings));
+  return well ? 0 : 1;
 }
 
 }  // namespace
@@ -151,20 +201,30 @@ void declare_doctor(CLI::App& doctor, RawDoctor& raw) {
   for (const char* name : {"--nodes", "--base-port", "--host", "--grid"})
     option_of(doctor, name).shown_default("detected");
   add_text(doctor, "--config", "FILE", raw.file, "check the boxes of this configuration");
+  add_text(doctor, "file", "FILE", raw.file, "same as --config");
+  add_text(doctor, "--key", "PATH", raw.node.key, kKeyOptionHelp);
   add_flag(doctor, "--json", raw.json, "print one JSON object");
 }
 
 std::variant<DoctorOptions, std::string> doctor_options_of(const RawDoctor& raw) {
   if (!raw.file.empty()) {
-    auto plan = plan_of(raw);
-    if (!plan) return "invalid configuration " + raw.file;
-    return DoctorOptions{*std::move(plan), raw.json};
+    const auto file = read_addresses(raw.file, raw.kinds);
+    const auto* grid = std::get_if<config::Configuration>(&file);
+    if (grid == nullptr) return "invalid configuration " + raw.file;
+    if (grid->is_service())
+      return DoctorOptions{{}, raw.json, raw.node.key, {{*grid, grid->name, raw.file}}};
+    DoctorOptions options{plan_of(raw, *grid), raw.json,
+                          find_key_directory(raw.node.key, raw.file)};
+    if (!options.key.empty()) options.remote = {*grid, options.plan.grid, raw.file};
+    return options;
   }
   if (raw.node.nodes == 0 && !raw.node.peers.empty()) return "--peer needs --nodes";
   auto mesh = mesh_of(raw.node);
   if (auto* what = std::get_if<std::string>(&mesh)) return std::move(*what);
   return DoctorOptions{
-      {std::get<net::MeshConfig>(std::move(mesh)), raw.node.grid, raw.node.ephemeral_ok}, raw.json};
+      {std::get<net::MeshConfig>(std::move(mesh)), raw.node.grid, raw.node.ephemeral_ok},
+      raw.json,
+      raw.node.key};
 }
 
 std::string report(const Examination& examination, const std::vector<Finding>& findings) {
@@ -175,12 +235,7 @@ std::string report(const Examination& examination, const std::vector<Finding>& f
     text += fmt::format("  node {} at {}:{}: {}\n", id, port.address.host, port.address.port,
                         who_is_at(port, examination.ports.size()));
   }
-  const auto wrong = std::count_if(findings.begin(), findings.end(), is_wrong);
-  text += wrong == 0 ? "\nNothing wrong was found.\n" : "\nProblems:\n";
-  append(text, findings, true);
-  if (wrong < static_cast<std::ptrdiff_t>(findings.size())) text += "\nNotes:\n";
-  append(text, findings, false);
-  return base::printable_lines(text);
+  return with_findings(std::move(text), findings);
 }
 
 std::string json_report(const Examination& examination, const std::vector<Finding>& findings) {
@@ -191,20 +246,14 @@ std::string json_report(const Examination& examination, const std::vector<Findin
   object["nodes"] = Json::array();
   for (std::size_t id = 0; id < examination.ports.size(); ++id)
     object["nodes"].push_back(json_of(examination.ports[id], static_cast<int>(id)));
-  object["findings"] = Json::array();
-  for (const Finding& each : findings)
-    object["findings"].push_back({{"kind", each.kind},
-                                  {"wrong", each.wrong},
-                                  {"nodes", each.nodes},
-                                  {"what", each.what},
-                                  {"to_do", each.to_do}});
-  // Command lines of processes may hold any bytes.
-  return object.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return json_with_findings(std::move(object), findings);
 }
 
 int run_doctor(const DoctorOptions& options, const Surroundings& surroundings) {
+  if (options.remote) return run_remote_doctor(*options.remote, options);
   const GridPlan plan = completed(options.plan);
   if (plan.mesh.nodes == 0) throw base::CannotStart(nobody_runs(options.plan));
+  if (!options.key.empty()) return run_remote_doctor({grid_of(plan.mesh), plan.grid, ""}, options);
   const Clock::time_point end = Clock::now() + kSettlingMax;
   Examination examination = examine(plan, surroundings);
   std::vector<Finding> findings = diagnose(examination);

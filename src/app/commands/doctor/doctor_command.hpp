@@ -1,11 +1,13 @@
 #pragma once
 // `ovid doctor`: says why nodes do not see each other, and what to do.
 
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "app/commands/doctor/diagnosis.hpp"
+#include "app/commands/doctor/remote_diagnosis.hpp"
 #include "app/runtime/node_options.hpp"
 
 namespace ovid::app {
@@ -21,6 +23,8 @@ struct RawDoctor {
 struct DoctorOptions {
   GridPlan plan;  ///< its mesh.nodes: 0 if it is to be found out
   bool json = false;
+  std::string key{};                   ///< as typed, or the key directory of a JSON file
+  std::optional<RemoteGrid> remote{};  ///< replaces `plan` for a service, or a grid with keys
 };
 
 void declare_doctor(CLI::App& doctor, RawDoctor& raw);

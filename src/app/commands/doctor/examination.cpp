@@ -19,6 +19,7 @@
 
 #include "app/commands/doctor/running_box.hpp"
 #include "app/options.hpp"
+#include "app/os/host_address.hpp"
 #include "app/os/tcp_table.hpp"
 #include "core/base/numbers.hpp"
 #include "core/wire/envelope.hpp"
@@ -123,21 +124,28 @@ void find_holder(MeshPort& port, base::NodeId id, const GridPlan& plan, Sockets&
 
 void look_at_ports(Examination& all, Sockets& sockets) {
   std::vector<net::Address> addresses;
-  for (int id = 0; id < all.plan.mesh.nodes; ++id)
-    addresses.push_back(
-        net::address_of(all.plan.mesh, base::NodeId{static_cast<std::uint16_t>(id)}));
+  std::map<std::string, std::optional<std::string>> resolved;
+  for (base::NodeId id{0}; id.value < all.plan.mesh.nodes; ++id.value) {
+    MeshPort& port = all.ports.emplace_back();
+    port.address = net::address_of(all.plan.mesh, id);
+    std::string& host = port.address.host;
+    if (!resolved.contains(host)) resolved[host] = address_of(host);
+    port.unresolved = !resolved[host];
+    port.here = false;
+    host = resolved[host].value_or(host);
+    if (!port.unresolved) addresses.push_back(port.address);
+  }
   const std::vector<net::Heard> heard = net::listen_for_greetings(addresses, kPatience);
   std::map<std::string, bool> here;
-  for (std::size_t i = 0; i < addresses.size(); ++i) {
-    const std::string& host = addresses[i].host;
+  for (std::size_t i = 0, asked = 0; i < all.ports.size(); ++i) {
+    MeshPort& port = all.ports[i];
+    if (port.unresolved) continue;
+    const std::string& host = port.address.host;
     if (!here.contains(host)) here[host] = is_here(host);
-    MeshPort port;
-    port.address = addresses[i];
     port.here = here[host];
-    port.heard = heard[i];
+    port.heard = heard[asked++];
     if (port.here && port.heard != net::Heard::Refused)
       find_holder(port, {static_cast<std::uint16_t>(i)}, all.plan, sockets);
-    all.ports.push_back(std::move(port));
   }
 }
 

@@ -48,6 +48,7 @@ struct MeshPort {
   std::set<std::string> connected_by;   ///< hosts that have a connection to this port
   std::set<int> alive;                  ///< as the node has answered; empty if that is not known
   bool silent = false;                  ///< it was asked, and has not answered
+  bool unresolved = false;              ///< `address` is a name without an address
 };
 
 struct Examination {

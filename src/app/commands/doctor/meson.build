@@ -4,5 +4,6 @@ app_commands_doctor_files = files(
   'examination.cpp',
   'machine_diagnosis.cpp',
   'node_diagnosis.cpp',
+  'remote_diagnosis.cpp',
   'running_box.cpp',
 )

@@ -23,6 +23,11 @@ class NodeDoctor {
         where_(net::text_of(port_.address)) {}
 
   std::optional<Finding> look() const {
+    if (port_.unresolved)
+      return finding(
+          "no_such_name",
+          fmt::format("Node {} is unreachable: cannot resolve {}.", id_, port_.address.host),
+          "check the spelling, DNS and /etc/hosts");
     if (!port_.here) return look_from_afar();
     if (port_.heard == Heard::Refused) return absent();
     if (!port_.holder) return held_by_somebody();

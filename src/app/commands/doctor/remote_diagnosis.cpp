@@ -1,0 +1,131 @@
+#include "app/commands/doctor/remote_diagnosis.hpp"
+
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "app/security/credentials.hpp"
+#include "core/wire/envelope.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr std::chrono::seconds kIdentityTimeout{7};
+constexpr const char* kUseOneVersion = "install the same version of Ovid on all hosts";
+
+/// The kind of finding, and the remedy.
+std::pair<std::string_view, const char*> advice_for(net::RequestError error) {
+  using Error = net::RequestError;
+  switch (error) {
+    case Error::NoSuchName:
+      return {"no_such_name", "check the spelling, DNS and /etc/hosts"};
+    case Error::ResolverFailed:
+      return {"resolver_failed", "check the name, and the name servers in /etc/resolv.conf"};
+    case Error::NoRoute:
+      return {"no_route", "check the address, the routing table, and that the host is up"};
+    case Error::ConnectTimeout:
+      return {"not_reached", "check the address, that the host is up, and any firewall"};
+    case Error::Refused:
+      return {"not_running", "start the box; if it is running, check its log and its bind address"};
+    case Error::NoHandshake:
+      return {"no_handshake",
+              "check the box's log, which reports a wrong server key; otherwise check that the box "
+              "is not suspended, and that no other program has its port"};
+    case Error::MechanismMismatch:
+      return {"security_differs",
+              "use the file that `ovid keys` has updated on all hosts, and restart the boxes that "
+              "run without keys"};
+    case Error::KeyRejected:
+      return {"key_rejected",
+              "pass an authorized key with --key, or have an operator add this one"};
+    case Error::OtherVersion:
+    case Error::NotServed:
+      return {"other_version", kUseOneVersion};
+    case Error::None:
+    case Error::TooLarge:
+    case Error::ConnectionLost:
+    case Error::ReplyTimeout:
+      break;
+  }
+  return {"no_answer", "check its log and its version: the box is hung, or too old to answer"};
+}
+
+std::optional<Finding> diagnose_remote(const RemoteGrid& plan, const RemoteBox& box, int id) {
+  const auto finding = [&](std::string_view kind, const std::string& what, std::string to_do,
+                           bool wrong = true) {
+    return Finding{
+        kind,
+        {id},
+        fmt::format("Box {} at {}: {}.", box.member.name, net::text_of(box.member.address), what),
+        std::move(to_do),
+        wrong};
+  };
+  if (box.error != net::RequestError::None) {
+    const auto [kind, to_do] = advice_for(box.error);
+    return finding(kind, net::text_of(box.error), to_do);
+  }
+  const net::NodeIdentity& found = box.identity;
+  if (found.wire_version != wire::kVersion)
+    return finding(
+        "other_version",
+        fmt::format("it uses wire version {}, not {}", found.wire_version, wire::kVersion),
+        kUseOneVersion);
+  if (found.grid != plan.name || found.name != box.member.name)
+    return finding(
+        "other_file",
+        fmt::format("it runs another file, as box {} of the grid \"{}\"", found.name, found.grid),
+        "correct the address, or restart that process with this configuration");
+  if (plan.grid.is_service() && found.fingerprint != file_fingerprint(plan.grid))
+    return finding("other_file",
+                   "it runs another file, with different boxes, agents, gateways or keys",
+                   fmt::format("compare them with `ovid apply {} --dry-run`; if the grid is not "
+                               "founded yet, restart the box with this file",
+                               plan.file));
+  if (!found.release.empty() && found.release != OVID_VERSION)
+    return finding("versions_differ",
+                   fmt::format("it runs version {}, not {}", found.release, OVID_VERSION), "",
+                   false);
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<RemoteBox> ask_identities(net::OperatorClient& client, const RemoteGrid& plan) {
+  const std::vector<net::Member> members = members_of(plan.grid);
+  std::vector<RemoteBox> boxes;
+  for (const net::Response& response :
+       client.ask(members, "", kIdentityTimeout, net::Topic::Identity)) {
+    RemoteBox box{members[boxes.size()], response.error};
+    if (auto identity = net::decode_node_identity(response.body))
+      box.identity = *std::move(identity);
+    else if (response.ok())
+      box.error = net::RequestError::OtherVersion;
+    boxes.push_back(std::move(box));
+  }
+  return boxes;
+}
+
+std::vector<Finding> diagnose(const RemoteGrid& plan, const std::vector<RemoteBox>& boxes) {
+  std::vector<Finding> findings;
+  for (const std::string& objection : security_objections(plan.grid, plan.file))
+    findings.push_back({"no_keys", {}, "The service cannot start: " + objection + ".", ""});
+  std::map<std::string, int> sound;
+  for (std::size_t id = 0; id < boxes.size(); ++id) {
+    auto finding = diagnose_remote(plan, boxes[id], static_cast<int>(id));
+    if (!finding || !finding->wrong) sound[boxes[id].member.name] = static_cast<int>(id);
+    if (finding) findings.push_back(*std::move(finding));
+  }
+  for (const auto& [name, id] : sound)
+    for (const auto& [peer, cause] : boxes[static_cast<std::size_t>(id)].identity.peers_down)
+      if (sound.contains(peer))
+        findings.push_back(
+            {"not_connected",
+             {id, sound.at(peer)},
+             fmt::format("Box {} has no session with box {} ({}).", name, peer, cause),
+             fmt::format("check the log of box {}, and run doctor on its host", name)});
+  return findings;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,229 @@
+#include "app/security/keys_command.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "app/cli/results.hpp"
+#include "app/runtime/configuration_file.hpp"
+#include "app/security/certificate.hpp"
+#include "app/security/credentials.hpp"
+#include "app/security/toml_editor.hpp"
+#include "core/base/shown.hpp"
+#include "core/wire/hello.hpp"
+#include "drivers/net/curve.hpp"
+#include "drivers/net/loop.hpp"
+
+namespace ovid::app {
+namespace {
+
+namespace fs = std::filesystem;
+
+/// Secrets are written before the service file names them and deleted afterwards, so an interrupted
+/// run can be repeated.
+class KeyGenerator {
+ public:
+  KeyGenerator(const KeysOptions& options, config::Configuration grid)
+      : options_(options),
+        grid_(std::move(grid)),
+        text_(grid_.text),
+        directory_(options.directory.empty() ? key_directory(grid_, options.file)
+                                             : options.directory) {}
+
+  void run() {
+    check_names();
+    const disk::Descriptor lock = lock_directory();
+    for (const config::Box& box : grid_.boxes) update_box(box);
+    if (grid_.operator_keys.empty() || !options_.operator_name.empty())
+      authorize({"name"}, "operators", grid_.operator_keys,
+                "operator" + (options_.operator_name.empty() ? "" : "-" + options_.operator_name));
+    for (const config::Gateway& gateway : grid_.gateways) update_gateway(gateway);
+    if (grid_.is_service()) save();
+    if (!options_.retire.empty()) delete_previous(box_stem(directory_, options_.retire));
+    if (!changed_) print_result("no keys are missing\n");
+    if (!options_.rotate.empty())
+      print_result(fmt::format("next: {}, restart box {} with its new key, then use --retire {}\n",
+                               grid_.is_service()
+                                   ? "apply the file"
+                                   : "restart the other boxes with the new *.key files",
+                               options_.rotate, options_.rotate));
+  }
+
+ private:
+  void report(const char* action, const std::string& path) {
+    changed_ = true;
+    print_result(fmt::format("{} {}\n", action, base::on_one_line(path)));
+  }
+
+  void check_names() const {
+    for (const std::string& box : {options_.rotate, options_.retire})
+      if (!box.empty() && std::ranges::count(grid_.boxes, box, &config::Box::name) == 0)
+        throw base::CannotStart("unknown box " + box);
+    if (options_.gateway.empty()) return;
+    const auto gateway =
+        std::ranges::find(grid_.gateways, options_.gateway, &config::Gateway::name);
+    if (gateway == grid_.gateways.end())
+      throw base::CannotStart("unknown gateway " + options_.gateway);
+    if (gateway->protocol == "resp" && !options_.client.empty())
+      throw base::CannotStart("--client needs a zmq gateway; a resp gateway has one password");
+  }
+
+  disk::Descriptor lock_directory() const {
+    const bool created = mkdir(directory_.c_str(), S_IRWXU) == 0;
+    disk::Descriptor lock(
+        created || errno == EEXIST ? open(directory_.c_str(), O_DIRECTORY | O_CLOEXEC) : -1);
+    if (!lock)
+      throw base::CannotStart(
+          fmt::format("cannot use the directory {}: {}", directory_, std::strerror(errno)));
+    if (flock(lock.number(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+      throw base::CannotStart("another `ovid keys` is using " + directory_);
+    if (created) replace_with_mode(directory_ + "/.gitignore", "*\n", kOwnerOnly);
+    return lock;
+  }
+
+  /// Empty if there is no certificate. The secret one may have been moved to its host.
+  static std::string stored_key(const std::string& stem) {
+    if (may_exist(stem + kSecretSuffix)) return read_key_pair(stem + kSecretSuffix).public_key;
+    return may_exist(stem + kPublicSuffix) ? read_public_key(stem + kPublicSuffix) : "";
+  }
+
+  std::string ensure_key(const std::string& stem) {
+    if (stored_key(stem).empty()) {
+      write_certificates(stem, net::generate_key_pair());
+      report("created", stem + kSecretSuffix);
+    } else if (!may_exist(stem + kPublicSuffix)) {
+      write_certificates(stem, read_key_pair(stem + kSecretSuffix));
+      report("created", stem + kPublicSuffix);
+    } else if (grid_.is_service()) {
+      report("reused", stem + kPublicSuffix);
+    }
+    return stored_key(stem);
+  }
+
+  void update_box(const config::Box& box) {
+    const std::string stem = box_stem(directory_, box.name);
+    std::vector<std::string> keys = box.keys;
+    if (keys.empty()) keys = {ensure_key(stem)};
+    const bool rotating =
+        grid_.is_service() ? keys.size() > 1 : !stored_key(stem + kPreviousSuffix).empty();
+    if (box.name == options_.rotate) {
+      if (rotating)
+        throw base::CannotStart(
+            fmt::format("box {0} already has two keys; use --retire {0} first", box.name));
+      if (stored_key(stem) == keys.front())
+        for (const char* suffix : {kPublicSuffix, kSecretSuffix})
+          if (may_exist(stem + suffix)) fs::rename(stem + suffix, stem + kPreviousSuffix + suffix);
+      keys.push_back(ensure_key(stem));
+    } else if (box.name == options_.retire) {
+      if (!rotating) throw base::CannotStart(fmt::format("box {} has only one key", box.name));
+      keys = {stored_key(stem) == keys.front() ? keys.front() : keys.back()};
+    }
+    if (grid_.is_service() && keys != box.keys)
+      set_toml_value(text_, {"boxes", box.name, "address"}, "key",
+                     keys.size() == 1 ? toml_string(keys.front()) : toml_array(keys));
+  }
+
+  void delete_previous(const std::string& stem) {
+    for (const char* suffix : {kSecretSuffix, kPublicSuffix})
+      if (const std::string path = stem + kPreviousSuffix + suffix; fs::remove(path))
+        report("deleted", path);
+  }
+
+  void authorize(const TomlPath& sibling, const std::string& list, std::vector<std::string> keys,
+                 const std::string& name) {
+    keys.push_back(ensure_key(directory_ + "/" + name));
+    if (grid_.is_service() && std::ranges::count(keys, keys.back()) == 1)
+      append_toml_item(text_, sibling, list, keys);
+  }
+
+  void update_gateway(const config::Gateway& gateway) {
+    const TomlPath sibling{"gateways", gateway.name, "to"};
+    const bool chosen = gateway.name == options_.gateway;
+    const bool needed = chosen || is_exposed(gateway);
+    if (gateway.protocol != "resp") {
+      if (chosen || (needed && gateway.keys.empty()))
+        authorize(sibling, "keys", gateway.keys,
+                  "client-" + gateway.name +
+                      (chosen && !options_.client.empty() ? "." + options_.client : ""));
+      return;
+    }
+    if (!needed || !gateway.password_file.empty()) return;
+    const std::string path = fmt::format("{}/{}.password", directory_, gateway.name);
+    const bool exists = may_exist(path);
+    if (net::SystemRandom random; !exists)
+      replace_with_mode(path, fmt::format("{:016x}{:016x}\n", random.next(), random.next()),
+                        kOwnerOnly);
+    report(exists ? "reused" : "created", path);
+    const fs::path relative = fs::relative(path, fs::absolute(options_.file).parent_path());
+    set_toml_value(text_, sibling, "password_file", toml_string(relative));
+  }
+
+  void save() {
+    if (grid_.security != "curve") set_toml_value(text_, {"name"}, "security", "\"curve\"");
+    if (text_ == grid_.text) return;
+    const ParsedFile edited = parse_service(text_);
+    if (const auto* errors = std::get_if<std::vector<config::Mistake>>(&edited))
+      throw base::CannotStart("the file is unchanged, because it would become invalid: " +
+                              config::text_of(errors->front(), options_.file));
+    const fs::path target = fs::canonical(options_.file);
+    replace_with_mode(target, text_, fs::status(target).permissions());
+    report("updated", options_.file);
+  }
+
+  const KeysOptions& options_;
+  const config::Configuration grid_;
+  std::string text_;  // of a service file, as edited so far
+  const std::string directory_;
+  bool changed_ = false;
+};
+
+}  // namespace
+
+void declare_keys(CLI::App& command, KeysOptions& options) {
+  add_text(command, "file", "FILE", options.file,
+           "service file, which gets the public keys, or JSON configuration");
+  add(command, "--nodes", "N", take_integer(options.nodes, 1, base::kNodesMax),
+      "instead of FILE: create keys for N nodes of `ovid node --key DIR`");
+  add_text(command, "--dir", "DIR", options.directory,
+           "key directory; default: NAME.keys next to FILE");
+  add_text(command, "--rotate", "BOX", options.rotate, "give a box a second key");
+  add_text(command, "--retire", "BOX", options.retire, "remove the older key of a box");
+  add_text(command, "--operator", "NAME", options.operator_name, "add an operator key");
+  add_text(command, "--gateway", "NAME", options.gateway, "protect this gateway even on loopback");
+  add_text(command, "--client", "NAME", options.client, "add a client key to that zmq gateway");
+}
+
+std::variant<KeysOptions, std::string> keys_options_of(const KeysOptions& options) {
+  if (options.file.empty() == (options.nodes == 0)) return "either FILE or --nodes is required";
+  if (options.file.empty() && options.directory.empty()) return "--nodes needs --dir";
+  if (!options.client.empty() && options.gateway.empty()) return "--client needs --gateway";
+  if (!options.rotate.empty() && !options.retire.empty())
+    return "--rotate and --retire are mutually exclusive";
+  for (const std::string& name : {options.operator_name, options.client})
+    if (!wire::is_grid_name(name))
+      return fmt::format("name {} is not 1 to {} characters from A-Z a-z 0-9 . _ -", name,
+                         wire::kGridNameBytesMax);
+  return options;
+}
+
+int run_keys(const KeysOptions& options) {
+  config::Configuration grid;
+  for (int id = 0; id < options.nodes; ++id) grid.boxes.push_back({std::to_string(id), ""});
+  if (!options.file.empty()) {
+    auto file = read_addresses(options.file, options.kinds);
+    if (const auto* unusable = std::get_if<Unusable>(&file)) return unusable->exit_status;
+    grid = std::get<config::Configuration>(std::move(file));
+  }
+  KeyGenerator(options, std::move(grid)).run();
+  return 0;
+}
+
+}  // namespace ovid::app

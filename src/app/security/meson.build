@@ -1,0 +1,7 @@
+app_security_files = files(
+  'certificate.cpp',
+  'credentials.cpp',
+  'keys_command.cpp',
+  'node_keys.cpp',
+  'toml_editor.cpp',
+)
