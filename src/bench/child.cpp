@@ -15,6 +15,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "app/os/files.hpp"
+
 namespace ovid::bench {
 namespace {
 
@@ -88,6 +90,11 @@ std::optional<std::string> Child::ended() const {
   return exit ? std::optional(exit->text + last_output()) : std::nullopt;
 }
 
+bool Child::succeeded() const {
+  const auto exit = process_.wait_for({});
+  return exit && exit->status == 0;
+}
+
 std::string Child::why_gone() const {
   return process_.wait_for(kEnding) ? ": " + *ended() : "";
 }
@@ -100,6 +107,22 @@ std::string Child::last_output() const {
   text.resize(static_cast<std::size_t>(std::max<ssize_t>(0, got)));
   const auto lines = last_lines(text);
   return lines.empty() ? "" : fmt::format(": {}", fmt::join(lines, "; "));
+}
+
+std::string output_of(const std::vector<std::string>& command) {
+  const Descriptor output(memfd_create("stdout", MFD_CLOEXEC));
+  const Descriptor errors(memfd_create("stderr", MFD_CLOEXEC));
+  const auto contents = [](const Descriptor& file) {
+    std::string text;
+    app::read_file(fmt::format("/proc/self/fd/{}", file.number()), text);
+    return text;
+  };
+  const app::ChildProcess process({app::ChildProcess::kDevNull, output.number(), errors.number()},
+                                  [&] { app::exec_program(command.front(), command); });
+  if (const auto exit = process.wait(); exit.status != 0)
+    throw BenchError(fmt::format("{}: {}: {}", fmt::join(command, " "), exit.text,
+                                 fmt::join(last_lines(contents(output) + contents(errors)), "; ")));
+  return contents(output);
 }
 
 std::int64_t hear(const Child& from, const std::vector<Child>& group) {

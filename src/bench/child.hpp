@@ -65,6 +65,8 @@ class Child {
   std::optional<std::string> ended() const;
   /// The same for a child that seems to have ended: waits shortly for its end. Empty if it runs.
   std::string why_gone() const;
+  /// Whether it has exited with status 0.
+  bool succeeded() const;
   void send_signal(int signal) const { process_.send_signal(signal); }
   /// Processor time used so far by all its threads.
   Seconds processor_time() const;
@@ -79,6 +81,9 @@ class Child {
   Descriptor errors_;  // a file in memory: writing to it never makes the child wait
   app::ChildProcess process_;
 };
+
+/// Runs a program to completion, and returns its standard output. BenchError if it fails.
+std::string output_of(const std::vector<std::string>& command);
 
 /// The next number from one child of a group. BenchError if any of them ends before.
 std::int64_t hear(const Child& from, const std::vector<Child>& group);

@@ -14,6 +14,7 @@
 #include "bench/etcd_group.hpp"
 #include "bench/folder.hpp"
 #include "bench/paxos_group.hpp"
+#include "bench/service_group.hpp"
 #include "bench/transactions.hpp"
 
 namespace ovid::bench {
@@ -40,33 +41,10 @@ std::pair<double, double> sync_beside_others(const Folder& folder, Sessions sess
   return {median_us, static_cast<double>(hear(all.front(), all)) / 1e3};
 }
 
-/// Rows of one contender.
-struct Seen {
-  Row rate, client, median, p99;
-  Seen(const std::string& figure, const char* of)
-      : rate(row(figure, of, "commits/s")),
-        client(row(figure + ", client", of, "us CPU/commit")),
-        median(row(figure + ", time", of, "us")),
-        p99(row(figure + ", time, p99", of, "us")) {}
-
-  static Row row(const std::string& figure, const char* of, const char* unit) {
-    return {figure, of, kCommitReplicas, int{kValueBytes}, unit, {}};
-  }
-  void add(const Commits& commits) {
-    rate.samples.push_back(commits.per_s);
-    client.samples.push_back(commits.client_us);
-    median.samples.push_back(commits.median_us);
-    p99.samples.push_back(commits.p99_us);
-  }
-  void show(Table& table) const {
-    for (const Row& each : {rate, client, median, p99}) table.add(each);
-  }
-};
-
 void measure_gaps(const Choice& choice, const Folder& folder, Table& table) {
   for (const int signal : {SIGKILL, SIGSTOP}) {
     Row gap =
-        Seen::row(signal == SIGKILL ? "leader killed" : "leader stopped", "no answer for", "ms");
+        commit_row(signal == SIGKILL ? "leader killed" : "leader stopped", "no answer for", "ms");
     for (int round = 0; round < choice.rounds; ++round) {
       const CommitPlan plan{1, choice.seconds};
       PaxosGroup group(folder.make(fmt::format("gap{}-{}", signal, round)), Replicated::List, plan,
@@ -79,8 +57,8 @@ void measure_gaps(const Choice& choice, const Folder& folder, Table& table) {
 
 /// Beside what three-phase commit makes durable one after the other, and four round trips.
 void measure_transactions(const Choice& choice, const Folder& folder, Table& table) {
-  Row transaction = Seen::row("transaction, time", "three-phase commit", "us");
-  Row floor = Seen::row("transaction, time", "five syncs, four trips", "us");
+  Row transaction = commit_row("transaction, time", "three-phase commit", "us");
+  Row floor = commit_row("transaction, time", "five syncs, four trips", "us");
   for (int round = 0; round < choice.rounds; ++round) {
     transaction.samples.push_back(transaction_us(
         choice.program, folder.make(fmt::format("playlist{}", round)), choice.sessions));
@@ -104,17 +82,20 @@ void measure_commits(const Choice& choice, Table& table) {
     const std::string figure =
         fmt::format("commits, {} {}", clients, clients == 1 ? "waits" : "wait");
     const CommitPlan plan{clients, choice.seconds};
-    Seen list(figure, "ovid, a list");
-    Seen store(figure, "ovid, a store");
-    Seen etcd(figure, kEtcd);
-    Row floor = Seen::row(figure + ", time", "a sync, two trips", "us");
-    Row tail = Seen::row(figure + ", time, p99", "a sync, two trips", "us");
-    Row bare = Seen::row(figure + ", time", "bare replicas", "us");
-    Row bare_tail = Seen::row(figure + ", time, p99", "bare replicas", "us");
+    CommitRows list(figure, "ovid, a list");
+    CommitRows store(figure, "ovid, a store");
+    CommitRows service(figure, "ovid, replicas = 3");
+    CommitRows etcd(figure, kEtcd);
+    Row floor = commit_row(figure + ", time", "a sync, two trips", "us");
+    Row tail = commit_row(figure + ", time, p99", "a sync, two trips", "us");
+    Row bare = commit_row(figure + ", time", "bare replicas", "us");
+    Row bare_tail = commit_row(figure + ", time, p99", "bare replicas", "us");
     for (int round = 0; round < choice.rounds; ++round) {
       list.add(PaxosGroup(fresh(), Replicated::List, plan, choice.sessions).commits());
       if (no_etcd.empty()) etcd.add(commits_of_etcd(choice.etcd, fresh(), plan, choice.sessions));
+      service.add(commits_of_service(choice, plan));
       store.add(PaxosGroup(fresh(), Replicated::Store, plan, choice.sessions).commits());
+      if (clients > 1) continue;
       const Latency trip = bare_latency(int{kValueBytes}, choice.sessions);
       const auto [sync_us, sync_p99_us] = sync_beside_others(folder, choice.sessions);
       floor.samples.push_back(sync_us + 4 * trip.median_us);
@@ -125,10 +106,13 @@ void measure_commits(const Choice& choice, Table& table) {
     }
     list.show(table);
     store.show(table);
+    service.show(table);
     if (no_etcd.empty()) {
       etcd.show(table);
       table.add_ratio(list.rate, etcd.rate);
       table.add_ratio(store.rate, etcd.rate);
+      table.add_ratio(service.rate, etcd.rate);
+      table.add_ratio(service.p99, etcd.p99);
     }
     if (clients > 1) continue;
     for (const Row& each : {floor, tail, bare, bare_tail}) table.add(each);

@@ -17,6 +17,7 @@ Commits commits_of_etcd(const std::string& program, const std::string&, const Co
 
 #else
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -113,22 +114,28 @@ grpc::ChannelArguments connect_soon() {
   for (const char* each : {GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
                            GRPC_ARG_MAX_RECONNECT_BACKOFF_MS})
     arguments.SetInt(each, kAgainMs);
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // one connection per channel
   return arguments;
 }
 
 class EtcdMember {
  public:
-  explicit EtcdMember(int port)
-      : stub_(grpc::CreateCustomChannel(box_at(port), grpc::InsecureChannelCredentials(),
-                                        connect_soon())) {}
+  explicit EtcdMember(int port) : port_(port) { connect(); }
+
+  /// Adds a connection. Clients are spread over all of them.
+  void connect() {
+    stubs_.emplace_back(grpc::CreateCustomChannel(box_at(port_), grpc::InsecureChannelCredentials(),
+                                                  connect_soon()));
+  }
 
   void call(int client, const std::string& method, const std::string& request) {
     auto call = std::make_unique<Call>();
     call->client = client;
     // Otherwise it fails at once, and gRPC gets no time to connect.
     call->context.set_wait_for_ready(true);
-    call->reader = stub_.PrepareUnaryCall(&call->context, "/etcdserverpb." + method,
-                                          buffer_of(request), &queue_);
+    grpc::GenericStub& stub = stubs_[static_cast<std::size_t>(client) % stubs_.size()];
+    call->reader = stub.PrepareUnaryCall(&call->context, "/etcdserverpb." + method,
+                                         buffer_of(request), &queue_);
     call->reader->StartCall();
     call->reader->Finish(&call->answer, &call->status, call.get());
     static_cast<void>(call.release());  // next() owns it
@@ -151,11 +158,12 @@ class EtcdMember {
   }
 
  private:
-  grpc::GenericStub stub_;
+  int port_;
+  std::vector<grpc::GenericStub> stubs_;
   grpc::CompletionQueue queue_;
 };
 
-/// PutRequest: 1 key, 2 value.
+/// PutRequest: 1 key, 2 value. RangeRequest: 1 key.
 void load(const Channel& parent, int port, const CommitPlan& plan) {
   std::vector<std::unique_ptr<EtcdMember>> members;
   for (int i = 0; i < kMembers; ++i) members.push_back(std::make_unique<EtcdMember>(port + i));
@@ -166,23 +174,31 @@ void load(const Channel& parent, int port, const CommitPlan& plan) {
     if (Clock::now() > end) throw BenchError("etcd has no leader");
     if (!leader) std::this_thread::sleep_for(kElection);
   }
-  CommitLoad times(parent, plan);
   const std::string value(kValueBytes, 'x');
-  std::uint64_t number = 0;
-  const auto put = [&](int client) {
+  std::int64_t number = 0;
+  const auto send = [&](int client, bool read) {
     std::string request;
-    append_field(request, 1, fmt::format("k{}", ++number));
-    append_field(request, 2, value);
-    times.asks(client);
-    leader->call(client, "KV/Put", request);
+    append_field(request, 1, plan.key(number++));
+    if (!read) append_field(request, 2, value);
+    leader->call(client, read ? "KV/Range" : "KV/Put", request);
   };
-  for (int client = 0; client < plan.clients; ++client) put(client);
-  for (;;) {
+  const auto receive = [&] {
     const auto done = leader->next();
     if (!done->status.ok()) throw BenchError("etcd: " + done->status.error_message());
-    if (!times.answered(done->client)) break;
-    put(done->client);
-  }
+    return done->client;
+  };
+  for (int client = 1; client < plan.clients && !plan.multiplexed; ++client) leader->connect();
+  // Opens every connection and writes every key.
+  const int preloaded = std::max(plan.clients, static_cast<int>(plan.keys));
+  for (int i = 0; i < preloaded; ++i) send(i, false);
+  for (int i = 0; i < preloaded; ++i) receive();
+  CommitLoad times(parent, plan);
+  const auto ask = [&](int client) {
+    times.asks(client);
+    send(client, plan.reads);
+  };
+  for (int client = 0; client < plan.clients; ++client) ask(client);
+  for (int client = receive(); times.answered(client); client = receive()) ask(client);
   parent.hear();
 }
 
@@ -227,7 +243,7 @@ Commits commits_of_etcd(const std::string& program, const std::string& folder,
       Child::run([=](const Channel& parent) { load(parent, port, plan); }, sessions));
   for (int i = 0; i < kMembers; ++i)
     processes.push_back(Child::run(command(program, folder, port, i), sessions));
-  return hear_commits(processes);
+  return hear_commits(processes.front(), processes);
 }
 
 }  // namespace ovid::bench

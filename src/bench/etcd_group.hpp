@@ -14,8 +14,8 @@ inline constexpr const char* kEtcd = "etcd";
 /// Why it cannot be measured; empty if it can. `program`: the path of etcd, empty if there is none.
 std::string why_no_etcd(const std::string& program);
 
-/// Puts of 100 B under new keys, to the leader. `folder`: an empty one, for the data. BenchError if
-/// a process ends.
+/// Puts or linearizable gets of 100 B, at the leader. `folder`: an empty one, for the data.
+/// BenchError if a process ends.
 Commits commits_of_etcd(const std::string& program, const std::string& folder,
                         const CommitPlan& plan, Sessions sessions);
 

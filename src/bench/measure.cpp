@@ -7,8 +7,10 @@
 #include <fmt/format.h>
 
 #include "bench/bare_latency.hpp"
+#include "bench/change_figures.hpp"
 #include "bench/commit_figures.hpp"
 #include "bench/contenders.hpp"
+#include "bench/gateway_figures.hpp"
 #include "bench/grid_figures.hpp"
 #include "bench/node_latency.hpp"
 #include "bench/service_figures.hpp"
@@ -206,6 +208,14 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Service))
     measure_service(choice.folder, choice.pairs, choice.sessions, table);
   if (choice.figures.contains(Figure::Commits)) measure_commits(choice, table);
+  if (choice.figures.contains(Figure::Failover)) measure_failover(choice, table);
+  if (choice.figures.contains(Figure::Absent)) measure_absent(choice, table);
+  if (choice.figures.contains(Figure::Resp)) measure_resp(choice, table);
+  if (choice.figures.contains(Figure::Pipeline)) measure_pipeline(choice, table);
+  if (choice.figures.contains(Figure::Size)) measure_size(choice, table);
+  if (choice.figures.contains(Figure::Curve)) measure_curve(choice, table);
+  if (choice.figures.contains(Figure::Changes)) measure_changes(choice, table);
+  if (choice.figures.contains(Figure::Shards)) measure_shards(choice, table);
   if (choice.figures.contains(Figure::Latency)) measure_latency(choice, table);
   for (const int nodes : choice.nodes) measure_grids(choice, nodes, table);
   if (choice.figures.contains(Figure::Get)) measure_log(choice, table);

@@ -24,7 +24,15 @@ enum class Figure : std::uint8_t {
   Store,
   Watch,
   Service,
-  Commits
+  Commits,
+  Failover,
+  Absent,
+  Resp,
+  Pipeline,
+  Size,
+  Curve,
+  Changes,
+  Shards
 };
 
 struct Choice {
@@ -35,7 +43,8 @@ struct Choice {
   int rounds = 5;
   int pairs = 30;                    ///< of latency runs
   int trials = 15;                   ///< crashes and stops
-  std::chrono::seconds seconds{10};  ///< of each run of `commits`
+  std::chrono::seconds seconds{10};  ///< of each run of a replicated service
+  std::int64_t keys = 1'000'000;
   Sessions sessions = Sessions::Own;
   std::string folder = ".";  ///< where the figures `store` and `service` write
   std::string program;       ///< measured as "ovid"

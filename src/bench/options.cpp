@@ -18,12 +18,17 @@ namespace ovid::bench {
 namespace {
 
 const std::map<std::string, Figure> kFigures{
-    {"one", Figure::One},       {"all", Figure::All},         {"latency", Figure::Latency},
-    {"start", Figure::Startup}, {"crash", Figure::Crash},     {"stop", Figure::Stop},
-    {"idle", Figure::Idle},     {"get", Figure::Get},         {"store", Figure::Store},
-    {"watch", Figure::Watch},   {"service", Figure::Service}, {"commits", Figure::Commits}};
+    {"one", Figure::One},           {"all", Figure::All},         {"latency", Figure::Latency},
+    {"start", Figure::Startup},     {"crash", Figure::Crash},     {"stop", Figure::Stop},
+    {"idle", Figure::Idle},         {"get", Figure::Get},         {"store", Figure::Store},
+    {"watch", Figure::Watch},       {"service", Figure::Service}, {"commits", Figure::Commits},
+    {"failover", Figure::Failover}, {"absent", Figure::Absent},   {"resp", Figure::Resp},
+    {"pipeline", Figure::Pipeline}, {"size", Figure::Size},       {"curve", Figure::Curve},
+    {"changes", Figure::Changes},   {"shards", Figure::Shards}};
 
 constexpr int kSecondsMax = 600;
+constexpr std::int64_t kKeysMin = 1000;
+constexpr std::int64_t kKeysMax = 2'000'000;
 constexpr int kBytesMax = 1'000'000;
 constexpr std::int64_t kDeliveriesMin = 1000;
 constexpr std::int64_t kDeliveriesMax = std::int64_t{1} << 40;
@@ -64,7 +69,7 @@ void declare(CLI::App& command, Choice& choice) {
            "deliveries in a round of broadcasts; fewer if a log would exceed 128 MiB")
       .shown_default(fmt::format("{}", choice.deliveries));
   app::add_integer(command, "--rounds", choice.rounds, 1, 10000,
-                   "rounds of broadcasts, of `get` and of restarts");
+                   "rounds of broadcasts, of `get`, of restarts and of replicated services");
   app::add_integer(command, "--pairs", choice.pairs, 1, 10000,
                    "pairs of latency runs, and rounds of `store`");
   app::add_integer(command, "--trials", choice.trials, 1, 10000, "number of crashes and of stops");
@@ -75,8 +80,12 @@ void declare(CLI::App& command, Choice& choice) {
         app::take_integer(seconds, 1, kSecondsMax)(called, texts);
         choice.seconds = std::chrono::seconds(seconds);
       },
-      "length of each run of `commits`")
+      "length of each run of a replicated service")
       .shown_default("10");
+  app::add(command, "--keys", fmt::format("{}..{}", kKeysMin, kKeysMax),
+           app::take_integer(choice.keys, kKeysMin, kKeysMax),
+           "keys in `changes` and `shards`; `size` and `absent` scale with it")
+      .shown_default(fmt::format("{}", choice.keys));
   app::add(command, "--sessions", "own|shared",
            app::take_choice(choice.sessions, app::Choices<Sessions>{{"own", Sessions::Own},
                                                                     {"shared", Sessions::Shared}}),
@@ -102,15 +111,17 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       command, "figures", "NAME", figures,
       "benchmarks to run (default: every one). one, all: broadcasts from one node or from all; "
       "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
-      "services; also latency, start, crash, stop, idle, get, store");
+      "services; failover, absent, resp, pipeline, size, curve, changes, shards: the store of a "
+      "service file; also latency, start, crash, stop, idle, get, store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");
-  app::add_help(command,
-                {"[figures] [options]",
-                 "benchmark Ovid against bare libzmq, plain TCP and, if installed, NATS and etcd",
-                 "--nodes --bytes --rounds --against --json", "one latency --nodes 3,8"},
-                "ovid-bench " OVID_VERSION);
+  app::add_help(
+      command,
+      {"[figures] [options]",
+       "benchmark Ovid against bare libzmq, plain TCP and, if installed, NATS, etcd and Redis",
+       "--nodes --bytes --rounds --against --json", "one latency --nodes 3,8"},
+      "ovid-bench " OVID_VERSION);
   try {
     command.parse(argc, argv);
   } catch (const CLI::ParseError& stopped) {

@@ -172,7 +172,7 @@ PaxosGroup::PaxosGroup(std::string folder, Replicated what, const CommitPlan& pl
 }
 
 Commits PaxosGroup::commits() const {
-  const Commits commits = hear_commits(processes_);
+  const Commits commits = hear_commits(processes_.front(), processes_);
   if (const auto how = leader_->ended()) throw BenchError("the leader exited: " + *how);
   return commits;
 }
@@ -180,7 +180,7 @@ Commits PaxosGroup::commits() const {
 Commits PaxosGroup::commits_without_leader(int signal) {
   std::this_thread::sleep_for(std::chrono::milliseconds(plan_.length) / 2);
   leader_->send_signal(signal);
-  return hear_commits(processes_);
+  return hear_commits(processes_.front(), processes_);
 }
 
 }  // namespace ovid::bench

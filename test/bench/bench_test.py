@@ -74,7 +74,7 @@ class BenchTest(unittest.TestCase):
         for row in rows:
             self.assertGreaterEqual(row["median"], row["min"])
             self.assertLessEqual(row["median"], row["max"])
-            if row["figure"] not in ("idle", "logged message"):
+            if row["figure"] not in ("idle", "logged message") and row["of"] != "failed":
                 self.assertGreater(row["min"], 0, row)
         return rows
 
@@ -85,9 +85,24 @@ class BenchTest(unittest.TestCase):
             self.assertEqual(os.listdir(folder), [])
         rates = {(row["figure"], row["of"]) for row in rows if row["unit"] == "commits/s"}
         self.assertEqual(rates, {(figure, of) for figure in ("commits, 1 waits", "commits, 256 wait")
-                                 for of in ("ovid, a list", "ovid, a store")})
+                                 for of in ("ovid, a list", "ovid, a store", "ovid, replicas = 3")})
         self.assertEqual([row["figure"] for row in rows][-5:],
                          ["leader killed", "leader stopped", *3 * ["transaction, time"]])
+
+    @unittest.skipUnless(LONG, "the benchmarks of service files are tested in suite long")
+    def test_the_store_of_a_service_file_is_compared_in_pairs(self) -> None:
+        expected = {"failover": "no answer for", "absent": "peak in third 3", "resp": "ovid",
+                    "size": "2000 keys / 200 keys", "curve": "ovid, CURVE / ovid",
+                    "changes": "during / before", "shards": "shards = 4 / shards = 1"}
+        if shutil.which("redis-server"):
+            expected["pipeline"] = "ovid / redis-server"
+        for figure, of in expected.items():
+            with self.subTest(figure), tempfile.TemporaryDirectory() as folder:
+                rows = self.rows(figure, "--seconds", "2" if figure == "failover" else "1",
+                                 "--keys", "1000", "--data", folder)
+                self.assertIn(of, [row["of"] for row in rows])
+                self.assertEqual([row for row in rows if row["of"] == "failed" and row["max"]], [])
+                self.assertEqual(os.listdir(folder), [])
 
     def test_broadcasts_are_measured_in_turn_and_compared(self) -> None:
         rows = self.rows("one", "all", "--against", OVID, path=self.nats_server())

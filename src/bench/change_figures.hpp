@@ -1,0 +1,13 @@
+#pragma once
+// The store of a service file while its replicas fail or its shape changes (docs/benchmark.md).
+
+#include "bench/measure.hpp"
+
+namespace ovid::bench {
+
+void measure_failover(const Choice& choice, Table& table);
+void measure_absent(const Choice& choice, Table& table);
+void measure_changes(const Choice& choice, Table& table);
+void measure_shards(const Choice& choice, Table& table);
+
+}  // namespace ovid::bench

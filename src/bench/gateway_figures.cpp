@@ -1,0 +1,173 @@
+#include "bench/gateway_figures.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include <fmt/format.h>
+#include <sys/resource.h>
+
+#include "bench/etcd_group.hpp"
+#include "bench/loopback.hpp"
+#include "bench/resp_clients.hpp"
+#include "bench/service_grid.hpp"
+
+namespace ovid::bench {
+namespace {
+
+constexpr int kManyConnections = 256;
+constexpr std::int64_t kReadKeys = 256;
+constexpr const char* kRedis = "redis-server";
+
+/// Unreplicated, and syncs before each reply.
+struct RedisServer {
+  Folder folder;
+  int port = free_ports(1);
+  Child process;
+
+  explicit RedisServer(const Choice& choice)
+      : folder(choice.folder),
+        process(Child::run({app::program_in_path(kRedis), "--bind", "127.0.0.1", "--port",
+                            std::to_string(port), "--dir", folder.path(), "--save", "",
+                            "--appendonly", "yes", "--appendfsync", "always"},
+                           choice.sessions)) {
+    connect_to(port, process);
+  }
+};
+
+bool has_redis(Table& table) {
+  if (!app::program_in_path(kRedis).empty() && !app::program_in_path("redis-benchmark").empty())
+    return true;
+  table.skip(kRedis, "it or redis-benchmark is not in PATH (Debian package redis-server)");
+  return false;
+}
+
+Commits commits_at_leader(const Choice& choice, const CommitPlan& plan, bool curve) {
+  const ServiceGrid grid(choice, {.curve = curve});
+  const int port = grid.gateway_port(grid.leader());
+  if (plan.reads) RespClients::fill(port, plan.keys);
+  return RespClients(port, plan).run();
+}
+
+void compare_with_etcd(const Choice& choice, CommitPlan plan, bool curve, Table& table) {
+  plan.length = choice.seconds;
+  plan.multiplexed = false;
+  const std::string figure = fmt::format("{}{}, {} conn.", curve ? "curve: " : "",
+                                         plan.reads ? "GET" : "SET", plan.clients);
+  const std::string no_etcd = why_no_etcd(choice.etcd);
+  CommitRows plain(figure, "ovid", "request");
+  CommitRows encrypted(figure, "ovid, CURVE", "request");
+  CommitRows etcd(figure, kEtcd, "request");
+  for (int round = 0; round < choice.rounds; ++round) {
+    plain.add(commits_at_leader(choice, plan, false));
+    if (curve) encrypted.add(commits_at_leader(choice, plan, true));
+    if (no_etcd.empty())
+      etcd.add(commits_of_etcd(choice.etcd, Folder(choice.folder).path(), plan, choice.sessions));
+  }
+  plain.show(table);
+  if (curve) {
+    encrypted.show(table);
+    table.add_ratio(encrypted.rate, plain.rate);
+  }
+  if (!no_etcd.empty()) return table.skip(kEtcd, no_etcd);
+  etcd.show(table);
+  table.add_ratio((curve ? encrypted : plain).rate, etcd.rate);
+}
+
+double reaped_children_us() {
+  rusage used{};
+  getrusage(RUSAGE_CHILDREN, &used);
+  return static_cast<double>((used.ru_utime.tv_sec + used.ru_stime.tv_sec) * 1'000'000 +
+                             used.ru_utime.tv_usec + used.ru_stime.tv_usec);
+}
+
+/// redis-benchmark exits with an error at the first error reply.
+Commits redis_benchmark(int port, std::int64_t requests) {
+  const double before_us = reaped_children_us();
+  const std::string csv =
+      output_of({app::program_in_path("redis-benchmark"), "-h", "127.0.0.1", "-p",
+                 std::to_string(port), "-t", "set", "-c", "50", "-P", "16", "-d", "100", "-r",
+                 "200000", "-n", std::to_string(requests), "--csv"});
+  // "SET","<per second>", then the mean, minimum, p50, p95, p99 and maximum in milliseconds
+  const auto column = [&](int number) {
+    std::size_t at = csv.find("\"SET\"");
+    for (; number > 0 && at != std::string::npos; --number) at = csv.find(",\"", at + 1);
+    if (at == std::string::npos) throw BenchError("unexpected output of redis-benchmark: " + csv);
+    return std::stod(csv.substr(at + 2));
+  };
+  return {column(1), 1e3 * column(4), 1e3 * column(6),
+          (reaped_children_us() - before_us) / static_cast<double>(requests)};
+}
+
+Row largest_replica(const std::string& figure, const ServiceGrid& grid) {
+  const auto bytes = [&](int box) { return grid.process(box).resident_bytes(); };
+  return commit_row(figure, "ovid", "MiB", {mebibytes(std::max({bytes(0), bytes(1), bytes(2)}))});
+}
+
+}  // namespace
+
+void measure_resp(const Choice& choice, Table& table) {
+  for (const int clients : {1, kManyConnections})
+    compare_with_etcd(choice, {.clients = clients}, false, table);
+  compare_with_etcd(choice, {.clients = kManyConnections, .keys = kReadKeys, .reads = true}, false,
+                    table);
+}
+
+void measure_curve(const Choice& choice, Table& table) {
+  for (const int clients : {1, kManyConnections})
+    compare_with_etcd(choice, {.clients = clients}, true, table);
+}
+
+void measure_pipeline(const Choice& choice, Table& table) {
+  if (!has_redis(table)) return;
+  const std::int64_t requests = 200'000 * choice.seconds.count();
+  CommitRows ovid("SET, pipelined", "ovid", "request");
+  CommitRows redis("SET, pipelined", kRedis, "request");
+  for (int round = 0; round < choice.rounds; ++round) {
+    redis.add(redis_benchmark(RedisServer(choice).port, requests));
+    const ServiceGrid grid(choice, {});
+    ovid.add(redis_benchmark(grid.gateway_port(grid.leader()), requests));
+  }
+  ovid.show(table);
+  redis.show(table);
+  table.add_ratio(ovid.rate, redis.rate);
+}
+
+void measure_size(const Choice& choice, Table& table) {
+  const std::int64_t many = 2 * choice.keys;
+  const std::int64_t few = many / 10;
+  const ServiceGrid small(choice, {});
+  const ServiceGrid large(choice, {});
+  const int small_port = small.gateway_port(small.leader());
+  const int large_port = large.gateway_port(large.leader());
+  RespClients::fill(small_port, few);
+  RespClients::fill(large_port, many);
+  const Row filled = largest_replica("memory, filled", large);
+  RespClients small_clients(small_port, {kManyConnections, choice.seconds, few});
+  RespClients large_clients(large_port, {kManyConnections, choice.seconds, many});
+  CommitRows with_few("SET, by size", fmt::format("{} keys", few), "request");
+  CommitRows with_many("SET, by size", fmt::format("{} keys", many), "request");
+  for (int round = 0; round < choice.rounds; ++round) {
+    with_few.add(small_clients.run());
+    with_many.add(large_clients.run());
+  }
+  with_few.show(table);
+  with_many.show(table);
+  table.add_ratio(with_many.rate, with_few.rate);
+  // A replica takes a snapshot when its log outgrows its state, so this spans at least one.
+  const Commits rewrite = RespClients::fill(large_port, many, 2);
+  table.add(commit_row("across a snapshot", "no answer for", "ms", {rewrite.gap_ms}));
+  const Row rewritten = largest_replica("memory, overwritten", large);
+  table.add(filled);
+  table.add(rewritten);
+  if (!has_redis(table)) return;
+  const RedisServer server(choice);
+  RespClients::fill(server.port, many);
+  const Row redis =
+      commit_row(filled.figure, kRedis, "MiB", {mebibytes(server.process.resident_bytes())});
+  table.add(redis);
+  table.add_ratio(filled, redis);
+  table.add_ratio(rewritten, redis);
+}
+
+}  // namespace ovid::bench

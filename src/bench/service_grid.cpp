@@ -1,0 +1,100 @@
+#include "bench/service_grid.hpp"
+
+#include <filesystem>
+#include <system_error>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "app/os/files.hpp"
+#include "bench/boxes.hpp"
+#include "bench/loopback.hpp"
+
+namespace ovid::bench {
+namespace {
+
+std::string box_letter(int box) {
+  return {static_cast<char>('a' + box)};
+}
+
+}  // namespace
+
+ServiceGrid::ServiceGrid(const Choice& choice, const StoreShape& shape)
+    : choice_(choice), folder_(choice.folder), port_(free_ports(2 * kShapeBoxesMax)) {
+  configure(shape);
+  leader();
+  for (const auto& [box, child] : boxes_) connect_to(gateway_port(box), child);
+}
+
+void ServiceGrid::configure(const StoreShape& shape) {
+  app::write_file(file(), text_for(shape));
+  if (shape.curve) output_of({choice_.program, "keys", file()});
+  for (int box = 0; box < shape.boxes; ++box)
+    if (!boxes_.contains(box)) boxes_.emplace(box, start(box, shape));
+}
+
+std::string ServiceGrid::text_for(const StoreShape& shape) const {
+  std::string boxes, listeners, hosts;
+  for (int box = 0; box < shape.boxes; ++box) {
+    boxes += fmt::format("{} = '{}'\n", box_letter(box), box_at(port_ + box));
+    listeners += fmt::format("listen.{} = '{}'\n", box_letter(box), box_at(gateway_port(box)));
+    if (box + 1 < shape.boxes) hosts += fmt::format("'{}',", box_letter(box));
+  }
+  std::string text = fmt::format(
+      "name = 'store'\n[boxes]\n{}"
+      "[gateways.redis]\nprotocol = 'resp'\nto = 'kv'\n{}"
+      "[agents.kv]\ntype = 'kvs'\nreplicas = {}\nshards = {}\n",
+      boxes, listeners, shape.replicas, shape.shards);
+  if (shape.client)
+    text += fmt::format(
+        "boxes = [{}]\nroutes.1 = 'clients:1'\n"
+        "[agents.clients]\ntype = 'clients'\nbox = '{}'\nroutes.1 = 'kv:1'\n",
+        hosts, box_letter(shape.boxes - 1));
+  return text;
+}
+
+Child ServiceGrid::start(int box, const StoreShape& shape) const {
+  if (!shape.client)
+    return Child::run({choice_.program, "run", file(), box_letter(box), "--data", folder_.path()},
+                      choice_.sessions);
+  return Child::run(
+      [&](const Channel& parent) {
+        run_box(file(), box_letter(box), folder_.path(),
+                {app::kind_of_ovid("kvs"), shape.client(parent)});
+      },
+      choice_.sessions);
+}
+
+int ServiceGrid::leader() const {
+  try {
+    const auto status = nlohmann::json::parse(
+        output_of({choice_.program, "status", file(), "--json", "--wait", "30"}));
+    for (const auto& group : status.at("groups"))
+      if (group.at("agent") == "kv" && group.at("leader").is_string())
+        return group.at("leader").get<std::string>().at(0) - 'a';
+  } catch (const BenchError&) {
+    for (const auto& [box, child] : boxes_)
+      if (const auto how = child.ended()) throw BenchError("a box exited: " + *how);
+    throw;
+  }
+  throw BenchError("the store has no leader");
+}
+
+Seconds ServiceGrid::processor_time() const {
+  Seconds total{};
+  for (const auto& [box, child] : boxes_) total += child.processor_time();
+  return total;
+}
+
+std::uint64_t ServiceGrid::disk_bytes(int box) const {
+  std::uint64_t total = 0;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(
+           folder_.path() + "/store/" + box_letter(box))) {
+    std::error_code removed;
+    const auto size = entry.file_size(removed);
+    if (!removed) total += size;
+  }
+  return total;
+}
+
+}  // namespace ovid::bench
