@@ -56,6 +56,10 @@ class EmulatedNetwork:
     def address(machine: int) -> str:
         return f"10.84.0.{machine + 1}"
 
+    def addresses(self, machine: int) -> List[str]:
+        """Packets for these addresses are delivered to the machine."""
+        return [self.address(machine)]
+
     def _set_up(self, number: int) -> None:
         machine = self.machines[number]
         with machine.entered():
@@ -81,7 +85,8 @@ class EmulatedNetwork:
         self.end_emulator()
         self._emulator = subprocess.Popen(
             [EMULATOR, *path.options(), f"--seed={seed}",
-             *(f"{self.address(number)}={device}" for number, device in enumerate(self._devices))],
+             *(f"{address}={device}" for number, device in enumerate(self._devices)
+               for address in self.addresses(number))],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, pass_fds=self._devices)
         try:
             # It stands for hardware, which does not wait until programs leave it a processor.

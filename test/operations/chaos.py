@@ -1,33 +1,57 @@
 """Runs the replicated store as real processes under random faults, and checks with
 `ovid linearizable` what its clients observed. $OVID names the program (default: build/ovid).
 
-Partitions need root; without it they are left out. The seed fixes the sequence of faults, but
-not their timing relative to the requests."""
+modes:
+  json     a JSON configuration and its terminals: kills, pauses and partitions
+  calls    a service file and `ovid call`: also wiped disks
+  redis    the same with Redis clients, which also increment counters
+  hosts    redis on five named hosts with keys and 50 ms of delay in each direction: also
+           changing addresses and hanging name servers
+  rolling  three such hosts restart in turn; no request may fail at the other two
+  changes  redis while `ovid apply` changes boxes, replicas and shards, and is itself killed
+
+Partitions need root; without it they are left out. Hosts need root and $EMULATOR (default:
+build/test/faults/emulator). The seed fixes the sequence of faults, but not their timing relative
+to the requests."""
 import argparse
+import collections
+import concurrent.futures
 import contextlib
 import json
 import random
 import shutil
 import sys
+import threading
 import time
 
 import configurations
-from cluster import ROOT, Cluster, isolate
-from nemesis import Nemesis
-from workload import Workload
+from clients import CallClient, RedisClient, TerminalClient
+from cluster import OPERATOR, ROOT, Cluster, isolate
+from hosts import Hosts, require_hosts
+from nemesis import ChangeNemesis, HostNemesis, Nemesis, RollingRestart, ServiceNemesis
+from service import Service
+from workload import Workload, check_counter
+
+RATES = {"json": 100, "calls": 10, "redis": 50, "hosts": 50, "rolling": 50, "changes": 50}
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("mode", nargs="?", choices=RATES, default="json")
     parser.add_argument("--seconds", type=float, default=30, help="duration of the faults")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--rate", type=float, default=100, help="maximum requests per second")
-    parser.add_argument("--clients", type=int, default=3)
-    parser.add_argument("--replicas", type=int, default=3)
+    parser.add_argument("--rate", type=float, help="maximum requests per second")
+    parser.add_argument("--clients", type=int, help="default: 3, or 10 Redis clients")
+    parser.add_argument("--replicas", type=int, default=3, choices=range(1, 10), metavar="N")
     parser.add_argument("--keep", metavar="DIR", help="copy history, logs and stores to DIR")
     options = parser.parse_args()
-    if min(options.seconds, options.rate, options.clients, options.replicas) <= 0:
-        parser.error("--seconds, --rate, --clients and --replicas must be positive")
+    if options.rate is None:
+        options.rate = RATES[options.mode]
+    if options.clients is None:
+        options.clients = 3 if options.mode in ("json", "calls") else 10
+    if min(options.seconds, options.rate, options.clients) <= 0:
+        parser.error("--seconds, --rate and --clients must be positive")
     return options
 
 
@@ -35,7 +59,6 @@ def network(count, stack):
     """The addresses of `count` boxes, and the cables between them if those can be made."""
     sys.path.append(str(ROOT / "test" / "faults"))
     import namespaces
-    isolate()  # first: a process with threads cannot enter a user namespace
     if reason := namespaces.impossible():
         print(f"skipping partitions: {reason}")
         return configurations.loopback(count), None
@@ -43,24 +66,122 @@ def network(count, stack):
     return [f"{cables.address(index)}:5000" for index in range(count)], cables
 
 
-def require_running(cluster):
-    for box, process in cluster.processes.items():
-        assert process.poll() is None, f"{box} exited by itself with status {process.returncode}"
+def manage(cluster, options, stack):
+    stack.enter_context(cluster)
+    if options.keep:
+        stack.callback(shutil.copytree, cluster.directory, options.keep, dirs_exist_ok=True,
+                       ignore=shutil.ignore_patterns("*.feed"))
+    stack.callback(lambda: cluster.kill(*cluster.processes))
+    return cluster
 
 
-def run(cluster, nemesis, workload, seconds):
-    """Boxes start as they restart: late and in any order."""
+def inject_faults(nemesis, seconds, meanwhile):
     next_fault = time.monotonic()
     end = next_fault + seconds
     while time.monotonic() < end:
-        require_running(cluster)
+        nemesis.require_running()
         if time.monotonic() >= next_fault:
             nemesis.step()
-            next_fault = time.monotonic() + nemesis.random.uniform(0.1, 1.5)
-        workload.step()
+            next_fault = time.monotonic() + nemesis.interval()
+        meanwhile()
     nemesis.heal()
-    workload.finish()
-    require_running(cluster)
+
+
+def run_json(options, stack):
+    """Boxes start as they restart: late and in any order."""
+    boxes, cables = network(options.clients + options.replicas, stack)
+    clients, replicas = boxes[:options.clients], boxes[options.clients:]
+    cluster = manage(Cluster(configurations.replicated_store(clients, replicas),
+                             cables and dict(zip(boxes, cables.machines))), options, stack)
+    workload = Workload([TerminalClient(cluster, box) for box in clients],
+                        random.Random(f"load {options.seed}"), options.rate)
+    nemesis = Nemesis(cluster, boxes, cables, random.Random(options.seed), workload.abandon)
+    inject_faults(nemesis, options.seconds, workload.step)
+    workload.finish(clients)
+    return nemesis, workload
+
+
+def on_cables(boxes, options, stack):
+    """A store without keys. Returns its nemesis, and a function that makes a client of a box."""
+    def settings_of(some, **agent):
+        return {**configurations.store_service(some, **agent), "security": "none",
+                "boxes": {box: addresses[boxes.index(box)] for box in some}}
+
+    def client(box):
+        return CallClient(cluster, box) if options.mode == "calls" else \
+            RedisClient(cluster, box, gateways[box])
+
+    addresses, cables = network(len(boxes) + 1, stack)
+    cluster = manage(Service(settings_of(boxes, replicas=options.replicas),
+                             cables and dict(zip([*boxes, OPERATOR], cables.machines))),
+                     options, stack)
+    gateways = {box: cluster.gateway(box) for box in boxes}
+    arguments = cluster, boxes, cables, random.Random(options.seed)
+    if options.mode == "changes":
+        return ChangeNemesis(*arguments, settings_of), client
+    return ServiceNemesis(*arguments), client
+
+
+def on_hosts(boxes, options, stack):
+    """The same with names, keys and a password."""
+    require_hosts()
+    hosts = stack.enter_context(contextlib.closing(
+        Hosts([f"{box}.test" for box in (*boxes, OPERATOR)], delay_ms=50, addresses_per_host=3)))
+    settings = configurations.store_service(boxes, replicas=options.replicas)
+    settings["boxes"] = {box: {"address": f"{box}.test:5101", "bind": "0.0.0.0"} for box in boxes}
+    settings["gateways"]["redis"]["listen"] = {box: "0.0.0.0:6379" for box in boxes}
+    cluster = manage(Service(settings, dict(zip([*boxes, OPERATOR], hosts.machines))),
+                     options, stack)
+    cluster.check("keys", cluster.file)
+    password = (cluster.directory / "store.keys" / "redis.password").read_text().strip()
+    kind = HostNemesis if options.mode == "hosts" else RollingRestart
+    return (kind(cluster, boxes, hosts, random.Random(options.seed)),
+            lambda box: RedisClient(cluster, box, ("127.0.0.1", 6379), password))
+
+
+def run_service(options, stack):
+    def serve_clients():
+        while not stopping.is_set():
+            workload.step()
+
+    def watch_clients():
+        if concurrent.futures.wait([load], 0.02).done:
+            load.result()
+
+    count = max(options.replicas, 5 if options.mode in ("hosts", "changes") else 3)
+    boxes = [chr(ord("a") + index) for index in range(count)]
+    set_up = on_hosts if options.mode in ("hosts", "rolling") else on_cables
+    nemesis, client = set_up(boxes, options, stack)
+    workload = Workload([client(boxes[index % count]) for index in range(options.clients)],
+                        random.Random(f"load {options.seed}"), options.rate)
+    nemesis.cluster.start_all()
+    while not any(each["operation"] == "put" and "return" in each for each in workload.history):
+        assert len(workload.failures) < 100, f"no write succeeds: {workload.failures[-1]}"
+        workload.step()
+    stopping = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        load = thread.submit(serve_clients)
+        try:
+            inject_faults(nemesis, options.seconds, watch_clients)
+            nemesis.settle()
+        finally:
+            stopping.set()
+        load.result()
+    workload.finish(nemesis.cluster.settings()["boxes"], share_keys=True)
+    if options.mode == "rolling":
+        failures = [each for each in workload.failures if not nemesis.explains(each)]
+        assert not failures, f"requests failed at boxes that were up: {failures}"
+    return nemesis, workload
+
+
+def check_counters(counters):
+    for operations in counters.values():
+        check_counter(operations)
+    outcomes = collections.Counter("return" in each for operations in counters.values()
+                                   for each in operations if each["operation"] == "incr")
+    total = sum(operations[-1]["value"] for operations in counters.values())
+    print(f"counters: {len(counters)} within bounds, with a sum of {total} after {outcomes[True]} "
+          f"acknowledged and {outcomes[False]} unknown increments")
 
 
 def check(cluster, history):
@@ -78,21 +199,16 @@ def check(cluster, history):
 
 def main():
     options = parse_options()
-    print(f"seed {options.seed}, {options.seconds:g} s", flush=True)
+    print(f"{options.mode}, seed {options.seed}, {options.seconds:g} s", flush=True)
+    isolate()  # first: a process with threads cannot enter a user namespace
     with contextlib.ExitStack() as stack:
-        boxes, cables = network(options.clients + options.replicas, stack)
-        clients, replicas = boxes[:options.clients], boxes[options.clients:]
-        cluster = stack.enter_context(Cluster(configurations.replicated_store(clients, replicas),
-                                              cables and dict(zip(boxes, cables.machines))))
-        if options.keep:
-            stack.callback(shutil.copytree, cluster.directory, options.keep, dirs_exist_ok=True,
-                           ignore=shutil.ignore_patterns("*.feed"))
-        stack.callback(lambda: cluster.kill(*cluster.processes))
-        workload = Workload(cluster, clients, random.Random(f"load {options.seed}"), options.rate)
-        nemesis = Nemesis(cluster, boxes, cables, random.Random(options.seed), workload.abandon)
-        run(cluster, nemesis, workload, options.seconds)
+        nemesis, workload = (run_json if options.mode == "json" else run_service)(options, stack)
+        nemesis.require_running()
         print("faults:", ", ".join(f"{n} {name}" for name, n in sorted(nemesis.counts.items())))
-        check(cluster, workload.history)
+        print(f"failed requests: {len(workload.failures)}")
+        check(nemesis.cluster, workload.history)
+        if workload.counters:
+            check_counters(workload.counters)
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 OVID = os.path.abspath(os.environ.get("OVID", ROOT / "build" / "ovid"))
 TIMEOUT = 60  # seconds; only a failing test waits this long
 CONFIGURATION = "grid.json"
+OPERATOR = "operator"  # the machine of every process that has none of its own
 
 
 def isolate():
@@ -88,21 +89,33 @@ class Cluster(contextlib.ExitStack):
     def configure(self, agents, file=CONFIGURATION):
         (self.directory / file).write_text(json.dumps(agents, indent=1))
 
+    def machine(self, name):
+        return self.machines.get(name, self.machines.get(OPERATOR))
+
     def on_machine(self, name):
-        return self.machines[name].entered() if name in self.machines else contextlib.nullcontext()
+        return self.machine(name).entered() if self.machine(name) else contextlib.nullcontext()
+
+    def command(self, name, arguments):
+        return [*getattr(self.machine(name), "prefix", ()), OVID, *arguments]
 
     def run(self, *arguments, stdin=""):
         """Runs an `ovid` command to completion."""
-        return subprocess.run([OVID, *arguments], input=stdin, capture_output=True, text=True,
-                              cwd=self.directory, env=self.environment, timeout=2 * TIMEOUT)
+        with self.on_machine(OPERATOR):
+            return subprocess.run(self.command(OPERATOR, arguments), input=stdin, text=True,
+                                  capture_output=True, cwd=self.directory, env=self.environment,
+                                  timeout=2 * TIMEOUT)
+
+    def popen(self, name, *arguments, **options):
+        with self.on_machine(name):
+            return subprocess.Popen(self.command(name, arguments), stdin=subprocess.PIPE,
+                                    stdout=subprocess.PIPE, cwd=self.directory,
+                                    env=self.environment, **options)
 
     def spawn(self, name, *arguments):
         """Starts an `ovid` command and returns its terminal."""
         assert name not in self.processes
-        with self.on_machine(name), open(self.directory / f"{name}.stderr", "ab") as log:
-            process = subprocess.Popen([OVID, *arguments], stdin=subprocess.PIPE, stderr=log,
-                                       stdout=subprocess.PIPE, cwd=self.directory,
-                                       env=self.environment)
+        with open(self.directory / f"{name}.stderr", "ab") as log:
+            process = self.popen(name, *arguments, stderr=log)
         self.processes[name] = process
         self.terminals[name] = Lines(process.stdin, process.stdout)
         return self.terminals[name]

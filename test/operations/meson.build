@@ -8,3 +8,12 @@ foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_te
 endforeach
 test('operations simulation long', python, args: ['-B', files('simulation_test.py')],
   env: {'OVID': ovid.full_path(), 'OVID_LONG': '1'}, depends: ovid, suite: 'long', timeout: 1800)
+
+test('operations workload', python, args: ['-B', files('workload_test.py')], suite: 'system')
+foreach mode : ['calls', 'redis', 'hosts', 'rolling', 'changes']
+  foreach suite, seconds : {'faults': '8', 'long': '120'}
+    test('chaos @0@ @1@ s'.format(mode, seconds), python,
+      args: ['-B', files('chaos.py'), mode, '--seconds', seconds],
+      env: faults_env, depends: [ovid, emulator], suite: suite, timeout: 600)
+  endforeach
+endforeach

@@ -47,15 +47,15 @@ class Service(Cluster):
         self.start(*(box for box in self.settings()["boxes"] if box not in self.processes))
         self.wait_healthy()
 
-    def healthy(self):
-        return self.run("status", self.file).returncode == 0
+    def healthy(self, *options):
+        return self.run("status", self.file, *options).returncode == 0
 
     def wait_healthy(self):
         def ready():
             for box in self.settings()["boxes"]:
                 assert box not in self.processes or self.processes[box].poll() is None, \
                     f"box {box} has exited"
-            return self.healthy()
+            return self.healthy("--wait", "5")
 
         try:
             wait_until(ready, "ovid status to succeed")
