@@ -27,7 +27,7 @@ def require_hosts():
 
 def with_mounts(mounts):
     """The prefix of a command that sees each source at its target, in a private mount namespace."""
-    script = ('while [ "$1" != -- ]; do mount -n --bind "$1" "$2" || exit; shift 2; done; '
+    script = ('while [ "$1" != -- ]; do mount -n --rbind "$1" "$2" || exit; shift 2; done; '
               'shift; exec "$@"')
     paths = [str(path) for target, source in mounts.items() for path in (source, target)]
     return ["unshare", "--mount", "sh", "-c", script, "sh", *paths, "--"]
