@@ -13,6 +13,9 @@
 
 namespace ovid::cluster {
 
+/// Names the present stores of the group's boxes, which must be up, as its first voters.
+void found_group(GroupPlan& plan, Version version, const Reports& reports);
+
 Layout begin_change(Layout layout, Change change, std::uint64_t token);
 
 /// Stops the running change. Replicas and slots that have moved stay where they are.

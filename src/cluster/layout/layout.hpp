@@ -95,18 +95,20 @@ struct GroupPlan {
   std::vector<BoxNumber> boxes{};
   std::set<BoxNumber> leaving{};  ///< keep their replicas until `boxes` have taken over
   SlotSet slots{};
-  Version gained = 0;  ///< when it last gained slots; requests routed earlier are redirected
+  /// When it last stopped serving some slots. Requests routed by an earlier layout are redirected.
+  Version resharded = 0;
   Version created = 0;
   Voters founders{};      ///< the first voters, with the ids of their boxes' stores
-  bool restored = false;  ///< it starts from a backup, never empty
+  bool restored = false;  ///< it starts from a backup, and does not serve yet
 
   static auto fields(auto& self) {
     return std::tie(self.agent, self.shard, self.logging, self.boxes, self.leaving, self.slots,
-                    self.gained, self.created, self.founders, self.restored);
+                    self.resharded, self.created, self.founders, self.restored);
   }
   bool operator==(const GroupPlan&) const = default;
 
   bool is_on(BoxNumber box) const;
+  std::set<BoxNumber> hosts() const;
 };
 using GroupPlans = std::map<GroupId, GroupPlan>;
 
@@ -127,10 +129,11 @@ struct Change {
   Spec target;
   GroupPlans goals{};  ///< the groups once it is complete
   std::set<std::string> added_boxes{};
+  std::set<GroupId> placing{};  ///< groups that are new or get other voters
   Stage stage = Stage::AdmitBoxes;
 
   static auto fields(auto& self) {
-    return std::tie(self.target, self.goals, self.added_boxes, self.stage);
+    return std::tie(self.target, self.goals, self.added_boxes, self.placing, self.stage);
   }
   bool operator==(const Change&) const = default;
 };
@@ -139,6 +142,7 @@ struct Change {
 struct Assignment {
   GroupId group = 0;
   agent::SlotRange slots{};
+  bool moving = false;  ///< some of them are not served now
 };
 
 struct Layout {

@@ -26,5 +26,7 @@ std::vector<std::string> describe(const Layout& layout, const Change& change);
 /// Why the change must not begin; empty if it may.
 std::vector<std::string> objections(const Layout& layout, const Change& change,
                                     const Reports& reports, bool delete_data);
+std::vector<std::string> objections_to_restore(const Layout& layout, const std::string& agent,
+                                               const std::vector<SlotSet>& shards);
 
 }  // namespace ovid::cluster

@@ -33,7 +33,7 @@ struct ReplicaStatus {
   std::uint64_t bytes = 0;       ///< of the agent's durable state
   std::uint64_t deliveries = 0;  ///< logged messages and calls; 0: the agent was never used
   std::uint64_t digest = 0;      ///< of the effects before `applied`
-  bool confirmed = false;        ///< a majority has the same digests
+  bool confirmed = false;        ///< digests differ, and a majority has this one
   std::string problem{};         ///< a failed start, or non-determinism
 
   static auto fields(auto& self) {
@@ -83,6 +83,15 @@ using Reports = std::map<BoxNumber, Report>;
 /// Null if the box is down or has no such replica.
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group);
 std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group);
+/// Changes whenever a message to or from the leader of a group may have been lost.
+struct Leadership {
+  BoxNumber box = 0;
+  std::uint64_t epoch = 0;
+  paxos::Ballot ballot{};
+  bool operator==(const Leadership&) const = default;
+};
+std::optional<Leadership> leadership_of(const Reports& reports, GroupId group);
+std::vector<BoxNumber> boxes_of(const Voters& voters);
 /// The replica that has applied the most; null if none with data is up.
 const ReplicaStatus* most_advanced(const Reports& reports, GroupId group);
 /// Whether so many voters are back without their data that only a restore can help.

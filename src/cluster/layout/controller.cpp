@@ -1,0 +1,297 @@
+#include "cluster/layout/controller.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "cluster/layout/planner.hpp"
+#include <fmt/format.h>
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kMoveSlotsMax = 2048;
+/// Above any version that a lost controller may have decided without telling a surviving box.
+constexpr Version kRebuiltVersionGap = 1000;
+
+/// The status of the group's leader, if its voters are final under this layout.
+const ReplicaStatus* settled_leader(const Layout& layout, const Reports& reports, GroupId group) {
+  const auto leader = leader_of(reports, group);
+  const ReplicaStatus* status = leader ? status_of(reports, *leader, group) : nullptr;
+  return status && status->settled && status->configured == layout.version ? status : nullptr;
+}
+
+std::string awaited_box(const Layout& layout, const Reports& reports) {
+  std::set<BoxNumber> needed;
+  for (const std::string& name : layout.change->added_boxes)
+    needed.insert(layout.spec.boxes.at(name));
+  for (const auto& [id, goal] : layout.change->goals)
+    if (!layout.groups.contains(id)) needed.merge(goal.hosts());
+  for (const BoxNumber box : needed)
+    if (!reports.contains(box)) return "waiting for box " + layout.box_name(box) + " to start";
+  for (const auto& [box, report] : reports)
+    if (report.version < layout.version)
+      return "waiting for box " + report.box + " to accept the file";
+  return {};
+}
+
+std::string awaited_replicas(const Layout& layout, const Reports& reports) {
+  for (const GroupId id : layout.change->placing) {
+    const std::vector<BoxNumber>& boxes = layout.groups.at(id).boxes;
+    const ReplicaStatus* leader = settled_leader(layout, reports, id);
+    if (leader && std::ranges::is_permutation(boxes, boxes_of(leader->voters))) continue;
+    std::string text = "moving the replicas of " + layout.group_name(id);
+    for (const BoxNumber box : boxes)
+      if (!reports.contains(box)) text += "; box " + layout.box_name(box) + " is down";
+    return text;
+  }
+  return {};
+}
+
+std::string awaited_slots(const Layout& layout, const Reports& reports) {
+  if (!layout.move) return {};
+  const ReplicaStatus* target = most_advanced(reports, layout.move->to);
+  if (target && target->imported == layout.move->id) return {};
+  std::size_t left = 0;
+  for (const auto& [id, goal] : layout.change->goals)
+    left += count_of(without(goal.slots, layout.groups.at(id).slots));
+  return fmt::format("moving slots from {} to {}; {} left", layout.group_name(layout.move->from),
+                     layout.group_name(layout.move->to), left);
+}
+
+/// Empty if the next step can be taken.
+std::string awaited(const Layout& layout, const Reports& reports) {
+  switch (layout.change->stage) {
+    case Stage::AdmitBoxes:
+      return awaited_box(layout, reports);
+    case Stage::MoveReplicas:
+      return awaited_replicas(layout, reports);
+    case Stage::MoveSlots:
+      return awaited_slots(layout, reports);
+    case Stage::Retire:
+      for (const auto& [box, report] : reports)
+        if (report.drained < layout.version)
+          return "waiting for the open calls of box " + report.box;
+      break;
+    case Stage::Abort:
+      for (const auto& [id, plan] : layout.groups)
+        if (plan.boxes.empty() && !settled_leader(layout, reports, id) &&
+            most_advanced(reports, id) && !is_lost(layout, reports, id))
+          return "aborting; waiting for a majority of " + layout.group_name(id);
+      break;
+  }
+  return {};
+}
+
+void start_placing(Layout& layout, const Reports& reports) {
+  const Change& change = *layout.change;
+  std::set<std::string> continued;  // agents that keep their data
+  for (const auto& [id, goal] : change.goals)
+    if (layout.groups.contains(id)) continued.insert(goal.agent);
+  std::erase_if(layout.groups, [&](const auto& group) {
+    return change.target.agents.contains(group.second.agent) &&
+           !continued.contains(group.second.agent);
+  });
+  for (const auto& [id, goal] : change.goals) {
+    const auto [at, is_new] = layout.groups.emplace(id, goal);
+    GroupPlan& plan = at->second;
+    if (is_new) {
+      found_group(plan, layout.version, reports);
+      if (continued.contains(goal.agent)) plan.slots.clear();
+    }
+    plan.leaving = plan.hosts();
+    plan.boxes = goal.boxes;
+    for (const BoxNumber box : plan.boxes) plan.leaving.erase(box);
+  }
+  for (const auto& [name, agent] : change.target.agents) layout.spec.agents[name] = agent;
+  layout.change->stage = Stage::MoveReplicas;
+}
+
+void finish_placing(Layout& layout) {
+  const std::set<GroupId>& placing = layout.change->placing;
+  std::set<std::string> restored;
+  for (const GroupId id : placing) {
+    GroupPlan& plan = layout.groups.at(id);
+    plan.leaving.clear();
+    if (!std::exchange(plan.restored, false)) continue;
+    plan.founders.clear();
+    restored.insert(plan.agent);
+  }
+  std::erase_if(layout.groups, [&](const auto& group) {
+    return restored.contains(group.second.agent) && !placing.contains(group.first);
+  });
+  layout.change->placing.clear();
+}
+
+/// Switches the owner of the slots that have been copied, and fences the next ones.
+void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) {
+  if (const auto done = std::exchange(layout.move, std::nullopt)) {
+    GroupPlan& from = layout.groups.at(done->from);
+    GroupPlan& to = layout.groups.at(done->to);
+    from.slots = without(from.slots, {done->slots});
+    to.slots = with(to.slots, done->slots);
+  }
+  for (const auto& [id, goal] : layout.change->goals) {
+    const SlotSet missing = without(goal.slots, layout.groups.at(id).slots);
+    if (missing.empty()) continue;
+    Assignment next = layout.owner(goal.agent, missing.front());
+    GroupPlan& source = layout.groups.at(next.group);
+    const ReplicaStatus* status = most_advanced(reports, next.group);
+    const std::size_t fitting =
+        status ? move_bytes * count_of(source.slots) / (status->bytes + 1) : 1;
+    next.slots.end = static_cast<std::uint16_t>(std::min<std::size_t>(
+        next.slots.end, next.slots.first + std::clamp<std::size_t>(fitting, 1, kMoveSlotsMax)));
+    source.resharded = layout.version;
+    layout.move = {layout.version, next.group, id, next.slots};
+    break;
+  }
+  layout.change->stage = layout.move ? Stage::MoveSlots : Stage::Retire;
+}
+
+void complete_change(Layout& layout) {
+  std::erase_if(layout.groups,
+                [&](const auto& group) { return !layout.change->goals.contains(group.first); });
+  layout.spec = layout.change->target;
+  layout.earlier_files.clear();
+  layout.change.reset();
+}
+
+/// Makes the layout describe what the aborted change has left.
+void complete_abort(Layout& layout, const Layout& before, const Reports& reports) {
+  std::set<std::string> unused = layout.change->added_boxes;
+  for (auto& [name, agent] : layout.spec.agents) agent.shards = 0;
+  for (auto& [id, plan] : layout.groups) {
+    if (const ReplicaStatus* leader = settled_leader(before, reports, id);
+        leader && plan.boxes.empty()) {
+      plan.boxes = boxes_of(leader->voters);
+      plan.leaving.clear();
+    }
+    for (const BoxNumber box : plan.hosts()) unused.erase(layout.box_name(box));
+    if (plan.agent == kController) continue;
+    AgentSpec& agent = layout.spec.agents.at(plan.agent);
+    ++agent.shards;
+    agent.replicas = static_cast<std::uint16_t>(plan.hosts().size());
+    for (const BoxNumber box : plan.hosts())
+      if (std::ranges::count(agent.boxes, layout.box_name(box)) == 0)
+        agent.boxes.push_back(layout.box_name(box));
+  }
+  for (const std::string& box : unused) {
+    layout.spec.boxes.erase(box);
+    for (auto& [name, agent] : layout.spec.agents) std::erase(agent.boxes, box);
+  }
+  layout.change.reset();
+}
+
+}  // namespace
+
+void found_group(GroupPlan& plan, Version version, const Reports& reports) {
+  plan.created = version;
+  for (const BoxNumber box : plan.boxes) plan.founders[box] = reports.at(box).stamp.store;
+}
+
+Layout begin_change(Layout layout, Change change, std::uint64_t token) {
+  ++layout.version;
+  ++layout.revision;
+  layout.token = token;
+  layout.aborted = false;
+  layout.spec.boxes.insert(change.target.boxes.begin(), change.target.boxes.end());
+  layout.earlier_files.push_back(std::exchange(layout.spec.file, change.target.file));
+  layout.last_group = std::max(layout.last_group, change.goals.rbegin()->first);
+  layout.change = std::move(change);
+  return layout;
+}
+
+Layout abort_change(Layout layout) {
+  ++layout.version;
+  layout.aborted = true;
+  layout.move.reset();
+  std::erase_if(layout.groups, [](const auto& group) {
+    return group.second.restored || group.second.slots.empty();
+  });
+  if (std::exchange(layout.change->stage, Stage::Abort) == Stage::AdmitBoxes) {
+    layout.spec.file = layout.earlier_files.back();
+    layout.earlier_files.pop_back();
+    return layout;
+  }
+  for (auto& [id, plan] : layout.groups) {
+    if (!layout.change->placing.contains(id) || plan.logging == Logging::None) continue;
+    plan.leaving = plan.hosts();
+    plan.boxes.clear();
+  }
+  return layout;
+}
+
+Layout begin_restore(Layout layout, const std::string& agent, const std::vector<SlotSet>& shards,
+                     const Voters& founder, std::uint64_t token) {
+  GroupPlans restored;
+  std::uint16_t shard = 0;
+  for (const SlotSet& slots : shards)
+    restored[++layout.last_group] = {.agent = agent,
+                                     .shard = ++shard,
+                                     .logging = layout.spec.agents.at(agent).logging,
+                                     .leaving = {founder.begin()->first},
+                                     .slots = slots,
+                                     .created = layout.version + 1,
+                                     .founders = founder,
+                                     .restored = true};
+  Layout replaced = layout;
+  std::erase_if(replaced.groups, [&](const auto& group) { return group.second.agent == agent; });
+  replaced.groups.insert(restored.begin(), restored.end());
+  Change change = plan_change(replaced, layout.spec);
+  for (auto& [id, plan] : restored) {
+    // A shard that is to be merged is replicated too, because it serves until then.
+    plan.boxes = change.goals.at(change.goals.contains(id) ? id : restored.begin()->first).boxes;
+    change.placing.insert(id);
+  }
+  layout.groups.merge(restored);
+  return begin_change(std::move(layout), std::move(change), token);
+}
+
+Layout replace_controller(Layout layout, const Reports& reports) {
+  const GroupId lost = layout.controller();
+  const std::set<BoxNumber> hosts = layout.groups.at(lost).hosts();
+  layout.groups.erase(lost);
+  layout.version += kRebuiltVersionGap;
+  GroupPlan& plan = layout.groups[++layout.last_group];
+  plan = {.agent = kController, .boxes = {hosts.begin(), hosts.end()}, .slots = SlotSet(1)};
+  found_group(plan, layout.version, reports);
+  return layout.change ? abort_change(std::move(layout)) : layout;
+}
+
+std::optional<Layout> advance(const Layout& layout, const Reports& reports,
+                              std::size_t move_bytes) {
+  if (!layout.change) return std::nullopt;
+  for (const auto& [id, plan] : layout.groups)
+    if (plan.restored && is_lost(layout, reports, id)) return abort_change(layout);
+  if (!awaited(layout, reports).empty()) return std::nullopt;
+  Layout next = layout;
+  ++next.version;
+  switch (layout.change->stage) {
+    case Stage::AdmitBoxes:
+      start_placing(next, reports);
+      break;
+    case Stage::MoveReplicas:
+      finish_placing(next);
+      [[fallthrough]];
+    case Stage::MoveSlots:
+      move_slots(next, reports, move_bytes);
+      break;
+    case Stage::Retire:
+      complete_change(next);
+      break;
+    case Stage::Abort:
+      complete_abort(next, layout, reports);
+      break;
+  }
+  return next;
+}
+
+std::string progress_of(const Layout& layout, const Reports& reports) {
+  if (!layout.change) return {};
+  const std::string text = awaited(layout, reports);
+  if (!text.empty()) return text;
+  return leader_of(reports, layout.controller()) ? "committing the next step"
+                                                 : "waiting for a majority of the controller";
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,71 @@
+#include "cluster/layout/layout.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ovid::cluster {
+
+SlotSet without(SlotSet slots, const SlotSet& removed) {
+  for (const agent::SlotRange cut : removed)
+    for (const agent::SlotRange each : std::exchange(slots, {})) {
+      if (each.first < cut.first) slots.push_back({each.first, std::min(each.end, cut.first)});
+      if (each.end > cut.end) slots.push_back({std::max(each.first, cut.end), each.end});
+    }
+  return slots;
+}
+
+SlotSet with(SlotSet slots, agent::SlotRange added) {
+  return without(SlotSet(1), without(without(SlotSet(1), slots), {added}));
+}
+
+bool covers(const SlotSet& slots, agent::SlotRange range) {
+  return without({range}, slots).empty();
+}
+
+std::size_t count_of(const SlotSet& slots) {
+  std::size_t count = 0;
+  for (const agent::SlotRange each : slots) count += std::size_t{each.end} - each.first;
+  return count;
+}
+
+bool GroupPlan::is_on(BoxNumber box) const {
+  return leaving.contains(box) || std::ranges::count(boxes, box) > 0;
+}
+
+std::set<BoxNumber> GroupPlan::hosts() const {
+  std::set<BoxNumber> all = leaving;
+  all.insert(boxes.begin(), boxes.end());
+  return all;
+}
+
+GroupId Layout::controller() const {
+  return owner(kController, {}).group;
+}
+
+Assignment Layout::owner(std::string_view agent, agent::SlotRange slots) const {
+  for (const auto& [id, plan] : groups) {
+    if (plan.agent != agent || plan.restored) continue;
+    for (const agent::SlotRange owned : plan.slots) {
+      if (!owned.contains(slots.first)) continue;
+      slots.end = std::min(slots.end, owned.end);
+      return {id, slots,
+              move && move->from == id && move->slots.first < slots.end &&
+                  slots.first < move->slots.end};
+    }
+  }
+  return {};
+}
+
+std::string Layout::group_name(GroupId group) const {
+  const GroupPlan& plan = groups.at(group);
+  if (plan.shard == 1 && covers(plan.slots, {})) return plan.agent;
+  return plan.agent + "/shard" + std::to_string(plan.shard);
+}
+
+std::string Layout::box_name(BoxNumber box) const {
+  for (const auto& [name, number] : spec.boxes)
+    if (number == box) return name;
+  return "#" + std::to_string(box);
+}
+
+}  // namespace ovid::cluster

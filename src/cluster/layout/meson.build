@@ -1,0 +1,6 @@
+cluster_layout_files = files(
+  'controller.cpp',
+  'layout.cpp',
+  'planner.cpp',
+  'report.cpp',
+)

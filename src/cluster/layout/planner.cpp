@@ -1,0 +1,259 @@
+#include "cluster/layout/planner.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "cluster/layout/codec.hpp"
+#include <fmt/format.h>
+
+#include "core/base/text_hash.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr const char* kChangeRunning =
+    "another change is running; wait for it, or stop it with `ovid apply --abort`";
+
+void number_boxes(const Layout& layout, Change& change) {
+  std::set<BoxNumber> taken;
+  for (const auto& [name, number] : layout.spec.boxes) taken.insert(number);
+  for (auto& [name, number] : change.target.boxes) {
+    if (layout.spec.boxes.contains(name)) {
+      number = layout.spec.boxes.at(name);
+      continue;
+    }
+    change.added_boxes.insert(name);
+    for (BoxNumber next = 0; !taken.insert(number).second; ++next) number = next;
+  }
+}
+
+/// The agents of a file, and the controller.
+std::map<std::string, AgentSpec> with_controller(const Spec& spec) {
+  auto agents = spec.agents;
+  AgentSpec& controller = agents[kController];
+  for (const auto& [name, number] : spec.boxes) controller.boxes.push_back(name);
+  controller.replicas = spec.boxes.size() >= 3 ? 3 : 1;
+  return agents;
+}
+
+/// Gives each shard an equal share. Only slots above a share change their owner.
+void balance_slots(const std::vector<GroupPlan*>& shards) {
+  const auto share = [&](std::size_t i) {
+    return (agent::kHashSlots + shards.size() - 1 - i) / shards.size();
+  };
+  SlotSet free(1);
+  const auto fill = [&](std::size_t i, const SlotSet& offered) {
+    SlotSet& slots = shards[i]->slots;
+    for (agent::SlotRange range : offered) {
+      range.end = static_cast<std::uint16_t>(
+          std::min<std::size_t>(range.end, range.first + share(i) - count_of(slots)));
+      if (range.first < range.end) slots = with(slots, range);
+    }
+    free = without(free, slots);
+  };
+  for (std::size_t i = 0; i < shards.size(); ++i) fill(i, std::exchange(shards[i]->slots, {}));
+  for (std::size_t i = 0; i < shards.size(); ++i) fill(i, free);
+}
+
+/// The shard transformation: one group for each shard, with those of its replicas that may stay.
+void plan_shards(const Layout& layout, const std::string& name, const AgentSpec& agent,
+                 Change& change, GroupId& last_group) {
+  std::vector<GroupPlan*> shards;
+  for (auto [id, plan] : layout.groups) {
+    if (plan.agent != name || shards.size() == agent.shards) continue;
+    if (name != kController && layout.spec.agents.at(name).type != agent.type) continue;
+    std::erase_if(plan.boxes, [&](BoxNumber box) {
+      return std::ranges::count(agent.boxes, layout.box_name(box)) == 0;
+    });
+    plan.boxes.resize(std::min<std::size_t>(plan.boxes.size(), agent.replicas));
+    // A group without a log has nothing to hand over, so a new one takes its place.
+    if (plan.logging == Logging::None && (agent.logging != Logging::None || plan.boxes.empty()))
+      continue;
+    shards.push_back(&(change.goals[id] = plan));
+  }
+  const Logging logging = shards.empty() ? agent.logging : shards.front()->logging;
+  for (std::uint16_t shard = 1; shards.size() < agent.shards; ++shard)
+    if (std::ranges::count(shards, shard, &GroupPlan::shard) == 0)
+      shards.push_back(&(change.goals[++last_group] = {name, shard, logging}));
+  balance_slots(shards);
+}
+
+/// The replica transformation: fills each group from the least loaded boxes, and spreads leaders.
+void place_replicas(const std::map<std::string, AgentSpec>& agents, Change& change) {
+  std::map<BoxNumber, int> replicas;
+  std::map<BoxNumber, int> leaders;
+  for (const auto& [id, plan] : change.goals)
+    for (const BoxNumber box : plan.boxes) replicas[box] += plan.agent == kController ? 0 : 1;
+  for (auto& [id, plan] : change.goals) {
+    const AgentSpec& agent = agents.at(plan.agent);
+    const int weight = plan.agent == kController ? 0 : 1;
+    std::vector<BoxNumber> candidates;
+    for (const std::string& name : agent.boxes) candidates.push_back(change.target.boxes.at(name));
+    std::stable_sort(candidates.begin(), candidates.end(), [&](BoxNumber a, BoxNumber b) {
+      return std::pair(replicas[a], leaders[a]) < std::pair(replicas[b], leaders[b]);
+    });
+    for (const BoxNumber box : candidates) {
+      if (plan.boxes.size() == agent.replicas || std::ranges::count(plan.boxes, box) > 0) continue;
+      plan.boxes.push_back(box);
+      replicas[box] += weight;
+    }
+    std::iter_swap(plan.boxes.begin(), std::ranges::min_element(plan.boxes, {}, [&](BoxNumber box) {
+                     return leaders[box];
+                   }));
+    leaders[plan.boxes.front()] += weight;
+  }
+}
+
+Layout result_of(const Change& change) {
+  return {.spec = change.target, .groups = change.goals};
+}
+
+std::string box_list(const Layout& layout, const GroupPlan& plan) {
+  std::set<std::string> names;
+  for (const BoxNumber box : plan.boxes) names.insert(layout.box_name(box));
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
+bool is_dropped(const Layout& layout, const Change& change, const std::string& agent) {
+  const auto& wanted = change.target.agents;
+  return agent != kController &&
+         (!wanted.contains(agent) || wanted.at(agent).type != layout.spec.agents.at(agent).type);
+}
+
+void describe_agent(const std::string& name, const AgentSpec& now, const AgentSpec& then,
+                    std::vector<std::string>& steps) {
+  if (now.attributes != then.attributes)
+    steps.push_back("restart " + name + " with new attributes");
+  if (now.routes != then.routes) steps.push_back("change the routes of " + name);
+  if (now.shards == 1 && then.shards > 1)
+    steps.push_back("warning: requests to " + name +
+                    " with keys in different slots will fail with CROSSSLOT");
+}
+
+}  // namespace
+
+std::uint64_t fingerprint_of(const Spec& spec) {
+  std::uint64_t hash = base::text_hash(spec.name + encode(spec.agents));
+  for (const auto& [name, number] : spec.boxes) hash = base::text_hash(name, hash);
+  return hash;
+}
+
+Layout initial_layout(const Spec& spec) {
+  Layout layout = result_of(plan_change({}, spec));
+  layout.version = layout.revision = 1;
+  layout.last_group = layout.groups.size();
+  return layout;
+}
+
+Change plan_change(const Layout& layout, Spec target) {
+  Change change{std::move(target)};
+  number_boxes(layout, change);
+  const auto agents = with_controller(change.target);
+  GroupId last_group = layout.last_group;
+  for (const auto& [name, agent] : agents) plan_shards(layout, name, agent, change, last_group);
+  place_replicas(agents, change);
+  for (auto& [id, goal] : change.goals) {
+    goal.leaving.clear();
+    const auto now = layout.groups.find(id);
+    if (now == layout.groups.end() || !now->second.leaving.empty() ||
+        now->second.hosts() != goal.hosts())
+      change.placing.insert(id);
+  }
+  return change;
+}
+
+std::vector<std::string> describe(const Layout& layout, const Change& change) {
+  const Layout result = result_of(change);
+  std::vector<std::string> steps;
+  for (const std::string& box : change.added_boxes) steps.push_back("add box " + box);
+  for (const GroupId id : change.placing) {
+    const std::string boxes = box_list(result, change.goals.at(id));
+    steps.push_back(layout.groups.contains(id)
+                        ? fmt::format("move {} from {} to {}", layout.group_name(id),
+                                      box_list(layout, layout.groups.at(id)), boxes)
+                        : fmt::format("create {} on {}", result.group_name(id), boxes));
+  }
+  for (const auto& [from, plan] : layout.groups) {
+    if (plan.logging == Logging::None || is_dropped(layout, change, plan.agent)) continue;
+    for (const auto& [to, goal] : change.goals) {
+      const std::size_t slots = count_of(plan.slots) - count_of(without(plan.slots, goal.slots));
+      if (from != to && goal.agent == plan.agent && slots > 0)
+        steps.push_back(fmt::format("move {0} slots from {1}/shard{2} to {1}/shard{3}", slots,
+                                    plan.agent, plan.shard, goal.shard));
+    }
+  }
+  for (const auto& [id, plan] : layout.groups)
+    if (!change.goals.contains(id))
+      steps.push_back(fmt::format(
+          "remove {}{} from {}", layout.group_name(id),
+          plan.logging != Logging::None && is_dropped(layout, change, plan.agent) ? " and its data"
+                                                                                  : "",
+          box_list(layout, plan)));
+  for (const auto& [name, number] : layout.spec.boxes)
+    if (!change.target.boxes.contains(name)) steps.push_back("remove box " + name);
+  for (const auto& [name, agent] : layout.spec.agents)
+    if (!is_dropped(layout, change, name))
+      describe_agent(name, agent, change.target.agents.at(name), steps);
+  return steps;
+}
+
+std::vector<std::string> objections(const Layout& layout, const Change& change,
+                                    const Reports& reports, bool delete_data) {
+  if (layout.change) return {kChangeRunning};
+  if (change.target.name != layout.spec.name) return {"the grid is named " + layout.spec.name};
+  if (layout.spec.boxes.size() + change.added_boxes.size() > kBoxesMax)
+    return {fmt::format("old and new boxes together exceed {}; remove some first", kBoxesMax)};
+  std::vector<std::string> found;
+  for (const auto& [id, plan] : layout.groups) {
+    if (plan.logging == Logging::None) continue;
+    if (is_dropped(layout, change, plan.agent)) {
+      if (!delete_data)
+        found.push_back("the data of " + layout.group_name(id) +
+                        " would be deleted; confirm with --delete-data");
+    } else if (!leader_of(reports, id) && plan.agent != kController &&
+               (change.placing.contains(id) || !change.goals.contains(id) ||
+                change.goals.at(id).slots != plan.slots)) {
+      found.push_back(
+          layout.group_name(id) +
+          " has no majority, so its data cannot move; start its boxes, or use `ovid restore`");
+    }
+  }
+  const Layout result = result_of(change);
+  for (const GroupId id : change.placing) {
+    const std::vector<BoxNumber>& boxes = change.goals.at(id).boxes;
+    std::size_t down = 0;
+    for (const BoxNumber box : boxes) {
+      if (reports.contains(box) || change.added_boxes.contains(result.box_name(box))) continue;
+      ++down;
+      if (!layout.groups.contains(id) || !layout.groups.at(id).is_on(box))
+        found.push_back(fmt::format("{} would get a replica on box {}, which is down",
+                                    result.group_name(id), result.box_name(box)));
+    }
+    if (2 * down >= boxes.size())
+      found.push_back(fmt::format("{} would have no majority on {} ({} down)",
+                                  result.group_name(id), box_list(result, change.goals.at(id)),
+                                  down));
+  }
+  return found;
+}
+
+std::vector<std::string> objections_to_restore(const Layout& layout, const std::string& agent,
+                                               const std::vector<SlotSet>& shards) {
+  if (layout.change) return {kChangeRunning};
+  if (!layout.spec.agents.contains(agent)) return {"the grid has no agent " + agent};
+  if (layout.spec.agents.at(agent).logging == Logging::None) return {agent + " stores no data"};
+  SlotSet missing(1);
+  std::size_t slots = 0;
+  for (const SlotSet& each : shards) {
+    missing = without(missing, each);
+    slots += count_of(each);
+  }
+  if (!missing.empty() || slots != agent::kHashSlots)
+    return {"the shards to restore do not cover each slot exactly once"};
+  return {};
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,60 @@
+#include "cluster/layout/report.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace ovid::cluster {
+
+const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group) {
+  const auto report = reports.find(box);
+  if (report == reports.end()) return nullptr;
+  const auto status = report->second.replicas.find(group);
+  return status == report->second.replicas.end() ? nullptr : &status->second;
+}
+
+std::optional<Leadership> leadership_of(const Reports& reports, GroupId group) {
+  std::optional<Leadership> latest;
+  for (const auto& [box, report] : reports) {
+    const auto found = report.replicas.find(group);
+    if (found == report.replicas.end() || !found->second.leads) continue;
+    const ReplicaStatus& status = found->second;
+    if (!latest || std::tie(status.epoch, status.ballot) > std::tie(latest->epoch, latest->ballot))
+      latest = {box, status.epoch, status.ballot};
+  }
+  return latest;
+}
+
+std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group) {
+  const auto leader = leadership_of(reports, group);
+  return leader ? std::optional(leader->box) : std::nullopt;
+}
+
+std::vector<BoxNumber> boxes_of(const Voters& voters) {
+  std::vector<BoxNumber> boxes;
+  for (const auto& [box, id] : voters) boxes.push_back(box);
+  return boxes;
+}
+
+const ReplicaStatus* most_advanced(const Reports& reports, GroupId group) {
+  const ReplicaStatus* best = nullptr;
+  for (const auto& [box, report] : reports) {
+    const ReplicaStatus* status = status_of(reports, box, group);
+    if (status && status->epoch > 0 && (!best || status->applied > best->applied)) best = status;
+  }
+  return best;
+}
+
+bool is_lost(const Layout& layout, const Reports& reports, GroupId group) {
+  const auto plan = layout.groups.find(group);
+  if (plan == layout.groups.end() || plan->second.logging == Logging::None) return false;
+  const ReplicaStatus* best = most_advanced(reports, group);
+  const Voters& voters = best ? best->voters : plan->second.founders;
+  const auto is_new = [&](BoxNumber box) {
+    const ReplicaStatus* status = status_of(reports, box, group);
+    return status && (!voters.contains(box) || voters.at(box) != status->id);
+  };
+  if (!best) return std::ranges::all_of(plan->second.hosts(), is_new);
+  return 2 * std::ranges::count_if(boxes_of(voters), is_new) >= std::ssize(voters);
+}
+
+}  // namespace ovid::cluster
