@@ -36,7 +36,7 @@ _PURE: Dict[str, Set[str]] = {
     "services/replication": {*_AGENT, "services/paxos"},
     "services/kvs": {*_AGENT, "analysis/history", "services/replication", "wiring/config"},
     "cluster/layout": _CLUSTER,
-    "cluster/machine": {*_CLUSTER, "cluster/layout"},
+    "cluster/machine": {*_CLUSTER, "core/node", "cluster/layout"},
     "cluster/replica": {*_CLUSTER, "cluster/layout", "cluster/machine"},
     "cluster/box": {*_CLUSTER, "cluster/layout", "cluster/machine", "cluster/replica"},
     "gateways/protocol": {*_AGENT, "cluster/layout", "services/kvs"},

@@ -1,0 +1,97 @@
+#include "cluster/machine/call_table.hpp"
+
+#include <cstddef>
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kResultBytesMax = std::size_t{8} << 20;
+constexpr std::size_t kCallPorts = 65536 - agent::kFirstCallPort;
+
+}  // namespace
+
+Results& CallTable::response(BoxNumber box, Outbox out) const {
+  const CallSession& session = sessions_.at(box);
+  Results& results = (*out)[session.id];
+  results.box = box;
+  results.incarnation = session.incarnation;
+  results.session = session.id;
+  results.executed = session.executed;
+  return results;
+}
+
+bool CallTable::accept(const Requests& requests, Outbox out) {
+  CallSession& session = sessions_[requests.box];
+  if (session.incarnation != requests.incarnation)
+    session = {requests.incarnation, ++last_session_};
+  Results* const results = out ? &response(requests.box, out) : nullptr;
+  if (requests.session != session.id) return false;
+
+  for (auto each = session.results.begin();
+       each != session.results.end() && each->first <= requests.received;) {
+    const auto at = each++;
+    if (requests.waiting.contains(at->first)) continue;
+    session.result_bytes -= at->second.text.size();
+    session.results.erase(at);
+  }
+  session.open = requests.waiting.size() + session.executed - requests.received;
+  if (std::exchange(session.attempt, requests.attempt) != requests.attempt && results)
+    results->results.assign(session.results.begin(), session.results.end());
+  if (requests.after <= session.executed) return true;
+  if (results) results->refused = requests.attempt;
+  return false;
+}
+
+bool CallTable::admit(BoxNumber box, std::uint64_t number, Outbox out) {
+  CallSession& session = sessions_.at(box);
+  if (number <= session.executed) return false;
+  if (session.result_bytes > kResultBytesMax) {
+    if (out) response(box, out).refused = session.attempt;
+    return false;
+  }
+  session.executed = number;
+  ++session.open;
+  if (out) response(box, out);
+  return true;
+}
+
+void CallTable::finish(BoxNumber box, std::uint64_t number, Result result, Outbox out) {
+  CallSession& session = sessions_.at(box);
+  if (out) response(box, out).results.emplace_back(number, result);
+  session.result_bytes += result.text.size();
+  session.results.emplace_hint(session.results.end(), number, std::move(result));
+}
+
+std::optional<std::uint16_t> CallTable::borrow(BoxNumber box, std::uint64_t number,
+                                               const std::set<std::uint16_t>& reserved) {
+  if (ports_.size() + reserved.size() >= kCallPorts) return std::nullopt;
+  do {
+    last_port_ = static_cast<std::uint16_t>((last_port_ + 1) | agent::kFirstCallPort);
+  } while (ports_.contains(last_port_) || reserved.contains(last_port_));
+  ports_[last_port_] = {box, sessions_.at(box).id, number};
+  return last_port_;
+}
+
+bool CallTable::answer(std::uint16_t port, std::string text, Outbox out) {
+  const auto found = ports_.find(port);
+  if (found == ports_.end()) return false;
+  const Borrower call = found->second;
+  ports_.erase(found);
+  if (sessions_.at(call.box).id == call.session)
+    finish(call.box, call.number, {Outcome::Replied, std::move(text)}, out);
+  return true;
+}
+
+void CallTable::fail_open_calls(const std::string& why, Outbox out) {
+  for (auto& [port, call] : ports_)
+    if (std::exchange(call.session, 0) == sessions_.at(call.box).id)
+      finish(call.box, call.number, {Outcome::Unknown, why}, out);
+}
+
+bool CallTable::leaks_ports() const {
+  std::uint64_t open = 0;
+  for (const auto& [box, session] : sessions_) open += session.open;
+  return ports_.size() > 2 * open;
+}
+
+}  // namespace ovid::cluster

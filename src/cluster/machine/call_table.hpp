@@ -1,0 +1,96 @@
+#pragma once
+
+// The replicated state of calls from outside: one session for each box, which makes a retransmitted
+// call execute once, and the ports that open calls have borrowed.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "cluster/layout/calls.hpp"
+#include "cluster/machine/entry.hpp"
+
+namespace ovid::cluster {
+
+/// The group's response to Requests.
+struct Results {
+  static constexpr std::string_view kName = "results";
+  GroupId group = 0;
+  BoxNumber box = 0;
+  std::uint64_t incarnation = 0;
+  std::uint64_t session = 0;
+  std::uint64_t executed = 0;  ///< no call up to this number will be executed any more
+  std::uint64_t refused = 0;   ///< if not 0: the later calls of this attempt must be sent again
+  std::vector<std::pair<std::uint64_t, Result>> results{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.group, self.box, self.incarnation, self.session, self.executed,
+                    self.refused, self.results);
+  }
+};
+
+struct CallSession {
+  std::uint64_t incarnation = 0;
+  std::uint64_t id = 0;  ///< never reused, so the calls of a replaced session are never accepted
+  std::uint64_t attempt = 0;
+  std::uint64_t executed = 0;
+  std::uint64_t open = 0;                     ///< calls that the box was last known to wait for
+  std::map<std::uint64_t, Result> results{};  ///< until the box acknowledges them
+  std::uint64_t result_bytes = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.incarnation, self.id, self.attempt, self.executed, self.open, self.results,
+                    self.result_bytes);
+  }
+};
+
+struct Borrower {
+  BoxNumber box = 0;
+  std::uint64_t session = 0;  ///< 0: the call has failed, but the agent may still answer it
+  std::uint64_t number = 0;
+
+  static auto fields(auto& self) { return std::tie(self.box, self.session, self.number); }
+};
+
+class CallTable {
+ public:
+  /// What the leader sends, by session. Null on a replica that sends nothing.
+  using Outbox = std::map<std::uint64_t, Results>*;
+
+  /// Processes the header. False if the calls must be ignored.
+  bool accept(const Requests& requests, Outbox out);
+  /// Marks a call as executed. False for a duplicate, and while too many results are
+  /// unacknowledged.
+  bool admit(BoxNumber box, std::uint64_t number, Outbox out);
+  void finish(BoxNumber box, std::uint64_t number, Result result, Outbox out);
+
+  /// Nullopt if all ports are reserved or borrowed.
+  std::optional<std::uint16_t> borrow(BoxNumber box, std::uint64_t number,
+                                      const std::set<std::uint16_t>& reserved);
+  /// Frees the port. False if it is not borrowed.
+  bool answer(std::uint16_t port, std::string text, Outbox out);
+  void fail_open_calls(const std::string& why, Outbox out);
+  /// Whether most ports are held by calls that nobody waits for.
+  bool leaks_ports() const;
+  void free_ports() { ports_.clear(); }
+
+  static auto fields(auto& self) {
+    return std::tie(self.sessions_, self.last_session_, self.ports_, self.last_port_);
+  }
+
+ private:
+  Results& response(BoxNumber box, Outbox out) const;
+
+  std::map<BoxNumber, CallSession> sessions_;
+  std::uint64_t last_session_ = 0;
+  std::map<std::uint16_t, Borrower> ports_;
+  std::uint16_t last_port_ = 0;
+};
+
+}  // namespace ovid::cluster

@@ -1,0 +1,136 @@
+#pragma once
+
+// The entries of a group's log. Views borrow from the encoded entry.
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <tuple>
+#include <variant>
+#include <vector>
+
+#include "cluster/layout/layout.hpp"
+
+namespace ovid::cluster {
+
+struct Configure {
+  static constexpr std::string_view kName = "configure";
+  Layout layout;
+
+  static auto fields(auto& self) { return std::tie(self.layout); }
+};
+
+struct ChangeVoters {
+  static constexpr std::string_view kName = "voters";
+  Voters voters;
+
+  static auto fields(auto& self) { return std::tie(self.voters); }
+};
+
+struct Restart {
+  static constexpr std::string_view kName = "restart";
+  base::Incarnation incarnation;
+
+  static auto fields(auto& self) { return std::tie(self.incarnation); }
+};
+
+struct Request {
+  std::uint64_t number = 0;
+  Version routed = 0;  ///< the layout that chose this group
+  std::string_view text{};
+
+  static auto fields(auto& self) { return std::tie(self.number, self.routed, self.text); }
+};
+
+/// Calls that one box forwards. If `incarnation` is new, this only opens a session.
+struct Requests {
+  static constexpr std::string_view kName = "calls";
+  GroupId group = 0;
+  BoxNumber box = 0;
+  std::uint64_t incarnation = 0;
+  std::uint64_t session = 0;
+  std::uint64_t attempt =
+      0;  ///< grows when the box starts over; the group then repeats its results
+  std::uint64_t received = 0;  ///< it needs no results up to this number, except those in `waiting`
+  std::set<std::uint64_t> waiting{};
+  std::uint64_t after = 0;  ///< the call that must have been executed before these
+  std::vector<Request> calls{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.group, self.box, self.incarnation, self.session, self.attempt,
+                    self.received, self.waiting, self.after, self.calls);
+  }
+};
+
+/// One side's half of the name of a session between two groups.
+struct Side {
+  std::uint64_t life = 0;  ///< constant, except in a group without a log
+  std::uint64_t count = 0;
+
+  static auto fields(auto& self) { return std::tie(self.life, self.count); }
+  bool operator==(const Side&) const = default;
+};
+
+struct Numbered {
+  std::uint64_t number = 0;
+  std::uint16_t port = 0;
+  std::string_view text{};
+
+  static auto fields(auto& self) { return std::tie(self.number, self.port, self.text); }
+};
+
+/// From one group to another: handshake, heartbeat, acknowledgement and messages.
+struct Packet {
+  static constexpr std::string_view kName = "packet";
+  GroupId group = 0;
+  GroupId from = 0;
+  Side sender{};
+  Side receiver{};
+  std::uint64_t received = 0;
+  Version resharded = 0;  ///< the sender accepts nothing more that an earlier layout has routed
+  Version routed = 0;
+  std::uint64_t after = 0;  ///< the message that must have arrived before these
+  bool urgent = false;      ///< further messages may be waiting for the acknowledgement
+  std::vector<Numbered> messages{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.group, self.from, self.sender, self.receiver, self.received,
+                    self.resharded, self.routed, self.after, self.urgent, self.messages);
+  }
+};
+
+struct Expire {
+  static constexpr std::string_view kName = "expire";
+  GroupId peer = 0;
+
+  static auto fields(auto& self) { return std::tie(self.peer); }
+};
+
+struct Fire {
+  static constexpr std::string_view kName = "timer";
+  agent::TimerId id;
+  std::uint64_t serial = 0;
+
+  static auto fields(auto& self) { return std::tie(self.id, self.serial); }
+};
+
+struct TerminalInput {
+  static constexpr std::string_view kName = "line";
+  std::optional<std::string_view> line;  ///< nullopt: the input has ended
+
+  static auto fields(auto& self) { return std::tie(self.line); }
+};
+
+struct Import {
+  static constexpr std::string_view kName = "import";
+  Version move = 0;
+  std::vector<std::string_view> pieces{};
+
+  static auto fields(auto& self) { return std::tie(self.move, self.pieces); }
+};
+
+using Entry = std::variant<Requests, Packet, Fire, TerminalInput, Expire, Restart, Import,
+                           Configure, ChangeVoters>;
+
+}  // namespace ovid::cluster

@@ -1,0 +1,177 @@
+#include "cluster/machine/instance.hpp"
+
+#include "core/base/match.hpp"
+#include "core/base/text_hash.hpp"
+#include "core/node/contract.hpp"
+
+namespace ovid::cluster {
+
+using Op = Operation::Kind;
+
+agent::Effect effect_of(const Operation& operation) {
+  const agent::VirtualId route{static_cast<std::uint16_t>(operation.id)};
+  const agent::TimerId timer{static_cast<std::uint32_t>(operation.id)};
+  switch (operation.kind) {
+    case Op::Send:
+      return agent::Send{agent::Route{route}, operation.text};
+    case Op::SendOne:
+      return agent::Send{agent::OneOf{route, static_cast<std::uint32_t>(operation.min)},
+                         operation.text};
+    case Op::Timer:
+      return agent::SetTimer{timer, base::Duration(operation.min), base::Duration(operation.max)};
+    case Op::Cancel:
+      return agent::CancelTimer{timer};
+    case Op::Reply:
+      return agent::Reply{{operation.id}, operation.text};
+    case Op::Append:
+      return agent::Append{operation.text};
+    case Op::Checkpoint:
+      return agent::Checkpoint{operation.text};
+    case Op::Note:
+      break;
+  }
+  return agent::Note{static_cast<base::Severity>(operation.id), operation.text};
+}
+
+std::uint64_t Step::digest(std::uint64_t seed) const {
+  for (const Operation& each : operations) {
+    if (each.kind == Op::Note || each.kind == Op::Checkpoint) continue;
+    for (const std::int64_t field : {static_cast<std::int64_t>(each.kind), each.min, each.max})
+      seed = seed * 31 + static_cast<std::uint64_t>(field);
+    seed = base::text_hash(each.text, seed * 31 + each.id);
+  }
+  return seed + static_cast<std::uint64_t>(end);
+}
+
+agent::Start Boot::event(std::vector<std::string_view>& appended) const {
+  agent::Recovered recovered;
+  for (const base::Bytes& value : image.values) {
+    if (image.has_checkpoint && !recovered.checkpoint)
+      recovered.checkpoint = value.view();
+    else
+      appended.push_back(value.view());
+  }
+  recovered.appended = appended;
+  return {{}, 1, recovered, incarnation};
+}
+
+std::string text_of(const Input& input) {
+  if (const auto* event = std::get_if<agent::Event>(&input)) return agent::text_of(*event);
+  if (std::holds_alternative<Boot>(input)) return "start";
+  return std::holds_alternative<Drop>(input) ? "drop_slots" : "import_piece";
+}
+
+class Instance::Recording final : public agent::Effects {
+ public:
+  explicit Recording(const Instance& instance) : instance_(instance) {}
+
+  Step take() { return std::move(step_); }
+  bool ended() const { return step_.end != Step::End::Normal; }
+  void fail(std::string why) {
+    if (!ended()) step_ = {{}, Step::End::Failure, std::move(why)};
+  }
+
+  void send(const agent::Destination& to, std::string_view contents) override {
+    if (contents.size() > agent::kContentsBytesMax)
+      fail(node::breach_of_send(to, contents.size(), 1));
+    else if (const auto* all = std::get_if<agent::Route>(&to))
+      add({Op::Send, all->to.value, std::string(contents)});
+    else if (const auto* one = std::get_if<agent::OneOf>(&to))
+      add({Op::SendOne, one->to.value, std::string(contents), one->turn});
+    else
+      fail("sends to " + agent::text_of(to) + ", but agents of a service send only to routes");
+  }
+  void timer(agent::TimerId id, base::Duration min, base::Duration max) override {
+    if (const auto breach = node::breach_of_timer(min, max)) fail(*breach);
+    add({Op::Timer, id.value, {}, min.count(), max.count()});
+  }
+  void cancel(agent::TimerId id) override { add({Op::Cancel, id.value}); }
+  void reply(base::ClientId client, base::Rope text) override {
+    add({Op::Reply, client.value, base::flatten(text)});
+  }
+  void append(std::string_view value) override { store(Op::Append, value); }
+  void checkpoint(std::string_view value) override { store(Op::Checkpoint, value); }
+  void note(base::Severity severity, std::string_view text) override {
+    add({Op::Note, static_cast<std::uint64_t>(severity), std::string(text)});
+  }
+  void crash(agent::Crash how) override {
+    if (ended()) return;
+    step_.end = Step::End::CrashWhenSent;
+    if (how == agent::Crash::AtOnce) step_ = {{}, Step::End::Crash};
+  }
+  void count_state(std::string_view name) override { instance_.count_state_(name); }
+
+ private:
+  void store(Op kind, std::string_view value) {
+    if (const auto breach = node::breach_of_keep(value.size(), instance_.needs_store_))
+      fail(*breach);
+    if (instance_.logging_ == Logging::None)
+      fail("needs a store now; run `ovid apply` to give it one");
+    if (instance_.logging_ == Logging::Effects) add({kind, 0, std::string(value)});
+  }
+  void add(Operation operation) {
+    if (!ended()) step_.operations.push_back(std::move(operation));
+  }
+
+  const Instance& instance_;
+  Step step_;
+};
+
+Step Instance::run(const Input& input) {
+  Recording effects(*this);
+  try {
+    std::visit(base::Match{
+                   [&](const agent::Event& event) { agent_->step(event, effects); },
+                   [&](const Boot& start) { boot(start, effects); },
+                   [&](const Import* import) {
+                     for (const std::string_view piece : import->pieces)
+                       dynamic_cast<agent::Shardable&>(*agent_).import_piece(piece, effects);
+                   },
+                   [&](const Drop& drop) {
+                     dynamic_cast<agent::Shardable&>(*agent_).drop_slots(drop.slots, effects);
+                   },
+               },
+               input);
+  } catch (const std::bad_alloc&) {
+    if (logging_ == Logging::Inputs) throw;
+    effects.fail("ran out of memory");
+  } catch (const std::exception& error) {
+    effects.fail(std::string("threw: ") + error.what());
+  } catch (...) {
+    effects.fail("threw something that is not a std::exception");
+  }
+  return effects.take();
+}
+
+void Instance::boot(const Boot& boot, Recording& effects) {
+  if (logging_ == Logging::Inputs) parked_ = snapshot();
+  discard();
+  auto made = kind_->make(name_, boot.attributes);
+  needs_store_ = made->needs_store();
+  std::vector<std::string_view> appended;
+  const Image& image = logging_ == Logging::Inputs ? parked_ : boot.image;
+  made->step(Boot{boot.attributes, image, boot.incarnation}.event(appended), effects);
+  if (effects.ended()) return;
+  agent_ = std::move(made);
+  parked_ = {};
+}
+
+base::Rope Instance::export_slots(agent::SlotRange slots) const {
+  return dynamic_cast<const agent::Shardable&>(*agent_).export_slots(slots);
+}
+
+void Instance::load(Image image) {
+  discard();
+  parked_ = std::move(image);
+}
+
+Image Instance::snapshot() const {
+  if (!warm()) return parked_;
+  return {{}, true, dynamic_cast<const agent::Snapshotting&>(*agent_).snapshot()};
+}
+
+std::size_t Instance::state_bytes() const {
+  return warm() ? dynamic_cast<const agent::Snapshotting&>(*agent_).state_bytes() : 0;
+}
+
+}  // namespace ovid::cluster

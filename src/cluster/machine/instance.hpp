@@ -1,0 +1,105 @@
+#pragma once
+
+// One replica's copy of the user's agent. Its steps become values, and its failures cannot end the
+// box.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <new>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "cluster/layout/settings.hpp"
+#include "cluster/machine/entry.hpp"
+
+#include "ovid/agent/effect.hpp"
+
+namespace ovid::cluster {
+
+/// An effect, in the form that the log stores.
+struct Operation {
+  enum class Kind : std::uint8_t { Send, SendOne, Timer, Cancel, Reply, Append, Checkpoint, Note };
+  Kind kind = Kind::Send;
+  std::uint64_t id = 0;  ///< the route, timer, client or severity
+  std::string text{};
+  std::int64_t min = 0;  ///< of a timer, in ns; the turn of SendOne
+  std::int64_t max = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.kind, self.id, self.text, self.min, self.max);
+  }
+  bool operator==(const Operation&) const = default;
+};
+agent::Effect effect_of(const Operation& operation);
+
+struct Step {
+  enum class End : std::uint8_t { Normal, CrashWhenSent, Crash, Failure };
+  std::vector<Operation> operations{};  ///< empty after Crash and Failure
+  End end = End::Normal;
+  std::string failure{};  ///< the exception or the breach of the contract
+
+  static auto fields(auto& self) { return std::tie(self.operations, self.end, self.failure); }
+
+  /// Leaves out notes and checkpoints, which may differ between replicas.
+  std::uint64_t digest(std::uint64_t seed = 0) const;
+};
+
+/// Replaces the agent by a new one that starts from `image`.
+struct Boot {
+  const config::Attributes& attributes;
+  const Image& image;
+  base::Incarnation incarnation;
+
+  /// The event borrows `appended`.
+  agent::Start event(std::vector<std::string_view>& appended) const;
+};
+struct Drop {
+  agent::SlotRange slots;
+};
+using Input = std::variant<agent::Event, Boot, const Import*, Drop>;
+std::string text_of(const Input& input);
+
+class Instance {
+ public:
+  using CountState = std::function<void(std::string_view)>;
+  /// Borrows the kind, which is null for the controller.
+  Instance(std::string name, const Kind* kind, Logging logging, CountState count_state)
+      : name_(std::move(name)),
+        kind_(kind),
+        logging_(logging),
+        count_state_(std::move(count_state)) {}
+
+  /// Whether the agent exists. If not, only a Boot may be run.
+  bool warm() const { return agent_ != nullptr; }
+  void discard() { agent_.reset(); }
+  /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
+  /// failure.
+  Step run(const Input& input);
+  /// Throws if the agent does.
+  base::Rope export_slots(agent::SlotRange slots) const;
+
+  // With Logging::Inputs the state is here, and Boot::image is ignored.
+  void load(Image image);
+  Image snapshot() const;
+  std::size_t state_bytes() const;
+
+ private:
+  class Recording;
+  void boot(const Boot& boot, Recording& effects);
+
+  const std::string name_;
+  const Kind* const kind_;
+  const Logging logging_;
+  const CountState count_state_;
+  std::unique_ptr<agent::Agent> agent_;
+  bool needs_store_ = false;
+  Image parked_;  // Logging::Inputs: the state while there is no agent
+};
+
+}  // namespace ovid::cluster

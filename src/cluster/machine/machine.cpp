@@ -1,0 +1,251 @@
+#include "cluster/machine/machine.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kUnknownRoutesMax = 16;
+
+/// Only added routes leave a running agent's view of the world valid.
+bool needs_restart(const AgentSpec& before, const AgentSpec& after) {
+  return before.attributes != after.attributes ||
+         std::ranges::any_of(before.routes, [&](const auto& route) {
+           return !after.routes.contains(route.first) ||
+                  after.routes.at(route.first) != route.second;
+         });
+}
+
+}  // namespace
+
+Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image disk)
+    : wiring_(std::move(wiring)),
+      state_(std::move(state)),
+      disk_(std::move(disk)),
+      disk_bytes_(base::size_of(disk_.values)) {
+  state_.channels.rewire(nullptr, *wiring_, state_.life);
+}
+
+void Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
+  run_ = &run;
+  out_ = out;
+  std::visit([this](const auto& each) { this->on(each); }, entry);
+  tell_reach();
+  if (state_.channels.route(*wiring_) > 0)
+    note(base::Severity::Warning, "dropped a message whose keys belong to several shards");
+  if (state_.phase == Phase::Draining && state_.channels.drained()) {
+    exit_if_interactive();
+    restart("crashed");
+  }
+}
+
+std::optional<Result> Machine::refusal(const Request& call) const {
+  if (call.routed < wiring_->plan.resharded) return Result{Outcome::Redirected};
+  if (state_.phase == Phase::Stopped)
+    return Result{Outcome::NotExecuted, wiring_->plan.agent + " " + state_.problem};
+  return std::nullopt;
+}
+
+void Machine::on(const Requests& requests) {
+  if (!state_.calls.accept(requests, results())) return;
+  for (const Request& call : requests.calls) {
+    // The box sends these again.
+    if (call.routed > wiring_->layout.version || state_.phase == Phase::New ||
+        state_.phase == Phase::Draining)
+      return;
+    if (state_.calls.admit(requests.box, call.number, results())) deliver_call(requests.box, call);
+  }
+}
+
+void Machine::deliver_call(BoxNumber box, const Request& call) {
+  CallTable& calls = state_.calls;
+  if (auto result = refusal(call))
+    return calls.finish(box, call.number, *std::move(result), results());
+  if (const auto port = calls.borrow(box, call.number, wiring_->reserved_ports)) {
+    ++state_.deliveries;
+    step(agent::Delivery{{*port}, call.text});
+    return;
+  }
+  calls.finish(box, call.number,
+               {Outcome::NotExecuted, wiring_->plan.agent + " has too many unanswered calls"},
+               results());
+  if (!calls.leaks_ports()) return;
+  note(base::Severity::Warning, "restarting, because unanswered calls hold all ports");
+  restart("ran out of ports");
+  calls.free_ports();
+}
+
+void Machine::on(const Packet& packet) {
+  if (!wiring_->peers.contains(packet.from)) return;
+  const base::Incarnation receiver = state_.incarnation;
+  bool responds = state_.channels.meet(*wiring_, packet);
+  tell_reach();
+  responds |= state_.channels.acknowledge(*wiring_, packet);
+  tell_reach();
+  for (const Numbered& message : packet.messages) {
+    responds |= packet.urgent || packet.routed < wiring_->plan.resharded;
+    if (!state_.channels.accept(*wiring_, packet, message.number)) continue;
+    ++state_.deliveries;
+    step(agent::Delivery{{message.port}, message.text});
+  }
+  // Waiting for the heartbeat paces an agent that fails in every session.
+  if (out_ && responds && receiver == state_.incarnation) out_->packets.insert(packet.from);
+}
+
+void Machine::on(const Fire& fire) {
+  const auto timer = state_.timers.find(fire.id);
+  if (timer == state_.timers.end() || timer->second.serial != fire.serial) return;
+  state_.timers.erase(timer);
+  step(agent::Timer{fire.id});
+}
+
+void Machine::on(const TerminalInput& input) {
+  if (input.line)
+    step(agent::Line{agent::kTerminal, *input.line});
+  else
+    step(agent::ClientGone{agent::kTerminal});
+}
+
+void Machine::on(const Expire& expire) {
+  if (wiring_->peers.contains(expire.peer)) state_.channels.expire(*wiring_, expire.peer);
+}
+
+void Machine::on(const Restart& restart) {
+  state_.incarnation = restart.incarnation;
+  this->restart("was restarted");
+  drop_obsolete();
+}
+
+void Machine::on(const Import& import) {
+  const std::optional<SlotMove>& move = wiring_->layout.move;
+  if (!move || move->id != import.move || state_.imported == import.move) return;
+  drop_obsolete();
+  if (state_.obsolete.empty() && step(&import)) {
+    state_.held = with(state_.held, move->slots);
+    state_.imported = move->id;
+    state_.deliveries += import.pieces.size();
+  } else {
+    state_.obsolete = with(state_.obsolete, move->slots);
+  }
+}
+
+void Machine::on(const Configure& configure) {
+  if (configure.layout.version <= wiring_->layout.version) return;
+  const auto before = wiring_;
+  wiring_ = std::make_shared<const Wiring>(configure.layout, before->group, before->find_kind);
+  state_.channels.rewire(before.get(), *wiring_, state_.life);
+  if (needs_restart(before->agent, wiring_->agent)) restart("was reconfigured");
+
+  SlotSet needed = wiring_->plan.slots;
+  if (const auto& move = wiring_->layout.move; move && move->id == state_.imported)
+    needed = with(needed, move->slots);
+  for (const agent::SlotRange slots : without(state_.held, needed))
+    state_.obsolete = with(state_.obsolete, slots);
+  state_.held = std::move(needed);
+  drop_obsolete();
+}
+
+void Machine::drop_obsolete() {
+  while (!state_.obsolete.empty() && step(Drop{state_.obsolete.back()})) state_.obsolete.pop_back();
+}
+
+void Machine::tell_reach() {
+  while (const auto reach = state_.channels.next_reach(*wiring_)) step(*reach);
+}
+
+bool Machine::step(const Input& input) {
+  if (state_.phase != Phase::Running) return false;
+  ++state_.steps;
+  Step done = (*run_)(input);
+  state_.digest = done.digest(state_.digest);
+  for (Operation& each : done.operations) perform(std::move(each));
+  if (done.end == Step::End::Normal) return true;
+
+  const std::string why = done.end == Step::End::Failure ? done.failure : "crashed";
+  if (std::holds_alternative<Boot>(input)) {
+    state_.phase = Phase::Stopped;
+    const std::string problem = "cannot start: " + why;
+    if (std::exchange(state_.problem, problem) != problem) note(base::Severity::Error, problem);
+  } else if (done.end == Step::End::CrashWhenSent) {
+    state_.phase = Phase::Draining;
+  } else {
+    note(base::Severity::Error, fmt::format("restarting after \"{}\": {}", text_of(input), why));
+    if (done.end == Step::End::Crash) exit_if_interactive();
+    restart(why);
+  }
+  return false;
+}
+
+void Machine::restart(const std::string& why) {
+  state_.calls.fail_open_calls(wiring_->plan.agent + " " + base::truncated(why, 1000), results());
+  state_.channels.reset(*wiring_);
+  state_.timers.clear();
+  state_.incarnation.value = base::text_hash("restart", state_.incarnation.value) | 1;
+  state_.phase = Phase::Running;
+  if (step(boot())) state_.problem.clear();
+}
+
+/// That is how such an agent ends its box at the end of the input.
+void Machine::exit_if_interactive() {
+  if (out_ && wiring_->find_kind(wiring_->agent.type)->interactive)
+    out_->local.emplace_back(agent::CrashNode{agent::Crash::WhenSent});
+}
+
+void Machine::perform(Operation operation) {
+  const agent::TimerId timer{static_cast<std::uint32_t>(operation.id)};
+  switch (operation.kind) {
+    case Operation::Kind::Send:
+    case Operation::Kind::SendOne:
+      return send(std::move(operation));
+    case Operation::Kind::Timer:
+      state_.timers[timer] = {state_.steps, operation.min, operation.max};
+      return;
+    case Operation::Kind::Cancel:
+      state_.timers.erase(timer);
+      return;
+    case Operation::Kind::Checkpoint:
+      disk_ = {.has_checkpoint = true};
+      disk_bytes_ = 0;
+      [[fallthrough]];
+    case Operation::Kind::Append:
+      disk_bytes_ += operation.text.size();
+      return disk_.values.push_back(base::Bytes::of(std::move(operation.text)));
+    case Operation::Kind::Reply:
+      if (out_ && operation.id == agent::kTerminal.value)
+        out_->local.push_back(effect_of(operation));
+      return;
+    case Operation::Kind::Note:
+      return note(static_cast<base::Severity>(operation.id), std::move(operation.text));
+  }
+}
+
+void Machine::send(Operation operation) {
+  const auto id = static_cast<std::uint16_t>(operation.id);
+  const auto route = wiring_->agent.routes.find(id);
+  if (route == wiring_->agent.routes.end()) {
+    if (!state_.calls.answer(id, std::move(operation.text), results()) &&
+        state_.unknown_routes.size() < kUnknownRoutesMax && state_.unknown_routes.insert(id).second)
+      note(base::Severity::Warning,
+           fmt::format("dropped a message to {}, which is neither a route nor an open call", id));
+    return;
+  }
+  std::vector<const RouteTarget*> targets;
+  const bool to_all = operation.kind == Operation::Kind::Send;
+  for (const RouteTarget& each : route->second)
+    if (to_all || state_.channels.reaches(each.agent)) targets.push_back(&each);
+  for (std::size_t i = 0; i < targets.size(); ++i)
+    if (to_all || i == static_cast<std::size_t>(operation.min) % targets.size())
+      state_.channels.send(*wiring_, *targets[i], operation.text);
+}
+
+void Machine::note(base::Severity severity, std::string text) {
+  if (out_) out_->local.emplace_back(agent::Note{severity, std::move(text)});
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,119 @@
+#pragma once
+
+// The replicated state machine of a group: a virtual box around one agent, with its disk, timers,
+// channels and callers. It never touches the agent itself, but asks a function for the result of
+// each step, which may come from the agent or from the log.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "cluster/machine/call_table.hpp"
+#include "cluster/machine/channels.hpp"
+#include "cluster/machine/instance.hpp"
+
+namespace ovid::cluster {
+
+enum class Phase : std::uint8_t {
+  New,
+  Running,
+  Draining,  ///< after Crash::WhenSent, until its messages are acknowledged
+  Stopped,   ///< its Start has failed
+};
+
+struct PendingTimer {
+  std::uint64_t serial = 0;  ///< tells it from an earlier timer with the same id
+  std::int64_t min_ns = 0;
+  std::int64_t max_ns = 0;
+
+  static auto fields(auto& self) { return std::tie(self.serial, self.min_ns, self.max_ns); }
+};
+
+struct MachineState {
+  std::uint64_t life = 0;  ///< see Side
+  Phase phase = Phase::New;
+  base::Incarnation incarnation{};
+  std::string problem{};  ///< while Stopped
+  CallTable calls{};
+  Channels channels{};
+  std::map<agent::TimerId, PendingTimer> timers{};
+  std::set<std::uint16_t> unknown_routes{};  ///< that have been warned of
+  SlotSet held{};                            ///< owned or imported
+  SlotSet obsolete{};                        ///< the agent has yet to drop them
+  Version imported = 0;
+  std::uint64_t steps = 0;
+  std::uint64_t deliveries = 0;
+  std::uint64_t digest = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
+                    self.channels, self.timers, self.unknown_routes, self.held, self.obsolete,
+                    self.imported, self.steps, self.deliveries, self.digest);
+  }
+};
+
+/// What committed entries ask the leader to do.
+struct Outputs {
+  std::map<std::uint64_t, Results> results;
+  std::set<GroupId> packets;         ///< peers that need one now
+  std::vector<agent::Effect> local;  ///< for the log and the terminal of the box
+};
+
+class Machine {
+ public:
+  using RunStep = std::function<Step(const Input&)>;
+
+  Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image disk);
+
+  /// `out` may be null.
+  void apply(const Entry& entry, const RunStep& run, Outputs* out);
+
+  const Wiring& wiring() const { return *wiring_; }
+  const MachineState& state() const { return state_; }
+  /// Empty unless the group logs effects.
+  const Image& disk() const { return disk_; }
+  std::size_t disk_bytes() const { return disk_bytes_; }
+  Boot boot() const { return {wiring_->agent.attributes, disk_, state_.incarnation}; }
+  /// The result of a call that the agent must not get.
+  std::optional<Result> refusal(const Request& call) const;
+
+ private:
+  void on(const Requests& requests);
+  void on(const Packet& packet);
+  void on(const Fire& fire);
+  void on(const TerminalInput& input);
+  void on(const Expire& expire);
+  void on(const Restart& restart);
+  void on(const Import& import);
+  void on(const Configure& configure);
+  void on(const ChangeVoters& /*change*/) {}
+
+  void deliver_call(BoxNumber box, const Request& call);
+  /// False if the agent is not running, or the step has ended it.
+  bool step(const Input& input);
+  void perform(Operation operation);
+  void send(Operation operation);
+  void restart(const std::string& why);
+  void exit_if_interactive();
+  void tell_reach();
+  void drop_obsolete();
+  void note(base::Severity severity, std::string text);
+  CallTable::Outbox results() const { return out_ ? &out_->results : nullptr; }
+
+  std::shared_ptr<const Wiring> wiring_;
+  MachineState state_;
+  Image disk_;
+  std::size_t disk_bytes_;
+  // During apply():
+  const RunStep* run_ = nullptr;
+  Outputs* out_ = nullptr;
+};
+
+}  // namespace ovid::cluster

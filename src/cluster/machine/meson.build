@@ -1,0 +1,7 @@
+cluster_machine_files = files(
+  'call_table.cpp',
+  'channels.cpp',
+  'instance.cpp',
+  'machine.cpp',
+  'wiring.cpp',
+)

@@ -1,0 +1,34 @@
+#pragma once
+
+// What one group needs to know of the layout that its log has reached.
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "cluster/layout/settings.hpp"
+
+namespace ovid::cluster {
+
+/// Immutable, and shared between copies of a machine.
+struct Wiring {
+  /// Borrows `find`.
+  Wiring(Layout applied, GroupId id, const FindKind& find);
+  Wiring(const Wiring&) = delete;
+
+  const Layout layout;
+  const GroupId group;
+  const GroupPlan& plan;
+  const AgentSpec agent;  ///< without a type for the controller
+  const FindKind& find_kind;
+  std::map<GroupId, std::string>
+      peers;  ///< groups with a route from or to this one, and their agents
+  std::set<std::uint16_t> reserved_ports;  ///< used by routes, so that no call may borrow them
+};
+
+/// All slots if the kind is null, does not say, or fails to.
+agent::Scope scope_of(const Kind* kind, std::string_view message);
+
+}  // namespace ovid::cluster
