@@ -16,6 +16,10 @@ subdir('app/os')
 subdir('app/runtime')
 subdir('app/security')
 subdir('bench')
+subdir('cluster/box')
+subdir('cluster/layout')
+subdir('cluster/machine')
+subdir('cluster/replica')
 subdir('core/agent')
 subdir('core/link')
 subdir('core/node')
@@ -124,6 +128,10 @@ service_file = static_library('ovid_service_file', wiring_service_files,
 paxos_sources = [services_paxos_files, labs_paxos_files, services_replication_files]
 paxos = static_library('ovid_paxos', paxos_sources, dependencies: core_dep)
 
+cluster_sources = [cluster_layout_files, cluster_machine_files, cluster_replica_files,
+  cluster_box_files]
+cluster = static_library('ovid_cluster', cluster_sources, dependencies: core_dep)
+
 three_phase_commit_sources = [labs_three_phase_commit_files]
 three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commit_sources,
   dependencies: core_dep)
@@ -172,7 +180,7 @@ commands = static_library('ovid_commands',
   override_options: cold, kwargs: app_settings)
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
-libraries = [core, drivers, paxos, services, sim, history, three_phase_commit, runtime,
+libraries = [core, drivers, paxos, cluster, services, sim, history, three_phase_commit, runtime,
   gateways, analysis, config, service_file, security, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 

@@ -89,12 +89,12 @@ void Member::skip_to(Slot slot, Outside& out) {
 
 void Member::reconfigure(std::vector<MemberId> members, Slot first, Outside& out) {
   tell_decisions(out);
-  leader_.yield();
-  leader_.drop();
+  resign();
   journal_.begin_epoch(first);
   group_.members = std::move(members);
   others_ = without(group_.members, group_.self);
   end_ = first;
+  applied_ = std::min(applied_, learner_.next());
 }
 
 /// Whoever is the first has a majority before the next one tries: that takes longer in large

@@ -57,13 +57,16 @@ class Member {
   void skip_to(Slot slot, Outside& out);
   /// Instead of start(): reads one kept value, without applying anything.
   void recover(std::string_view records);
-  /// Applies what is decided.
-  void apply(Outside& out);
   /// Starts an independent instance of Paxos for the slots from `first` on. Call it when applying
   /// the slot before, or with a snapshot. From then on pass only messages of the same epoch, and
   /// decisions that their sender has applied. (L. Lamport, D. Malkhi and L. Zhou, "Reconfiguring a
   /// State Machine", ACM SIGACT News 41(1), 2010.)
   void reconfigure(std::vector<MemberId> members, Slot first, Outside& out);
+  /// Stops leading or campaigning.
+  void resign() {
+    leader_.yield();
+    leader_.drop();
+  }
   /// Another member knows this ballot.
   void notice(const Ballot& ballot, Outside& out);
   const Ballot& highest() const { return highest_; }
@@ -106,6 +109,7 @@ class Member {
   void announce(const Decision& decision, Outside& out);
   void tell_decisions(Outside& out);
   void learn(const Decision& decision, Outside& out);
+  void apply(Outside& out);
   /// After each event: alarms for what is not finished.
   void watch(Outside& out);
   Retry next_retry() const;

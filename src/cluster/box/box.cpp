@@ -1,0 +1,337 @@
+#include "cluster/box/box.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+
+#include "cluster/layout/codec.hpp"
+#include "cluster/layout/controller.hpp"
+#include "cluster/layout/planner.hpp"
+#include <fmt/format.h>
+
+#include "core/base/match.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr agent::TimerId kWake{1};
+/// Agents of one box that talk without end must not starve the node.
+constexpr int kRoundsPerTurn = 16;
+/// Boxes that start together have met by then.
+constexpr int kQuietTicks = 5;
+
+}  // namespace
+
+Box::Box(Settings given)
+    : Context(std::move(given)),
+      fingerprint_(fingerprint_of(settings.spec)),
+      peers_(*this, [this](BoxNumber to, std::string_view text) {
+        effects_->send(agent::Address{{to}, place_}, text);
+      }) {
+  latest.spec = settings.spec;
+}
+
+void Box::step(const agent::Event& event, agent::Effects& effects) {
+  effects_ = &effects;
+  std::visit(base::Match{
+                 [&](const agent::Start& e) { start(e); },
+                 [&](const agent::Message& e) { receive(e.from.node.value, e.contents); },
+                 [&](const agent::PeerUp& e) {
+                   peers_.up(e.peer.value);
+                   needs_report_ = true;
+                 },
+                 [&](const agent::PeerDown& e) {
+                   peers_.down(e.peer.value);
+                   router_.review();  // now, because the peer may be back within this turn
+                   needs_review_ = true;
+                 },
+                 [&](const agent::Timer& e) {
+                   if (e.id == kWake)
+                     wake_at_ = base::kNever;
+                   else
+                     end_turn();
+                 },
+                 [&](const agent::Line& e) {
+                   if (e.client == agent::kTerminal)
+                     typed_.push_back(tagged(TerminalInput{e.text}));
+                 },
+                 [&](const agent::ClientGone& e) {
+                   if (e.client == agent::kTerminal) typed_.push_back(tagged(TerminalInput{}));
+                 },
+                 [](const auto&) {},
+             },
+             event);
+}
+
+void Box::start(const agent::Start& start) {
+  self = start.self.node.value;
+  place_ = start.self.agent;
+  incarnation = start.incarnation.value;
+  Layout stored = read_layout(*platform);
+  generations_.emplace(static_cast<Context&>(*this));
+  if (stored.grid == 0) return;
+  if (const std::string missing = missing_type(stored.spec); !missing.empty())
+    throw std::runtime_error(missing);
+  latest = std::move(stored);
+  warn_of_file();
+  replicas_.recover();
+  replicas_.update(latest.version, generations_->store());
+  if (settings.on_layout) settings.on_layout(latest);
+}
+
+std::string Box::missing_type(const Spec& spec) const {
+  for (const auto& [name, agent] : spec.agents)
+    if (!settings.find_kind(agent.type))
+      return fmt::format("the program of box {} has no type {}, which agent {} needs", settings.box,
+                         agent.type, name);
+  return {};
+}
+
+void Box::warn_of_file() {
+  if (fingerprint_of(latest.change ? latest.change->target : latest.spec) == fingerprint_) return;
+  perform(agent::Note{base::Severity::Warning,
+                      fmt::format("the file differs from version {} of the grid; following the "
+                                  "grid. To change it: ovid apply FILE",
+                                  latest.revision)});
+}
+
+void Box::post(BoxNumber to, std::string message) {
+  if (to == self)
+    local_.push_back(std::move(message));
+  else
+    peers_.post(to, message);
+}
+
+void Box::post_durably(BoxNumber to, std::string message) {
+  held_.push_back({platform->written(), to, std::move(message)});
+}
+
+void Box::receive(BoxNumber from, std::string_view text) {
+  if (generations_->rolled_back()) return;
+  auto message = decode<Message>(text);
+  if (!message)
+    return perform(agent::Note{base::Severity::Warning,
+                               "dropped a malformed message from box " + latest.box_name(from)});
+  if (auto* report = std::get_if<Report>(&*message)) {
+    if (generations_->accept(*report))
+      peers_.hear(from, std::move(*report));
+    else
+      stale_stores_[from] = report->stamp.store;
+    needs_review_ = true;
+  } else if (auto* configure = std::get_if<Configure>(&*message)) {
+    const Layout& next = configure->layout;
+    if (latest.grid == 0 ? next.box_name(self) == settings.box : next.grid == latest.grid)
+      adopt(std::move(configure->layout));
+  } else if (const auto* fragment = std::get_if<Fragment>(&*message)) {
+    if (const auto whole = peers_.join(from, *fragment)) receive(from, *whole);
+  } else if (const auto* verdict = std::get_if<RolledBack>(&*message)) {
+    if (verdict->store == generations_->store())
+      generations_->record_rollback(latest.box_name(from));
+  } else if (from == self || up.contains(from)) {
+    receive_for_group(from, *std::move(message), text);
+  }
+}
+
+void Box::receive_for_group(BoxNumber from, Message message, std::string_view text) {
+  std::visit(base::Match{
+                 [&](Requests& requests) {
+                   if (Term* term = replicas_.term(requests.group); term && requests.box == from)
+                     term->propose(std::string(text));
+                 },
+                 [&](Reads& reads) {
+                   if (Term* term = replicas_.term(reads.group))
+                     term->reads().add(from, reads, text);
+                 },
+                 [&](Packet& packet) {
+                   if (Term* term = replicas_.term(packet.group)) term->receive(packet, text);
+                 },
+                 [&](auto& other) {
+                   if constexpr (requires { other.results; }) {
+                     if (Forwarder* forwarder = router_.forwarder(other.group))
+                       forwarder->receive(std::move(other));
+                   } else if constexpr (requires { other.group; }) {
+                     if (Replica* replica = replicas_.find(other.group))
+                       replica->receive(from, other);
+                   }
+                 },
+             },
+             message);
+}
+
+void Box::adopt(Layout next) {
+  if (next.version <= latest.version) return;
+  std::string missing = missing_type(next.spec);
+  if (missing.empty() && next.change && !next.aborted) missing = missing_type(next.change->target);
+  if (!missing.empty()) {
+    if (std::exchange(obstacle_, missing) != missing)
+      perform(agent::Note{base::Severity::Error, missing});
+    return;
+  }
+  const Version before = std::exchange(latest, std::move(next)).version;
+  platform->replace(kLayoutStream, encode(latest));
+  layout_mark_ = platform->written();
+  if (before == 0) warn_of_file();
+  peers_.review();
+  if (platform->durable() >= secret_mark_)
+    peers_.spread_layout();  // before any call that it routes
+  replicas_.update(before, generations_->store());
+  for (auto& [group, replica] : replicas_.all())
+    if (Term* term = replica.term()) term->configure(latest);
+  router_.review();
+  needs_review_ = needs_report_ = true;
+  if (settings.on_layout) settings.on_layout(latest);
+}
+
+void Box::end_turn() {
+  const StoreStamp* stamp = generations_->stamp();
+  if (!stamp) return;  // the sync brings another turn
+  if (now() >= tick_at_) tick();
+  int rounds = 0;
+  while (rounds < kRoundsPerTurn && work(*stamp)) ++rounds;
+  base::Time next = rounds == kRoundsPerTurn ? now() : tick_at_;
+  for (const auto& [group, replica] : replicas_.all()) next = std::min(next, replica.deadline());
+  if (next >= wake_at_) return;
+  wake_at_ = std::max(next, now());
+  effects_->timer(kWake, wake_at_ - now(), wake_at_ - now());
+}
+
+bool Box::work(const StoreStamp& stamp) {
+  if (decreed_) {
+    platform->replace(kLayoutStream, encode(latest));
+    secret_mark_ = platform->written();
+    adopt(*std::exchange(decreed_, std::nullopt));
+  }
+  if (platform->durable() < secret_mark_) return false;
+  const auto can_release = [&] {
+    return !held_.empty() && held_.front().mark <= platform->durable();
+  };
+  for (; can_release(); held_.pop_front()) post(held_.front().to, std::move(held_.front().message));
+  router_.flush();
+  for (; !local_.empty(); local_.pop_front()) receive(self, local_.front());
+  if (const Replica* replica = replicas_.find(latest.controller()))
+    if (const Layout* decided = replica->layout(); decided && decided->version > latest.version)
+      adopt(*decided);
+  if (drained_ < latest.version && platform->durable() >= layout_mark_ && router_.drained()) {
+    drained_ = latest.version;
+    needs_report_ = true;
+  }
+  if (needs_report_) publish(stamp);
+  if (needs_review_) review();
+  if (!typed_.empty()) feed_terminal();
+  for (auto& [group, replica] : replicas_.all()) needs_report_ |= replica.turn();
+  router_.flush();
+  return needs_report_ || decreed_ || !local_.empty() || router_.has_work() || can_release();
+}
+
+void Box::tick() {
+  tick_at_ = now() + kTick;
+  generations_->tick();
+  router_.tick();
+  for (auto& [group, replica] : replicas_.all()) replica.tick();
+  needs_report_ = true;
+  if (latest.grid != 0 || ++ticks_ <= kQuietTicks) return;
+  const std::string obstacle = peers_.founding_obstacle(fingerprint_);
+  if (std::exchange(obstacle_, obstacle) != obstacle && !obstacle.empty())
+    perform(agent::Note{base::Severity::Warning, obstacle});
+}
+
+void Box::publish(const StoreStamp& stamp) {
+  Report own{settings.box, latest.grid, latest.version, drained_, fingerprint_, stamp};
+  for (auto& [group, replica] : replicas_.all()) own.replicas[group] = replica.report();
+  peers_.publish(own);
+  needs_report_ = false;
+  needs_review_ = true;
+}
+
+void Box::review() {
+  needs_review_ = false;
+  peers_.spread_layout();
+  for (const auto& [box, store] : std::exchange(stale_stores_, {}))
+    post(box, tagged(RolledBack{store}));
+  for (auto& [group, replica] : replicas_.all()) replica.review();
+  router_.review();
+  if (Term* term = replicas_.term(latest.controller()))
+    if (const auto next = advance(latest, up, settings.tuning.move_bytes)) term->configure(*next);
+
+  // One box founds the grid, and only if no box at all knows one.
+  if (latest.grid != 0 || latest.spec.boxes.begin()->first != settings.box ||
+      !peers_.founding_obstacle(fingerprint_).empty())
+    return;
+  decreed_ = initial_layout(settings.spec);
+  decreed_->grid = next_nonzero();
+  for (auto& [group, plan] : decreed_->groups) found_group(plan, decreed_->version, up);
+}
+
+void Box::feed_terminal() {
+  for (auto& [group, replica] : replicas_.all()) {
+    const auto spec = latest.spec.agents.find(latest.groups.at(group).agent);
+    if (spec == latest.spec.agents.end() || !settings.find_kind(spec->second.type)->interactive)
+      continue;
+    for (; replica.term() && !typed_.empty(); typed_.pop_front())
+      replica.term()->propose(std::move(typed_.front()));
+    return;
+  }
+}
+
+std::map<GroupId, GroupMetrics> Box::metrics() const {
+  std::map<GroupId, GroupMetrics> all;
+  for (const auto& [group, replica] : replicas_.all()) all[group] = replica.metrics();
+  return all;
+}
+
+void Box::backup(GroupId group, std::function<void(std::optional<Image>)> done) {
+  Term* term = group == latest.controller() ? nullptr : replicas_.term(group);
+  term ? term->reads().add(std::move(done)) : done(std::nullopt);
+}
+
+Term* Box::controller(Refusal& refusal) {
+  if (!is_lost(latest, up, latest.controller())) return replicas_.term(latest.controller());
+  for (const auto& [name, number] : latest.spec.boxes) {
+    if (!up.contains(number))
+      refusal.push_back("the controller has lost its data, and rebuilding it needs box " + name +
+                        "; start it, with an empty directory if need be");
+    else if (number < self || up.at(number).version != latest.version)
+      return nullptr;
+  }
+  if (refusal.empty()) decreed_ = replace_controller(latest, up);
+  return nullptr;
+}
+
+Box::Refusal Box::apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) {
+  Refusal refusal;
+  Term* term = controller(refusal);
+  if (!term || latest.token == token || seen > latest.version) return refusal;
+  Change change = plan_change(latest, target);
+  refusal = objections(latest, change, up, delete_data);
+  if (const std::string missing = missing_type(target); !missing.empty())
+    refusal.push_back(missing);
+  const bool was_rebuilt = latest.groups.at(latest.controller()).created == latest.version;
+  if (refusal.empty() && seen != latest.version && !was_rebuilt)
+    refusal.emplace_back("the grid has changed meanwhile; run the command again");
+  if (refusal.empty()) term->configure(begin_change(latest, std::move(change), token));
+  return refusal;
+}
+
+Box::Refusal Box::abort() {
+  Refusal refusal;
+  Term* term = controller(refusal);
+  if (!term || latest.aborted) return refusal;
+  if (!latest.change) return {"no change is running"};
+  term->configure(abort_change(latest));
+  return {};
+}
+
+Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& shards,
+                          std::uint64_t token) {
+  Refusal refusal;
+  Term* term = controller(refusal);
+  if (!term || latest.token == token || (latest.change && latest.aborted)) return refusal;
+  std::vector<SlotSet> slots(shards.size());
+  std::ranges::transform(shards, slots.begin(), &Image::slots);
+  refusal = objections_to_restore(latest, agent, slots);
+  if (refusal.empty() &&
+      term->configure(begin_restore(latest, agent, slots, {{self, generations_->store()}}, token)))
+    replicas_.stage(token, shards);
+  return refusal;
+}
+
+}  // namespace ovid::cluster

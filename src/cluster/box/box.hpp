@@ -1,0 +1,91 @@
+#pragma once
+
+// The implementation of the supervisor: dispatches events, and does the work of a turn at its end.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/box/box_store.hpp"
+#include "cluster/box/peers.hpp"
+#include "cluster/box/replicas.hpp"
+#include "cluster/box/router.hpp"
+#include "cluster/box/supervisor.hpp"
+
+namespace ovid::cluster {
+
+class Box final : public Supervisor, private Context {
+ public:
+  explicit Box(Settings given);
+
+  void step(const agent::Event& event, agent::Effects& effects) override;
+  void attach(agent::Platform& node) override { platform = &node; }
+  Calls& calls() override { return router_; }
+  const Layout& layout() const override { return latest; }
+  const Reports& reports() const override { return up; }
+  std::map<GroupId, GroupMetrics> metrics() const override;
+  void backup(GroupId group, std::function<void(std::optional<Image>)> done) override;
+  Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) override;
+  Refusal abort() override;
+  Refusal restore(const std::string& agent, const std::vector<Image>& shards,
+                  std::uint64_t token) override;
+
+ private:
+  struct Held {
+    std::uint64_t mark;
+    BoxNumber to;
+    std::string message;
+  };
+
+  void post(BoxNumber to, std::string message) override;
+  void post_durably(BoxNumber to, std::string message) override;
+  void perform(agent::Effect effect) override { agent::perform(std::move(effect), *effects_); }
+  void count_state(std::string_view name) override { effects_->count_state(name); }
+
+  void start(const agent::Start& start);
+  void receive(BoxNumber from, std::string_view text);
+  void receive_for_group(BoxNumber from, Message message, std::string_view text);
+  void adopt(Layout next);
+  void warn_of_file();
+  std::string missing_type(const Spec& spec) const;
+  void end_turn();
+  /// False once there is nothing more to do in this turn.
+  bool work(const StoreStamp& stamp);
+  void tick();
+  void review();
+  void publish(const StoreStamp& stamp);
+  void feed_terminal();
+  /// Null unless the controller's leader is here. Asks for a lost controller to be rebuilt.
+  Term* controller(Refusal& refusal);
+
+  agent::Effects* effects_ = nullptr;  // during a step
+  agent::AgentId place_;
+  const std::uint64_t fingerprint_;
+  Peers peers_;
+  Replicas replicas_{*this};
+  Router router_{*this};
+  std::optional<Generations> generations_;
+  std::deque<std::string> local_;  // messages to this box
+  std::deque<Held> held_;
+  std::deque<std::string> typed_;                    // entries for the interactive agent
+  std::optional<Layout> decreed_;                    // by this box, because there is no controller
+  std::map<BoxNumber, std::uint64_t> stale_stores_;  // peers to be told of their rollback
+  std::uint64_t layout_mark_ = 0;
+  std::uint64_t secret_mark_ =
+      0;  // a layout that no log has decided stays here until it is durable
+  Version drained_ = 0;
+  bool needs_review_ = true;
+  bool needs_report_ = true;
+  std::string obstacle_;  // to founding, as last logged
+  int ticks_ = 0;
+  base::Time tick_at_{};
+  base::Time wake_at_ = base::kNever;
+};
+
+}  // namespace ovid::cluster

@@ -1,0 +1,138 @@
+#include "cluster/box/forwarder.hpp"
+
+#include <algorithm>
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kCallBatchBytes = std::size_t{64} << 10;
+constexpr std::size_t kCallFlightBytes = std::size_t{1} << 20;
+constexpr std::size_t kCallOverheadBytes = 32;
+constexpr base::Duration kProbeInterval = 2 * kTick;
+
+}  // namespace
+
+Forwarder::Forwarder(Context& box, GroupId group, OnResult on_result)
+    : box_(box), group_(group), on_result_(std::move(on_result)) {
+  review();
+}
+
+std::uint64_t Forwarder::add(Ticket ticket, std::string_view text, bool read_only) {
+  OpenCalls& calls = read_only ? reads_ : writes_;
+  return calls.emplace_hint(calls.end(), ++last_number_, Open{ticket, box_.latest.version, text})
+      ->first;
+}
+
+bool Forwarder::withdraw(std::uint64_t number) {
+  reads_.erase(number);
+  const auto call = writes_.extract(number);
+  return call && call.mapped().transmitted;
+}
+
+void Forwarder::finish(OpenCalls& calls, std::uint64_t number, Result result) {
+  if (const auto call = calls.extract(number)) on_result_(call.mapped().ticket, std::move(result));
+}
+
+void Forwarder::close() {
+  for (OpenCalls* calls : {&writes_, &reads_})
+    for (const auto& [number, call] : std::exchange(*calls, {}))
+      on_result_(call.ticket, call.transmitted ? Result{Outcome::Unknown, "the group was replaced"}
+                                               : Result{Outcome::Redirected});
+}
+
+void Forwarder::start_over() {
+  ++attempt_;
+  sent_ = executed_;
+  in_flight_.clear();
+  probes_ = true;
+}
+
+void Forwarder::receive(Results results) {
+  if (results.session < session_) return;
+  heard_at_ = box_.now();
+  if (std::exchange(session_, results.session) != results.session) {
+    while (!writes_.empty() && writes_.begin()->second.transmitted)
+      finish(writes_, writes_.begin()->first,
+             {Outcome::Unknown, "the session with the group expired"});
+    is_open_ = results.incarnation == box_.incarnation;
+    executed_ = 0;
+    start_over();
+  }
+  if (!is_open_) return;
+  executed_ = std::max(executed_, results.executed);
+  for (auto& [number, result] : results.results) finish(writes_, number, std::move(result));
+  if (results.refused == attempt_) start_over();
+}
+
+void Forwarder::receive(ReadResults results) {
+  if (results.batch != read_batch_) return;
+  read_batch_ = 0;
+  for (auto& [number, result] : results.results) finish(reads_, number, std::move(result));
+  heard_at_ = box_.now();
+}
+
+void Forwarder::review() {
+  const auto leader = leadership_of(box_.up, group_);
+  if (std::exchange(leader_, leader) == leader) return;
+  if (leader && !writes_.empty() && writes_.begin()->second.transmitted)
+    box_.count_state("call sent again after a failover");
+  start_over();
+  read_batch_ = 0;
+}
+
+void Forwarder::tick() {
+  probes_ |= box_.now() >= sent_at_ + kProbeInterval;
+}
+
+void Forwarder::flush() {
+  if (!leader_) return;
+  if (!writes_.empty()) flush_writes();
+  if (!reads_.empty() && (read_batch_ == 0 || reads_.begin()->first > last_read_)) flush_reads();
+}
+
+void Forwarder::flush_writes() {
+  const auto unexecuted = writes_.upper_bound(executed_);
+  while (!in_flight_.empty() &&
+         (unexecuted == writes_.end() || in_flight_.front().first < unexecuted->first))
+    in_flight_.pop_front();
+  auto next = writes_.upper_bound(sent_);
+  if (next == writes_.end() && !probes_) return;
+  std::size_t flying = 0;
+  for (const auto& [last, bytes] : in_flight_) flying += bytes;
+  const auto can_send = [&] {
+    return is_open_ && next != writes_.end() && flying < kCallFlightBytes;
+  };
+  while (std::exchange(probes_, false) || can_send()) {
+    Requests batch{group_,   box_.self, box_.incarnation, is_open_ ? session_ : 0,
+                   attempt_, executed_};
+    for (auto each = writes_.begin(); each != unexecuted; ++each) batch.waiting.insert(each->first);
+    if (next != writes_.begin()) batch.after = std::prev(next)->first;
+    std::size_t bytes = 0;
+    for (; can_send() && bytes < kCallBatchBytes; ++next) {
+      auto& [number, call] = *next;
+      batch.calls.push_back({number, call.routed, call.text});
+      call.transmitted = true;
+      bytes += call.text.size() + kCallOverheadBytes;
+      sent_ = number;
+    }
+    if (bytes > 0) in_flight_.emplace_back(sent_, bytes);
+    flying += bytes;
+    sent_at_ = box_.now();
+    box_.post(leader_->box, tagged(batch));
+  }
+}
+
+void Forwarder::flush_reads() {
+  read_batch_ = box_.next_nonzero();
+  Reads batch{group_, read_batch_};
+  std::size_t bytes = 0;
+  for (const auto& [number, call] : reads_) {
+    batch.calls.push_back({number, call.routed, call.text});
+    last_read_ = number;
+    bytes += call.text.size() + kCallOverheadBytes;
+    if (bytes >= kCallBatchBytes) break;
+  }
+  box_.post(leader_->box, tagged(batch));
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,82 @@
+#pragma once
+
+// A box's side of its session with one group. It sends calls to whichever replica leads, and again
+// after a failover, until they have a result.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "cluster/replica/context.hpp"
+
+namespace ovid::cluster {
+
+class Forwarder {
+ public:
+  /// Identifies a call to the owner: a client, and the position among its calls.
+  using Ticket = std::pair<base::ClientId, std::uint64_t>;
+  using OnResult = std::function<void(Ticket, Result)>;
+
+  Forwarder(Context& box, GroupId group, OnResult on_result);
+
+  /// Returns the call's number. Borrows the text until the result, or withdraw().
+  std::uint64_t add(Ticket ticket, std::string_view text, bool read_only);
+  /// Whether the call may take effect all the same.
+  bool withdraw(std::uint64_t number);
+  bool is_executed(std::uint64_t number) const {
+    return number <= executed_ && writes_.contains(number);
+  }
+  /// When the group last showed that it has a majority.
+  base::Time heard_at() const { return heard_at_; }
+  /// Ends all calls, because the group no longer exists.
+  void close();
+
+  void receive(Results results);
+  void receive(ReadResults results);
+  /// After reports have changed.
+  void review();
+  void tick();
+  void flush();
+
+ private:
+  struct Open {
+    Ticket ticket;
+    Version routed;
+    std::string_view text;
+    bool transmitted = false;
+  };
+  using OpenCalls = std::map<std::uint64_t, Open>;
+
+  void start_over();
+  void finish(OpenCalls& calls, std::uint64_t number, Result result);
+  void flush_writes();
+  void flush_reads();
+
+  Context& box_;
+  GroupId group_;
+  OnResult on_result_;
+  std::optional<Leadership> leader_;
+  base::Time heard_at_{};
+  std::uint64_t last_number_ = 0;
+
+  OpenCalls writes_;
+  std::uint64_t session_ = 0;  // the latest one that the group has had for this box
+  bool is_open_ = false;       // it belongs to this incarnation
+  std::uint64_t attempt_ = 1;
+  std::uint64_t sent_ = 0;
+  std::uint64_t executed_ = 0;
+  std::deque<std::pair<std::uint64_t, std::size_t>> in_flight_;  // batches: last number and bytes
+  bool probes_ = true;                                           // send Requests even without calls
+  base::Time sent_at_{};
+
+  OpenCalls reads_;
+  std::uint64_t read_batch_ = 0;  // at most one is under way; 0: none
+  std::uint64_t last_read_ = 0;   // in it
+};
+
+}  // namespace ovid::cluster

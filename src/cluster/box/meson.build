@@ -1,0 +1,9 @@
+cluster_box_files = files(
+  'box.cpp',
+  'box_store.cpp',
+  'forwarder.cpp',
+  'peers.cpp',
+  'replicas.cpp',
+  'router.cpp',
+  'supervisor.cpp',
+)

@@ -1,0 +1,106 @@
+#include "cluster/box/peers.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kFragmentBytes = agent::kContentsBytesMax - 64;
+
+}  // namespace
+
+void Peers::down(BoxNumber peer) {
+  sessions_.erase(peer);
+  box_.up.erase(peer);
+}
+
+bool Peers::is_member(BoxNumber peer, const Report& report) const {
+  const auto listed = box_.latest.spec.boxes.find(report.box);
+  return listed != box_.latest.spec.boxes.end() && listed->second == peer &&
+         (report.grid == 0 || box_.latest.grid == 0 || report.grid == box_.latest.grid);
+}
+
+void Peers::hear(BoxNumber peer, Report report) {
+  std::optional<Report>& known = sessions_.at(peer).report;
+  if (report.grid != 0 && box_.latest.grid != 0 && report.grid != box_.latest.grid &&
+      (!known || known->grid != report.grid))
+    box_.perform(agent::Note{
+        base::Severity::Error,
+        "ignoring box " + base::shown(report.box) +
+            ": its data belongs to another grid; check the data directories of both boxes"});
+  if (is_member(peer, report))
+    box_.up[peer] = report;
+  else
+    box_.up.erase(peer);
+  known = std::move(report);
+}
+
+void Peers::review() {
+  for (const auto& [peer, session] : sessions_)
+    if (session.report) hear(peer, *session.report);
+}
+
+std::optional<std::string> Peers::join(BoxNumber peer, const Fragment& fragment) {
+  std::string& joined = sessions_.at(peer).fragments;
+  joined += fragment.bytes;
+  return fragment.last ? std::optional(std::exchange(joined, {})) : std::nullopt;
+}
+
+void Peers::post(BoxNumber peer, std::string_view message) {
+  const auto session = sessions_.find(peer);
+  if (session == sessions_.end() || !session->second.greeted) return;
+  if (message.size() <= kFragmentBytes) return send_(peer, message);
+  for (std::size_t at = 0; at < message.size(); at += kFragmentBytes)
+    send_(peer, tagged(Fragment{at + kFragmentBytes >= message.size(),
+                                message.substr(at, kFragmentBytes)}));
+}
+
+void Peers::publish(const Report& own) {
+  const bool has_changed = box_.up[box_.self] != own;
+  if (has_changed) box_.up[box_.self] = own;
+  std::string text;
+  for (auto& [peer, session] : sessions_) {
+    if (std::exchange(session.greeted, true) && !has_changed) continue;
+    if (text.empty()) text = tagged(own);
+    post(peer, text);
+  }
+}
+
+void Peers::spread_layout() {
+  const Layout& layout = box_.latest;
+  std::string text;
+  for (auto& [peer, session] : sessions_) {
+    if (!session.greeted || !session.report ||
+        std::max(session.report->version, session.layout_sent) >= layout.version)
+      continue;
+    if (session.report->grid != layout.grid && !box_.up.contains(peer)) continue;
+    if (text.empty()) text = tagged(Configure{layout});
+    session.layout_sent = layout.version;
+    post(peer, text);
+  }
+}
+
+std::string Peers::founding_obstacle(std::uint64_t fingerprint) const {
+  for (const auto& [peer, session] : sessions_)
+    if (session.report && session.report->grid != 0)
+      return "the grid exists; waiting to be admitted by `ovid apply`";
+  std::vector<std::string> absent;
+  for (const auto& [name, number] : box_.latest.spec.boxes) {
+    const auto report = box_.up.find(number);
+    if (report == box_.up.end() || report->second.box != name)
+      absent.push_back(name);
+    else if (report->second.fingerprint != fingerprint)
+      return "cannot found the grid: the file of box " + name + " has other boxes or agents";
+  }
+  if (absent.empty()) return {};
+  return fmt::format("waiting for {} {} to found the grid", absent.size() == 1 ? "box" : "boxes",
+                     fmt::join(absent, ", "));
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,55 @@
+#pragma once
+
+// The sessions of a box with the other boxes: who counts as a member, what each has been told, and
+// messages of any length.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cluster/replica/context.hpp"
+
+namespace ovid::cluster {
+
+class Peers {
+ public:
+  using Send = std::function<void(BoxNumber, std::string_view)>;
+  Peers(Context& box, Send send) : box_(box), send_(std::move(send)) {}
+
+  void up(BoxNumber peer) { sessions_[peer] = {}; }
+  void down(BoxNumber peer);
+  void hear(BoxNumber peer, Report report);
+  /// The message, after its last fragment.
+  std::optional<std::string> join(BoxNumber peer, const Fragment& fragment);
+  /// Updates Context::up after the layout has changed.
+  void review();
+
+  /// Dropped unless the session has begun with a report.
+  void post(BoxNumber peer, std::string_view message);
+  /// Sends this box's report to the peers that do not have it.
+  void publish(const Report& own);
+  /// Sends the layout to the peers that have an older one.
+  void spread_layout();
+  /// Why the grid cannot be founded now; empty if it can.
+  std::string founding_obstacle(std::uint64_t fingerprint) const;
+
+ private:
+  struct Session {
+    std::optional<Report> report{};
+    bool greeted = false;
+    Version layout_sent = 0;
+    std::string fragments{};
+  };
+
+  bool is_member(BoxNumber peer, const Report& report) const;
+
+  Context& box_;
+  Send send_;
+  std::map<BoxNumber, Session> sessions_;
+};
+
+}  // namespace ovid::cluster

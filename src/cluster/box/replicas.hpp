@@ -1,0 +1,41 @@
+#pragma once
+
+// The replicas that one box hosts, created and deleted as the layout says.
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "cluster/replica/replica.hpp"
+
+namespace ovid::cluster {
+
+class Replicas {
+ public:
+  explicit Replicas(Context& box) : box_(box) {}
+
+  /// During Start.
+  void recover();
+  /// Follows the latest layout. `before` is the version that this store had until now.
+  void update(Version before, std::uint64_t store);
+  /// The data for the restored groups of the change with this token, by shard.
+  void stage(std::uint64_t token, std::vector<Image> shards) {
+    staged_ = {token, std::move(shards)};
+  }
+
+  Replica* find(GroupId group);
+  /// Null unless the group's leader is here.
+  Term* term(GroupId group);
+  std::map<GroupId, Replica>& all() { return replicas_; }
+  const std::map<GroupId, Replica>& all() const { return replicas_; }
+
+ private:
+  Replica& create(GroupId group, ReplicaId id);
+
+  Context& box_;
+  std::map<GroupId, Replica> replicas_;
+  std::pair<std::uint64_t, std::vector<Image>> staged_;
+};
+
+}  // namespace ovid::cluster

@@ -1,0 +1,212 @@
+#include "cluster/box/router.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr base::Duration kProgressTimeout = std::chrono::milliseconds(2300);
+
+std::string unknown_agent(const Layout& layout, const std::string& agent) {
+  std::vector<std::string> names;
+  for (const auto& [name, spec] : layout.spec.agents) names.push_back(name);
+  return fmt::format("unknown agent {}; the grid has {}", base::shown(agent),
+                     fmt::join(names, ", "));
+}
+
+std::string unavailability(const Context& box, GroupId group, const std::string& agent) {
+  if (box.latest.grid == 0) return "box " + box.settings.box + " has not joined a grid yet";
+  if (group == 0) return agent + " is unavailable";
+  const std::string name = box.latest.group_name(group);
+  if (is_lost(box.latest, box.up, group))
+    return "a majority of " + name + " has lost its data; see `ovid restore`";
+  return "box " + box.settings.box + " cannot reach a majority of " + name;
+}
+
+}  // namespace
+
+base::ClientId Router::connect(std::string agent, OnResult on_result, base::Duration timeout) {
+  const base::ClientId id{++last_client_};
+  clients_.emplace(
+      id, Client{std::move(agent), std::make_shared<OnResult>(std::move(on_result)), timeout});
+  return id;
+}
+
+void Router::call(base::ClientId client, std::string request) {
+  Call& call = clients_.at(client).calls.emplace_back(Call{std::move(request), box_.now()});
+  if (call.request.size() > agent::kContentsBytesMax)
+    call.result = {Outcome::NotExecuted,
+                   fmt::format("the request exceeds {} bytes", agent::kContentsBytesMax)};
+  changed_.insert(client);
+}
+
+void Router::disconnect(base::ClientId client) {
+  if (const auto gone = clients_.extract(client))
+    for (const Call& call : gone.mapped().calls)
+      if (call.group != 0) forwarders_.at(call.group).withdraw(call.number);
+}
+
+Forwarder* Router::forwarder(GroupId group) {
+  const auto found = forwarders_.find(group);
+  return found == forwarders_.end() ? nullptr : &found->second;
+}
+
+const Kind* Router::kind_of(const Client& client) const {
+  const auto spec = box_.latest.spec.agents.find(client.agent);
+  return spec == box_.latest.spec.agents.end() ? nullptr
+                                               : box_.settings.find_kind(spec->second.type);
+}
+
+void Router::review() {
+  for (auto& [group, each] : forwarders_)
+    box_.latest.groups.contains(group) ? each.review() : each.close();
+  if (std::exchange(reviewed_, box_.latest.version) == box_.latest.version) return;
+  std::erase_if(forwarders_,
+                [&](const auto& each) { return !box_.latest.groups.contains(each.first); });
+  for (const auto& [id, client] : clients_)
+    if (!client.calls.empty()) changed_.insert(id);
+}
+
+bool Router::drained() const {
+  return std::ranges::all_of(clients_, [&](const auto& each) {
+    return each.second.writes == 0 || each.second.routed == box_.latest.version;
+  });
+}
+
+void Router::flush() {
+  for (const base::ClientId id : std::exchange(changed_, {})) {
+    auto found = clients_.find(id);
+    // The callback may disconnect any client.
+    for (; found != clients_.end() && !found->second.calls.empty() &&
+           found->second.calls.front().result;
+         found = clients_.find(id)) {
+      Client& client = found->second;
+      Result result = *std::move(client.calls.front().result);
+      client.calls.pop_front();
+      ++client.first;
+      const auto on_result = client.on_result;
+      (*on_result)(std::move(result));
+    }
+    if (found != clients_.end() && !found->second.calls.empty() && box_.latest.grid != 0)
+      dispatch(id, found->second);
+  }
+  for (auto& [group, each] : forwarders_) each.flush();
+}
+
+/// A shard that redirects a call also redirects the later ones of the same layout. So order is kept
+/// if a client's calls use a new layout only once all earlier ones are back.
+void Router::dispatch(base::ClientId id, Client& client) {
+  if (client.reads + client.writes > 0 && client.routed != box_.latest.version) return;
+  const Kind* kind = kind_of(client);
+  for (std::size_t i = 0; i < std::min(client.calls.size(), kClientWindow); ++i) {
+    Call& call = client.calls[i];
+    if (call.result) continue;
+    try {
+      if (!kind)
+        finish(call, {Outcome::NotExecuted, unknown_agent(box_.latest, client.agent)});
+      else if (call.group == 0 && !send({id, client.first + i}, client, *kind))
+        return;
+    } catch (const std::exception& error) {
+      finish(call,
+             {Outcome::NotExecuted, std::string("cannot split the request: ") + error.what()});
+    }
+    if (call.result)
+      changed_.insert(id);
+    else if (call.part)
+      return;
+  }
+}
+
+bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
+  Call& call = client.calls[ticket.second - client.first];
+  if (!call.scope) call.scope = scope_of(&kind, call.request);
+  const agent::Scope& scope = *call.scope;
+  const Assignment owner = box_.latest.owner(client.agent, scope.slots);
+  if (owner.slots != scope.slots && scope.split == agent::Split::Never) {
+    finish(call, {Outcome::CrossShard, "the request spans several shards of " + client.agent});
+    return true;
+  }
+  // A read behind open writes goes through the log, and a write waits for open reads.
+  call.as_read = scope.read_only && client.writes == 0;
+  if (owner.moving || call.redirected >= box_.latest.version || (!call.as_read && client.reads > 0))
+    return false;
+
+  call.part.reset();
+  if (owner.slots != scope.slots || !call.replies.empty())
+    call.part = kind.traits.narrow(call.request, owner.slots);
+  call.part_end = owner.slots.end;
+  if (!forwarder(owner.group))
+    forwarders_.try_emplace(
+        owner.group, box_, owner.group,
+        [this](Forwarder::Ticket done, Result result) { complete(done, std::move(result)); });
+  call.group = owner.group;
+  call.number =
+      forwarder(owner.group)->add(ticket, call.part ? *call.part : call.request, call.as_read);
+  ++(call.as_read ? client.reads : client.writes);
+  client.routed = box_.latest.version;
+  return true;
+}
+
+void Router::complete(Forwarder::Ticket ticket, Result result) {
+  Client& client = clients_.at(ticket.first);
+  Call& call = client.calls[ticket.second - client.first];
+  changed_.insert(ticket.first);
+  if (std::exchange(call.group, 0) != 0) --(call.as_read ? client.reads : client.writes);
+  if (result.outcome == Outcome::Redirected) {
+    call.redirected = client.routed;
+    return box_.count_state("call redirected");
+  }
+  if (result.outcome == Outcome::Replied) client.progress_at = box_.now();
+  if (result.outcome != Outcome::Replied || !call.part || call.scope->split != agent::Split::All)
+    return finish(call, std::move(result));
+  call.replies.push_back(std::move(result.text));
+  call.scope->slots.first = call.part_end;
+  const Kind* kind = kind_of(client);
+  if (call.part_end < call.scope->slots.end || !kind) return;
+  try {
+    finish(call, {Outcome::Replied, kind->traits.merge(call.request, call.replies)});
+  } catch (const std::exception& error) {
+    finish(call, {Outcome::Unknown, std::string("cannot merge the replies: ") + error.what()});
+  }
+}
+
+void Router::finish(Call& call, Result result) {
+  const bool reads = call.scope && call.scope->read_only;
+  if (result.outcome == Outcome::NotExecuted && !call.replies.empty())
+    result.outcome = Outcome::Unknown;
+  if (result.outcome == Outcome::Unknown && reads) result.outcome = Outcome::NotExecuted;
+  call.result = std::move(result);
+}
+
+void Router::expire(Forwarder::Ticket ticket, Client& client) {
+  const Call& call = client.calls[ticket.second - client.first];
+  if (call.result) return;
+  Forwarder* const via = forwarder(call.group);
+  if (via) client.progress_at = std::max(client.progress_at, via->heard_at());
+  const bool is_stuck =
+      box_.now() >
+      std::max(call.started, via ? via->heard_at() : client.progress_at) + kProgressTimeout;
+  if (!is_stuck && box_.now() <= call.started + client.timeout) return;
+  const std::string why = is_stuck
+                              ? unavailability(box_, call.group, client.agent)
+                              : client.agent + (via && via->is_executed(call.number)
+                                                    ? " got the request, but did not reply in time"
+                                                    : " did not reply in time");
+  complete(ticket,
+           {via && via->withdraw(call.number) ? Outcome::Unknown : Outcome::NotExecuted, why});
+}
+
+void Router::tick() {
+  for (auto& [group, each] : forwarders_) each.tick();
+  for (auto& [id, client] : clients_)
+    for (std::size_t i = 0; i < client.calls.size(); ++i) expire({id, client.first + i}, client);
+}
+
+}  // namespace ovid::cluster

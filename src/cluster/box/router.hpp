@@ -1,0 +1,82 @@
+#pragma once
+
+// Routes the calls of a box's clients to shards. A call goes to another shard only after the first
+// has committed its refusal, so it executes at most once although sessions do not move with slots.
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/box/forwarder.hpp"
+
+namespace ovid::cluster {
+
+class Router final : public Calls {
+ public:
+  explicit Router(Context& box) : box_(box) {}
+
+  base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) override;
+  void call(base::ClientId client, std::string request) override;
+  void disconnect(base::ClientId client) override;
+
+  /// Null if no call has gone to the group.
+  Forwarder* forwarder(GroupId group);
+  /// After reports or the layout have changed.
+  void review();
+  void tick();
+  /// Delivers results, and sends what may be sent.
+  void flush();
+  bool has_work() const { return !changed_.empty(); }
+  /// Whether all open calls were routed by the latest layout.
+  bool drained() const;
+
+ private:
+  struct Call {
+    std::string request;
+    base::Time started;
+    std::optional<agent::Scope> scope{};  // of Split::All: the slots that are left
+    Version redirected = 0;               // wait for a later layout
+    std::optional<Result> result{};
+    // While a forwarder has it:
+    GroupId group = 0;
+    std::uint64_t number = 0;
+    bool as_read = false;
+    // If it spans shards, which get their parts one after the other:
+    std::optional<std::string> part{};
+    std::uint16_t part_end = 0;
+    std::vector<std::string> replies{};
+  };
+  struct Client {
+    std::string agent;
+    std::shared_ptr<OnResult> on_result;
+    base::Duration timeout;
+    std::deque<Call> calls{};
+    std::uint64_t first = 0;  // the position of calls.front()
+    int reads = 0;            // that forwarders have
+    int writes = 0;
+    Version routed = 0;  // of all those
+    base::Time progress_at{};
+  };
+
+  const Kind* kind_of(const Client& client) const;
+  void dispatch(base::ClientId id, Client& client);
+  /// False if the call has to wait.
+  bool send(Forwarder::Ticket ticket, Client& client, const Kind& kind);
+  void complete(Forwarder::Ticket ticket, Result result);
+  static void finish(Call& call, Result result);
+  void expire(Forwarder::Ticket ticket, Client& client);
+
+  Context& box_;
+  std::map<base::ClientId, Client> clients_;
+  std::set<base::ClientId> changed_;
+  std::map<GroupId, Forwarder> forwarders_;
+  std::uint64_t last_client_ = 0;
+  Version reviewed_ = 0;
+};
+
+}  // namespace ovid::cluster

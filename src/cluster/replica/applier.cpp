@@ -1,0 +1,183 @@
+#include "cluster/replica/applier.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <stdexcept>
+#include <utility>
+
+#include "cluster/layout/codec.hpp"
+#include <fmt/format.h>
+
+namespace ovid::cluster {
+namespace {
+
+base::Rope with_header(const SnapshotHeader& header, base::Rope values) {
+  values.insert(values.begin(), base::Bytes::of(encode(header)));
+  return values;
+}
+
+}  // namespace
+
+Layout layout_for(Layout layout, GroupId group) {
+  if (group == layout.controller()) return layout;
+  layout.spec.file.clear();
+  layout.earlier_files.clear();
+  if (layout.change) layout.change = Change{};
+  return layout;
+}
+
+base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& voters,
+                          const Image& image, std::uint64_t life) {
+  const GroupPlan& plan = layout.groups.at(group);
+  MachineState state{.life = life, .held = plan.slots, .deliveries = image.values.size()};
+  if (plan.restored) state.obsolete = without(SlotSet(1), plan.slots);  // backed up during a move
+  return with_header({{.voters = voters}, layout_for(layout, group), state, image.has_checkpoint},
+                     image.values);
+}
+
+Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
+  auto header = decode_stored<SnapshotHeader>(snapshot.front().view());
+  snapshot.erase(snapshot.begin());
+  Image image{{}, header.has_checkpoint, std::move(snapshot)};
+  position_ = std::move(header.position);
+  const auto wiring =
+      std::make_shared<const Wiring>(std::move(header.layout), group, box.settings.find_kind);
+  const Kind* kind =
+      wiring->plan.agent == kController ? nullptr : box.settings.find_kind(wiring->agent.type);
+  instance_.emplace(wiring->plan.agent, kind, wiring->plan.logging,
+                    [&box](std::string_view name) { box.count_state(name); });
+  if (wiring->plan.logging == Logging::Inputs) instance_->load(std::exchange(image, {}));
+  machine_.emplace(wiring, std::move(header.state), std::move(image));
+  for (const auto& [id, timer] : machine_->state().timers)
+    timers_.set(id, box.now() + base::Duration(timer.min_ns));
+  if (plan().logging != Logging::Inputs || machine_->state().phase != Phase::Running) return;
+  resume();
+  if (!warm()) throw std::runtime_error(plan().agent + " cannot start from its own snapshot");
+}
+
+void Applier::resume() {
+  instance_->run(machine_->boot());
+  for (const auto& [route, agents] : machine_->state().channels.reach())
+    if (agents > 0 && warm()) instance_->run(agent::Reach{{route}, agents});
+}
+
+void Applier::apply(std::string_view command, Outputs* out, bool recovering) {
+  ++position_.next;
+  if (command.empty()) return;
+  const auto part = decode_stored<Part>(command);
+  if (part.parent != position_.part) return box_.count_state("batch of a former leader voided");
+  position_.part = part.id;
+  if (part.first) position_.partial.clear();
+  if (!part.first || !part.last) position_.partial += part.bytes;
+  if (!part.last) return box_.count_state("batch spans several slots");
+
+  const bool has_run = is_ahead() && ahead_.front() == part.id;
+  if (has_run) {
+    ahead_.pop_front();
+  } else if (is_ahead()) {
+    ahead_.clear();
+    instance_->discard();
+  }
+  const std::string joined = std::exchange(position_.partial, {});
+  apply_batch(part.first ? part.bytes : joined, !has_run && !recovering, out);
+}
+
+void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out) {
+  base::FieldReader transcript({});
+  const Machine::RunStep run = [&](const Input& input) {
+    Step step = plan().logging == Logging::Effects ? follow(input, transcript, runs_agent)
+                                                   : instance_->run(input);
+    track_timers(input, step);
+    if (box_.settings.observer) box_.settings.observer->stepped(*machine_, input, step, false);
+    return step;
+  };
+  for (base::FieldReader from(batch); from.more();) {
+    const auto entry = decode_stored<Entry>(from.string());
+    transcript = base::FieldReader(from.string());
+    machine_->apply(entry, run, out);
+    if (const auto* change = std::get_if<ChangeVoters>(&entry)) {
+      position_.voters = change->voters;
+      position_.epoch = position_.next;
+    }
+  }
+}
+
+/// The leader's step counts. This copy of the agent takes it too, to keep its volatile state.
+Step Applier::follow(const Input& input, base::FieldReader& transcript, bool runs_agent) {
+  Step logged;
+  codec::take(transcript, logged);
+  if (!transcript.ok()) throw std::runtime_error("the log of " + plan().agent + " lacks a step");
+  if (!runs_agent || !(warm() || std::holds_alternative<Boot>(input))) return logged;
+  const Step own = instance_->run(input);
+  if (own.digest() == logged.digest()) return logged;
+  instance_->discard();
+  if (divergence_.empty()) {
+    divergence_ = fmt::format(
+        "is not deterministic: at step {} (\"{}\"), the replica on box {} {}",
+        machine_->state().steps, text_of(input), box_.settings.box,
+        own.failure.empty() ? "had other effects than the leader" : "alone " + own.failure);
+    note(base::Severity::Error, divergence_);
+  }
+  return logged;
+}
+
+void Applier::track_timers(const Input& input, const Step& step) {
+  const auto cancel = [this](agent::TimerId id) {
+    timers_.cancel(id);
+    firing_.erase(id);
+  };
+  if (std::holds_alternative<Boot>(input)) timers_ = {};
+  if (const auto* fired = std::get_if<agent::Timer>(std::get_if<agent::Event>(&input)))
+    cancel(fired->id);
+  for (const Operation& each : step.operations) {
+    if (each.kind != Operation::Kind::Timer && each.kind != Operation::Kind::Cancel) continue;
+    const agent::TimerId id{static_cast<std::uint32_t>(each.id)};
+    cancel(id);
+    if (each.kind == Operation::Kind::Timer)
+      timers_.set(id,
+                  box_.now() + std::max(base::Duration(1), box_.between(base::Duration(each.min),
+                                                                        base::Duration(each.max))));
+  }
+}
+
+std::optional<Fire> Applier::take_due_timer() {
+  const auto& pending = machine_->state().timers;
+  while (const auto id = timers_.pop_due(box_.now())) {
+    if (!pending.contains(*id)) continue;
+    firing_.insert(*id);
+    return Fire{*id, pending.at(*id).serial};
+  }
+  return std::nullopt;
+}
+
+void Applier::prepare_to_lead() {
+  for (const agent::TimerId id : std::exchange(firing_, {})) timers_.set(id, box_.now());
+  if (!std::exchange(ahead_, {}).empty()) instance_->discard();
+  if (!warm() && machine_->state().phase == Phase::Running &&
+      !box_.settings.find_kind(machine_->wiring().agent.type)->traits.volatile_state)
+    resume();
+}
+
+Image Applier::image() const {
+  Image image = plan().logging == Logging::Inputs ? instance_->snapshot() : machine_->disk();
+  image.slots = plan().slots;
+  return image;
+}
+
+base::Rope Applier::snapshot() const {
+  Image state = image();
+  return with_header(
+      {position_, machine_->wiring().layout, machine_->state(), state.has_checkpoint},
+      std::move(state.values));
+}
+
+std::size_t Applier::state_bytes() const {
+  return plan().logging == Logging::Inputs ? instance_->state_bytes() : machine_->disk_bytes();
+}
+
+void Applier::note(base::Severity severity, const std::string& text) const {
+  const Wiring& wiring = machine_->wiring();
+  box_.perform(agent::Note{severity, wiring.layout.group_name(wiring.group) + ": " + text});
+}
+
+}  // namespace ovid::cluster

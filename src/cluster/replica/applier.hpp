@@ -1,0 +1,113 @@
+#pragma once
+
+// Applies the decided log to a group's machine and to this replica's copy of the agent.
+//
+//   slot       = Part                             ; consecutive parts make up a batch
+//   batch      = *(string(Entry) " " string(transcript) " ")
+//   transcript = *(Step " ")                      ; the leader's steps, with Logging::Effects
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "cluster/replica/context.hpp"
+
+#include "core/base/timers.hpp"
+
+namespace ovid::cluster {
+
+/// Takes effect only right after its parent. A new leader may fill a slot with a no-op, and what
+/// the former leader had built on that slot is then void.
+struct Part {
+  std::uint64_t parent = 0;
+  std::uint64_t id = 0;
+  bool first = true;
+  bool last = true;
+  std::string_view bytes{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.parent, self.id, self.first, self.last, self.bytes);
+  }
+};
+
+struct LogPosition {
+  paxos::Slot next = paxos::kFirstSlot;
+  std::uint64_t part = 0;  ///< the last one that took effect
+  std::string partial{};   ///< the beginning of a batch
+  paxos::Slot epoch = paxos::kFirstSlot;
+  Voters voters{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.next, self.part, self.partial, self.epoch, self.voters);
+  }
+};
+
+/// The first value of a snapshot. The others are those of the agent.
+struct SnapshotHeader {
+  LogPosition position;
+  Layout layout;
+  MachineState state;
+  bool has_checkpoint = false;
+
+  static auto fields(auto& self) {
+    return std::tie(self.position, self.layout, self.state, self.has_checkpoint);
+  }
+};
+
+/// The part of a layout that belongs in the log of this group.
+Layout layout_for(Layout layout, GroupId group);
+base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& voters,
+                          const Image& image, std::uint64_t life);
+
+class Applier {
+ public:
+  Applier(Context& box, GroupId group, base::Rope snapshot);
+
+  /// Applies the next slot. While `recovering`, logged effects are applied without running the
+  /// agent.
+  void apply(std::string_view command, Outputs* out, bool recovering);
+
+  const LogPosition& position() const { return position_; }
+  const Machine& machine() const { return *machine_; }
+  const GroupPlan& plan() const { return machine_->wiring().plan; }
+  bool settled() const { return position_.next > position_.epoch; }
+  Instance& instance() { return *instance_; }
+  bool warm() const { return instance_->warm(); }
+  Image image() const;
+  base::Rope snapshot() const;
+  std::size_t state_bytes() const;
+  void note(base::Severity severity, const std::string& text) const;
+  /// The first step in which this copy differed from the leader's; empty if there was none.
+  const std::string& divergence() const { return divergence_; }
+
+  // For the leader.
+  /// The agent has already taken the steps of the batch that ends with this part.
+  void ran_ahead(std::uint64_t part) { ahead_.push_back(part); }
+  bool is_ahead() const { return !ahead_.empty(); }
+  void prepare_to_lead();
+  base::Time next_timer() const { return timers_.next(); }
+  std::optional<Fire> take_due_timer();
+
+ private:
+  void apply_batch(std::string_view batch, bool runs_agent, Outputs* out);
+  Step follow(const Input& input, base::FieldReader& transcript, bool runs_agent);
+  void track_timers(const Input& input, const Step& step);
+  /// Starts an agent without volatile state where the others are.
+  void resume();
+
+  Context& box_;
+  LogPosition position_;
+  std::optional<Machine> machine_;
+  std::optional<Instance> instance_;
+  std::deque<std::uint64_t> ahead_;
+  base::Timers<agent::TimerId> timers_;  // kept by followers too, so a failover does not delay them
+  std::set<agent::TimerId> firing_;      // proposed, but not applied
+  std::string divergence_;
+};
+
+}  // namespace ovid::cluster

@@ -1,0 +1,61 @@
+#pragma once
+
+// What the replicas of one box share.
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cluster/machine/machine.hpp"
+#include "cluster/replica/message.hpp"
+
+#include "core/agent/platform.hpp"
+#include "core/base/random.hpp"
+#include "core/base/text_hash.hpp"
+
+namespace ovid::cluster {
+
+/// The interval of reports, heartbeats between groups, and timeouts.
+inline constexpr base::Duration kTick = std::chrono::milliseconds(200);
+
+/// Lets the simulator check what happens inside groups.
+class Observer {
+ public:
+  virtual ~Observer() = default;
+  /// A replica applies step number `machine.state().steps`, or a leader serves a read.
+  virtual void stepped(const Machine& machine, const Input& input, const Step& step,
+                       bool is_read) = 0;
+  virtual void decided(GroupId group, paxos::Slot slot, std::string_view command) = 0;
+  virtual void proposed(GroupId group, const Voters& voters) = 0;
+};
+
+/// Implemented by the supervisor, which outlives its replicas.
+class Context : public base::RandomSource {
+ public:
+  explicit Context(Settings given) : settings(std::move(given)) {}
+
+  /// To any box, this one included. Dropped if the box is down.
+  virtual void post(BoxNumber to, std::string message) = 0;
+  /// The same, once everything written so far is durable.
+  virtual void post_durably(BoxNumber to, std::string message) = 0;
+  /// A note, text for the terminal, or the end of the box.
+  virtual void perform(agent::Effect effect) = 0;
+  virtual void count_state(std::string_view name) = 0;
+
+  std::uint64_t next() final { return base::text_hash("random number", incarnation + ++draws_); }
+  base::Time now() const { return platform->now(); }
+
+  const Settings settings;
+  agent::Platform* platform = nullptr;
+  BoxNumber self = 0;
+  std::uint64_t incarnation = 0;
+  Layout latest;
+  Reports up;
+
+ private:
+  std::uint64_t draws_ = 0;
+};
+
+}  // namespace ovid::cluster

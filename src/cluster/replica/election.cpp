@@ -1,0 +1,76 @@
+#include "cluster/replica/election.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace ovid::cluster {
+namespace {
+
+constexpr base::Duration kElectionTimeout = std::chrono::seconds(1);
+constexpr int kBackoffDoublingsMax = 3;
+/// A replica that lags more would make an election slow.
+constexpr paxos::Slot kCandidateLagMax = 64;
+
+}  // namespace
+
+std::uint32_t Election::priority_of(const Candidate& candidate) const {
+  const std::vector<BoxNumber>& boxes = box_.latest.groups.at(group_).boxes;
+  const auto rank = static_cast<std::uint32_t>(boxes.end() - std::ranges::find(boxes, box_.self));
+  return (candidate.campaigning ? 128U : 0U) + (candidate.warm ? 64U : 0U) +
+         (candidate.led_last ? 32U : 0U) + rank + 2;
+}
+
+/// The leaders of shards return to their planned boxes, which spreads the load.
+bool Election::is_preferred() const {
+  const GroupPlan& plan = box_.latest.groups.at(group_);
+  return !plan.boxes.empty() && plan.boxes.front() == box_.self && !box_.latest.change &&
+         count_of(plan.slots) < agent::kHashSlots;
+}
+
+void Election::postpone() {
+  latest_ = box_.now() + box_.between(kElectionTimeout, 2 * kElectionTimeout) * (1 << campaigns_);
+}
+
+Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate) {
+  std::map<BoxNumber, const ReplicaStatus*> peers;
+  bool lags = false;
+  bool has_leader = own.leads;
+  own.follows = false;
+  for (const auto& [box, id] : own.voters) {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    if (box == box_.self || !peer || peer->id != id) continue;
+    peers[box] = peer;
+    own.follows |= peer->leads;
+    has_leader |= peer->leads || peer->follows;
+    lags |= peer->applied > own.applied + kCandidateLagMax;
+  }
+  const bool eligible =
+      candidate.fit && own.votes(box_.self) && 2 * (peers.size() + 1) > own.voters.size();
+  own.priority = !eligible ? 0 : lags ? 1 : priority_of(candidate);
+
+  const bool new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;
+  if (own.leads || own.follows) {
+    campaigns_ = 0;
+    earliest_ = {};
+  }
+  if (has_leader || new_ballot || !eligible || latest_ == base::kNever) postpone();
+  if (new_ballot || lags || !own.follows || peers.size() + 1 < own.voters.size())
+    steady_since_ = box_.now();
+  if (!eligible) return candidate.campaigning ? Action::Resign : Action::None;
+  if (candidate.campaigning || box_.now() < earliest_) return Action::None;
+
+  const bool is_best = std::ranges::all_of(peers, [&](const auto& peer) {
+    return std::pair(own.priority, peer.first) > std::pair(peer.second->priority, box_.self);
+  });
+  const bool takes_over =
+      candidate.warm && is_preferred() && box_.now() > steady_since_ + kElectionTimeout;
+  if (has_leader ? !takes_over : !is_best && box_.now() < latest_) return Action::None;
+  earliest_ = box_.now() + box_.between({}, kTick) * ((1 << campaigns_) - 1);
+  campaigns_ = std::min(campaigns_ + 1, kBackoffDoublingsMax);
+  return Action::Campaign;
+}
+
+}  // namespace ovid::cluster

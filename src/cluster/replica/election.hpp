@@ -1,0 +1,42 @@
+#pragma once
+
+// Decides when a replica campaigns. Links detect failures and reports say who leads, so an idle
+// group sends nothing, and a replica that returns does not depose a working leader. Safety never
+// depends on any of this.
+
+#include <cstdint>
+
+#include "cluster/replica/context.hpp"
+
+namespace ovid::cluster {
+
+class Election {
+ public:
+  enum class Action : std::uint8_t { None, Campaign, Resign };
+  struct Candidate {
+    bool campaigning = false;  ///< or leading
+    bool led_last = false;
+    bool warm = false;  ///< it can lead without restarting the agent
+    bool fit = true;    ///< it does not need a snapshot
+  };
+
+  Election(Context& box, GroupId group) : box_(box), group_(group) {}
+
+  /// Also sets `priority` and `follows`.
+  Action review(ReplicaStatus& own, const Candidate& candidate);
+
+ private:
+  std::uint32_t priority_of(const Candidate& candidate) const;
+  bool is_preferred() const;
+  void postpone();
+
+  Context& box_;
+  GroupId group_;
+  paxos::Ballot ballot_;
+  base::Time earliest_{};             // of the next campaign
+  base::Time latest_ = base::kNever;  // when it stops waiting for a better candidate
+  base::Time steady_since_{};         // all voters have been up under one leader
+  int campaigns_ = 0;                 // since there was a leader
+};
+
+}  // namespace ovid::cluster

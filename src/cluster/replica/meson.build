@@ -1,0 +1,11 @@
+cluster_replica_files = files(
+  'applier.cpp',
+  'election.cpp',
+  'log_tail.cpp',
+  'read_queue.cpp',
+  'replica.cpp',
+  'replica_store.cpp',
+  'term.cpp',
+  'transfer.cpp',
+  'transmitter.cpp',
+)

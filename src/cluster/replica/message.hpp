@@ -1,0 +1,118 @@
+#pragma once
+
+// What the supervisors of boxes send to each other. Views borrow from the encoded message.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "cluster/layout/codec.hpp"
+#include "cluster/layout/report.hpp"
+#include "cluster/machine/call_table.hpp"
+
+namespace ovid::cluster {
+
+struct Consensus {
+  static constexpr std::string_view kName = "paxos";
+  GroupId group = 0;
+  ReplicaId sender = 0;
+  std::uint64_t epoch = 0;
+  std::string_view letter{};  ///< services/paxos/message.hpp
+
+  static auto fields(auto& self) {
+    return std::tie(self.group, self.sender, self.epoch, self.letter);
+  }
+};
+
+/// Asks the voters whether they have promised a higher ballot. Only those that have not reply.
+struct Confirm {
+  static constexpr std::string_view kName = "confirm";
+  GroupId group = 0;
+  ReplicaId sender = 0;
+  std::uint64_t epoch = 0;
+  paxos::Ballot ballot{};
+  std::uint64_t round = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.group, self.sender, self.epoch, self.ballot, self.round);
+  }
+};
+
+struct Reads {
+  static constexpr std::string_view kName = "reads";
+  GroupId group = 0;
+  std::uint64_t batch = 0;
+  std::vector<Request> calls{};
+
+  static auto fields(auto& self) { return std::tie(self.group, self.batch, self.calls); }
+};
+
+/// For a prefix of the batch.
+struct ReadResults {
+  static constexpr std::string_view kName = "values";
+  GroupId group = 0;
+  std::uint64_t batch = 0;
+  std::vector<std::pair<std::uint64_t, Result>> results{};
+
+  static auto fields(auto& self) { return std::tie(self.group, self.batch, self.results); }
+};
+
+/// Asks for a chunk of a snapshot, or of the slots of a move. Index 0 opens the transfer.
+struct Fetch {
+  static constexpr std::string_view kName = "fetch";
+  GroupId group = 0;
+  GroupId receiver = 0;
+  Version move = 0;
+  std::uint64_t transfer = 0;
+  std::uint64_t index = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.group, self.receiver, self.move, self.transfer, self.index);
+  }
+};
+
+struct Chunk {
+  static constexpr std::string_view kName = "chunk";
+  GroupId group = 0;
+  std::uint64_t transfer = 0;
+  std::uint64_t index = 0;
+  std::string_view bytes{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.group, self.transfer, self.index, self.bytes);
+  }
+};
+
+/// The sender has seen a later generation of the receiver's store.
+struct RolledBack {
+  static constexpr std::string_view kName = "rolled-back";
+  std::uint64_t store = 0;
+
+  static auto fields(auto& self) { return std::tie(self.store); }
+};
+
+/// Of a message that is too long for a node.
+struct Fragment {
+  static constexpr std::string_view kName = "fragment";
+  bool last = false;
+  std::string_view bytes{};
+
+  static auto fields(auto& self) { return std::tie(self.last, self.bytes); }
+};
+
+using Message = std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet,
+                             Report, Configure, Fetch, Chunk, RolledBack, Fragment>;
+
+/// Encodes an alternative of Message or Entry, without copying it into the variant.
+template <typename Alternative>
+std::string tagged(const Alternative& value) {
+  base::FieldWriter to;
+  codec::put(to.word(Alternative::kName), value);
+  return to.take();
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,87 @@
+#include "cluster/replica/read_queue.hpp"
+
+#include <cstddef>
+
+#include "cluster/layout/codec.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kReadResultBytes = std::size_t{1} << 20;
+
+}  // namespace
+
+void ReadQueue::add(BoxNumber from, const Reads& reads, std::string_view message) {
+  if (!reads.calls.empty())
+    waiting_.push_back({asked_.round + 1, reads.calls.back().routed, from, std::string(message)});
+}
+
+void ReadQueue::confirm(BoxNumber voter, const Confirm& reply) {
+  if (reply.ballot != asked_.ballot || reply.round != asked_.round) return;
+  confirming_.insert(voter);
+  if (2 * confirming_.size() > applier_.position().voters.size()) confirmed_ = reply.round;
+}
+
+void ReadQueue::tick() const {
+  if (confirmed_ == asked_.round) return;
+  for (const auto& [box, id] : applier_.position().voters)
+    if (!confirming_.contains(box)) box_.post(box, tagged(asked_));
+}
+
+bool ReadQueue::serve() {
+  if (!waiting_.empty() && waiting_.back().round > asked_.round && confirmed_ == asked_.round) {
+    ++asked_.round;
+    confirming_.clear();
+    confirm(box_.self, asked_);
+    tick();
+  }
+  const Machine& machine = applier_.machine();
+  while (!waiting_.empty() && waiting_.front().round <= confirmed_) {
+    if (applier_.is_ahead()) return false;
+    const Phase phase = machine.state().phase;
+    if (phase != Phase::Stopped && (phase != Phase::Running || !applier_.warm())) break;
+    if (waiting_.front().routed > machine.wiring().layout.version) break;
+    const Waiting next = std::move(waiting_.front());
+    waiting_.pop_front();
+    next.on_image ? next.on_image(applier_.image()) : answer(next);
+  }
+  return true;
+}
+
+void ReadQueue::cancel() {
+  for (const Waiting& each : std::exchange(waiting_, {}))
+    if (each.on_image) each.on_image(std::nullopt);
+}
+
+void ReadQueue::answer(const Waiting& batch) {
+  const auto reads = std::get<Reads>(decode_stored<Message>(batch.message));
+  ReadResults done{reads.group, reads.batch};
+  std::size_t bytes = 0;
+  for (const Request& call : reads.calls) {
+    bytes += done.results.emplace_back(call.number, read(call)).second.text.size();
+    if (bytes > kReadResultBytes || !applier_.warm()) break;
+  }
+  box_.post(batch.from, tagged(done));
+}
+
+Result ReadQueue::read(const Request& call) {
+  const Machine& machine = applier_.machine();
+  if (auto refusal = machine.refusal(call)) return *std::move(refusal);
+  agent::Port port{agent::kFirstCallPort};
+  while (machine.wiring().reserved_ports.contains(port.value)) ++port.value;
+  const Input input = agent::Delivery{port, call.text};
+  Step step = applier_.instance().run(input);
+  std::erase_if(step.operations,
+                [](const Operation& each) { return each.kind == Operation::Kind::Note; });
+  const bool replies = step.operations.size() == 1 &&
+                       step.operations[0].kind == Operation::Kind::Send &&
+                       step.operations[0].id == port.value;
+  if (step.end != Step::End::Failure && (!replies || step.end != Step::End::Normal))
+    step = {{}, Step::End::Failure, "must reply to a read-only call, and do nothing else"};
+  if (box_.settings.observer) box_.settings.observer->stepped(machine, input, step, true);
+  if (step.end == Step::End::Normal) return {Outcome::Replied, std::move(step.operations[0].text)};
+  if (applier_.plan().logging != Logging::Inputs) applier_.instance().discard();
+  return {Outcome::NotExecuted, applier_.plan().agent + " " + step.failure};
+}
+
+}  // namespace ovid::cluster

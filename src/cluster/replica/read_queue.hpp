@@ -1,0 +1,61 @@
+#pragma once
+
+// Linearizable reads without a disk write. A leader serves a read once a majority has confirmed its
+// ballot in a round that began after the read arrived (D. Ongaro, "Consensus: Bridging Theory and
+// Practice", 2014, section 6.4).
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cluster/replica/applier.hpp"
+
+namespace ovid::cluster {
+
+/// Lives as long as one term of a leader, which has applied all that earlier leaders decided.
+class ReadQueue {
+ public:
+  using OnImage = std::function<void(std::optional<Image>)>;
+
+  ReadQueue(Context& box, Applier& applier, Confirm identity)
+      : box_(box), applier_(applier), asked_(identity) {}
+
+  /// `message` is the encoding of `reads`.
+  void add(BoxNumber from, const Reads& reads, std::string_view message);
+  void add(OnImage done) {
+    waiting_.push_back({.round = asked_.round + 1, .on_image = std::move(done)});
+  }
+  void confirm(BoxNumber voter, const Confirm& reply);
+  /// Repeats the open round.
+  void tick() const;
+  /// False if a read waits for the agent's uncommitted steps, so that no more should be proposed.
+  bool serve();
+  /// The term is over. Boxes send their reads to the next leader.
+  void cancel();
+
+ private:
+  struct Waiting {
+    std::uint64_t round = 0;
+    Version routed = 0;
+    BoxNumber from = 0;
+    std::string message{};
+    OnImage on_image{};
+  };
+
+  void answer(const Waiting& batch);
+  Result read(const Request& call);
+
+  Context& box_;
+  Applier& applier_;
+  Confirm asked_;
+  std::set<BoxNumber> confirming_;  // the round of asked_
+  std::uint64_t confirmed_ = 0;
+  std::deque<Waiting> waiting_;
+};
+
+}  // namespace ovid::cluster

@@ -1,0 +1,350 @@
+#include "cluster/replica/replica.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "cluster/layout/codec.hpp"
+#include <fmt/format.h>
+
+#include "core/base/match.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+using LeaderPhase = paxos::Leader::Phase;
+
+constexpr std::size_t kNoLimit = std::size_t{1} << 60;
+/// A new journal begins with the slots that are not applied, so there must be few.
+constexpr paxos::Slot kUnappliedSlotsMax = 64;
+
+}  // namespace
+
+Replica::Replica(Context& box, ReplicaStore store)
+    : box_(box),
+      store_(std::move(store)),
+      group_(store_.manifest().group),
+      logged_(box.latest.groups.at(group_).logging != Logging::None),
+      member_({{box.self}, {{box.self}}}, paxos::Propose::Leader,
+              {.page_bytes = box.settings.tuning.chunk_bytes,
+               .batch_bytes = 0,
+               .checkpoint_bytes = kNoLimit,
+               .truncation_slots = kNoLimit}),
+      tail_(box, group_),
+      election_(box, group_),
+      uploads_(box),
+      status_{store_.manifest().replica} {}
+
+void Replica::found(const Voters& voters, const Image& image) {
+  incoming_ =
+      first_snapshot(box_.latest, group_, voters, image, logged_ ? group_ : box_.incarnation);
+  if (!logged_) return load(std::exchange(incoming_, {}));
+  store_.begin_snapshot(incoming_);
+  if (image.values.empty()) write_snapshot(kNoLimit);  // atomically with the layout
+}
+
+void Replica::recover() {
+  recovering_ = true;
+  load(store_.read_snapshot());
+  for (const std::string_view records : store_.read_journal()) {
+    member_.recover(records);
+    apply_decided();
+    truncate();
+  }
+  recovering_ = false;
+  enter_epoch();
+}
+
+void Replica::retire() {
+  end_term();
+  if (logged_) store_.erase();
+}
+
+Image Replica::salvage() {
+  const auto& accepted = member_.acceptor().accepted();
+  const LogPosition& at = applier_->position();
+  while (at.epoch == member_.journal().epoch()) {
+    const paxos::Command* decided = member_.learner().decision(at.next);
+    if (!decided && !accepted.contains(at.next)) break;
+    applier_->apply(decided ? *decided : accepted.at(at.next).command, nullptr, true);
+  }
+  return applier_->image();
+}
+
+void Replica::load(base::Rope snapshot) {
+  end_term();
+  applier_.emplace(box_, group_, std::move(snapshot));
+  tail_.reset(applier_->position().next, applier_->machine().state().digest);
+  enter_epoch();
+  member_.skip_to(tail_.first(), *this);
+  apply_decided();
+}
+
+/// During recovery the journal itself says where each epoch began.
+void Replica::enter_epoch() {
+  if (recovering_) return;
+  end_term();
+  std::vector<paxos::MemberId> members;
+  for (const auto& [box, id] : applier_->position().voters) members.push_back({box});
+  member_.reconfigure(std::move(members), applier_->position().epoch, *this);
+  asked_ = false;
+}
+
+void Replica::apply_decided() {
+  const LogPosition& at = applier_->position();
+  while (at.next < member_.learner().next() && at.epoch <= member_.journal().epoch()) {
+    const paxos::Command& command = *member_.learner().decision(at.next);
+    if (logged_ && box_.settings.observer)
+      box_.settings.observer->decided(group_, at.next, command);
+    if (at.next >= member_.leader().next() && term_) member_.resign();  // a later leader's decision
+    term_ ? term_->commit(command) : applier_->apply(command, nullptr, recovering_);
+    tail_.add(command.size(), applier_->machine().state().digest);
+    if (at.epoch == at.next) enter_epoch();
+  }
+}
+
+void Replica::truncate() {
+  if (download_ || !incoming_.empty()) return;
+  tail_.trim(applier_->state_bytes() + Tuning().retained_bytes);
+  if (tail_.first() > member_.learner().first()) member_.skip_to(tail_.first(), *this);
+}
+
+void Replica::write_snapshot(std::size_t bytes) {
+  if (applier_ && !store_.is_writing() && !download_ &&
+      store_.journal_bytes() >
+          std::max(box_.settings.tuning.snapshot_bytes, applier_->state_bytes()) &&
+      member_.learner().end() < applier_->position().next + kUnappliedSlotsMax) {
+    member_.journal().write(*this);
+    store_.rotate(member_.journal().records_from(applier_->position().next));
+    store_.begin_snapshot(applier_->snapshot());
+    count_state("log replaced by a snapshot");
+  }
+  if (!store_.write_chunk(bytes)) return;
+  store_.commit_snapshot();
+  if (!applier_) first_snapshot_mark_ = box_.platform->written();
+  if (!incoming_.empty()) load(std::exchange(incoming_, {}));
+}
+
+void Replica::keep(std::string_view records) {
+  if (logged_) store_.append(records);
+}
+
+void Replica::set(paxos::Alarm alarm, base::Duration min, base::Duration max) {
+  if (alarm != paxos::Alarm::Lead) alarms_.set(alarm, box_.now() + box_.between(min, max));
+}
+
+void Replica::send(const std::vector<paxos::MemberId>& to, const paxos::Message& message) {
+  if (std::holds_alternative<paxos::Heartbeat>(message) ||
+      std::holds_alternative<paxos::Kept>(message))
+    return;  // reports say that
+  std::set<BoxNumber> receivers;
+  for (const paxos::MemberId each : to) receivers.insert(each.value);
+  if (std::holds_alternative<paxos::Decision>(message)) {
+    receivers.merge(box_.latest.groups.at(group_).hosts());  // also those that do not vote yet
+    receivers.erase(box_.self);
+  }
+  if (receivers.empty()) return;
+  paxos::Letter letter{{box_.self}, message};
+  if (auto* told = std::get_if<paxos::Told>(&letter.message)) {
+    // Only applied decisions are valid in every epoch.
+    told->end = applier_->position().next;
+    std::erase_if(told->decisions,
+                  [&](const paxos::Decision& each) { return each.slot >= told->end; });
+  }
+  const std::string text =
+      tagged(Consensus{group_, status_.id, member_.journal().epoch(), paxos::encode(letter)});
+  const bool is_vote = std::holds_alternative<paxos::P1a>(message) ||
+                       std::holds_alternative<paxos::P1b>(message) ||
+                       std::holds_alternative<paxos::P2b>(message);
+  for (const BoxNumber box : receivers)
+    is_vote&& logged_ ? box_.post_durably(box, text) : box_.post(box, text);
+}
+
+/// Whether both replicas vote in this epoch.
+bool Replica::shares_epoch(BoxNumber box, ReplicaId id, std::uint64_t epoch) const {
+  if (!applier_ || epoch != applier_->position().epoch) return false;
+  const Voters& voters = applier_->position().voters;
+  const auto votes = [&](BoxNumber each, ReplicaId as) {
+    return voters.contains(each) && voters.at(each) == as;
+  };
+  return votes(box, id) && votes(box_.self, status_.id);
+}
+
+void Replica::receive(BoxNumber from, const Consensus& message) {
+  const auto letter = applier_ ? paxos::decode(message.letter) : std::nullopt;
+  if (!letter || letter->from.value != from) return;
+  const bool counts = std::visit(
+      base::Match{
+          [&](const paxos::Ask& ask) { return ask.first >= member_.learner().first(); },
+          [](const paxos::Told&) { return true; },
+          [&](const paxos::Decision&) { return message.epoch == applier_->position().epoch; },
+          [&](const auto&) { return shares_epoch(from, message.sender, message.epoch); },
+      },
+      letter->message);
+  if (counts) member_.receive(*letter, *this);
+  update_term();
+}
+
+void Replica::receive(BoxNumber from, const Confirm& message) {
+  if (!shares_epoch(from, message.sender, message.epoch)) return;
+  if (message.ballot.leader.value == box_.self) {
+    if (term_) term_->reads().confirm(from, message);
+  } else if (member_.acceptor().promised() <= message.ballot) {
+    box_.post(from,
+              tagged(Confirm{group_, status_.id, message.epoch, message.ballot, message.round}));
+  }
+}
+
+void Replica::receive(BoxNumber from, const Fetch& fetch) {
+  if (fetch.index == 0 && fetch.move == 0 && applier_)
+    uploads_.open(from, fetch, applier_->snapshot());
+  if (fetch.index == 0 && fetch.move > 0 && term_)
+    if (auto pieces = term_->export_move(fetch.move))
+      uploads_.open(from, fetch, *std::move(pieces));
+  uploads_.serve(from, fetch);
+}
+
+void Replica::receive(BoxNumber /*from*/, const Chunk& chunk) {
+  if (term_) term_->receive(chunk);
+  auto snapshot = download_ ? download_->receive(chunk) : std::nullopt;
+  if (!snapshot) return;
+  download_.reset();
+  const auto header =
+      snapshot->empty() ? std::nullopt : decode<SnapshotHeader>(snapshot->front().view());
+  if (!header || header->position.next < incoming_min_) return;
+  count_state(applier_ ? "lagging replica got a snapshot" : "empty replica got a snapshot");
+  incoming_ = *std::move(snapshot);
+  store_.begin_snapshot(incoming_);
+}
+
+void Replica::update_term() {
+  if (member_.leader().phase() != LeaderPhase::Active) return end_term();
+  if (term_ || applier_->position().next < member_.leader().recovered_end()) return;
+  if (applier_->position().next > member_.leader().next()) return member_.resign();
+  term_.emplace(box_, *applier_,
+                Confirm{group_, status_.id, applier_->position().epoch, member_.leader().ballot()},
+                metrics_);
+}
+
+void Replica::end_term() {
+  if (!term_) return;
+  term_->release();
+  term_->reads().cancel();
+  term_.reset();
+}
+
+void Replica::catch_up() {
+  if (download_ && download_->failed()) download_.reset();
+  const paxos::Slot next = applier_ ? applier_->position().next : 0;
+  std::optional<BoxNumber> donor;
+  std::pair<bool, paxos::Slot> best;  // whether its log suffices, and how far it is
+  for (const BoxNumber box : box_.latest.groups.at(group_).hosts()) {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    if (box == box_.self || !peer || peer->epoch == 0) continue;
+    if (applier_) member_.notice(peer->ballot, *this);
+    if (const std::pair offer(peer->retained <= next, peer->applied);
+        peer->applied > next && offer > best) {
+      best = offer;
+      donor = box;
+    }
+  }
+  if (best.first && !std::exchange(asked_, true)) send({{*donor}}, paxos::Ask{next});
+  if (best.first || !donor) donor = tail_.outvoted_by();
+  if (!donor || download_ || !incoming_.empty()) return;
+  incoming_min_ = next;
+  download_.emplace(box_, *donor, Fetch{group_, group_});
+}
+
+void Replica::update_status() {
+  const LogPosition& at = applier_->position();
+  const MachineState& state = applier_->machine().state();
+  if (divergence_.empty()) divergence_ = applier_->divergence();
+  status_ = {.id = status_.id,
+             .epoch = at.epoch,
+             .voters = at.voters,
+             .settled = applier_->settled(),
+             .retained = tail_.first(),
+             .applied = at.next,
+             .ballot = member_.highest(),
+             .leads = term_.has_value(),
+             .follows = status_.follows,
+             .priority = status_.priority,
+             .configured = layout()->version,
+             .imported = state.imported,
+             .bytes = applier_->state_bytes(),
+             .deliveries = state.deliveries,
+             .digest = state.digest,
+             .confirmed = tail_.confirmed(at.voters),
+             .problem = state.problem.empty() ? divergence_ : state.problem};
+}
+
+const ReplicaStatus& Replica::report() {
+  if (applier_ && box_.platform->durable() >= first_snapshot_mark_) update_status();
+  return status_;
+}
+
+void Replica::review() {
+  catch_up();
+  if (!applier_ || box_.platform->durable() < first_snapshot_mark_) return;
+  if (const auto other = tail_.compare(applier_->position().voters); other && divergence_.empty()) {
+    divergence_ =
+        fmt::format("is not deterministic: the replicas on boxes {} and {} had different effects",
+                    box_.settings.box, box_.latest.box_name(*other));
+    applier_->note(base::Severity::Error, divergence_);
+  }
+  if (const auto leader = leadership_of(box_.up, group_)) {
+    if (logged_ && (!leader_ || leader_->box != leader->box)) {
+      ++metrics_.leader_changes;
+      applier_->note(base::Severity::Info,
+                     "the leader is on box " + box_.latest.box_name(leader->box));
+    }
+    leader_ = leader;
+  }
+  for (auto action = Election::Action::Campaign; action != Election::Action::None;) {
+    update_term();
+    update_status();
+    action = election_.review(status_, {member_.leader().phase() != LeaderPhase::Passive,
+                                        leader_ && leader_->box == box_.self, applier_->warm(),
+                                        !download_ && incoming_.empty()});
+    if (action == Election::Action::Campaign) member_.campaign(*this);
+    if (action == Election::Action::Resign) member_.resign();
+  }
+  if (term_) term_->review();
+}
+
+void Replica::tick() {
+  asked_ = false;
+  uploads_.expire();
+  if (term_) term_->tick();
+  if (!applier_ || std::exchange(beat_at_, applier_->position().next) == applier_->position().next)
+    return;
+  term_ ? member_.ring(paxos::Alarm::Lead, *this) : member_.journal().write(*this);
+}
+
+bool Replica::turn() {
+  write_snapshot(box_.settings.tuning.chunk_bytes);
+  if (!applier_ || box_.platform->durable() < first_snapshot_mark_) return false;
+  while (const auto alarm = alarms_.pop_due(box_.now())) member_.ring(*alarm, *this);
+  if (term_) {
+    term_->release();
+    for (std::string& command : term_->take_proposals()) member_.propose(std::move(command), *this);
+  }
+  truncate();
+  const std::array<std::uint64_t, 8> urgent{
+      applier_->position().epoch,
+      applier_->settled() ? 1U : 0U,
+      member_.highest().round,
+      static_cast<std::uint64_t>(member_.leader().phase()) + (term_ ? 1U : 0U),
+      layout()->version,
+      applier_->machine().state().imported,
+      status_.priority,
+      status_.follows ? 1U : 0U};
+  return std::exchange(announced_, urgent) != urgent;
+}
+
+base::Time Replica::deadline() const {
+  if (box_.platform->durable() < first_snapshot_mark_) return base::kNever;
+  return std::min(alarms_.next(), term_ ? applier_->next_timer() : base::kNever);
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,99 @@
+#pragma once
+
+// One member of a group on one box. It connects Paxos to the box's store and peers, and keeps up
+// with the group by log or by snapshot.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/replica/election.hpp"
+#include "cluster/replica/log_tail.hpp"
+#include "cluster/replica/replica_store.hpp"
+#include "cluster/replica/term.hpp"
+
+#include "services/paxos/member.hpp"
+
+namespace ovid::cluster {
+
+class Replica final : private paxos::Outside {
+ public:
+  /// Without a call of found() or recover(), it waits for a snapshot from a peer. A group without a
+  /// log never touches the store.
+  Replica(Context& box, ReplicaStore store);
+  void found(const Voters& voters, const Image& image);
+  void recover();
+  /// The layout no longer has it. Deletes its data.
+  void retire();
+  /// After recover(): also applies what it has accepted without knowing the decision.
+  Image salvage();
+
+  void receive(BoxNumber from, const Consensus& message);
+  void receive(BoxNumber from, const Confirm& message);
+  void receive(BoxNumber from, const Fetch& fetch);
+  void receive(BoxNumber from, const Chunk& chunk);
+
+  /// After reports or the layout have changed.
+  void review();
+  void tick();
+  /// Does what is due. True if the other boxes should learn of its status at once.
+  bool turn();
+  base::Time deadline() const;
+
+  const ReplicaStatus& report();
+  const GroupMetrics& metrics() const { return metrics_; }
+  agent::StreamId first_stream() const { return store_.first(); }
+  /// Null unless it leads.
+  Term* term() { return term_ ? &*term_ : nullptr; }
+  /// The layout that its log has reached; null while it has no state.
+  const Layout* layout() const { return applier_ ? &applier_->machine().wiring().layout : nullptr; }
+
+ private:
+  void send(const std::vector<paxos::MemberId>& to, const paxos::Message& message) override;
+  void keep(std::string_view records) override;
+  void keep_only(std::string_view records) override { keep(records); }
+  void set(paxos::Alarm alarm, base::Duration min, base::Duration max) override;
+  void apply(paxos::Slot /*slot*/, const paxos::Command& /*command*/) override { apply_decided(); }
+  void count_state(std::string_view name) override { box_.count_state(name); }
+
+  void load(base::Rope snapshot);
+  void enter_epoch();
+  void apply_decided();
+  void truncate();
+  void write_snapshot(std::size_t bytes);
+  void update_term();
+  void end_term();
+  void catch_up();
+  void update_status();
+  bool shares_epoch(BoxNumber box, ReplicaId id, std::uint64_t epoch) const;
+
+  Context& box_;
+  ReplicaStore store_;
+  const GroupId group_;
+  const bool logged_;
+  paxos::Member member_;
+  base::Timers<paxos::Alarm> alarms_;
+  std::optional<Applier> applier_;
+  std::optional<Term> term_;
+  LogTail tail_;
+  Election election_;
+  Uploads uploads_;
+  std::optional<Download> download_;
+  base::Rope incoming_;           // a snapshot that is loaded once it is written
+  paxos::Slot incoming_min_ = 0;  // the journal may lack the slots after an older one
+  std::uint64_t first_snapshot_mark_ = 0;
+  bool recovering_ = false;
+  bool asked_ = false;  // for decisions, since the last tick
+  paxos::Slot beat_at_ = 0;
+  std::optional<Leadership> leader_;  // the last one
+  std::string divergence_;
+  ReplicaStatus status_;
+  std::array<std::uint64_t, 8> announced_{};  // the urgent parts of the status
+  GroupMetrics metrics_;
+};
+
+}  // namespace ovid::cluster

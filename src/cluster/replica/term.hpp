@@ -1,0 +1,77 @@
+#pragma once
+
+// What a replica does while it leads under one ballot: it turns inputs into batches, releases the
+// outputs of committed ones, and brings the group's voters and slots in line with the layout.
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/replica/read_queue.hpp"
+#include "cluster/replica/transfer.hpp"
+#include "cluster/replica/transmitter.hpp"
+
+namespace ovid::cluster {
+
+/// Begins once everything that earlier leaders may have decided is applied. Borrows its arguments.
+class Term {
+ public:
+  Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics& metrics);
+
+  void propose(std::string entry) { pending_.push_back(std::move(entry)); }
+  /// False if this version, or a later one, has been proposed already.
+  bool configure(const Layout& layout);
+  void receive(const Packet& packet, std::string_view message);
+  void receive(const Chunk& chunk);
+  ReadQueue& reads() { return reads_; }
+  /// The slots of a move, once they are fenced here.
+  std::optional<base::Rope> export_move(Version move);
+
+  /// Applies a decided slot.
+  void commit(std::string_view command);
+  /// After reports or the layout have changed.
+  void review();
+  void tick();
+  /// Sends the outputs of committed slots.
+  void release();
+  /// The next commands for Paxos.
+  std::vector<std::string> take_proposals();
+
+ private:
+  struct Proposed {
+    std::uint64_t part;
+    base::Time at;
+  };
+
+  const Machine& latest() const { return ahead_ ? *ahead_ : applier_.machine(); }
+  void add(base::FieldWriter& batch, std::string_view entry);
+  std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
+  void review_voters();
+  void review_move();
+
+  Context& box_;
+  Applier& applier_;
+  GroupMetrics& metrics_;
+  const GroupId group_;
+  std::optional<Machine> ahead_;  // Logging::Effects: the machine after all proposed batches
+  ReadQueue reads_;
+  Transmitter transmitter_;
+  Outputs outputs_;
+  bool has_outputs_ = true;
+  std::deque<std::string> pending_;
+  std::deque<Proposed> proposed_;  // batches that are not applied
+  std::uint64_t last_part_;
+  Version configured_;
+  std::optional<Voters> next_voters_;  // the last entry of the term
+  bool closed_ = false;                // it has been proposed
+  std::deque<paxos::Slot> recent_;     // the applied slot at the last few ticks
+  std::optional<Download> import_;
+  Version imported_ = 0;  // proposed
+  int ticks_ = 0;
+};
+
+}  // namespace ovid::cluster
