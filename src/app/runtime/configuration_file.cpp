@@ -12,6 +12,7 @@
 #include "app/os/files.hpp"
 #include "app/os/host_address.hpp"
 #include "app/runtime/box_agents.hpp"
+#include "app/runtime/kind_loader.hpp"
 #include "app/runtime/service_spec.hpp"
 #include "core/base/shown.hpp"
 #include "wiring/config/reader.hpp"
@@ -37,6 +38,7 @@ std::vector<config::WiringError> transformation_errors(const AgentKind& kind,
   if (kind.talks_to_person && plan.shards > 1)
     errors.push_back({"shards", "an interactive agent cannot be sharded", "1"});
   if (kind.talks_to_person || plan.shards == 1) return errors;
+  if (plan.type.starts_with("python:")) return errors;  // its check_wiring uses Python's terms
   const auto lacks = [&](const char* what, const char* expected) {
     errors.push_back({"shards",
                       fmt::format("type {} cannot be sharded: it does not {}", plan.type, what),
@@ -68,6 +70,8 @@ std::variant<config::Configuration, Unusable> read_either_format(
     print_error(fmt::format("ovid: cannot read {}: {}\n", path, error));
     return Unusable{2};
   }
+  for (const AgentKind& kind : kinds)
+    if (kind.loader) kind.loader->search_beside(path);
   ParsedFile result;
   if (is_service_file(path, bytes))
     result = check_types ? parse_typed_service(bytes, kinds, masters) : parse_service(bytes);

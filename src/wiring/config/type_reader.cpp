@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <stdexcept>
 
 #include <fmt/format.h>
 
@@ -20,6 +21,8 @@ std::string names_of(std::span<const AgentType> types) {
 }  // namespace
 
 const AgentType* find_type(std::span<const AgentType> types, const std::string& name) {
+  for (const AgentType& each : types)
+    if (each.load && name.starts_with(each.name)) return &each.load(name);
   const auto found = std::find_if(types.begin(), types.end(), [&name](const AgentType& each) {
     return each.name == name ||
            std::find(each.aliases.begin(), each.aliases.end(), name) != each.aliases.end();
@@ -29,12 +32,25 @@ const AgentType* find_type(std::span<const AgentType> types, const std::string& 
 
 const AgentType* read_type(std::span<const AgentType> types, const Json& agent, const Json* type,
                            Complaints& complaints) {
-  const AgentType* found = type ? find_type(types, type->text) : nullptr;
+  const AgentType* found = nullptr;
+  if (type) {
+    try {
+      found = find_type(types, type->text);
+    } catch (const std::runtime_error& error) {
+      complaints.add(type->line, "type", base::on_one_line(error.what()), "");
+      return nullptr;
+    }
+  }
   if (found && found->built) return found;
   if (!type)
     complaints.add(agent.line, "type", "missing", names_of(types));
   else if (type->kind != Json::Kind::Text)
     complaints.add_unfit(*type, "type", names_of(types));
+  else if (type->text.starts_with("python:"))
+    complaints.add(type->line, "type",
+                   "this program cannot run Python agents: install Ovid with pip, and use that "
+                   "package's `ovid` or `python -m ovid` (docs/python.md)",
+                   "");
   else
     complaints.add(
         type->line, "type",
