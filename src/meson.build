@@ -11,6 +11,7 @@ subdir('app/commands/grid')
 subdir('app/commands/inspect')
 subdir('app/commands/labs')
 subdir('app/commands/monitor')
+subdir('app/commands/new')
 subdir('app/commands/sim')
 subdir('app/os')
 subdir('app/runtime')
@@ -175,6 +176,7 @@ commands = static_library('ovid_commands',
   app_commands_grid_files,
   app_commands_inspect_files,
   app_commands_labs_files,
+  app_commands_new_files,
   app_commands_sim_files,
   app_commands_monitor_files,  # last, because curses.h defines many macros
   override_options: cold, kwargs: app_settings)
@@ -189,7 +191,7 @@ sqlite = dependency('sqlite3', include_type: 'system', required: false)
 # Its client of etcd.
 grpc = dependency('grpc++', include_type: 'system', required: false)
 bench = static_library('ovid_bench',
-  [bench_files],
+  [bench_files], build_by_default: false,
   cpp_args: [version_args, sqlite.found() ? '-DOVID_HAS_SQLITE' : [],
     grpc.found() ? '-DOVID_HAS_GRPC' : []],
   dependencies: [app_dep, cli11, grpc, nlohmann_json, sqlite])

@@ -73,6 +73,10 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
     return std::get<NodeOptions>(std::move(made));
   };
   return {
+      command("new",
+              {"NAME --python|--cpp", "create a project with an agent and its test",
+               "--python --cpp", "tickets --python"},
+              declare_new, new_options_of),
       command("grid",
               {"FILE [options] [-- options of run]", "run all local boxes of a configuration",
                "--terminal --restart", "examples/kvs.json -- --data kvs-data"},

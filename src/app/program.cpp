@@ -116,6 +116,7 @@ struct Serve {
   int operator()(const NodeOptions& options) const { return run(with_node_keys(options)); }
   int operator()(const BenchOptions& options) const { run_bench(options); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
+  int operator()(const NewOptions& options) const { return ended(run_new(options)); }
   int operator()(const DataOptions& options) const { return ended(run_data(options)); }
   int operator()(const ShowOptions& options) const { return ended(run_show(options)); }
   int operator()(const DrawOptions& options) const { return ended(run_draw(options)); }

@@ -54,6 +54,7 @@ _COMMANDS = {
     "app/commands/grid": _BELOW_COMMANDS,
     "app/commands/labs": _BELOW_COMMANDS,
     "app/commands/monitor": _BELOW_COMMANDS,
+    "app/commands/new": _BELOW_COMMANDS,
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
     "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect"},
 }
@@ -71,6 +72,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/security": _BELOW_COMMANDS,
     **_COMMANDS,
     "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS},
+    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }
 
@@ -106,7 +108,7 @@ _ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "drivers/net",
 _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 
 # The sources without a header, one for each program.
-MAINS = ("src/app/main.cpp", "src/bench/main.cpp")
+MAINS = ("src/app/main.cpp", "src/bench/main.cpp", "src/python/module.cpp")
 
 
 def check(root: pathlib.Path) -> List[Finding]:

@@ -1,0 +1,15 @@
+"""Usage: embed.py OUTPUT FILE...; turns the tutorials' projects into C++ for `ovid new`."""
+import keyword
+import sys
+from pathlib import Path
+
+output, *files = map(Path, sys.argv[1:])
+reserved = [*getattr(sys, "stdlib_module_names", ()), *keyword.kwlist, "ovid", "pytest"]
+rows = "".join(f'{{{str(file.parents[1].name == "python").lower()}, "{file.name}", '
+               f'R"template({file.read_text(encoding="utf-8")})template"}},\n' for file in files)
+output.write_text(f"""#include "app/commands/new/new_command.hpp"
+namespace ovid::app {{
+std::vector<TemplateFile> template_files() {{ return {{{rows}}}; }}
+std::string_view reserved_module_names() {{ return " {" ".join(sorted(reserved))} "; }}
+}}
+""", encoding="utf-8")
