@@ -12,10 +12,12 @@ subdir('app/commands/inspect')
 subdir('app/commands/labs')
 subdir('app/commands/monitor')
 subdir('app/commands/new')
+subdir('app/commands/operate')
 subdir('app/commands/sim')
 subdir('app/os')
 subdir('app/runtime')
 subdir('app/security')
+subdir('app/service')
 subdir('bench')
 subdir('cluster/box')
 subdir('cluster/layout')
@@ -167,6 +169,10 @@ app_settings = {
 runtime = static_library('ovid_runtime', app_os_files, app_runtime_files, kwargs: app_settings)
 security = static_library('ovid_security', app_security_files,
   override_options: cold, cpp_args: version_args, dependencies: [net_dep, tomlplusplus])
+service = static_library('ovid_service', app_service_files,
+  override_options: cold, dependencies: net_dep)
+operate = static_library('ovid_operate', app_commands_operate_files,
+  override_options: cold, dependencies: [net_dep, nlohmann_json])
 commands = static_library('ovid_commands',
   app_files,
   app_cli_files,
@@ -183,7 +189,7 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, drivers, paxos, cluster, services, sim, history, three_phase_commit, runtime,
-  gateways, analysis, config, service_file, security, commands]
+  gateways, analysis, config, service_file, security, service, operate, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

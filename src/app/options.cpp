@@ -103,6 +103,35 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
   };
 }
 
+std::vector<Command> operator_commands(const Surroundings& surroundings) {
+  const auto options = [&surroundings](OperatorOptions& typed) {
+    return operator_options_of(typed, surroundings.kinds);
+  };
+  return {
+      command("call",
+              {"FILE AGENT TEXT [options]", "send a request to an agent", "--box --timeout --key",
+               "examples/store.toml kv 'get colour'"},
+              declare_call, options),
+      command("status",
+              {"FILE [options]", "show the health of a running service",
+               "--json --wait --box --probe --key", "examples/store.toml"},
+              declare_status, options),
+      command("apply",
+              {"FILE [options]", "change a running service to match its file",
+               "--yes --dry-run --delete-data --abort --key", "examples/store.toml --dry-run"},
+              declare_apply, options),
+      command("backup",
+              {"FILE AGENT -o BACKUP [options]", "save the state of a running agent",
+               "--output --key", "examples/store.toml kv -o kv.backup"},
+              declare_backup, options),
+      command(
+          "restore",
+          {"FILE AGENT SOURCE... [options]", "restore an agent from a backup or a data directory",
+           "--from-agent --delete-data --dry-run --key", "examples/store.toml kv kv.backup"},
+          declare_restore, options),
+  };
+}
+
 std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
   const auto doctor_options = [&surroundings](const CLI::App& doctor, RawDoctor& raw) {
     complete_node(doctor, surroundings.variable, raw.node);
@@ -217,6 +246,7 @@ std::vector<Command> lab_commands(const Surroundings& surroundings) {
 std::vector<std::pair<std::string, std::vector<Command>>> command_groups(
     const Surroundings& surroundings) {
   return {{"Service commands", service_commands(surroundings)},
+          {"Operator commands", operator_commands(surroundings)},
           {"Monitoring commands", monitoring_commands(surroundings)},
           {"Inspection commands", inspection_commands()},
           {"Chat and lab commands", lab_commands(surroundings)},

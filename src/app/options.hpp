@@ -19,6 +19,7 @@
 #include "app/commands/monitor/top_command.hpp"
 #include "app/commands/monitor/watch_command.hpp"
 #include "app/commands/new/new_command.hpp"
+#include "app/commands/operate/operator_commands.hpp"
 #include "app/commands/sim/replay_command.hpp"
 #include "app/commands/sim/sim_command.hpp"
 #include "app/runtime/box_options.hpp"
@@ -27,10 +28,11 @@
 
 namespace ovid::app {
 
-using Parsed = std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions,
-                            DrawOptions, ReplayOptions, DoctorOptions, WatchOptions, TopOptions,
-                            RecordOptions, MetricsOptions, CheckOptions, KeysOptions, PlanOptions,
-                            GridOptions, LinearizableOptions, BenchOptions, Answer>;
+using Parsed =
+    std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions, DrawOptions,
+                 ReplayOptions, DoctorOptions, WatchOptions, TopOptions, RecordOptions,
+                 MetricsOptions, CheckOptions, KeysOptions, PlanOptions, GridOptions,
+                 LinearizableOptions, OperatorOptions, BenchOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

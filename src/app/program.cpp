@@ -17,13 +17,16 @@
 #include "app/os/resources.hpp"
 #include "app/os/signals.hpp"
 #include "app/runtime/box_agents.hpp"
+#include "app/runtime/box_directory.hpp"
 #include "app/runtime/into_file.hpp"
 #include "app/runtime/log.hpp"
 #include "app/runtime/node_feed.hpp"
 #include "app/runtime/node_recording.hpp"
 #include "app/runtime/node_store.hpp"
 #include "app/runtime/terminal_thread.hpp"
+#include "app/security/credentials.hpp"
 #include "app/security/node_keys.hpp"
+#include "app/service/service_box.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/loop.hpp"
@@ -37,6 +40,9 @@ namespace {
 std::vector<node::Hosted> agents_of(const NodeOptions& options, GrowingMemory& chatrooms_memory,
                                     base::RandomSource& disturbing) {
   const BoxOptions& here = options.box;
+  if (here.grid.is_service())
+    return node::alone(options.agent,
+                       kind_of(node_kinds(chatrooms_memory), options.agent).make({}));
   const AgentKinds kinds = node_kinds(chatrooms_memory, here.grid.boxes);
   auto agents = agents_of_box(here.kinds, here.grid, here.box,
                               {options.agent, kind_of(kinds, options.agent).make({})});
@@ -55,9 +61,90 @@ std::vector<node::Hosted> agents_of(const NodeOptions& options, GrowingMemory& c
   return agents;
 }
 
+/// What outlives a node: the box of a service restarts its node if it has assumed the wrong id.
+struct NodeProcess {
+  net::SystemRandom& random;
+  Signals& signals;
+  Log& log;
+  observe::Stream& stream;
+  std::optional<TerminalThread> terminal{};
+  GridKnowledge known{};
+  ServiceBox::State state{};  ///< when the last node ended
+
+  void warn(const std::string& text) { log.write(observe::OptionRemark{text}); }
+};
+
+void assume_id(NodeOptions& options, NodeProcess& process) {
+  const base::NodeId id = process.known.node_id(options.box);
+  options.mesh.elsewhere = {{id, net::address_of(options.mesh, options.mesh.self)}};
+  options.mesh.self = options.links.self = id;
+  process.log.set_node(id);
+}
+
+/// False if the node has failed.
+bool run_node(NodeOptions& options, NodeProcess& process) {
+  const BoxOptions& box = options.box;
+  observe::Stream& stream = process.stream;
+  observe::Chronicle chronicle(stream, Clocks());
+  std::optional<NodeRecording> recording;
+  const auto start_recording = [&] {
+    if (!options.recording.wanted()) return;
+    recording.emplace(
+        options.recording, options.mesh.self, options.mesh.nodes, chronicle,
+        [&](const std::string& what) { process.log.read(observe::OptionRemark{what}); });
+  };
+  if (!box.grid.is_service()) start_recording();
+  GrowingMemory memory(agents::ChatLog::kChunkBytesMax);  // outlives replies in the context
+  sim::SeededRandom disturbing(box.seed ? *box.seed : process.random.next());
+  std::vector<node::Hosted> agents = agents_of(options, memory, disturbing);
+  cluster::Supervisor* supervisor = box.grid.is_service() ? &add_supervisor(agents, box) : nullptr;
+  if (!process.terminal && (supervisor || !box.grid.agents.empty()))  // they may print
+    process.terminal.emplace(box.typed ? reader_of_terminal(box.kinds, box.grid, box.box)
+                                       : std::nullopt);
+  std::optional<Chat> chat;
+  if (options.chat) chat.emplace(agents.front().agent, stream);
+  // Outlives the sockets: they close at once, while the disk finishes what it has begun.
+  NodeStore store(agents, options, {process.signals, stream},
+                  [&](const std::string& what) { process.warn(what); });
+  if (!store.reserve()) return true;
+  if (supervisor) {  // its node id is in the store
+    if (!store.open(process.random)) return true;
+    process.known.recover(*store.driver());
+    assume_id(options, process);
+    start_recording();
+  }
+  zmq::context_t context = net::make_context();
+  net::Loop loop(context, options.mesh, options.door, options.links, std::move(agents),
+                 process.random, stream, store.driver(), [&](node::Services services) {
+                   if (recording) services.inputs = &*recording;
+                   return services;
+                 });
+  if (!store.open(process.random)) return true;
+  std::optional<ServiceBox> service;
+  if (supervisor)
+    service.emplace(
+        ServiceBox::Parts{options, process.known, *supervisor, loop, context, stream, process.log});
+  stream.tell(observe::NodeStarted{static_cast<int>(box.grid.boxes.size()),
+                                   net::address_of(options.mesh, options.mesh.self).port,
+                                   options.door.port});
+  for (const std::string& remark : options.remarks) stream.tell(observe::OptionRemark{remark});
+  if (chat) chat->begin(options);
+  const auto feed = open_feed(context, options.mesh.self, options.feed, chronicle, stream);
+  if (feed) loop.serve(*feed);
+  if (process.terminal) loop.serve(process.terminal->node_end());
+  loop.run(process.signals.descriptor(), [&] { return process.signals.end_node(stream); });
+  if (service)
+    process.state = service->state();
+  else
+    process.log.close();
+  return !loop.failed();
+}
+
 /// The exit status.
-int run(const NodeOptions& options) {
+int run(NodeOptions options) {
   open_standard_streams();
+  if (const BoxOptions& box = options.box; box.grid.is_service())
+    options.mesh.key = box_key(box.grid, box.name(), {box.file, box.key});
   if (!options.log_file.empty()) log_into(options.log_file);
   net::SystemRandom random;
   random
@@ -68,44 +155,16 @@ int run(const NodeOptions& options) {
   Log log(options.mesh.self, options.chat ? log_beside_chat(options.log) : options.log);
   observe::Stream stream;
   stream.give(log, log.kinds());
-  observe::Chronicle chronicle(stream, Clocks());
-  std::optional<NodeRecording> recording;
-  if (options.recording.wanted()) {
-    recording.emplace(options.recording, options.mesh.self, options.mesh.nodes, chronicle,
-                      [&log](const std::string& what) { log.read(observe::OptionRemark{what}); });
+  NodeProcess process{random, signals, log, stream};
+  for (;;) {
+    if (!run_node(options, process)) return 1;
+    const ServiceBox::State state = std::exchange(process.state, {});
+    const bool restarts = state == ServiceBox::State::Renumbered;
+    // A member's id changes only if it was removed, and its name admitted again.
+    if (state == ServiceBox::State::Removed || (restarts && process.known.joined))
+      process.warn("the grid no longer needs the data in " + retire_box_directory(options));
+    if (!restarts) return process.terminal ? process.terminal->exit_status() : 0;
   }
-  GrowingMemory memory(agents::ChatLog::kChunkBytesMax);  // outlives replies in the context
-  const BoxOptions& box = options.box;
-  sim::SeededRandom disturbing(box.seed ? *box.seed : random.next());
-  std::vector<node::Hosted> agents = agents_of(options, memory, disturbing);
-  std::optional<TerminalThread> terminal;  // outlives the node
-  if (!box.grid.agents.empty())            // they may have something to print
-    terminal.emplace(box.typed ? reader_of_terminal(box.kinds, box.grid, box.box) : std::nullopt);
-  std::optional<Chat> chat;
-  if (options.chat) chat.emplace(agents.front().agent, stream);
-  // Outlives the sockets: they close at once, while the disk finishes what it has begun.
-  NodeStore store(agents, options, {signals, stream},
-                  [&log](const std::string& what) { log.write(observe::OptionRemark{what}); });
-  if (!store.reserve()) return 0;
-  zmq::context_t context = net::make_context();
-  net::Loop loop(context, options.mesh, options.door, options.links, std::move(agents), random,
-                 stream, store.driver(), [&](node::Services services) {
-                   if (recording) services.inputs = &*recording;
-                   return services;
-                 });
-  if (!store.open(random)) return 0;
-  stream.tell(observe::NodeStarted{options.mesh.nodes,
-                                   net::address_of(options.mesh, options.mesh.self).port,
-                                   options.door.port});
-  for (const std::string& remark : options.remarks) stream.tell(observe::OptionRemark{remark});
-  if (chat) chat->begin(options);
-  const auto feed = open_feed(context, options.mesh.self, options.feed, chronicle, stream);
-  if (feed) loop.serve(*feed);
-  if (terminal) loop.serve(terminal->node_end());
-  loop.run(signals.descriptor(), [&] { return signals.end_node(stream); });
-  log.close();
-  if (loop.failed()) return 1;
-  return terminal ? terminal->exit_status() : 0;
 }
 
 /// Does what the command line asks for; returns the exit status.
@@ -115,6 +174,7 @@ struct Serve {
   int operator()(const Answer& answer) const { return give(answer); }
   int operator()(const NodeOptions& options) const { return run(with_node_keys(options)); }
   int operator()(const BenchOptions& options) const { run_bench(options); }
+  int operator()(const OperatorOptions& options) const { return ended(options.run(options)); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
   int operator()(const NewOptions& options) const { return ended(run_new(options)); }
   int operator()(const DataOptions& options) const { return ended(run_data(options)); }

@@ -55,6 +55,7 @@ _COMMANDS = {
     "app/commands/labs": _BELOW_COMMANDS,
     "app/commands/monitor": _BELOW_COMMANDS,
     "app/commands/new": _BELOW_COMMANDS,
+    "app/commands/operate": {*_BELOW_COMMANDS, "app/service"},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
     "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect"},
 }
@@ -70,9 +71,10 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/cli": {"core/wire", "app/os"},
     "app/runtime": {*_BELOW_APP, "app/cli", "app/os"},
     "app/security": _BELOW_COMMANDS,
+    "app/service": _BELOW_COMMANDS,
     **_COMMANDS,
-    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS},
     "python": {*_BELOW_COMMANDS, "app", "app/commands/sim"},
+    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "app/service"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }
 

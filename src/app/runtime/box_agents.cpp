@@ -76,6 +76,13 @@ std::vector<config::PhysicalId> who_talk_to_person(const AgentKinds& kinds,
 std::optional<agent::AgentId> reader_of_terminal(const AgentKinds& kinds,
                                                  const config::Configuration& grid,
                                                  std::size_t box) {
+  if (grid.is_service()) {  // the supervisor forwards lines, wherever the agent is placed
+    const bool reads = std::ranges::any_of(grid.agents, [&](const auto& each) {
+      return kind_of(kinds, each.second).talks_to_person &&
+             std::ranges::count(each.second.boxes, box) > 0;
+    });
+    return reads ? std::optional(agent::AgentId{1}) : std::nullopt;
+  }
   const auto readers = who_talk_to_person(kinds, grid, box);
   if (readers.empty()) return std::nullopt;
   return box::address_of(grid, readers.front()).agent;

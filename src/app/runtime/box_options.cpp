@@ -7,12 +7,15 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/layout/layout.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "app/commands/chat/chat.hpp"
+#include "app/os/files.hpp"
 #include "app/os/host_address.hpp"
 #include "app/runtime/box_agents.hpp"
+#include "app/runtime/box_directory.hpp"
 #include "app/runtime/configuration_file.hpp"
 #include "app/security/node_keys.hpp"
 #include "core/base/numbers.hpp"
@@ -62,6 +65,34 @@ FeedOptions feed_of_box(const CLI::App& run, RawNode raw, const std::string& gri
   return feed;
 }
 
+/// A box that `ovid apply` has added is not in the file that `ovid grid` was started with.
+void find_added_box(config::Configuration& service, const RawBox& raw, const AgentKinds& kinds) {
+  std::string text;
+  if (!read_file(newest_applied_file(raw.data + "/" + service.name), text).empty()) return;
+  ParsedFile file = parse_service(text, kinds);
+  auto* applied = std::get_if<config::Configuration>(&file);
+  if (applied && applied->name == service.name && find_box(*applied, raw.box))
+    service = std::move(*applied);
+}
+
+/// Its identity is its name, and its node id and peers are only known once it runs.
+void adapt_to_service(NodeOptions& options, const RawBox& raw) {
+  const std::string& service = options.box.grid.name;
+  const config::Box& box = options.box.grid.boxes[options.box.box];
+  if (box.bind && !options.mesh.bind)
+    options.mesh.bind = net::Address{box.bind->host, box.bind->port};
+  options.mesh.nodes = options.links.nodes = cluster::kBoxesMax;
+  options.mesh.dynamic = options.links.dynamic = true;
+  options.links.grid = service;
+  options.data = raw.data.empty() ? "" : raw.data + "/" + service;
+  options.store.grid = service + "/" + box.name;
+  // Subscribers use the mesh port.
+  if (!options.feed.chosen && !raw.node.feed.none) options.feed.endpoint = "inproc://feed";
+  options.box.file = raw.file;
+  options.box.key = raw.node.key;
+  options.box.trust_local_keys = raw.trust_local_keys;
+}
+
 }  // namespace
 
 std::optional<std::size_t> find_box(const config::Configuration& grid, const std::string& text) {
@@ -98,7 +129,8 @@ std::string usual_spelling(std::string argument) {
 
 void declare_run(CLI::App& run, RawBox& raw) {
   add_text(run, "file", "FILE", raw.file, "configuration file").required();
-  add_text(run, "box", "BOX", raw.box, "address of the box to run").required();
+  add_text(run, "box", "BOX", raw.box, "name of the box to run; its address in a JSON file")
+      .required();
   add_integer(run, "--master", raw.node.master_port, 0, kBoxPortMax,
               "TCP port for a lab master; 0: none");
   add_text(run, "--data", "DIR", raw.data, "data directory, created on demand")
@@ -110,6 +142,8 @@ void declare_run(CLI::App& run, RawBox& raw) {
   add_flag(run, "--no-input", raw.input_for_none, "do not read standard input");
   add_text(run, "--log", "DIR", raw.log_folder, "log to DIR/BOX.log instead of standard error");
   add_flag(run, "--debug", raw.debug, "same as --log-level debug");
+  add_flag(run, "--trust-local-keys", raw.trust_local_keys,
+           "also accept the keys in FILE that were not applied, to recover from a lost key");
   declare_running(run, raw.node);
   option_of(run, "--feed").shown_default("ipc");
 }
@@ -123,6 +157,9 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   auto file = read_configuration(raw.file, surroundings.kinds, masters);
   if (const auto* unusable = std::get_if<Unusable>(&file)) return Answer{"", unusable->exit_status};
   auto& grid = std::get<config::Configuration>(file);
+  if (grid.is_service() && (!is_open(run, "--loss") || !raw.delay_ms.empty()))
+    return "--loss and --delay-ms require a JSON configuration; use `ovid sim` to inject faults";
+  if (grid.is_service() && !find_box(grid, raw.box)) find_added_box(grid, raw, surroundings.kinds);
   const auto box = find_box(grid, raw.box);
   if (!box)
     return fmt::format("{} has no box {}; there are {}", raw.file, raw.box, names_of_boxes(grid));
@@ -145,10 +182,11 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   if (raw.debug) options.log.severity = base::Severity::Debug;
   if (!raw.log_folder.empty())
     options.log_file = fmt::format("{}/{}.log", raw.log_folder, grid.boxes[*box].name);
-  else if (!raw.debug && is_open(run, "--log-level"))
+  else if (!raw.debug && is_open(run, "--log-level") &&
+           (!grid.is_service() || reader_of_terminal(surroundings.kinds, grid, *box)))
     options.log = log_beside_chat(options.log);
   const auto readers = who_talk_to_person(surroundings.kinds, grid, *box);
-  if (readers.size() > 1 && !raw.input_for_none)
+  if (readers.size() > 1 && !raw.input_for_none && !grid.is_service())
     options.remarks.push_back(
         fmt::format("{} agents are interactive; only agent {} reads the terminal", readers.size(),
                     readers.front().value));
@@ -157,6 +195,7 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   options.box = {
       std::move(grid),   *box, {raw.loss, delay->first, delay->second}, seed, !raw.input_for_none,
       surroundings.kinds};
+  if (options.box.grid.is_service()) adapt_to_service(options, raw);
   return options;
 }
 

@@ -21,6 +21,7 @@ struct RawBox {
   std::string delay_ms;
   int seed = -1;  // -1: another one each time
   bool input_for_none = false;
+  bool trust_local_keys = false;
   bool debug = false;
   std::string log_folder;
   RawNode node;

@@ -24,6 +24,8 @@ class Log final : public observe::Reader {
 
   /// Lines call boxes by these names.
   void set_names(observe::Names names) { names_ = std::move(names); }
+  /// A box of a service learns its id after it has begun to log.
+  void set_node(base::NodeId self) { self_ = self; }
   /// The kinds of events that it logs.
   observe::Kinds kinds() const { return observe::Kinds::at_least(options_.severity); }
   void read(const observe::Event& event) override;
@@ -33,7 +35,7 @@ class Log final : public observe::Reader {
   void close() { writer_.close(); }
 
  private:
-  const base::NodeId self_;
+  base::NodeId self_;
   const Options options_;
   observe::Names names_;
   LogWriter writer_;

@@ -3,6 +3,7 @@ app_runtime_files = files(
   'agent_kinds.cpp',
   'box_agents.cpp',
   'box_data.cpp',
+  'box_directory.cpp',
   'box_options.cpp',
   'configuration_file.cpp',
   'feed_places.cpp',

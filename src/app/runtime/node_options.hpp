@@ -67,6 +67,10 @@ struct BoxOptions {
   std::optional<std::uint64_t> seed;  ///< of the disturbance; nullopt: another one each time
   bool typed = true;                  ///< an agent that talks to a person may read standard input
   AgentKinds kinds{};                 ///< those of `grid` and others
+  // For a service:
+  std::string file{};
+  std::string key{};  ///< the value of --key
+  bool trust_local_keys = false;
 
   const std::string& name() const { return grid.boxes[box].name; }
 };

@@ -58,12 +58,14 @@ NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions&
     if (needed_ && options.data.empty())
       throw base::CannotStart(fmt::format("agent {} needs a store; specify --data DIR", each.name));
   }
-  if (options.box.grid.agents.empty() || options.data.empty()) return;
+  if (options.box.grid.agents.empty() || options.box.grid.is_service() || options.data.empty())
+    return;
   path_ = box_.emplace(options, agents, std::move(warn)).path();
   if (!needed_) box_->warn_of_unused_data();
 }
 
 bool NodeStore::lock() {
+  if (options_.box.grid.is_service()) disk::Folder::make(options_.data);  // one level deeper
   disk::Folder& folder = folder_.emplace(disk::Folder::make(path_));
   return predecessor_.gives_way([&folder] {
     const auto process = folder.lock(disk::Access::Write);
@@ -78,7 +80,7 @@ bool NodeStore::reserve() {
 }
 
 bool NodeStore::open(base::RandomSource& random) {
-  if (!needed_) return true;
+  if (!needed_ || log_) return true;
   if (!folder_ && !lock()) return false;
   if (box_) box_->adapt(*folder_, owner_, random.next());
   driver_.attach(log_.emplace(std::move(*folder_), owner_, random.next()));

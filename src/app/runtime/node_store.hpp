@@ -46,7 +46,7 @@ class NodeStore {
 
   /// Waits until the previous process has released the directory and the ports. Does not sync.
   [[nodiscard]] bool reserve();
-  /// Recovers the store, or creates it.
+  /// Recovers the store, or creates it. Does nothing if it is open.
   [[nodiscard]] bool open(base::RandomSource& random);
   /// Null if no agent needs a store. The node must not start before open().
   net::FileStore* driver() { return needed_ ? &driver_ : nullptr; }

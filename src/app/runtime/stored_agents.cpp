@@ -30,6 +30,10 @@ std::uint64_t last_segment_in(const std::string& path, std::error_code& error) {
 
 }  // namespace
 
+bool is_service_store(const store::Identity& identity) {
+  return identity.agents == std::string("chatroom,") + kSupervisorName;
+}
+
 store::AgentValues LoadedStore::values_of(const std::string& agent) const {
   const auto found = std::ranges::find(agents, agent, &StoredAgent::name);
   return found == agents.end() ? store::AgentValues{} : found->values;
@@ -44,9 +48,14 @@ std::vector<std::string> stores_in(const std::string& data) {
   std::error_code error;
   for (const auto& each : std::filesystem::directory_iterator(data, error)) {
     std::string name = each.path().filename().string();
-    if (rank(name).first == base::kNodesMax && name.find(':') == std::string::npos) continue;
-    if (each.is_directory(error) && (last_segment_in(each.path(), error) > 0 || error))
-      names.push_back(std::move(name));
+    if (!each.is_directory(error)) continue;
+    for (const auto& box : std::filesystem::directory_iterator(each.path(), error))
+      if (box.is_directory(error) && is_service_store(peek_identity(box.path())))
+        names.push_back(name + "/" + box.path().filename().string());
+    if (rank(name).first == base::kNodesMax && name.find(':') == std::string::npos &&
+        !is_service_store(peek_identity(each.path())))
+      continue;
+    if (last_segment_in(each.path(), error) > 0 || error) names.push_back(std::move(name));
   }
   std::ranges::sort(names, {}, rank);
   return names;
@@ -99,6 +108,9 @@ LoadedStore load_store(const disk::Folder& folder) {
 
 void save_store(const disk::Folder& folder, const LoadedStore& loaded, const std::string& box,
                 std::uint64_t salt) {
+  if (is_service_store(loaded.contents.identity))
+    throw base::CannotStart(folder.path() +
+                            " belongs to a service; use `ovid apply` to move agents");
   store::Identity identity{.grid = box, .nodes = 1, .node = 0, .agents = {}};
   std::map<store::AgentNumber, store::AgentValues> values;
   std::uint16_t place = 0;

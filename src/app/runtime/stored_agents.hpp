@@ -12,6 +12,11 @@
 
 namespace ovid::app {
 
+/// The agent at place 1 in every box of a service.
+inline constexpr const char* kSupervisorName = "supervisor";
+/// Such a store holds the streams of the supervisor instead of named agents.
+bool is_service_store(const store::Identity& identity);
+
 struct StoredAgent {
   std::string name;
   store::AgentValues values{};  ///< views into a LoadedStore
@@ -28,7 +33,7 @@ struct LoadedStore {
 };
 
 /// The subdirectories of a data directory that contain a store, or cannot be read: those of nodes
-/// by id, then those of boxes by name.
+/// by id, then those of boxes by name, including SERVICE/BOX.
 std::vector<std::string> stores_in(const std::string& data);
 /// Reads only the last header and needs no lock. Empty if there is no readable store.
 store::Identity peek_identity(const std::string& path);

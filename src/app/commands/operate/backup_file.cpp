@@ -1,0 +1,131 @@
+#include "app/commands/operate/backup_file.hpp"
+
+#include <cerrno>
+#include <charconv>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <utility>
+
+#include "cluster/layout/codec.hpp"
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+
+#include "app/commands/operate/progress.hpp"
+#include "app/service/image_chunks.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/store/codec.hpp"
+#include "drivers/disk/folder.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr std::string_view kBackupMagic = "ovid-backup ";
+constexpr std::string_view kBackupVersion = "1\n";
+constexpr std::size_t kBackupPrefixBytes = 18;
+constexpr std::size_t kBackupRecordBytesMax = std::size_t{8} << 20;
+
+/// The line before a record. Advances the running checksum.
+std::string backup_prefix(std::string_view record, std::uint32_t& checksum) {
+  checksum = store::checksum_of(fmt::format("{} {}", checksum, store::checksum_of(record)));
+  return fmt::format("{:08x} {:08x}\n", record.size(), checksum);
+}
+
+/// Shorter at the end of the file.
+std::string read_up_to(std::ifstream& file, std::size_t count) {
+  std::string bytes(count, '\0');
+  file.read(bytes.data(), std::ssize(bytes));
+  if (file.bad()) disk::fail("read the backup");
+  bytes.resize(static_cast<std::size_t>(file.gcount()));
+  return bytes;
+}
+
+}  // namespace
+
+BackupWriter::BackupWriter(std::string path)
+    : path_(std::move(path)), partial_path_(path_ + ".partial") {
+  const auto existing = std::filesystem::symlink_status(path_);
+  if (path_.empty() || (exists(existing) && !is_regular_file(existing)))
+    throw base::CannotStart(fmt::format("cannot write {}: not a regular file", path_));
+  file_ = disk::Descriptor(
+      open(partial_path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+  if (!file_) disk::fail("write " + path_);
+  if (flock(file_.number(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    throw base::CannotStart("another backup is being written to " + path_);
+}
+
+BackupWriter::~BackupWriter() {
+  if (file_) unlink(partial_path_.c_str());
+}
+
+void BackupWriter::begin(const BackupHeader& header) {
+  if (ftruncate(file_.number(), 0) != 0) disk::fail("write " + path_);
+  checksum_ = 0;
+  write(kBackupMagic);
+  write(kBackupVersion);
+  append(cluster::encode(header));
+}
+
+void BackupWriter::append(std::string_view record) {
+  write(backup_prefix(record, checksum_));
+  write(record);
+  // Otherwise the final sync has so much to write that it delays a box on the same disk.
+  sync_file_range(file_.number(), 0, 0, SYNC_FILE_RANGE_WRITE);
+}
+
+void BackupWriter::commit() {
+  append("");
+  if (fsync(file_.number()) != 0 || std::rename(partial_path_.c_str(), path_.c_str()) != 0)
+    disk::fail("write " + path_);
+  file_ = {};
+  const disk::Folder directory(std::filesystem::absolute(path_).parent_path());
+  if (fsync(directory.descriptor()) != 0) disk::fail("sync " + directory.path());
+}
+
+void BackupWriter::write(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(file_.number(), bytes.data(), bytes.size());
+    if (written < 0) disk::fail("write " + path_);
+    bytes.remove_prefix(static_cast<std::size_t>(written));
+  }
+}
+
+Backup read_backup(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  if (!file) disk::fail("read " + path);
+  if (read_up_to(file, kBackupMagic.size()) != kBackupMagic)
+    throw base::CannotStart(path + " is not an Ovid backup");
+  if (read_up_to(file, kBackupVersion.size()) != kBackupVersion && file)
+    throw base::CannotStart(path + " has a newer backup format; upgrade Ovid");
+  std::uint64_t offset = kBackupMagic.size() + kBackupVersion.size();
+  std::uint32_t checksum = 0;
+  const auto require = [&](bool condition) {
+    if (!condition)
+      throw base::CannotStart(
+          fmt::format("{} is {} after byte {}", path, file ? "damaged" : "truncated", offset));
+  };
+  const auto next_record = [&] {
+    const std::string prefix = read_up_to(file, kBackupPrefixBytes);
+    std::size_t length = 0;
+    std::from_chars(prefix.data(), prefix.data() + prefix.size(), length, 16);
+    require(length <= kBackupRecordBytesMax);
+    std::string record = read_up_to(file, length);
+    require(prefix == backup_prefix(record, checksum));
+    offset += prefix.size() + length;
+    return record;
+  };
+  const auto header = cluster::decode<BackupHeader>(next_record());
+  std::error_code is_pipe;
+  const std::uint64_t size = std::filesystem::file_size(path, is_pipe);
+  ImageAssembler assembler;
+  ProgressLog progress;
+  for (std::string chunk = next_record(); !chunk.empty(); chunk = next_record()) {
+    require(assembler.add(chunk));
+    if (!is_pipe) progress.show_bytes("verifying", offset + kBackupPrefixBytes, size);
+  }
+  require(header && partition_all_slots(assembler.images()) && file.peek() == EOF);
+  return {*header, assembler.images()};
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,65 @@
+#pragma once
+
+// The format of a backup:
+//
+//   file   = "ovid-backup 1" LF header *chunk end
+//   record = length SP checksum LF bytes            two numbers of 8 hexadecimal digits
+//
+// The header record is a BackupHeader, chunks are those of image_chunks.hpp, and the end record is
+// empty. Each checksum also covers the previous one, so missing or reordered records are detected.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "cluster/layout/settings.hpp"
+
+#include "drivers/disk/descriptor.hpp"
+
+namespace ovid::app {
+
+struct BackupHeader {
+  std::string service{};
+  std::string agent{};
+  std::string type{};
+  std::string taken_at{};  ///< RFC 3339
+
+  static auto fields(auto& self) {
+    return std::tie(self.service, self.agent, self.type, self.taken_at);
+  }
+};
+
+/// Writes PATH.partial, which replaces PATH on commit() and is otherwise deleted. Throws
+/// std::system_error or base::CannotStart.
+class BackupWriter {
+ public:
+  explicit BackupWriter(std::string path);
+  ~BackupWriter();
+  BackupWriter(const BackupWriter&) = delete;
+  BackupWriter& operator=(const BackupWriter&) = delete;
+
+  /// Discards what was written before.
+  void begin(const BackupHeader& header);
+  void append(std::string_view record);
+  void commit();
+
+ private:
+  void write(std::string_view bytes);
+
+  const std::string path_;
+  const std::string partial_path_;
+  disk::Descriptor file_;
+  std::uint32_t checksum_ = 0;
+};
+
+struct Backup {
+  BackupHeader header{};
+  std::vector<cluster::Image> images{};
+};
+
+/// Verifies the whole file and shows progress. Throws like BackupWriter.
+Backup read_backup(const std::string& path);
+
+}  // namespace ovid::app

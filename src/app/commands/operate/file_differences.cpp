@@ -1,0 +1,66 @@
+#include "app/commands/operate/file_differences.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "app/service/service_files.hpp"
+#include "wiring/config/box_reader.hpp"
+
+namespace ovid::app {
+namespace {
+
+void compare_keys(const std::string& owner, const std::vector<std::string>& from,
+                  const std::vector<std::string>& to, std::vector<std::string>& steps) {
+  for (const std::string& key : to)
+    if (std::ranges::count(from, key) == 0)
+      steps.push_back(fmt::format("{}: add key {}", owner, key));
+  for (const std::string& key : from)
+    if (std::ranges::count(to, key) == 0)
+      steps.push_back(fmt::format("{}: remove key {}", owner, key));
+}
+
+void compare_gateways(const config::Gateway& from, const config::Gateway& to,
+                      std::vector<std::string>& steps) {
+  const std::string owner = "gateway " + to.name;
+  if (from.protocol != to.protocol || from.to != to.to)
+    steps.push_back(fmt::format("{}: serve {} over {}", owner, to.to, to.protocol));
+  for (const auto& [box, address] : to.listen)
+    if (!from.listen.contains(box) || from.listen.at(box) != address)
+      steps.push_back(
+          fmt::format("{}: listen on {} in box {}", owner, config::address_text(address), box));
+  for (const auto& [box, address] : from.listen)
+    if (!to.listen.contains(box)) steps.push_back(fmt::format("{}: close in box {}", owner, box));
+  compare_keys(owner, from.keys, to.keys, steps);
+  if (from.password_file != to.password_file)
+    steps.push_back(owner + (to.password_file.empty()
+                                 ? ": stop requiring a password"
+                                 : ": require the password in " + to.password_file));
+}
+
+}  // namespace
+
+std::vector<std::string> file_differences(const config::Configuration& from,
+                                          const config::Configuration& to) {
+  std::vector<std::string> steps;
+  for (const config::Box& box : to.boxes) {
+    const config::Box* old = box_named(from, box.name);
+    if (!old) continue;
+    if (old->host != box.host || old->port != box.port)
+      steps.push_back(fmt::format("box {}: change the address to {}", box.name,
+                                  config::address_text({box.host, box.port})));
+    if (old->bind != box.bind)
+      steps.push_back(fmt::format("box {}: change the bind address at its next start", box.name));
+    compare_keys("box " + box.name, old->keys, box.keys, steps);
+  }
+  compare_keys("operators", from.operator_keys, to.operator_keys, steps);
+  for (const config::Gateway& gateway : to.gateways) {
+    const config::Gateway* old = gateway_named(from, gateway.name);
+    compare_gateways(old ? *old : config::Gateway{}, gateway, steps);
+  }
+  for (const config::Gateway& gateway : from.gateways)
+    if (!gateway_named(to, gateway.name)) steps.push_back("remove gateway " + gateway.name);
+  return steps;
+}
+
+}  // namespace ovid::app

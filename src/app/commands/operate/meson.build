@@ -1,0 +1,13 @@
+app_commands_operate_files = files(
+  'apply_command.cpp',
+  'backup_command.cpp',
+  'backup_file.cpp',
+  'call_command.cpp',
+  'changes.cpp',
+  'file_differences.cpp',
+  'operator_commands.cpp',
+  'progress.cpp',
+  'restore_command.cpp',
+  'restore_source.cpp',
+  'status_command.cpp',
+)

@@ -1,0 +1,80 @@
+#include "app/commands/operate/operator_commands.hpp"
+
+#include "app/commands/operate/apply_command.hpp"
+#include "app/commands/operate/backup_command.hpp"
+#include "app/commands/operate/call_command.hpp"
+#include "app/commands/operate/restore_command.hpp"
+#include "app/commands/operate/status_command.hpp"
+#include "app/security/credentials.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr double kOperatorSecondsMax = 86'400;
+
+void declare_service(CLI::App& command, OperatorOptions& options,
+                     int (*run)(const OperatorOptions&)) {
+  options.run = run;
+  add_text(command, "file", "FILE", options.file, "service file").required();
+  add_text(command, "--key", "PATH", options.key, kKeyOptionHelp);
+}
+
+}  // namespace
+
+void declare_call(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_call);
+  add_text(command, "agent", "AGENT", options.agent, "agent to call").required();
+  add_text(command, "text", "TEXT", options.text, "the request").required();
+  add_text(command, "--box", "BOX", options.box, "call through this box (default: any)");
+  add_real(command, "--timeout", options.timeout_seconds, 0.001, kOperatorSecondsMax,
+           "seconds that the agent may take to reply");
+}
+
+void declare_status(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_status);
+  add_flag(command, "--json", options.json, "print one JSON object");
+  add_real(command, "--wait", options.wait_seconds, 0, kOperatorSecondsMax,
+           "seconds to wait for a healthy result");
+  add_text(command, "--box", "BOX", options.box, "probe only this box");
+  add(command, "--probe", "live|ready",
+      take_choice(options.probe, {{"live", ProbeKind::Live}, {"ready", ProbeKind::Ready}}),
+      "with --box; live: the box responds; ready: its replicas vote and have leaders")
+      .shown_default("ready");
+}
+
+void declare_apply(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_apply);
+  add_flag(command, "-y,--yes", options.yes, "do not ask for confirmation");
+  add_flag(command, "--dry-run", options.dry_run, "print the steps and change nothing");
+  add_flag(command, "--delete-data", options.delete_data, "allow steps that delete data");
+  add_flag(command, "--abort", options.abort, "stop the change that is in progress");
+}
+
+void declare_backup(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_backup);
+  add_text(command, "agent", "AGENT", options.agent, "agent to back up").required();
+  add_text(command, "-o,--output", "FILE", options.output, "backup file to write").required();
+}
+
+void declare_restore(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_restore);
+  add_text(command, "agent", "AGENT", options.agent, "agent that receives the data").required();
+  add_texts(command, "source", "PATH", options.sources,
+            "a backup file, or the data directories of surviving boxes")
+      .required();
+  add_text(command, "--from-agent", "NAME", options.from_agent,
+           "the agent's name in the directories, if it differs");
+  add_flag(command, "--delete-data", options.delete_data, "replace the data that the agent has");
+  add_flag(command, "--dry-run", options.dry_run, "verify the source; do not contact the grid");
+}
+
+std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
+                                                               const AgentKinds& kinds) {
+  if (options.probe != ProbeKind::None && options.box.empty()) return "--probe requires --box";
+  if (options.json && !options.box.empty()) return "--json and --box are mutually exclusive";
+  if (options.abort && options.dry_run) return "--abort and --dry-run are mutually exclusive";
+  options.kinds = kinds;
+  return options;
+}
+
+}  // namespace ovid::app

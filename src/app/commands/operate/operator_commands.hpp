@@ -1,0 +1,53 @@
+#pragma once
+
+// The command lines of the commands that operate a running service.
+
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "app/cli/arguments.hpp"
+#include "ovid/app/agent_kinds.hpp"
+
+namespace ovid::app {
+
+enum class ProbeKind : std::uint8_t { None, Live, Ready };
+
+struct OperatorOptions {
+  /// Returns the exit status, or throws base::CannotStart.
+  int (*run)(const OperatorOptions&) = nullptr;
+  AgentKinds kinds{};
+  std::string file{};
+  std::string key{};
+  std::string agent{};
+  std::string box{};
+  // call
+  std::string text{};
+  double timeout_seconds = 10;
+  // status
+  bool json = false;
+  double wait_seconds = 0;
+  ProbeKind probe = ProbeKind::None;
+  // backup and restore
+  std::string output{};
+  std::vector<std::string> sources{};
+  std::string from_agent{};
+  // apply and restore
+  bool yes = false;
+  bool dry_run = false;
+  bool delete_data = false;
+  bool abort = false;
+};
+
+void declare_call(CLI::App& command, OperatorOptions& options);
+void declare_status(CLI::App& command, OperatorOptions& options);
+void declare_apply(CLI::App& command, OperatorOptions& options);
+void declare_backup(CLI::App& command, OperatorOptions& options);
+void declare_restore(CLI::App& command, OperatorOptions& options);
+
+/// The options, or a usage error.
+std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
+                                                               const AgentKinds& kinds);
+
+}  // namespace ovid::app

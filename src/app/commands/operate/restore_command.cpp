@@ -1,0 +1,87 @@
+#include "app/commands/operate/restore_command.hpp"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "app/cli/results.hpp"
+#include "app/commands/operate/changes.hpp"
+#include "app/commands/operate/progress.hpp"
+#include "app/commands/operate/restore_source.hpp"
+#include "app/service/image_chunks.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/counted.hpp"
+
+namespace ovid::app {
+namespace {
+
+std::uint64_t bytes_in(const Backup& backup) {
+  std::uint64_t bytes = 0;
+  for (const cluster::Image& image : backup.images) bytes += base::size_of(image.values);
+  return bytes;
+}
+
+/// Returns the error, if any.
+std::string upload_images(GridClient& grid, const std::string& box, const Backup& backup,
+                          std::uint64_t transfer) {
+  const std::uint64_t total = bytes_in(backup);
+  std::uint64_t done = 0;
+  std::uint64_t index = 0;
+  ProgressLog progress;
+  for (const cluster::Image& image : backup.images) {
+    ImageSplitter splitter(image);
+    for (std::string chunk = splitter.next(); !chunk.empty(); chunk = splitter.next()) {
+      done += chunk.size();
+      const auto response = grid.ask(box, rpc::Upload{transfer, index++, std::move(chunk)});
+      if (!response.reply) return response.error;
+      progress.show_bytes("uploading to box " + box, done, total);
+    }
+  }
+  return {};
+}
+
+cluster::Layout submit_restore(GridClient& grid, const Backup& backup,
+                               const rpc::Restore& request) {
+  std::string uploaded_to;
+  const auto submit = [&](const Survey&, const std::string& box) {
+    if (std::exchange(uploaded_to, {}) != box)
+      if (std::string error = upload_images(grid, box, backup, request.transfer); !error.empty())
+        return error;
+    const auto response = grid.ask(box, request);
+    if (response.reply) {
+      refuse_on(*response.reply);
+      uploaded_to = box;
+    }
+    return response.error;
+  };
+  return submit_change(grid, submit, [&](const cluster::Layout& layout) {
+    return layout.token == request.transfer;
+  });
+}
+
+}  // namespace
+
+int run_restore(const OperatorOptions& options) {
+  Backup backup = read_restore_source(options);
+  const std::string size = format_size(bytes_in(backup));
+  if (options.dry_run) {
+    print_result(fmt::format("the source is intact: {} in {}\n", size,
+                             base::counted(backup.images.size(), "shard")));
+    return 0;
+  }
+  GridClient grid(options.file, options.key);
+  const rpc::Restore request{new_token(), options.agent, backup.header.type, options.delete_data};
+  const Survey before = find_grid(grid);
+  if (const std::string objection = before.health().restore_objection(request); !objection.empty())
+    refuse_on({objection});
+  if (!before.health().coordinator())
+    refuse_on({before.health().group_outage(before.layout.controller())});
+  const cluster::Layout begun = submit_restore(grid, backup, request);
+  backup = {};
+  if (follow_change(grid, begun).layout.aborted)
+    throw base::CannotStart("the restore was aborted; see `ovid status`");
+  print_result(fmt::format("restored {}: {}\n", options.agent, size));
+  return 0;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,195 @@
+#include "app/commands/operate/status_command.hpp"
+
+#include <algorithm>
+#include <set>
+#include <thread>
+
+#include "cluster/layout/controller.hpp"
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "app/cli/results.hpp"
+#include "app/commands/operate/progress.hpp"
+#include "app/service/grid_client.hpp"
+#include "core/base/shown.hpp"
+#include "drivers/net/now.hpp"
+#include "wiring/config/box_reader.hpp"
+
+namespace ovid::app {
+namespace {
+
+using StatusJson = nlohmann::ordered_json;
+using StatusTable = std::vector<std::vector<std::string>>;
+
+StatusJson box_status(const Survey& survey, const net::Member& box, rpc::Errors& problems) {
+  const auto found = survey.replies.find(box.name);
+  const auto report = [&](const std::string& problem) {
+    problems.push_back(fmt::format("box {}: {}", box.name, problem));
+  };
+  if (found != survey.replies.end()) {
+    const rpc::Status::Reply& reply = found->second;
+    for (const std::string& problem : reply.problems) report(problem);
+    std::vector<std::string> unconnected;
+    for (const auto& [peer, number] : survey.layout.spec.boxes)
+      if (survey.replies.contains(peer) && !reply.reports.contains(number))
+        unconnected.push_back(peer);
+    if (reply.layout.grid != survey.layout.grid)
+      report(reply.layout.grid == 0 ? "has not joined the grid yet"
+                                    : "its data belongs to another grid with the same name");
+    else if (!unconnected.empty())
+      report(fmt::format("not connected to {}", fmt::join(unconnected, ", ")));
+  } else if (!survey.replies.empty()) {
+    report(survey.errors.at(box.name));
+  }
+  const config::Endpoint address{box.address.host, static_cast<std::uint16_t>(box.address.port)};
+  return {{"name", box.name},
+          {"address", config::address_text(address)},
+          {"up", found != survey.replies.end()}};
+}
+
+StatusJson replica_status(const GridHealth& health, cluster::GroupId group, cluster::BoxNumber box,
+                          rpc::Errors& problems) {
+  const auto* found = cluster::status_of(health.reports, box, group);
+  const cluster::ReplicaStatus replica = found ? *found : cluster::ReplicaStatus{};
+  const bool up = health.reports.contains(box);
+  const bool voting = health.votes(group, box);
+  std::string role = voting ? "follower" : "learner";
+  if (cluster::leader_of(health.reports, group) == box) role = "leader";
+  if (up && (!voting || !replica.problem.empty()))
+    problems.push_back(fmt::format("{} on {}: {}", health.layout.group_name(group),
+                                   health.layout.box_name(box),
+                                   replica.problem.empty() ? "not voting" : replica.problem));
+  return {{"box", health.layout.box_name(box)},
+          {"role", up ? role : "down"},
+          {"voting", voting},
+          {"applied", up ? StatusJson(replica.applied) : StatusJson()},
+          {"lag", up ? StatusJson(health.lag(group, replica)) : StatusJson()},
+          {"bytes", up ? StatusJson(replica.bytes) : StatusJson()},
+          {"problem", replica.problem.empty() ? StatusJson() : StatusJson(replica.problem)}};
+}
+
+StatusJson group_status(const GridHealth& health, cluster::GroupId group, rpc::Errors& problems) {
+  const cluster::GroupPlan& plan = health.layout.groups.at(group);
+  const auto* latest = cluster::most_advanced(health.reports, group);
+  const auto leader = cluster::leader_of(health.reports, group);
+  if (const std::string outage = health.group_outage(group); !outage.empty())
+    problems.push_back(outage);
+  std::set<cluster::BoxNumber> boxes(plan.boxes.begin(), plan.boxes.end());
+  if (latest)
+    for (const auto& [box, id] : latest->voters) boxes.insert(box);
+  StatusJson replicas = StatusJson::array();
+  for (const cluster::BoxNumber box : boxes)
+    replicas.push_back(replica_status(health, group, box, problems));
+  return {{"name", health.layout.group_name(group)},
+          {"agent", plan.agent},
+          {"shard", plan.shard},
+          {"slots", cluster::count_of(plan.slots)},
+          {"leader", leader ? StatusJson(health.layout.box_name(*leader)) : StatusJson()},
+          {"lost", cluster::is_lost(health.layout, health.reports, group)},
+          {"bytes", latest ? StatusJson(latest->bytes) : StatusJson()},
+          {"replicas", replicas}};
+}
+
+StatusJson grid_status(GridClient& grid) {
+  const Survey survey = grid.survey(GridClient::kStatusTimeout);
+  const cluster::Layout& layout = survey.layout;
+  const bool founded = layout.grid != 0;
+  rpc::Errors problems;
+  if (!founded) problems.push_back(survey.obstacle());
+  StatusJson boxes = StatusJson::array();
+  for (const auto& [name, box] : grid.boxes())
+    if (!founded || layout.spec.boxes.contains(name))
+      boxes.push_back(box_status(survey, box, problems));
+  StatusJson groups = StatusJson::array();
+  for (const auto& [group, plan] : layout.groups)
+    groups.push_back(group_status(survey.health(), group, problems));
+  return {{"name", grid.service().name},
+          {"healthy", problems.empty()},
+          {"founded", founded},
+          {"revision", layout.revision},
+          {"file_applied",
+           founded && layout.earlier_files.empty() && layout.spec.file == grid.service().text},
+          {"change",
+           layout.change ? StatusJson(cluster::progress_of(layout, survey.reports)) : StatusJson()},
+          {"problems", problems},
+          {"boxes", boxes},
+          {"groups", groups}};
+}
+
+std::string status_cell(const StatusJson& value) {
+  if (value.is_null()) return "-";
+  return value.is_string() ? base::printable_lines(value.get<std::string>()) : value.dump();
+}
+
+void print_status_table(const StatusTable& rows) {
+  std::vector<std::size_t> widths(rows.front().size());
+  for (const auto& row : rows)
+    for (std::size_t i = 0; i + 1 < row.size(); ++i)
+      widths[i] = std::max(widths[i], row[i].size() + 2);
+  for (const auto& row : rows) {
+    print_result("\n");
+    for (std::size_t i = 0; i < row.size(); ++i)
+      print_result(fmt::format("{:{}}", row[i], widths[i]));
+  }
+  print_result("\n");
+}
+
+void print_status(const StatusJson& status) {
+  const bool founded = status["founded"];
+  print_result(fmt::format("{}: {}{}\n", status_cell(status["name"]),
+                           status["problems"].empty() ? "healthy" : "unhealthy",
+                           founded ? ", revision " + status_cell(status["revision"]) : ""));
+  for (const StatusJson& problem : status["problems"])
+    print_result(fmt::format("  {}\n", status_cell(problem)));
+  if (!status["change"].is_null())
+    print_result(fmt::format("change in progress: {}\n", status_cell(status["change"])));
+  else if (founded && !status["file_applied"].get<bool>())
+    print_result("this file differs from what the grid runs; see `ovid apply --dry-run`\n");
+  StatusTable boxes{{"BOX", "ADDRESS", "STATE"}};
+  for (const StatusJson& box : status["boxes"])
+    boxes.push_back({status_cell(box["name"]), status_cell(box["address"]),
+                     box["up"].get<bool>() ? "up" : "down"});
+  print_status_table(boxes);
+  StatusTable replicas{{"GROUP", "BOX", "ROLE", "APPLIED", "LAG", "SIZE"}};
+  for (const StatusJson& group : status["groups"])
+    for (const StatusJson& each : group["replicas"])
+      replicas.push_back({status_cell(group["name"]), status_cell(each["box"]),
+                          status_cell(each["role"]), status_cell(each["applied"]),
+                          status_cell(each["lag"]),
+                          each["bytes"].is_null() ? "-" : format_size(each["bytes"])});
+  if (founded) print_status_table(replicas);
+}
+
+int probe_box(GridClient& grid, const OperatorOptions& options, base::Time deadline) {
+  const bool liveness = options.probe == ProbeKind::Live;
+  for (;; std::this_thread::sleep_for(kGridPollInterval)) {
+    auto [reply, error] = grid.ask(options.box, rpc::Probe{}, GridClient::kStatusTimeout);
+    if (reply && !liveness) error = reply->obstacle;
+    if (!error.empty() && net::now() < deadline) continue;
+    const char* state = liveness ? "live" : "ready";
+    print_result(error.empty() ? fmt::format("box {} is {}\n", options.box, state)
+                               : fmt::format("box {} is not {}: {}\n", options.box, state,
+                                             base::on_one_line(error)));
+    return error.empty() ? 0 : 1;
+  }
+}
+
+}  // namespace
+
+int run_status(const OperatorOptions& options) {
+  GridClient grid(options.file, options.key);
+  const base::Time deadline = net::now() + from_seconds(options.wait_seconds);
+  if (!options.box.empty()) return probe_box(grid, options, deadline);
+  StatusJson status = grid_status(grid);
+  while (!status["problems"].empty() && net::now() < deadline) {
+    std::this_thread::sleep_for(kGridPollInterval);
+    status = grid_status(grid);
+  }
+  if (options.json)
+    print_result(status.dump(2, ' ', false, StatusJson::error_handler_t::replace) + "\n");
+  else
+    print_status(status);
+  return status["problems"].empty() ? 0 : 1;
+}
+
+}  // namespace ovid::app

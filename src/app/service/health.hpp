@@ -1,0 +1,35 @@
+#pragma once
+
+// Conclusions from a layout and the reports of its boxes, which boxes and commands share. Functions
+// that return text return an empty string if nothing is wrong.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "app/service/requests.hpp"
+
+namespace ovid::app {
+
+/// Borrows both.
+struct GridHealth {
+  const cluster::Layout& layout;
+  const cluster::Reports& reports;
+
+  /// Whether the replica is up and a voter in the latest known membership.
+  bool votes(cluster::GroupId group, cluster::BoxNumber box) const;
+  /// In log slots, behind the most advanced replica.
+  std::uint64_t lag(cluster::GroupId group, const cluster::ReplicaStatus& replica) const;
+  /// The box that accepts changes: the controller's leader, or the one that would rebuild it.
+  std::optional<cluster::BoxNumber> coordinator() const;
+
+  std::string founding_obstacle() const;
+  std::string unknown_agent(const std::string& agent) const;
+  std::string group_outage(cluster::GroupId group) const;
+  /// Empty as long as one of its shards has a leader.
+  std::string agent_outage(const std::string& agent) const;
+  std::string readiness_obstacle(cluster::BoxNumber box) const;
+  std::string restore_objection(const rpc::Restore& restore) const;
+};
+
+}  // namespace ovid::app

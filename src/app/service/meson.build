@@ -1,0 +1,12 @@
+app_service_files = files(
+  'call_client.cpp',
+  'grid_client.cpp',
+  'health.cpp',
+  'image_chunks.cpp',
+  'member_discovery.cpp',
+  'operator_server.cpp',
+  'readiness.cpp',
+  'requests.cpp',
+  'service_box.cpp',
+  'service_files.cpp',
+)

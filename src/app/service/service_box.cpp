@@ -1,0 +1,232 @@
+#include "app/service/service_box.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <utility>
+
+#include <fmt/format.h>
+#include <malloc.h>
+
+#include "app/runtime/box_directory.hpp"
+#include "app/runtime/service_spec.hpp"
+#include "app/runtime/stored_agents.hpp"
+#include "app/security/credentials.hpp"
+#include "app/service/readiness.hpp"
+#include "app/service/service_files.hpp"
+#include "core/base/cannot_start.hpp"
+#include "drivers/net/descriptors.hpp"
+#include "drivers/net/now.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr std::chrono::milliseconds kJoiningTick{100};
+constexpr std::chrono::milliseconds kServiceTick{1000};
+constexpr std::chrono::milliseconds kDiscoveryPausePerBox{50};
+/// Long enough for the last layout to reach a removed box, or to leave it.
+constexpr std::chrono::seconds kDepartureDelay{2};
+
+}  // namespace
+
+cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const BoxOptions& box) {
+  auto owned =
+      cluster::make_supervisor({box.name(), spec_of(box.grid, box.kinds), kind_finder(box.kinds)});
+  cluster::Supervisor& supervisor = *owned;
+  agents.push_back({kSupervisorName, std::move(owned), nullptr,
+                    [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});
+  return supervisor;
+}
+
+void GridKnowledge::recover(node::Store& store) try {
+  const cluster::Layout layout =
+      cluster::stored_layout([&store](agent::StreamId stream) { return store.recover({stream}); });
+  joined = layout.grid != 0;
+  if (joined) members = rpc::Members::of(layout);
+} catch (const std::runtime_error& error) {
+  throw base::CannotStart(fmt::format("cannot read the stored layout: {}", error.what()));
+}
+
+base::NodeId GridKnowledge::node_id(const BoxOptions& box) const {
+  const auto found = members.boxes.find(box.name());
+  return {found == members.boxes.end() ? static_cast<std::uint16_t>(box.box) : found->second};
+}
+
+ServiceBox::ServiceBox(const Parts& parts)
+    : parts_(parts),
+      name_(parts.options.box.name()),
+      local_(parts.options.box.grid),
+      trim_due_(net::now() + kServiceTick),
+      gateways_({.loop = parts.loop,
+                 .context = parts.context,
+                 .calls = parts.supervisor.calls(),
+                 .box = name_,
+                 .directory = std::filesystem::absolute(parts.options.box.file).parent_path(),
+                 .connections_max = net::connections_for_clients(cluster::kBoxesMax)}),
+      operators_(parts.supervisor,
+                 {local_.name, name_, std::bind_front(&net::Loop::respond, &parts.loop),
+                  [this] { return problems(); }}) {
+  reconfigure();
+  // A member starts without its gateway, because the grid may need its vote to correct the file.
+  if (!gateway_errors_.empty() && parts_.known.members.grid == 0)
+    throw base::CannotStart(fmt::format("{}", fmt::join(gateway_errors_, "\n")));
+  parts_.loop.on_request(std::bind_front(&OperatorServer::handle, &operators_));
+  parts_.loop.add(*this);
+  notify_ready();
+}
+
+ServiceBox::~ServiceBox() {
+  parts_.loop.remove(*this);
+}
+
+void ServiceBox::flush(base::Time now) {
+  if (parts_.supervisor.layout().version != followed_) follow_layout();
+  if (now < next_tick_) return;
+  next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);
+  if (now >= departures_due_) {
+    if (state_ == State::Removed) return parts_.loop.stop();
+    departures_due_ = base::kNever;
+    peers_.clear();
+    update_peers();
+  }
+  if (!gateway_errors_.empty()) update_gateways();
+  discover_members(now);
+  if (operators_.expire_transfers(now) || now >= trim_due_) {
+    malloc_trim(0);  // by itself, glibc releases only the top of the heap
+    trim_due_ = base::kNever;
+  }
+}
+
+void ServiceBox::follow_layout() {
+  const cluster::Layout& layout = parts_.supervisor.layout();
+  if (layout.grid == 0) return;
+  followed_ = layout.version;
+  parts_.known.joined = true;
+  if (!layout.change) trim_due_ = net::now() + kServiceTick;
+  learn(rpc::Members::of(layout));
+}
+
+/// Asks the boxes that are not connected, until the box has joined and whenever it is isolated.
+void ServiceBox::discover_members(base::Time now) {
+  const cluster::Reports& reports = parts_.supervisor.reports();
+  if (parts_.known.joined && reports.size() > 1) return discovery_.reset();
+  if (now < next_discovery_) return;
+  std::map<std::string, net::Member> candidates;
+  if (!parts_.known.joined || peers_.size() > 1)
+    for (const config::Box& box : local_.boxes) candidates[box.name] = member_of(box);
+  for (const auto& [id, peer] : peers_) candidates[peer.name] = peer;
+  candidates.erase(name_);
+  for (const auto& [number, report] : reports) candidates.erase(report.box);
+  if (candidates.empty()) return;
+  std::vector<net::Member> boxes;
+  for (const auto& [name, box] : candidates) boxes.push_back(box);
+  if (!discovery_)
+    discovery_.emplace(parts_.loop, parts_.context, parts_.options.mesh.key,
+                       std::bind_front(&ServiceBox::hear, this));
+  discovery_->ask(local_.name, boxes);
+  next_discovery_ = now + std::ssize(boxes) * kDiscoveryPausePerBox;
+}
+
+void ServiceBox::hear(const MemberDiscovery::Round& round) {
+  const GridKnowledge& known = parts_.known;
+  if (known.joined && round.newest.grid != known.members.grid) return;
+  if (round.newest.grid != 0) return learn(round.newest);
+  if (round.pending > 0) return;
+  if (round.unfounded + 1 == std::max(local_.boxes.size(), peers_.size())) learn({});
+  if (known.members.grid != 0 || state_ == State::Renumbered) return;
+  const State next = round.rejected_by.empty() ? State::Connecting : State::Excluded;
+  if (next == state_) return;
+  enter(next, next == State::Connecting
+                  ? ""
+                  : fmt::format("waiting to be admitted: box {} rejects the key of box {}; "
+                                "add it with `ovid apply`",
+                                round.rejected_by, name_));
+  update_peers();
+}
+
+void ServiceBox::learn(rpc::Members members) {
+  rpc::Members& known = parts_.known.members;
+  if (members.grid == known.grid && members.version <= known.version) return;
+  const bool differs = members.boxes != known.boxes || members.files != known.files;
+  known = std::move(members);
+  if (!differs) return;
+  reload_local_file();
+  reconfigure();
+}
+
+/// So that addresses which were edited in place take effect when the file is applied.
+void ServiceBox::reload_local_file() try {
+  const std::string& path = parts_.options.box.file;
+  if (!std::filesystem::is_regular_file(path)) return;
+  config::Configuration file = load_service(path);
+  if (file.name == local_.name && box_named(file, name_) && uses_keys(file) == uses_keys(local_) &&
+      security_objections(file, path).empty())
+    local_ = std::move(file);
+} catch (const std::runtime_error& error) {
+  parts_.stream.tell(
+      observe::OptionRemark{fmt::format("keeping the previous addresses: {}", error.what())});
+}
+
+void ServiceBox::reconfigure() {
+  const GridKnowledge& known = parts_.known;
+  const bool is_member = known.members.boxes.contains(name_);
+  applied_ = parse_applied(known.members.files);
+  if (known.joined && !is_member) {
+    enter(State::Removed, fmt::format("box {} was removed from {}; exiting", name_, local_.name));
+    departures_due_ = net::now() + kDepartureDelay;
+    return;
+  }
+  if (known.node_id(parts_.options.box) != parts_.options.mesh.self) {
+    enter(State::Renumbered);
+    return parts_.loop.stop();
+  }
+  if (is_member) {
+    enter(State::Connecting);
+    publish_applied_file(parts_.options, known.members.version, known.members.files.back());
+  } else if (known.members.grid != 0) {
+    enter(State::Excluded,
+          fmt::format("waiting to be admitted: {} is running without box {}; add it with "
+                      "`ovid apply`",
+                      local_.name, name_));
+  }
+  update_peers();
+  update_gateways();
+}
+
+void ServiceBox::enter(State state, const std::string& reason) {
+  state_ = state;
+  if (std::exchange(reason_, reason) != reason && !reason.empty())
+    parts_.log.write(observe::OptionRemark{reason});
+}
+
+void ServiceBox::update_peers() {
+  std::map<std::string, cluster::BoxNumber> numbers{{name_, parts_.options.mesh.self.value}};
+  if (state_ == State::Connecting) {
+    const rpc::Members& known = parts_.known.members;
+    numbers = known.grid != 0 ? known.boxes : parts_.supervisor.layout().spec.boxes;
+  }
+  net::Membership membership =
+      membership_of(local_, applied_, numbers, parts_.options.box.trust_local_keys);
+  if (parts_.known.joined)
+    for (const auto& [id, peer] : peers_)
+      if (!numbers.contains(peer.name) && membership.members.emplace(id, peer).second)
+        departures_due_ = net::now() + kDepartureDelay;
+  peers_ = membership.members;
+  parts_.loop.set_membership(std::move(membership));
+}
+
+void ServiceBox::update_gateways() {
+  const bool is_member = parts_.known.members.boxes.contains(name_);
+  rpc::Errors errors = gateways_.configure(
+      is_member ? gateways_in_force(local_, applied_, parts_.options.box.trust_local_keys)
+                : local_.gateways);
+  if (is_member && errors != gateway_errors_)
+    for (const std::string& error : errors) parts_.log.write(observe::OptionRemark{error});
+  gateway_errors_ = std::move(errors);
+}
+
+rpc::Errors ServiceBox::problems() const {
+  return reason_.empty() ? gateway_errors_ : rpc::Errors{reason_};
+}
+
+}  // namespace ovid::app

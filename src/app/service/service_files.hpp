@@ -1,0 +1,30 @@
+#pragma once
+
+// The service files that a box or a command works with: its local one, and those that were applied
+// to the grid. Agent types are not checked here.
+
+#include <string>
+#include <vector>
+
+#include "ovid/config/configuration.hpp"
+
+namespace ovid::app {
+
+/// Throws base::CannotStart with all errors of the file.
+config::Configuration load_service(const std::string& path);
+
+/// Skips texts that this version cannot parse.
+std::vector<config::Configuration> parse_applied(const std::vector<std::string>& texts);
+
+/// Null if there is none.
+const config::Box* box_named(const config::Configuration& service, const std::string& name);
+const config::Gateway* gateway_named(const config::Configuration& service, const std::string& name);
+
+/// The applied files decide which gateways exist, in which boxes, and with which client keys. The
+/// local file decides listen addresses and the path of a password, and supplies keys only for a
+/// gateway that has none, or with `trust_local_keys`.
+std::vector<config::Gateway> gateways_in_force(const config::Configuration& local,
+                                               const std::vector<config::Configuration>& applied,
+                                               bool trust_local_keys);
+
+}  // namespace ovid::app
