@@ -18,6 +18,7 @@ subdir('app/os')
 subdir('app/runtime')
 subdir('app/security')
 subdir('app/service')
+subdir('app/service_sim')
 subdir('bench')
 subdir('cluster/box')
 subdir('cluster/layout')
@@ -38,6 +39,7 @@ subdir('labs/chatroom')
 subdir('labs/paxos')
 subdir('labs/three_phase_commit')
 subdir('services/agents')
+subdir('services/examples')
 subdir('services/kvs')
 subdir('services/paxos')
 subdir('services/replication')
@@ -173,6 +175,8 @@ service = static_library('ovid_service', app_service_files,
   override_options: cold, dependencies: net_dep)
 operate = static_library('ovid_operate', app_commands_operate_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json])
+service_sim = static_library('ovid_service_sim', app_service_sim_files, services_examples_files,
+  override_options: cold, dependencies: core_dep)
 commands = static_library('ovid_commands',
   app_files,
   app_cli_files,
@@ -189,7 +193,7 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, drivers, paxos, cluster, services, sim, history, three_phase_commit, runtime,
-  gateways, analysis, config, service_file, security, service, operate, commands]
+  gateways, analysis, config, service_file, security, service, operate, service_sim, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -32,6 +32,7 @@ _PURE: Dict[str, Set[str]] = {
     "wiring/box": {"core/agent", "wiring/config"},
     "wiring/service": {"cluster/layout", "core/agent", "wiring/config"},
     "services/agents": _AGENT,
+    "services/examples": {"core/agent", "wiring/config"},
     "services/paxos": _AGENT,
     "services/replication": {*_AGENT, "services/paxos"},
     "services/kvs": {*_AGENT, "analysis/history", "services/replication", "wiring/config"},
@@ -57,7 +58,7 @@ _COMMANDS = {
     "app/commands/new": _BELOW_COMMANDS,
     "app/commands/operate": {*_BELOW_COMMANDS, "app/service"},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
-    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect"},
+    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "app/service_sim"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
     **_PURE,
@@ -72,6 +73,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/runtime": {*_BELOW_APP, "app/cli", "app/os"},
     "app/security": _BELOW_COMMANDS,
     "app/service": _BELOW_COMMANDS,
+    "app/service_sim": {*_PURE, *_SIM, "app/runtime"},
     **_COMMANDS,
     "python": {*_BELOW_COMMANDS, "app", "app/commands/sim"},
     "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "app/service"},
@@ -85,6 +87,7 @@ _PUBLIC = {"ovid/agent/": "core/agent/", "ovid/base/": "core/base/",
 
 # Single headers that a layer may include although they are above it.
 _EXCEPTIONS = {
+    ("services/examples", "ovid/app/agent_kinds.hpp"),
     ("app/cli", "ovid/app/agent_kinds.hpp"),
     ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
     ("app/os", "app/runtime/feed_places.hpp"),

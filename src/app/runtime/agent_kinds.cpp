@@ -20,6 +20,9 @@
 #include "services/agents/mutex.hpp"
 #include "services/agents/mutex_promises.hpp"
 #include "services/agents/terminal.hpp"
+#include "services/examples/lease.hpp"
+#include "services/examples/orders.hpp"
+#include "services/examples/stock.hpp"
 #include "services/kvs/key_value_store.hpp"
 #include "services/kvs/store_client.hpp"
 #include "services/kvs/store_history.hpp"
@@ -275,6 +278,8 @@ AgentKinds kinds_of_ovid() {
        .workload = mutex_workload},
   };
   for (AgentKind& each : kinds_of_paxos()) kinds.push_back(std::move(each));
+  kinds.insert(kinds.end(),
+               {examples::lease_kind(), examples::orders_kind(), examples::stock_kind()});
   for (AgentKind& each : kinds) each.type.protocol = each.type.name;
   return kinds;
 }

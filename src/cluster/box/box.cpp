@@ -75,7 +75,6 @@ void Box::start(const agent::Start& start) {
   warn_of_file();
   replicas_.recover();
   replicas_.update(latest.version, generations_->store());
-  if (settings.on_layout) settings.on_layout(latest);
 }
 
 std::string Box::missing_type(const Spec& spec) const {
@@ -178,7 +177,6 @@ void Box::adopt(Layout next) {
     if (Term* term = replica.term()) term->configure(latest);
   router_.review();
   needs_review_ = needs_report_ = true;
-  if (settings.on_layout) settings.on_layout(latest);
 }
 
 void Box::end_turn() {

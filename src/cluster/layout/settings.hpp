@@ -40,8 +40,6 @@ struct Settings {
   std::string box;
   Spec spec;  ///< of the local file; a stored layout takes precedence
   FindKind find_kind;
-  /// Called within a step with the stored layout, and with each later one. May be empty.
-  std::function<void(const Layout&)> on_layout{};
   Tuning tuning{};
   Observer* observer = nullptr;  ///< for the simulator
 };

@@ -146,7 +146,9 @@ Step Instance::run(const Input& input) {
 void Instance::boot(const Boot& boot, Recording& effects) {
   if (logging_ == Logging::Inputs) parked_ = snapshot();
   discard();
-  auto made = kind_->make(name_, boot.attributes);
+  config::Attributes attributes = boot.attributes;
+  attributes.set("ovid.shard", std::int64_t{shard_});
+  auto made = kind_->make(name_, attributes);
   needs_store_ = made->needs_store();
   std::vector<std::string_view> appended;
   const Image& image = logging_ == Logging::Inputs ? parked_ : boot.image;

@@ -69,10 +69,11 @@ class Instance {
  public:
   using CountState = std::function<void(std::string_view)>;
   /// Borrows the kind, which is null for the controller.
-  Instance(std::string name, const Kind* kind, Logging logging, CountState count_state)
-      : name_(std::move(name)),
+  Instance(const GroupPlan& plan, const Kind* kind, CountState count_state)
+      : name_(plan.agent),
+        shard_(plan.shard),
         kind_(kind),
-        logging_(logging),
+        logging_(plan.logging),
         count_state_(std::move(count_state)) {}
 
   /// Whether the agent exists. If not, only a Boot may be run.
@@ -94,6 +95,7 @@ class Instance {
   void boot(const Boot& boot, Recording& effects);
 
   const std::string name_;
+  const std::uint16_t shard_;
   const Kind* const kind_;
   const Logging logging_;
   const CountState count_state_;

@@ -44,8 +44,7 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
       std::make_shared<const Wiring>(std::move(header.layout), group, box.settings.find_kind);
   const Kind* kind =
       wiring->plan.agent == kController ? nullptr : box.settings.find_kind(wiring->agent.type);
-  instance_.emplace(wiring->plan.agent, kind, wiring->plan.logging,
-                    [&box](std::string_view name) { box.count_state(name); });
+  instance_.emplace(wiring->plan, kind, [&box](std::string_view name) { box.count_state(name); });
   if (wiring->plan.logging == Logging::Inputs) instance_->load(std::exchange(image, {}));
   machine_.emplace(wiring, std::move(header.state), std::move(image));
   for (const auto& [id, timer] : machine_->state().timers)

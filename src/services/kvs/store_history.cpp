@@ -103,19 +103,23 @@ void StorePromises::effect(const agent::Effect& effect) {
 }
 
 void StorePromises::finish() {
+  if (auto what = history_.violation()) broken(*std::move(what));
+}
+
+std::optional<std::string> StoreHistory::violation() const {
   int looks = 0;
-  const history::Outcome outcome = history::check(history_.all(), [&looks](std::size_t bytes) {
+  const history::Outcome outcome = history::check(history_, [&looks](std::size_t bytes) {
     return ++looks < kSearchLooksMax && bytes < kSearchBytesMax;
   });
   if (outcome.verdict == history::Verdict::Undecided)
-    return broken("the linearizability check exceeded its search limit");
-  if (outcome.verdict != history::Verdict::NotLinearizable) return;
+    return "the linearizability check exceeded its search limit";
+  if (outcome.verdict != history::Verdict::NotLinearizable) return std::nullopt;
   std::string text = "the client history is not linearizable:";
   for (const Operation& each : outcome.conflict.operations)
     text += fmt::format(" client {} {}..{}: {};", each.client, each.invoked,
                         each.returned ? std::to_string(*each.returned) : "?", text_of(each));
   text.pop_back();
-  broken(std::move(text));
+  return text;
 }
 
 }  // namespace ovid::app

@@ -24,6 +24,8 @@ class StoreHistory {
   /// A client was started again. What it had asked has an unknown outcome.
   void restarted(std::int64_t client) { asked_.erase(client); }
 
+  /// Why the history is not linearizable; nullopt if it is.
+  std::optional<std::string> violation() const;
   const history::History& all() const { return history_; }
 
  private:

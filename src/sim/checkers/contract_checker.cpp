@@ -151,6 +151,7 @@ void ContractChecker::synced(Host& host, std::size_t values, base::Time local) {
   for (Log& log : n.since) log.insert(log.end(), n.unsynced.begin(), end);
   n.unsynced.erase(n.unsynced.begin(), end);
   n.asked -= values;
+  n.syncs_in_turn = 0;  // an agent::Platform tells its agent, which may write again
   commits_.synced(host.id(), values, local);
 }
 

@@ -11,7 +11,11 @@
 #include <fmt/ranges.h>
 
 #include "app/runtime/box_agents.hpp"
+#include "app/runtime/configuration_file.hpp"
+#include "app/service_sim/checkers.hpp"
+#include "app/service_sim/service_campaign.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/words.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
 #include "wiring/box/forwarding.hpp"
@@ -25,20 +29,6 @@ namespace {
 using config::Configuration;
 using config::PhysicalId;
 
-constexpr base::Duration kThinkTimeMax = std::chrono::milliseconds(300);
-
-RandomBelow generator_of(std::uint64_t seed) {
-  return [random = std::make_shared<sim::SeededRandom>(seed)](std::uint64_t bound) {
-    return random->below(bound);
-  };
-}
-
-box::Scripted::NextLine each_of(std::vector<std::string> lines) {
-  return [lines = std::move(lines), next = std::size_t{0}]() mutable {
-    return next < lines.size() ? std::optional(lines[next++]) : std::nullopt;
-  };
-}
-
 /// An agent whose visits to rare states are counted.
 class StateCounter final : public agent::Agent {
  public:
@@ -47,11 +37,7 @@ class StateCounter final : public agent::Agent {
 
   bool needs_store() const override { return agent_->needs_store(); }
   void step(const agent::Event& event, agent::Effects& effects) override {
-    struct Counting final : box::Forwarding {
-      Counting(agent::Effects& to, sim::Coverage& into) : Forwarding(to), coverage(into) {}
-      void count_state(std::string_view name) override { ++coverage.states[std::string(name)]; }
-      sim::Coverage& coverage;
-    } counting(effects, coverage_);
+    CountingEffects counting(effects, coverage_);
     agent_->step(event, counting);
   }
 
@@ -65,12 +51,9 @@ class ServiceRun {
  public:
   ServiceRun(Configuration grid, AgentKinds kinds, std::uint64_t seed)
       : grid_(std::move(grid)), kinds_(std::move(kinds)), seed_(seed) {
-    for (const auto& [id, plan] : grid_.agents) {
-      const AgentKind& kind = kind_of(kinds_, plan);
-      if (kind.promises && !checkers_.contains(plan.type))
-        checkers_[plan.type] = kind.promises(grid_);
-      for (const std::string& name : kind.rare_states) coverage_.states[name];
-    }
+    checkers_.add(grid_, kinds_);
+    for (const auto& [id, plan] : grid_.agents)
+      for (const std::string& name : kind_of(kinds_, plan).rare_states) coverage_.states[name];
   }
 
   const sim::Coverage& coverage() const { return coverage_; }
@@ -83,23 +66,13 @@ class ServiceRun {
                                   return instrument(id, birth.life, std::move(agent));
                                 });
     for (const PhysicalId id : box::agents_of(grid_, birth.node.value))
-      if (const auto checker = checkers_.find(grid_.agents.at(id).type); checker != checkers_.end())
+      if (const auto checker = checkers_.of(grid_.agents.at(id).type))
         agents[box::address_of(grid_, id).agent.value].promises =
-            std::make_unique<box::Judgement>(checker->second);
+            std::make_unique<box::Judgement>(checker);
     return agents;
   }
 
-  void faults_stopped() {
-    for (const auto& [type, checker] : checkers_) checker->calm();
-  }
-
-  std::optional<std::string> finish() {
-    for (const auto& [type, checker] : checkers_) {
-      checker->finish();
-      if (const auto& what = checker->violation()) return what;
-    }
-    return std::nullopt;
-  }
+  const KindCheckers& checkers() const { return checkers_; }
 
   /// Permits a wipe, and remembers it, if all data of the box is redundant.
   bool permit_wipe(base::NodeId node) {
@@ -107,8 +80,7 @@ class ServiceRun {
     std::set<std::uint16_t> wiped = wiped_;
     wiped.insert(losing.begin(), losing.end());
     for (const std::uint16_t agent : losing)
-      if (!any_checker([&](const auto& each) { return each.tolerates_wipe(agent, wiped); }))
-        return false;
+      if (!checkers_.tolerate_wipe(agent, wiped)) return false;
     wiped_ = std::move(wiped);
     return !losing.empty();
   }
@@ -122,41 +94,17 @@ class ServiceRun {
   }
 
   std::string describe() const {
-    std::map<std::string, std::vector<std::string>> agents;  // by what is said of them
-    for (const auto& [id, plan] : grid_.agents) {
-      const std::string name = fmt::format("{} {}", plan.type, id.value);
-      bool checked = kind_of(kinds_, plan).talks_to_person && workload_of(id, 1).awaits_replies;
-      if (checked) agents["checked: every request is answered"].push_back(name);
-      for (const auto& [type, checker] : checkers_) {
-        if (type != plan.type && !checker->covers_agent(id.value)) continue;
-        agents["checked: " + checker->invariant_names()].push_back(name);
-        checked = true;
-      }
-      if (!checked) agents["not checked: agents without invariants"].push_back(name);
-    }
-    std::string lines = "checked: links, durability and the agent contract (all boxes)\n";
-    for (const auto& [what, names] : agents)
-      lines += fmt::format("{} ({})\n", what, fmt::join(names, ", "));
-    return lines;
+    return checkers_.describe(grid_, [this](PhysicalId id) {
+      const bool awaits =
+          kind_of(kinds_, grid_.agents.at(id)).talks_to_person && workload_of(id, 1).awaits_replies;
+      return awaits ? "every request is answered" : "";
+    });
   }
 
  private:
-  bool any_checker(const std::function<bool(const agent::Promises&)>& accepts) const {
-    return std::any_of(checkers_.begin(), checkers_.end(),
-                       [&](const auto& each) { return accepts(*each.second); });
-  }
-
   TerminalWorkload workload_of(PhysicalId id, int incarnation) const {
-    const config::AgentPlan& plan = grid_.agents.at(id);
-    if (plan.attributes.has("script")) return {each_of(plan.attributes.texts("script"))};
-    const auto unique = [id, incarnation, count = std::make_shared<int>()] {
-      return fmt::format("{}.{}.{}", id.value, incarnation, ++*count);
-    };
-    const auto& workload = kind_of(kinds_, plan).workload;
-    if (!workload) return {unique};
-    const std::uint64_t salt =
-        std::uint64_t{id.value} << 48 | static_cast<std::uint64_t>(incarnation) << 32;
-    return workload({grid_, id, generator_of(seed_ ^ salt), unique});
+    return typed_lines(kind_of(kinds_, grid_.agents.at(id)),
+                       workload_context(grid_, id, incarnation, seed_));
   }
 
   std::unique_ptr<agent::Agent> instrument(PhysicalId id, int incarnation,
@@ -164,8 +112,8 @@ class ServiceRun {
     const config::AgentPlan& plan = grid_.agents.at(id);
     if (agent->needs_store()) stateful_[plan.box].insert(id.value);
     agent = std::make_unique<StateCounter>(std::move(agent), coverage_);
-    if (const auto checker = checkers_.find(plan.type); checker != checkers_.end())
-      agent = std::make_unique<box::Judged>(std::move(agent), id, checker->second);
+    if (const auto checker = checkers_.of(plan.type))
+      agent = std::make_unique<box::Judged>(std::move(agent), id, checker);
     if (!kind_of(kinds_, plan).talks_to_person) return agent;
     TerminalWorkload workload = workload_of(id, incarnation);
     progress_[id] = {workload.awaits_replies, &coverage_.operations};
@@ -177,7 +125,7 @@ class ServiceRun {
   const Configuration grid_;
   const AgentKinds kinds_;
   const std::uint64_t seed_;
-  std::map<std::string, std::shared_ptr<agent::Promises>> checkers_;  // by type
+  KindCheckers checkers_;
   std::map<PhysicalId, box::Scripted::Progress> progress_;   // of each terminal's last incarnation
   std::map<std::size_t, std::set<std::uint16_t>> stateful_;  // by box: agents with a store
   std::set<std::uint16_t> wiped_;
@@ -200,17 +148,34 @@ void simulate_configuration(const Configuration& grid, const AgentKinds& kinds,
     }
     const auto run = std::make_shared<ServiceRun>(std::move(varied), kinds, seed);
     return sim::Cast{.make_agents = [run](const sim::Birth& birth) { return run->make_box(birth); },
-                     .judge = [run] { return run->finish(); },
+                     .judge = [run] { return run->checkers().finish(); },
                      .restless = restless,
-                     .calm = [run] { run->faults_stopped(); },
+                     .calm = [run] { run->checkers().calm(); },
                      .permit_wipe = [run](base::NodeId node) { return run->permit_wipe(node); },
                      .unanswered = [run] { return run->unanswered(); },
                      .coverage = {run, &run->coverage()}};
   };
 }
 
-std::string describe_checks(const Configuration& grid, const AgentKinds& kinds) {
-  return ServiceRun(grid, kinds, 0).describe();
+std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options) {
+  std::vector<std::string> paths{raw.file};
+  for (std::string_view left = raw.apply; !left.empty(); left = base::halves_of(left, ',').second)
+    paths.emplace_back(base::halves_of(left, ',').first);
+  std::vector<Configuration> files;
+  for (const std::string& path : paths) {
+    auto file = read_configuration(path, raw.kinds);
+    if (std::holds_alternative<Unusable>(file)) return path + " cannot be used";
+    files.push_back(std::get<Configuration>(std::move(file)));
+  }
+  if (files.size() > 1 || files.front().is_service()) {
+    if (const std::string why = rehearsal_obstacle(files); !why.empty()) return "--apply: " + why;
+    options.checks = simulate_service(std::move(files), raw.kinds, options.campaign);
+  } else {
+    options.campaign.nodes = static_cast<int>(files.front().boxes.size());
+    simulate_configuration(files.front(), raw.kinds, options.campaign);
+    options.checks = ServiceRun(files.front(), raw.kinds, 0).describe();
+  }
+  return std::nullopt;
 }
 
 }  // namespace ovid::app

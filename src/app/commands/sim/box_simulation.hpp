@@ -4,17 +4,19 @@
 
 #include <string>
 
+#include "app/commands/sim/sim_command.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "ovid/config/configuration.hpp"
 #include "sim/campaign.hpp"
 
 namespace ovid::app {
 
-/// Makes the campaign run copies of this configuration, randomized if `campaign.draw` is set.
+/// For a JSON configuration.
 void simulate_configuration(const config::Configuration& grid, const AgentKinds& kinds,
                             sim::CampaignOptions& campaign);
 
-/// Lines for the summary: what is checked, and for which agents nothing is.
-std::string describe_checks(const config::Configuration& grid, const AgentKinds& kinds);
+/// Makes the campaign run `raw.file`, randomized if `campaign.draw` is set, and describes what is
+/// checked. Returns the error if it cannot.
+std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options);
 
 }  // namespace ovid::app

@@ -19,7 +19,6 @@
 #include "app/commands/sim/sim_setting.hpp"
 #include "app/os/files.hpp"
 #include "app/os/resources.hpp"
-#include "app/runtime/configuration_file.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "labs/chatroom/chatroom.hpp"
@@ -267,6 +266,9 @@ int run_script(const SimOptions& options) {
 void declare_sim(CLI::App& sim, RawSim& raw) {
   add_text(sim, "file", "FILE", raw.file,
            "configuration to run instead of --agents, with simulated users");
+  add_text(
+      sim, "--apply", "FILES", raw.apply,
+      "service file to apply at a random moment; several, separated by commas: a random sequence");
   add_integer(sim, "--nodes", raw.nodes, 0, base::kNodesMax, "number of nodes; 0: random, 1 to 9");
   add_real(sim, "--seconds", raw.seconds, 1, 100000,
            "virtual seconds per run; only permanent faults extend into the last 6");
@@ -335,15 +337,12 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   options.only_faults = raw.only_faults;
   sim::CampaignOptions& campaign = options.campaign;
   if (const auto wrong = choose_faults(raw, campaign)) return *wrong;
-  std::optional<config::Configuration> grid;
-  if (!raw.file.empty()) {
-    auto file = read_configuration(raw.file, raw.kinds);
-    if (std::holds_alternative<Unusable>(file)) return raw.file + " cannot be used";
-    grid = std::get<config::Configuration>(std::move(file));
-  }
+  const bool grid = !raw.file.empty();
+  if (!grid && !raw.apply.empty()) return "--apply needs the FILE that the grid starts with";
   campaign.nodes = raw.nodes == 0 && !raw.script.empty() ? kScriptNodes : raw.nodes;
-  if (grid) campaign.nodes = static_cast<int>(grid->boxes.size());
   campaign.length = std::chrono::microseconds(static_cast<std::int64_t>(raw.seconds * 1e6));
+  campaign.draw = raw.draw;
+  if (const auto error = grid ? simulate_file(raw, options) : std::nullopt) return *error;
   campaign.fault_count = raw.fault_count;
   const double broadcasts = raw.broadcasts_per_s >= 0 ? raw.broadcasts_per_s
                             : grid                    ? 0
@@ -355,11 +354,6 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   campaign.unacked_bytes_max = static_cast<std::size_t>(raw.unacked_kib_max) << 10;
   campaign.long_text_bytes = static_cast<std::size_t>(raw.long_text_bytes);
   choose(raw.agents, campaign);
-  campaign.draw = raw.draw;
-  if (grid) {
-    simulate_configuration(*grid, raw.kinds, campaign);
-    options.checks = describe_checks(*grid, raw.kinds);
-  }
   choose_lab(raw.lab, campaign);
   if (raw.script.empty() && faults_wanted(campaign) &&
       !sim::room_for_faults(campaign.nodes == 0 ? base::kNodesMax : campaign.nodes,
@@ -381,6 +375,7 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
       broadcasts, raw.unacked_kib_max, raw.long_text_bytes);
   if (raw.lab != Lab::None) options.command += fmt::format(" --lab {}", word_of(kLabs, raw.lab));
   if (!raw.path.empty()) options.command += " --path " + raw.path;
+  if (!raw.apply.empty()) options.command += " --apply " + raw.apply;
   if (raw.healthy) options.command += " --healthy";
   return options;
 }

@@ -21,8 +21,9 @@ enum class SimAgents : std::uint8_t { Chatroom, Echo, Creatures, Both };
 
 /// The command line as typed.
 struct RawSim {
-  std::string file;  // a configuration; empty: none
-  AgentKinds kinds;  // for it
+  std::string file;   // a configuration; empty: none
+  AgentKinds kinds;   // for it
+  std::string apply;  // service files, separated by commas
   std::string program = "ovid";
   int nodes = 0;
   double seconds = 30;

@@ -1,0 +1,5 @@
+services_examples_files = files(
+  'lease.cpp',
+  'orders.cpp',
+  'stock.cpp',
+)
