@@ -22,6 +22,7 @@ class Simulation(unittest.TestCase):
         counts = {name: int(count)
                   for count, name in re.findall(r"^ +(\d+)  (.+)$", result.stdout, re.MULTILINE)}
         self.assertLessEqual({"answered while catching up", "log truncated"}, set(counts))
+        self.assertIn("snapshot installed", counts)
         self.assertEqual([name for name, count in counts.items() if count == 0], [])
         self.assertGreater(int(re.search(r"(\d+) operations", result.stdout)[1]), 50 * seeds)
         self.assertIn("checked: linearizability", result.stdout)

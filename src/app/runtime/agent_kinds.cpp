@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "app/runtime/replica_snapshots.hpp"
 #include "app/runtime/service_spec.hpp"
 #include "app/runtime/workloads.hpp"
 #include "labs/paxos/client.hpp"
@@ -105,7 +106,10 @@ MadeAgent make_store(const Attributes& attributes) {
   }
   std::size_t checkpoint_bytes = agents::KeyValueStore::kCheckpointBytes;
   override_threshold(attributes, "checkpoint_bytes", checkpoint_bytes);
-  return std::make_unique<agents::KeyValueStore>(checkpoint_bytes);
+  std::optional<agent::VirtualId> replica;
+  if (attributes.has(kSnapshotRouteAttribute))
+    replica = {static_cast<std::uint16_t>(attributes.number(kSnapshotRouteAttribute))};
+  return std::make_unique<agents::KeyValueStore>(checkpoint_bytes, replica);
 }
 
 MadeAgent make_replica(const Attributes& attributes) {
@@ -121,6 +125,8 @@ MadeAgent make_replica(const Attributes& attributes) {
   override_threshold(attributes, "checkpoint_bytes", settings.thresholds.checkpoint_bytes);
   override_threshold(attributes, "pipeline_slots", settings.thresholds.pipeline_slots);
   override_threshold(attributes, "truncation_slots", settings.thresholds.truncation_slots);
+  override_threshold(attributes, "retained_bytes", settings.retained_bytes);
+  settings.snapshots = attributes.has(kSnapshotRouteAttribute);
   std::sort(settings.replicas.begin(), settings.replicas.end());
   return std::make_unique<paxos::Replica>(settings);
 }
@@ -210,9 +216,10 @@ AgentKinds kinds_of_paxos() {
        .restless = true,  // heartbeats
        .randomize = randomize_replica,
        .rare_states = {"answered while catching up", "batch full", "catch-up in pages",
-                       "log checkpointed", "log truncated", "phase 1 in pages",
-                       "query of an earlier incarnation ignored", "replica with lost data excluded",
-                       "requests share a slot", "slot recovered by a new leader"}},
+                       "log checkpointed", "log truncated", "log truncated ahead of a replica",
+                       "phase 1 in pages", "query of an earlier incarnation ignored",
+                       "replica with lost data excluded", "requests share a slot",
+                       "slot recovered by a new leader", "snapshot installed"}},
       {.type = {.name = "paxos_client",
                 .attributes = {my_id, replicas, {.name = "mode", .choices = {"manual", "script"}}},
                 .check_wiring = config::check_paxos_client},

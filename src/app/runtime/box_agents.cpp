@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "app/runtime/kind_loader.hpp"
+#include "app/runtime/replica_snapshots.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/paxos/lab_node.hpp"
 #include "labs/three_phase_commit/process.hpp"
@@ -52,7 +53,7 @@ std::vector<node::Hosted> agents_of_box(const AgentKinds& kinds, const config::C
   hosted.push_back(std::move(chatroom));
   for (const config::PhysicalId id : box::agents_of(grid, box)) {
     const config::AgentPlan& plan = grid.agents.at(id);
-    config::Attributes attributes = plan.attributes;
+    config::Attributes attributes = with_snapshot_route(kinds, grid, id);
     if (loader_of(kinds, plan.type))
       attributes.set(kLoadedAgentIdAttribute, std::to_string(id.value));
     std::unique_ptr<agent::Agent> agent = kind_of(kinds, plan).make(attributes);

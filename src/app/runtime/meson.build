@@ -16,6 +16,7 @@ app_runtime_files = files(
   'node_recording.cpp',
   'node_store.cpp',
   'person_thread.cpp',
+  'replica_snapshots.cpp',
   'service_spec.cpp',
   'stored_agents.cpp',
   'terminal_thread.cpp',

@@ -154,6 +154,10 @@ void randomize_replica(Configuration& grid, PhysicalId replica, const RandomBelo
   shrink_threshold(plan, "pipeline_slots", 2, random);
   // The log is truncated only as far as every member reports.
   plan.attributes.set("truncation_slots", std::int64_t{1} << random(7));
+  // A store in another box may stay down, and then its replica has no snapshot to offer.
+  const auto service = service_of(plan);
+  if (!service.empty() && grid.agents.at(service.front().agent).box == plan.box)
+    shrink_threshold(plan, "retained_bytes", 14, random);
 }
 
 void randomize_store(Configuration& grid, PhysicalId store, const RandomBelow& random) {

@@ -25,15 +25,22 @@ namespace {
 /// reads of large values would otherwise exceed what a node queues for its own agents.
 constexpr std::size_t kReplyBurstBytes = std::size_t{256} << 10;
 constexpr std::size_t kReplyBytesMax = agent::kContentsBytesMax - 32;  // without port and number
+constexpr agent::TimerId kTransfersIdle{2};
+constexpr std::chrono::seconds kTransferTimeout{10};
 
 }  // namespace
 
 void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
   if (const auto* begins = std::get_if<agent::Start>(&event)) start(*begins);
-  if (std::holds_alternative<agent::Timer>(event) && deferred_)
+  const auto* timer = std::get_if<agent::Timer>(&event);
+  if (timer && timer->id == kTransfersIdle)
+    transfers_ = {};
+  else if (timer && deferred_)
     serve_lines(*std::exchange(deferred_, std::nullopt), effects);
   const auto* delivery = std::get_if<agent::Delivery>(&event);
   if (!delivery) return;
+  if (const auto message = paxos::read_snapshot_message(delivery->contents); message && replica_)
+    return transfer(*message, effects);
   const std::uint16_t port = delivery->port.value;
   if (service_ && (port >= agent::kFirstCallPort || !is_numbered_request(delivery->contents)))
     effects.send(agent::Route{{port}}, serve_call(delivery->contents));
@@ -201,6 +208,39 @@ void KeyValueStore::restore(std::string_view checkpoint) {
     done = {from.number_in(from.string()), std::string(from.string())};
   }
   if (!from.ok()) throw std::runtime_error("the store holds a checkpoint that kvs did not write");
+}
+
+void KeyValueStore::transfer(paxos::SnapshotMessage message, agent::Effects& effects) {
+  using Kind = paxos::SnapshotMessage::Kind;
+  // All stores of a group execute the same writes, and each write raises its client's number.
+  std::uint64_t version = 0;
+  for (const auto& [client, done] : done_) version += done.number;
+  std::string last_writes;
+  if (message.kind == Kind::Fetch) {
+    transfers_.cut(message, version, [this] { return checkpoint(values_); });
+  } else if (const auto whole = transfers_.add(message); whole || message.version == version) {
+    if (whole) install(*whole, effects);
+    for (const auto& [client, done] : done_)
+      last_writes += fmt::format("{} {} ", client, done.number);
+    message.kind = Kind::Installed;
+    message.data = last_writes;
+  }
+  effects.send(agent::Route{*replica_}, text_of(message));
+  effects.timer(kTransfersIdle, kTransferTimeout, kTransferTimeout);
+}
+
+/// Ignores a snapshot that the store has overtaken in the meantime.
+void KeyValueStore::install(std::string_view checkpoint, agent::Effects& effects) {
+  KeyValueStore donor;
+  donor.restore(checkpoint);
+  const bool is_newer = std::ranges::any_of(donor.done_, [this](const auto& each) {
+    return !done_.contains(each.first) || done_.at(each.first).number < each.second.number;
+  });
+  if (!is_newer) return;
+  values_ = std::move(donor.values_);
+  done_ = std::move(donor.done_);
+  effects.checkpoint(checkpoint);
+  appended_ = 0;
 }
 
 }  // namespace ovid::agents

@@ -22,6 +22,7 @@
 #include "services/kvs/key_listing.hpp"
 #include "services/kvs/key_table.hpp"
 #include "services/kvs/store_request.hpp"
+#include "services/replication/snapshot_pieces.hpp"
 
 namespace ovid::agents {
 
@@ -42,9 +43,11 @@ class KeyValueStore final : public agent::Agent,
   static constexpr std::size_t kCheckpointBytes = std::size_t{1} << 20;
 
   /// A checkpoint is due after `checkpoint_bytes` of appends, but not before they exceed its own
-  /// size, so that it costs no more than what it replaces.
-  explicit KeyValueStore(std::size_t checkpoint_bytes = kCheckpointBytes)
-      : checkpoint_bytes_(checkpoint_bytes) {}
+  /// size, so that it costs no more than what it replaces. With a route to its `replica`, it takes
+  /// part in snapshot transfers.
+  explicit KeyValueStore(std::size_t checkpoint_bytes = kCheckpointBytes,
+                         std::optional<agent::VirtualId> replica = {})
+      : checkpoint_bytes_(checkpoint_bytes), replica_(replica) {}
 
   struct Service {
     std::size_t capacity = std::size_t{1} << 30;  ///< replaces kBytesMax
@@ -79,9 +82,13 @@ class KeyValueStore final : public agent::Agent,
   std::string read(const StoreRequest& request) const;
   std::string checkpoint(const KeyTable& values) const;
   void restore(std::string_view checkpoint);
+  void transfer(paxos::SnapshotMessage message, agent::Effects& effects);
+  void install(std::string_view checkpoint, agent::Effects& effects);
 
   const std::size_t checkpoint_bytes_ = 0;
   const std::optional<Service> service_;
+  const std::optional<agent::VirtualId> replica_;
+  paxos::SnapshotPieces transfers_;
   KeyTable values_;
   std::map<std::uint16_t, Done> done_;   // by client
   std::optional<std::string> deferred_;  // lines for the next turn; nullopt: not pausing

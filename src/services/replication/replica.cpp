@@ -27,6 +27,7 @@ class Replica::Doing final : public Outside {
     const std::string text = encode({replica_.self_, message});
     for (const MemberId each : to)
       if (!replica_.roster_.is_rejected(each)) effects_.send(route_to(each.value), text);
+    replica_.roster_.observe(message, *this);
   }
   void keep(std::string_view record) override { effects_.append(record); }
   void keep_only(std::string_view records) override { effects_.checkpoint(records); }
@@ -49,6 +50,8 @@ Replica::Replica(const Settings& settings)
       roster_({settings.self, settings.replicas}, member_) {
   for (const Slot each : settings.skip) member_.plan_to_leave_out(each);
   if (settings.service) servant_.emplace(*settings.service, settings.thresholds.batch_bytes);
+  if (servant_ && settings.snapshots)
+    compactor_.emplace(self_, settings.retained_bytes, member_, roster_, *servant_);
 }
 
 void Replica::step(const agent::Event& event, agent::Effects& effects) {
@@ -58,7 +61,9 @@ void Replica::step(const agent::Event& event, agent::Effects& effects) {
                  [&](const agent::Start& e) { start(e, doing); },
                  [&](const agent::Delivery& e) { deliver(e, doing); },
                  [&](const agent::Timer& e) {
-                   if (e.id != Servant::kAgain)
+                   if (compactor_ && e.id == Compactor::kRetry)
+                     compactor_->retry(effects);
+                   else if (e.id != Servant::kAgain)
                      member_.ring(static_cast<Alarm>(e.id.value), doing);
                    else if (servant_)
                      servant_->ask_again(effects);
@@ -68,6 +73,7 @@ void Replica::step(const agent::Event& event, agent::Effects& effects) {
              },
              event);
   if (servant_) member_.release(servant_->done_before(member_.learner().next()));
+  if (compactor_) compactor_->truncate(doing);
   if (member_.led_by() == led_by_) return;
   // What was sent to the leader before may be lost.
   led_by_ = member_.led_by();
@@ -76,6 +82,7 @@ void Replica::step(const agent::Event& event, agent::Effects& effects) {
 
 void Replica::start(const agent::Start& start, Doing& doing) {
   incarnation_ = start.incarnation;
+  if (compactor_) compactor_->start(incarnation_);
   member_.start(*start.recovered, doing);
   roster_.start(incarnation_.value, doing, doing.effects());
 }
@@ -92,6 +99,10 @@ void Replica::reach(const agent::Reach& reach, Doing& doing) {
 void Replica::deliver(const agent::Delivery& message, Doing& doing) {
   if (message.port == kFromClients) return request(message.contents, doing);
   if (message.port == kFromController) return obey(message.contents, doing);
+  if (const auto snapshot = read_snapshot_message(message.contents); snapshot && compactor_)
+    return message.port == kFromReplicas
+               ? compactor_->receive_from_peer(*snapshot, doing, doing.effects())
+               : compactor_->receive_from_service(*snapshot, doing, doing.effects());
   if (message.port != kFromReplicas) {
     if (!servant_) return;
     const auto done = servant_->hear(message.port.value, message.contents, doing.effects());
@@ -99,7 +110,10 @@ void Replica::deliver(const agent::Delivery& message, Doing& doing) {
     return;
   }
   if (const auto letter = decode(message.contents)) {
-    if (roster_.admit(letter->from, doing.effects())) member_.receive(*letter, doing);
+    if (!roster_.admit(letter->from, doing.effects())) return;
+    roster_.observe(letter->message, doing);
+    if (compactor_) compactor_->offer(*letter, doing.effects());
+    member_.receive(*letter, doing);
   } else if (!roster_.receive_hello(message.contents, doing, doing.effects())) {
     doing.effects().note(base::Severity::Warning, "dropped a malformed Paxos message");
   }
@@ -148,6 +162,7 @@ void Replica::obey(std::string_view command, Doing& doing) {
 }
 
 void Replica::apply(Slot slot, const Command& command, Doing& doing) {
+  if (compactor_) compactor_->applied(slot, command);
   if (!servant_ && command == kNoOp) log_ += "hole\n";
   for (ClientRequest& each : requests_of(command)) {
     if (servant_)

@@ -14,6 +14,7 @@
 #include "ovid/agent/agent.hpp"
 #include "services/paxos/member.hpp"
 #include "services/replication/client_request.hpp"
+#include "services/replication/compactor.hpp"
 #include "services/replication/roster.hpp"
 #include "services/replication/servant.hpp"
 
@@ -36,6 +37,8 @@ class Replica final : public agent::Agent {
     std::optional<agent::VirtualId> service{};
     Propose propose = Propose::Leader;
     Thresholds thresholds{};
+    bool snapshots = false;  ///< the services of all replicas can transfer their state
+    std::size_t retained_bytes = std::size_t{4} << 20;  ///< of log, with snapshots
   };
 
   explicit Replica(const Settings& settings);
@@ -62,6 +65,7 @@ class Replica final : public agent::Agent {
   Member member_;
   Roster roster_;
   std::optional<Servant> servant_;
+  std::optional<Compactor> compactor_;
   std::map<std::uint16_t, ClientRequest> asked_;  // by client: what waits for an answer here
   base::Incarnation incarnation_;
   std::uint64_t queries_ = 0;  // requests with number 0 in this incarnation

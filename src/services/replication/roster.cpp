@@ -45,7 +45,9 @@ void Roster::start(std::uint64_t random_id, Outside& out, agent::Effects& effect
     stores_[self_] = random_id;
     return persist(out);
   }
-  FieldReader from(member_.roster());
+  const auto [record, common_first] = base::halves_of(member_.roster(), ';');
+  common_first_ = base::numbers::whole<Slot>(common_first);
+  FieldReader from(record);
   const MemberId owner = from.member();
   lost_ = from.number() != 0;
   const Stores stored = read_stores(from);
@@ -98,7 +100,7 @@ void Roster::verify(MemberId sender, Slot first, const Stores& stores, agent::Ef
     return reject("its data belongs to another group; check the data directories of both (--data)");
   if (differs(sender))
     return reject("it has lost its data, or was started with another data directory");
-  // Slots are truncated only after every member has reported them durable.
+  // This replica has reported the slots before `first` durable.
   if (differs(self_) || first > member_.learner().next()) {
     lost_ = true;
     return report_loss(effects);
@@ -119,13 +121,27 @@ void Roster::send_hello(MemberId peer, bool wants_reply, agent::Effects& effects
   to.number(self_.value)
       .word("hello")
       .number(wants_reply ? 1 : 0)
-      .number(member_.learner().first());
+      .number(common_first_.value_or(member_.learner().first()));
   effects.send(agent::Route{{peer.value}}, with_stores(to, stores_));
 }
 
+void Roster::before_early_truncation(Outside& out) {
+  if (common_first_) return;
+  common_first_ = member_.learner().first();
+  persist(out);
+}
+
+void Roster::observe(const Message& message, Outside& out) {
+  const auto* heartbeat = std::get_if<Heartbeat>(&message);
+  if (!common_first_ || !heartbeat || heartbeat->kept < member_.learner().first()) return;
+  common_first_.reset();
+  persist(out);
+}
+
 void Roster::persist(Outside& out) {
-  const std::string record =
+  std::string record =
       with_stores(FieldWriter().number(self_.value).number(lost_ ? 1 : 0), stores_);
+  if (common_first_) record += fmt::format(";{}", *common_first_);
   if (record != member_.roster()) member_.store_roster(record, out);
 }
 

@@ -7,11 +7,15 @@
 // only after a hello that agrees with the stored roster:
 //
 //   hello  = sender " hello " wants-reply " " first-slot " " stores
-//   roster = self " " lost " " stores                  ; durable, in the journal
+//   roster = self " " lost " " stores [";" first-slot] ; durable, in the journal
 //   stores = member " " store-id *(" " member " " store-id)   ; all members; 0: not met yet
+//
+// Every member has reported the slots before first-slot durable. It is the start of the log, unless
+// the log was truncated early.
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,6 +40,12 @@ class Roster {
   /// Whether the sender's messages count. If not, repeats the hello, which may have been lost.
   bool admit(MemberId sender, agent::Effects& effects) const;
 
+  /// The log is about to lose slots that some member may not have.
+  void before_early_truncation(Outside& out);
+  /// Learns from a heartbeat which slots all members have.
+  void observe(const Message& message, Outside& out);
+
+  bool is_verified(MemberId peer) const { return verified_.contains(peer); }
   bool is_peer(MemberId member) const { return member != self_ && stores_.contains(member); }
   bool is_rejected(MemberId peer) const { return rejected_.contains(peer); }
   /// This replica is known to have lost data. Final for this store.
@@ -53,8 +63,9 @@ class Roster {
   Member& member_;
   Stores stores_;  // an id never changes once it is known
   bool lost_ = false;
-  std::set<MemberId> verified_;  // in their current sessions
-  std::set<MemberId> rejected_;  // likewise
+  std::optional<Slot> common_first_;  // while the log is truncated beyond it
+  std::set<MemberId> verified_;       // in their current sessions
+  std::set<MemberId> rejected_;       // likewise
 };
 
 }  // namespace ovid::paxos

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "core/base/fields.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
 #include "services/paxos/message.hpp"
@@ -80,6 +81,16 @@ void Servant::ask_again(agent::Effects& effects) {
     if (!requests_[i].is_done) numbers_[requests_[i].request.client].answerable.reset();
   asked_ = 0;
   ask(effects);
+}
+
+void Servant::restart(std::string_view last_writes) {
+  requests_.clear();
+  asked_ = 0;
+  for (base::FieldReader from(last_writes); from.more();) {
+    Numbers& known = numbers_[from.number_in<std::uint16_t>(from.word())];
+    known.executed = std::max(known.executed, from.number());
+    known.answerable.reset();
+  }
 }
 
 std::optional<Servant::Answer> Servant::hear(std::uint16_t client, std::string_view text,

@@ -38,6 +38,10 @@ class Servant {
   /// What the service has answered. The request's answer, if that is one.
   std::optional<Answer> hear(std::uint16_t client, std::string_view text, agent::Effects& effects);
   void ask_again(agent::Effects& effects);
+  /// The service has installed a snapshot that covers all requests so far. `last_writes` has pairs
+  /// of a client and a number.
+  void restart(std::string_view last_writes);
+  agent::VirtualId service() const { return service_; }
 
   /// The service has carried out all requests of the slots before this one, and keeps that.
   Slot done_before(Slot next) const { return requests_.empty() ? next : requests_.front().slot; }
