@@ -12,6 +12,7 @@ import config_seeds
 import frame_seeds
 import line_seeds
 import link_seeds
+import resp_seeds
 import store_seeds
 
 FOLDER = pathlib.Path(__file__).resolve().parent / "corpus"
@@ -21,7 +22,8 @@ def main() -> None:
     argparse.ArgumentParser(description=__doc__).parse_args()
     for target, seeds in (("config", config_seeds.configurations()),
                           ("frame", frame_seeds.frames()), ("lines", line_seeds.lines()),
-                          ("link", link_seeds.links()), ("store", store_seeds.stores())):
+                          ("link", link_seeds.links()), ("resp", resp_seeds.streams()),
+                          ("store", store_seeds.stores())):
         folder = FOLDER / target
         folder.mkdir(parents=True, exist_ok=True)
         for old in folder.glob("*.bin"):

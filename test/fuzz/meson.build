@@ -6,19 +6,21 @@ fuzz_targets = {
   'lines': files('lines_fuzz.cpp'),
   'link': files('link_account.cpp', 'link_fuzz.cpp', 'link_honest.cpp', 'link_network.cpp',
     'link_node.cpp', 'link_promises.cpp', 'link_world.cpp'),
+  'resp': files('resp_fuzz.cpp'),
   'store': files('store_fuzz.cpp'),
 }
 foreach target, sources : fuzz_targets
   test('fuzz corpus ' + target,
     executable('replay_' + target, sources, 'replay.cpp', link_args: test_linker,
-      override_options: test_options, link_with: config, dependencies: [sim_dep, nlohmann_json]),
+      override_options: test_options, link_with: [config, gateways, services, paxos, history],
+      dependencies: [sim_dep, nlohmann_json]),
     args: meson.current_source_dir() / 'corpus' / target, suite: 'fuzz', timeout: 120)
 endforeach
 
 # All fuzzers together run for a minute on two processors. They are built in
 # build-fuzz; without clang the test is skipped.
 if get_option('long_tests')
-  test('fuzz for a minute', python, args: ['-B', files('run'), '--seconds', '24'],
+  test('fuzz for a minute', python, args: ['-B', files('run'), '--seconds', '20'],
     suite: 'long', timeout: 1200, is_parallel: false)
 endif
 
@@ -27,13 +29,15 @@ if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_core = static_library('fuzz_core', core_sources, wiring_config_files, cpp_args: fuzz_args,
     include_directories: includes, dependencies: [fmt, xxhash, nlohmann_json],
     build_by_default: false)
+  fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, services_kvs_redis_files,
+    cpp_args: fuzz_args, include_directories: includes, dependencies: fmt, build_by_default: false)
   # The simulated network is compiled without coverage instrumentation: the fuzzer explores the
   # links, not the network around them.
   fuzz_network = static_library('fuzz_network', sim_network_files,
     include_directories: includes, dependencies: fmt, build_by_default: false)
   foreach target, sources : fuzz_targets
     executable('fuzz_' + target, sources, cpp_args: fuzz_args, link_args: '-fsanitize=fuzzer',
-      link_with: [fuzz_network, fuzz_core], include_directories: includes,
+      link_with: [fuzz_network, fuzz_redis, fuzz_core], include_directories: includes,
       dependencies: [fmt, nlohmann_json], build_by_default: false)
   endforeach
 endif

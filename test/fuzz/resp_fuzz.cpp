@@ -1,0 +1,108 @@
+// Fuzzes the Redis gateway with the store behind it. An input is one byte, the size of the chunks
+// in which the rest arrives, followed by a client's byte stream.
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "input.hpp"
+
+#include "gateways/protocol/resp_session.hpp"
+#include "services/kvs/redis_commands.hpp"
+
+namespace ovid::fuzz {
+namespace {
+
+class SmallStore final : public cluster::Calls {
+ public:
+  base::ClientId connect(std::string, OnResult on_result, base::Duration) override {
+    on_result_ = std::move(on_result);
+    return {};
+  }
+  void call(base::ClientId, std::string request) override {
+    requests_.push_back(std::move(request));
+  }
+  void disconnect(base::ClientId) override {}
+
+  void end_turn() {
+    for (const std::string& request : std::exchange(requests_, {}))
+      on_result_({cluster::Outcome::Replied, execute(request)});
+  }
+
+  std::string execute(std::string_view request) {
+    constexpr std::size_t kCapacity = 100;
+    const Exact message(request);
+    const agent::Scope scope = agents::redis_scope(message.view());
+    check(scope.slots.first < scope.slots.end, "a scope is never empty");
+    const auto outside = [&] {
+      return contents({0, scope.slots.first}) + contents({scope.slots.end});
+    };
+    const std::string before = contents({});
+    const std::string outside_before = outside();
+    std::string reply = agents::execute_redis(message.view(), {table_, kCapacity, {}});
+    check(outside() == outside_before, "writes stay within their scope");
+    check(table_.bytes() <= kCapacity, "the capacity holds");
+    if (scope.read_only || reply.starts_with('-'))
+      check(contents({}) == before, "reads and failed requests have no effect");
+    return reply;
+  }
+
+ private:
+  std::string contents(agent::SlotRange slots) const {
+    base::Rope pages;
+    table_.share_pages(slots, pages);
+    return base::flatten(pages);
+  }
+
+  agents::KeyTable table_;
+  OnResult on_result_;
+  std::vector<std::string> requests_;
+};
+
+std::string replies_to(std::string_view stream, std::size_t chunk) {
+  SmallStore store;
+  const gateways::RespServer server{"a", "kv"};
+  gateways::RespSession session(store, server, 1, [] {});
+  std::string replies;
+  while (!session.finished()) {
+    if (session.wants_input()) {
+      session.receive(stream.substr(0, chunk));
+      stream.remove_prefix(std::min(chunk, stream.size()));
+    }
+    check(session.can_run(), "the session makes progress");
+    session.run();
+    store.end_turn();
+    replies += session.output();
+    session.sent(session.output().size());
+  }
+  return replies;
+}
+
+/// With a limit that short inputs can exceed.
+void parse_with_limit(std::string_view stream, std::size_t limit) {
+  using Status = gateways::RespParser::Status;
+  gateways::RespParser parser;
+  resp::Arguments arguments;
+  for (;;) {
+    const Status status = parser.parse(stream, limit);
+    if (status == Status::Incomplete || status == Status::Invalid) return;
+    std::string_view command = parser.text();
+    if (status == Status::Command)
+      check(command.size() <= limit && resp::take_command(command, arguments) && command.empty(),
+            "commands are well-formed and within the limit");
+  }
+}
+
+}  // namespace
+}  // namespace ovid::fuzz
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace ovid::fuzz;
+  Input input(data, size);
+  const std::size_t chunk = input.byte() + 1U;
+  const std::string_view stream = input.rest();
+  check(replies_to(stream, chunk) == replies_to(stream, size), "chunking does not affect replies");
+  parse_with_limit(stream, 20 + chunk);
+  SmallStore().execute(stream);  // as from `ovid call`
+  return 0;
+}

@@ -1,0 +1,23 @@
+"""Seeds of the resp target; resp_fuzz.cpp describes their format."""
+from typing import Dict
+
+
+def arrays(*commands: bytes) -> bytes:
+    return b"".join(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word)
+                                                       for word in words)
+                    for words in map(bytes.split, commands))
+
+
+def streams() -> Dict[str, bytes]:
+    return {name: b"\2" + stream for name, stream in {
+        "strings": arrays(b"SET a 1 NX GET", b"SET a 2 IFEQ 1", b"APPEND a 0", b"GETDEL a"),
+        "transaction": arrays(b"MULTI", b"MSET a 1 b 2", b"DEL a", b"MGET a b", b"EXEC"),
+        "rollback": b"setnx a 1\nmulti\nincr a\nflushall\nset b " + b"x" * 90 + b"\nexec\ndbsize\n",
+        "numbers": b"incrby n 9223372036854775807\nincr n\ndecrby n -1\nstrlen n\nexists n\n",
+        "patterns": b"mset ab 1 {a}c 2\nkeys *[^a-b\\]]?\nscan 0 match a* count 1 type string\n",
+        "handshake": b"hello 3 auth default p setname n\nclient getname\nselect 0\ninfo all\n"
+                     b"config get s*\ncommand docs\nget a\nping\nquit\n",
+        "quotes": b"echo \"a\\x41\\n\"\r\necho 'b\\''\r\necho \"c\r\n",
+        "lengths": b"*0\r\n*-1\r\n*2\r\n$3\r\nGET\r\n$99999999\r\nabc",
+        "http": b"POST / HTTP/1.1\r\nHost: a\r\n\r\nset a 1\r\n",
+    }.items()}
