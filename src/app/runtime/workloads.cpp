@@ -156,7 +156,7 @@ void randomize_replica(Configuration& grid, PhysicalId replica, const RandomBelo
   plan.attributes.set("truncation_slots", std::int64_t{1} << random(7));
   // A store in another box may stay down, and then its replica has no snapshot to offer.
   const auto service = service_of(plan);
-  if (!service.empty() && grid.agents.at(service.front().agent).box == plan.box)
+  if (!service.empty() && grid.agents.at(service.front().agent).box == plan.box && random(2) == 0)
     shrink_threshold(plan, "retained_bytes", 14, random);
 }
 
