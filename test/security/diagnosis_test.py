@@ -1,0 +1,55 @@
+"""`ovid doctor` tells apart the reasons why a box of a service cannot be reached."""
+import concurrent.futures
+import signal
+import unittest
+
+from cluster import isolate
+from configurations import store_service
+from fixtures import Case, needs_pyzmq, zmq
+
+
+class Diagnosis(Case):
+    def findings_with(self, settings, *options):
+        self.grid.configure(settings, "edited.toml")
+        return self.findings("edited.toml", *options)
+
+    def test_name_route_and_refusal(self):
+        self.private_hosts()
+        settings = {**store_service(), "security": "none"}
+        settings["boxes"].update(a="missing.test:5101", b="192.0.2.1:5102")
+        self.assertEqual(self.findings_with(settings), ["no_such_name", "no_route", "not_running"])
+        self.assertIn("no_such_name", self.findings("--nodes", "1", "--host", "missing.test"))
+
+    def test_keys_files_and_a_stalled_box(self):
+        self.keys()
+        self.grid.start_all()
+        self.assertEqual(self.findings_with(self.grid.settings()), [])
+        self.assertEqual(self.findings_with(store_service("ab")), ["security_differs"] * 2)
+        self.grid.check("keys", "--nodes", "1", "--dir", "other")
+        self.assertEqual(self.findings(self.grid.file, "--key", "other"), ["key_rejected"] * 2)
+
+        settings = self.grid.settings()
+        settings["agents"]["kv"]["replicas"] = 1
+        self.assertEqual(self.findings_with(settings), ["other_file"] * 2)
+        a, b = settings["boxes"].values()
+        a["key"], b["key"] = b["key"], a["key"]
+        self.assertEqual(self.findings_with(settings), ["no_handshake"] * 2)
+
+        self.grid.processes["b"].send_signal(signal.SIGSTOP)
+        self.assertEqual(self.findings(self.grid.file), ["no_handshake"])
+
+    @needs_pyzmq
+    def test_another_version(self):
+        with self.zmq_socket(zmq.ROUTER) as box, concurrent.futures.ThreadPoolExecutor() as pool:
+            box.rcvtimeo = 60_000
+            box.bind("tcp://127.0.0.1:5101")
+            for version, body in ((b"\x02", []), (b"\x01", [b"4 1:9 5:store 1:a 0: 0"])):
+                findings = pool.submit(self.findings_with, store_service("a"))
+                caller, header, _ = box.recv_multipart()
+                box.send_multipart([caller, b"OVOP" + version + header[5:], *body])
+                self.assertEqual(findings.result(), ["other_version"])
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()

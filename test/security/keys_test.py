@@ -1,0 +1,98 @@
+"""`ovid keys`, and the refusal to start a service that would be unprotected."""
+import re
+import unittest
+
+from cluster import isolate
+from configurations import store_service
+from fixtures import Case, needs_pyzmq, zmq
+
+STYLES = '''\
+"name" = 'store' # größe, {
+gateways.api = { protocol = "zmq", listen.a = "0.0.0.0:7000", to = "kv" }
+gateways.redis.protocol = "resp"
+gateways.redis.to = "kv" # stays
+gateways.redis.listen = { a = "0.0.0.0:6381" }
+agents.kv.type = "kvs"
+[boxes]
+a = 'a.test:5101' # first
+b = {address="b.test:5101",bind="0.0.0.0"}
+c.address = """c.test:5101"""
+[boxes.d]
+  address = "d.test:5101"'''
+INLINE = '''name = "store"
+security = "none"
+operators = []
+boxes = { a.address = "a.test:1", b = "b.test:1" }
+agents.kv.type = "kvs"
+'''
+
+
+class Keys(Case):
+    def files(self):
+        return {path: path.read_bytes() for path in self.grid.directory.rglob("*.*")
+                if path.is_file()}
+
+    def test_every_toml_style_gets_its_keys_and_keeps_its_comments(self):
+        for text in (STYLES, STYLES.replace("\n", "\r\n"), "\ufeff" + STYLES, INLINE):
+            self.grid.configure(text)
+            self.keys()
+            self.keys("--rotate", "a", "--operator", "ann")
+            edited = (self.grid.directory / self.grid.file).read_text(encoding="utf-8-sig")
+            for comment in re.findall("# [^\r\n]*", text):
+                self.assertIn(comment, edited)
+            self.grid.configure(edited)
+            settings = self.grid.settings()
+            self.assertEqual((settings["security"], len(settings["operators"])), ("curve", 2))
+            for name, box in settings["boxes"].items():
+                self.assertEqual(len(box["key"]), 2 if name == "a" else 40)
+            for gateway in settings.get("gateways", {}).values():
+                self.assertTrue(gateway.get("keys") or gateway.get("password_file"))
+
+    @needs_pyzmq
+    def test_pyzmq_reads_the_certificates_and_secrets_stay_private(self):
+        self.grid.configure(STYLES)
+        visible = self.keys() + (self.grid.directory / self.grid.file).read_text()
+        for name in ("box-a", "operator", "client-api"):
+            public, secret = self.certificate(f"store.keys/{name}")
+            self.assertEqual(zmq.curve_public(secret), public)
+            self.assertIn(public.decode(), visible)
+            self.assertNotIn(secret.decode(), visible)
+        for name in ("box-a.key_secret", "operator.key_secret", "redis.password"):
+            path = self.grid.directory / "store.keys" / name
+            self.assertEqual(path.stat().st_mode & 0o777, 0o600)
+
+    def test_a_repeated_or_invalid_command_changes_nothing(self):
+        self.keys("--rotate", "a")
+        before = self.files()
+        self.keys()
+        for message, *options in (("two keys", "--rotate", "a"), ("only one", "--retire", "b"),
+                                  ("unknown box", "--rotate", "x"),
+                                  ("unknown gateway", "--gateway", "x")):
+            self.fails(message, "keys", self.grid.file, *options)
+        self.fails("../x", "keys", self.grid.file, "--operator", "../x", status=2)
+        self.assertEqual(self.files(), before)
+
+    def test_a_box_needs_its_own_secret(self):
+        self.keys()
+        for message, path in (("does not match", "store.keys/box-b.key_secret"),
+                              ("valid secret-key", "store.keys/box-a.key"), ("is not in", "x")):
+            self.fails(message, "run", self.grid.file, "a", "--key", path)
+
+    def test_nothing_listens_beyond_loopback_unprotected_unless_the_file_says_so(self):
+        run = ("run", self.grid.file, "a")
+        self.fails("ovid keys", *run, "--bind", "0.0.0.0")
+        for box in ("192.0.2.1:1", "127.test:1", {"address": "127.0.0.1:1", "bind": "0.0.0.0"}):
+            self.grid.configure({**store_service("a"), "boxes": {"a": box}})
+            self.fails("ovid keys", *run)
+        settings = store_service("a")
+        for protocol in ("zmq", "resp"):
+            settings["gateways"]["redis"].update(protocol=protocol, listen={"a": "0.0.0.0:6381"})
+            self.grid.configure(settings)
+            self.fails("ovid keys", *run)
+        self.grid.configure({**settings, "security": "none"})
+        self.grid.start_all()
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
