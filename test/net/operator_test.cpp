@@ -10,7 +10,7 @@
 #include "drivers/net/loop.hpp"
 #include "drivers/net/operator_client.hpp"
 
-namespace ovid::test {
+namespace ovid::net_test {
 namespace {
 
 using net::RequestError;
@@ -99,8 +99,10 @@ TEST_F(Operators, AFailureTellsWhetherTheRequestMayHaveArrived) {
 TEST_F(Operators, PeersAreAddedAndRemovedWhileTheNodeRuns) {
   const EchoBox a({3}, key_a_, all_);
   const EchoBox b({90}, key_b_, all_);
+  const auto any = [](const auto&) { return true; };
   const auto sessions = [&] {
-    return a.witness.count<observe::SessionBegan>() - a.witness.count<observe::SessionEnded>();
+    return a.witness.count<observe::SessionBegan>(90, any) -
+           a.witness.count<observe::SessionEnded>(90, any);
   };
   for (int round = 0; round < 2; ++round) {
     client_.ask({a_, b_}, "join", kOperatorPatience);
@@ -108,8 +110,8 @@ TEST_F(Operators, PeersAreAddedAndRemovedWhileTheNodeRuns) {
     ask(a_, "part");
     EXPECT_TRUE(eventually([&] { return sessions() == 0; }));
   }
-  EXPECT_EQ(a.witness.count<observe::LinkState>(), a.witness.count<observe::LinkState>(90));
+  EXPECT_FALSE(a.witness.last<observe::ConnectionRefused>(0));
 }
 
 }  // namespace
-}  // namespace ovid::test
+}  // namespace ovid::net_test

@@ -47,8 +47,11 @@ std::optional<std::string> FeedPoller::next(base::Duration wait) {
 void FeedPoller::take(const Response& response) {
   Box& box = *std::ranges::find(boxes_, response.id, &Box::request);
   box.next_poll = now() + (response.ok() ? kPollInterval : kPollRetry);
+  const char* why = response.error == RequestError::NotServed
+                        ? "the feed is disabled, or the key is not an operator's"
+                        : text_of(response.error);
   if (std::exchange(box.there, response.ok()) != response.ok())
-    changes_.push_back({box.node, response.ok(), response.ok() ? "" : text_of(response.error)});
+    changes_.push_back({box.node, response.ok(), response.ok() ? "" : why});
   for (std::string_view lines = response.body; !lines.empty();) {
     const auto [line, rest] = base::halves_of(lines, '\n');
     events_.emplace_back(line);
