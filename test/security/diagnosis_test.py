@@ -24,7 +24,8 @@ class Diagnosis(Case):
         self.keys()
         self.grid.start_all()
         self.assertEqual(self.findings_with(self.grid.settings()), [])
-        self.assertEqual(self.findings_with(store_service("ab")), ["security_differs"] * 2)
+        for _ in range(5):  # libzmq alone notices this only some of the time
+            self.assertEqual(self.findings_with(store_service("ab")), ["security_differs"] * 2)
         self.grid.check("keys", "--nodes", "1", "--dir", "other")
         self.assertEqual(self.findings(self.grid.file, "--key", "other"), ["key_rejected"] * 2)
 

@@ -20,7 +20,7 @@ void Epoll::watch(int descriptor, std::uint64_t tag) {
 }
 
 void Epoll::watch_writable(int descriptor, std::uint64_t tag) {
-  add(descriptor, EPOLLOUT, tag);
+  add(descriptor, EPOLLIN | EPOLLOUT, tag);
 }
 
 void Epoll::add(int descriptor, std::uint32_t events, std::uint64_t tag) {

@@ -15,7 +15,7 @@ class Epoll {
 
   /// Reports `tag` whenever the descriptor becomes readable, until it is closed.
   void watch(int descriptor, std::uint64_t tag);
-  /// Reports `tag` once the descriptor becomes writable.
+  /// The same, and also when it becomes writable.
   void watch_writable(int descriptor, std::uint64_t tag);
   /// The tags that have become ready; does not wait.
   const std::vector<std::uint64_t>& ready();

@@ -4,6 +4,7 @@
 #include <array>
 #include <cerrno>
 #include <cstddef>
+#include <string>
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -16,6 +17,18 @@ using Clock = std::chrono::steady_clock;
 
 /// So many connections at a time need no higher limit of descriptors.
 constexpr std::size_t kAtOnce = 200;
+
+// The layout of a ZMTP 3 greeting.
+constexpr std::size_t kMinorVersionOffset = 11;
+constexpr std::size_t kMechanismOffset = 12;
+constexpr std::size_t kMechanismBytes = 20;
+constexpr std::size_t kGreetingBytes = 64;
+
+std::string zmtp_greeting(bool curve) {
+  std::string bytes = "\xff" + std::string(8, '\0') + "\x7f\x03\x01" + (curve ? "CURVE" : "NULL");
+  bytes.resize(kGreetingBytes);
+  return bytes;
+}
 
 Heard failure(int error) {
   if (error == ECONNREFUSED) return Heard::Refused;
@@ -66,6 +79,25 @@ std::vector<Heard> listen_for_greetings(const std::vector<Address>& where,
   for (std::size_t first = 0; first < where.size(); first += kAtOnce)
     listen_for_some(where, first, std::min(first + kAtOnce, where.size()), patience, heard);
   return heard;
+}
+
+void begin_mechanism_check(int socket) {
+  ::send(socket, zmtp_greeting(false).data(), kMinorVersionOffset, MSG_NOSIGNAL);
+}
+
+MechanismCheck check_mechanism(int socket, bool curve) {
+  const std::string own = zmtp_greeting(curve);
+  std::string other(kGreetingBytes, '\0');
+  const ssize_t size = recv(socket, other.data(), other.size(), MSG_PEEK);
+  if (size < 0 && errno == EAGAIN) return MechanismCheck::Pending;
+  if (other.front() != own.front()) return MechanismCheck::NoZmtp;
+  if (static_cast<std::size_t>(size) < kGreetingBytes) return MechanismCheck::Pending;
+  recv(socket, other.data(), other.size(), 0);  // closing with unread input would send a reset
+  if (own.substr(kMechanismOffset, kMechanismBytes) ==
+      other.substr(kMechanismOffset, kMechanismBytes))
+    return MechanismCheck::Same;
+  ::send(socket, &own[kMinorVersionOffset], kGreetingBytes - kMinorVersionOffset, MSG_NOSIGNAL);
+  return MechanismCheck::Different;
 }
 
 }  // namespace ovid::net

@@ -23,4 +23,13 @@ enum class Heard : std::uint8_t {
 std::vector<Heard> listen_for_greetings(const std::vector<Address>& where,
                                         std::chrono::milliseconds patience);
 
+// Compares security mechanisms on a plain connection. libzmq cannot: the side that notices a
+// mismatch first may close the connection before it has sent its own mechanism.
+
+enum class MechanismCheck : std::uint8_t { Pending, Same, Different, NoZmtp };
+/// Sends just enough of a ZMTP greeting for the server to send all of its own.
+void begin_mechanism_check(int socket);
+/// Does not block. After a mismatch it completes the greeting, so that the server logs the cause.
+MechanismCheck check_mechanism(int socket, bool curve);
+
 }  // namespace ovid::net

@@ -9,6 +9,7 @@
 #include <poll.h>
 
 #include "drivers/net/curve.hpp"
+#include "drivers/net/greeting.hpp"
 #include "drivers/net/now.hpp"
 
 namespace ovid::net {
@@ -79,6 +80,7 @@ class OperatorClient::Channel {
     read_monitor();
     if (step_ == Step::Idle && !requests_.empty()) begin();
     if (step_ == Step::Connect) read_probe();
+    if (step_ == Step::Greet) compare_mechanisms();
     if (now() >= step_deadline_) try_next(timeout_error());
     if (step_ == Step::Ready) {
       for (auto& [id, request] : requests_)
@@ -92,7 +94,7 @@ class OperatorClient::Channel {
   }
 
  private:
-  enum class Step : std::uint8_t { Idle, Resolve, Connect, Handshake, Ready };
+  enum class Step : std::uint8_t { Idle, Resolve, Connect, Greet, Handshake, Ready };
   struct Request {
     OperatorHeader header;
     std::string body;
@@ -108,7 +110,7 @@ class OperatorClient::Channel {
     step_ = step;
     const bool waits = step != Step::Idle && step != Step::Ready;
     step_deadline_ = waits ? now() + client_.step_timeout_ : base::kNever;
-    if (step == Step::Ready) return;
+    if (step == Step::Greet || step == Step::Ready) return;
     probe_ = {};
     monitor_.reset();
     dealer_.close();
@@ -116,7 +118,7 @@ class OperatorClient::Channel {
 
   RequestError timeout_error() const {
     if (step_ == Step::Ready) return RequestError::ReplyTimeout;
-    if (step_ == Step::Handshake) return RequestError::NoHandshake;
+    if (step_ == Step::Greet || step_ == Step::Handshake) return RequestError::NoHandshake;
     return step_ == Step::Connect ? RequestError::ConnectTimeout : RequestError::ResolverFailed;
   }
 
@@ -159,6 +161,24 @@ class OperatorClient::Channel {
   void read_probe() {
     if (const int error = connection_error(probe_.number())) return try_next(connect_error(error));
     if (!is_connected(probe_.number())) return;
+    enter(Step::Greet);
+    begin_mechanism_check(probe_.number());
+  }
+
+  void compare_mechanisms() {
+    switch (check_mechanism(probe_.number(), client_.key_.has_value())) {
+      case MechanismCheck::Pending:
+        return;
+      case MechanismCheck::Same:
+        return begin_handshake();
+      case MechanismCheck::Different:
+        return try_next(RequestError::MechanismMismatch);
+      case MechanismCheck::NoZmtp:
+        return try_next(RequestError::NoHandshake);
+    }
+  }
+
+  void begin_handshake() {
     enter(Step::Handshake);
     dealer_ = zmq::socket_t(client_.context_, zmq::socket_type::dealer);
     dealer_.set(zmq::sockopt::linger, 0);
@@ -182,7 +202,6 @@ class OperatorClient::Channel {
   static RequestError handshake_error(const MonitorEvent& event) {
     const HandshakeFailure failure = handshake_failure_of(event);
     if (failure == HandshakeFailure::KeyRejected) return RequestError::KeyRejected;
-    if (failure == HandshakeFailure::MechanismMismatch) return RequestError::MechanismMismatch;
     return event.kind == ZMQ_EVENT_CLOSED ? RequestError::Refused : RequestError::NoHandshake;
   }
 
