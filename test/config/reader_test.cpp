@@ -236,7 +236,7 @@ TEST(Reader, ABoxIsAnAddressOfAHostWithAPort) {
   EXPECT_EQ(refusal(":5000"), ":5000 has no host");
   EXPECT_EQ(refusal("[home]:5000"), "[home]:5000 has no host");
   EXPECT_EQ(refusal("127.0.0.1\\u0000:5000"), "127.0.0.1 :5000 has no host");
-  EXPECT_EQ(refusal("nowhere:5000"), "cannot resolve host nowhere");
+  EXPECT_EQ(refusal("nowhere:5000"), "invalid host nowhere");
   EXPECT_EQ(refused(with_box("5000")),
             "f:2: agent 10: box: got 5000; expected \"127.0.0.1:5000\", \"[::1]:5000\" or "
             "\"host.example:5000\"\n");

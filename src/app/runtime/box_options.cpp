@@ -13,12 +13,13 @@
 
 #include "app/commands/chat/chat.hpp"
 #include "app/os/files.hpp"
-#include "app/os/host_address.hpp"
 #include "app/runtime/box_agents.hpp"
 #include "app/runtime/box_directory.hpp"
 #include "app/runtime/configuration_file.hpp"
 #include "app/security/node_keys.hpp"
 #include "core/base/numbers.hpp"
+#include "drivers/net/now.hpp"
+#include "drivers/net/resolver.hpp"
 #include "wiring/box/placement.hpp"
 
 namespace ovid::app {
@@ -26,6 +27,9 @@ namespace {
 
 constexpr int kBoxPortMax = 65535;
 constexpr int kDelayMsMax = 60'000;
+/// For all lookups that match another spelling of an address to its box, and for each later one.
+constexpr std::chrono::seconds kAliasLookupMax{6};
+constexpr std::chrono::milliseconds kAliasLookupMin{100};
 
 /// "5..50" in ms, or "5"; nullopt if it is neither.
 std::optional<std::pair<base::Duration, base::Duration>> read_delay(std::string_view text) {
@@ -107,9 +111,22 @@ std::optional<std::size_t> find_box(const config::Configuration& grid, const std
   const auto port = base::read_integer(text.substr(colon + 1), 1, kBoxPortMax);
   if (!place_of([&](const config::Box& each) { return each.port == port; })) return std::nullopt;
   const bool in_brackets = text.starts_with('[') && text[colon - 1] == ']';
-  const auto host = address_of(in_brackets ? text.substr(1, colon - 2) : text.substr(0, colon));
+  const auto host = canonical_host(in_brackets ? text.substr(1, colon - 2) : text.substr(0, colon));
+  if (!host) return std::nullopt;
+  if (const auto same = place_of(
+          [&](const config::Box& each) { return each.host == *host && each.port == port; }))
+    return same;
+  const base::Time deadline = net::now() + kAliasLookupMax;
+  const auto resolved = [deadline](const std::string& name) {
+    if (net::is_numeric_host(name)) return name;
+    const auto addresses =
+        net::resolve(name, std::max<base::Duration>(deadline - net::now(), kAliasLookupMin))
+            .addresses;
+    return addresses.empty() ? name : addresses.front();
+  };
+  const std::string address = resolved(*host);
   return place_of(
-      [&](const config::Box& each) { return host && each.host == *host && each.port == port; });
+      [&](const config::Box& each) { return each.port == port && resolved(each.host) == address; });
 }
 
 std::string names_of_boxes(const config::Configuration& grid) {

@@ -76,7 +76,7 @@ std::variant<config::Configuration, Unusable> read_either_format(
   if (is_service_file(path, bytes))
     result = check_types ? parse_typed_service(bytes, kinds, masters) : parse_service(bytes);
   else
-    result = config::read(bytes, types_of(kinds), address_of, masters);
+    result = config::read(bytes, types_of(kinds), canonical_host, masters);
   if (auto* configuration = std::get_if<config::Configuration>(&result))
     return std::move(*configuration);
   for (const config::Mistake& each : std::get<std::vector<config::Mistake>>(result))

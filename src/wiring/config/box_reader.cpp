@@ -84,8 +84,8 @@ std::string name_of(const std::string& host, std::uint16_t port) {
 bool is_usable(const std::optional<std::string>& address, const Spelling& spelling, int line,
                const std::string& key, Complaints& complaints) {
   if (!address)
-    complaints.add(line, key, fmt::format("cannot resolve host {}", base::shown(spelling.host)),
-                   "an address, or a name that can be resolved");
+    complaints.add(line, key, fmt::format("invalid host {}", base::shown(spelling.host)),
+                   kExamples);
   else if (base::is_multicast_or_broadcast(*address))
     complaints.add(line, key, *address + " is not a unicast address", kExamples);
   else

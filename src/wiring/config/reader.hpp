@@ -17,8 +17,8 @@
 
 namespace ovid::config {
 
-/// The numeric address of a host in its usual form: "::1" for "0:0::1" and perhaps for "localhost".
-/// nullopt if there is no such host. Called once for each host that a file names.
+/// The canonical form of a host: "::1" for "0:0::1". Hosts with the same form are the same machine.
+/// nullopt if the host is invalid.
 using Resolve = std::function<std::optional<std::string>(const std::string& host)>;
 
 /// Where somebody else listens for TCP connections, such as a master port of this machine.

@@ -1,7 +1,6 @@
 #include "wiring/config/table.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <vector>
 
@@ -9,20 +8,6 @@
 
 namespace ovid::config {
 namespace {
-
-template <std::size_t Columns>
-std::string aligned(const std::vector<std::array<std::string, Columns>>& rows) {
-  std::array<std::size_t, Columns> widths{};
-  for (const auto& row : rows)
-    for (std::size_t i = 0; i < Columns; ++i) widths[i] = std::max(widths[i], row[i].size());
-  std::string text;
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i < Columns; ++i) text += fmt::format("{:<{}}  ", row[i], widths[i]);
-    text.erase(text.find_last_not_of(' ') + 1);
-    text += '\n';
-  }
-  return text;
-}
 
 std::string text_of(const Routes& routes) {
   std::string text;
@@ -35,12 +20,27 @@ std::string text_of(const Routes& routes) {
 
 }  // namespace
 
+std::string aligned(const Table& rows) {
+  std::vector<std::size_t> widths(rows.front().size());
+  for (const auto& row : rows)
+    for (std::size_t i = 0; i < widths.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+  std::string text;
+  for (const auto& row : rows) {
+    for (std::size_t i = 0; i < widths.size(); ++i)
+      text += fmt::format("{:<{}}  ", row[i], widths[i]);
+    text.erase(text.find_last_not_of(' ') + 1);
+    text += '\n';
+  }
+  return text;
+}
+
 std::string table_of(const Configuration& configuration) {
-  std::vector<std::array<std::string, 4>> agents{{"AGENT", "TYPE", "BOX", "ROUTES"}};
-  std::vector<std::array<std::string, 2>> boxes{{"BOX", "AGENTS"}};
+  Table agents{{"AGENT", "TYPE", "BOX", "ROUTES"}};
+  Table boxes{std::vector<std::string>{"BOX", "AGENTS"}};
   for (const Box& each : configuration.boxes) boxes.push_back({each.name, ""});
   for (const auto& [id, agent] : configuration.agents) {
-    auto& [name, in_box] = boxes[agent.box + 1];
+    const std::string& name = boxes[agent.box + 1][0];
+    std::string& in_box = boxes[agent.box + 1][1];
     agents.push_back({std::to_string(id.value), agent.type, name, text_of(agent.routes)});
     in_box += (in_box.empty() ? "" : ", ") + std::to_string(id.value);
   }

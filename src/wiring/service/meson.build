@@ -1,5 +1,6 @@
 wiring_service_files = files(
   'agent_section.cpp',
+  'plan.cpp',
   'section.cpp',
   'service_reader.cpp',
   'toml.cpp',

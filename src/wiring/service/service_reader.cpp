@@ -53,7 +53,7 @@ class ServiceReader {
   std::variant<Configuration, std::vector<Mistake>> read(const Json& root, std::string_view text) {
     const Section file(root, "", {"name", "security", "operators", "boxes", "agents", "gateways"},
                        complaints_);
-    service_.text = text;
+    service_.text = text.substr(text.starts_with("\xef\xbb\xbf") ? 3 : 0);  // byte order mark
     if (const Json* name = file.require("name", R"(name = "<service>" before the first table)")) {
       service_.name = name->text;
       if (name->kind == Json::Kind::Text)

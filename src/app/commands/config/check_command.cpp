@@ -7,13 +7,14 @@
 #include "app/cli/arguments.hpp"
 #include "app/cli/results.hpp"
 #include "app/runtime/configuration_file.hpp"
+#include "app/security/credentials.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::app {
 
 void declare_check(CLI::App& check, CheckOptions& options) {
-  add_text(check, "file", "FILE", options.file, "JSON configuration file").required();
+  add_text(check, "file", "FILE", options.file, "service file or JSON configuration").required();
   add(check, "--master-ports", "PORT,...", take_integers(options.master_ports, 1, 65535),
       "master ports on this host; report any box address that conflicts with them");
 }
@@ -22,6 +23,9 @@ int run_check(const CheckOptions& options) {
   const auto result = read_configuration(options.file, options.kinds, options.master_ports);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
+  if (configuration.is_service())
+    for (const std::string& each : security_objections(configuration, options.file))
+      print_error(base::on_one_line(fmt::format("{}: warning: {}", options.file, each)) + "\n");
   print_result(fmt::format("{}: no errors; {}, {}\n", base::on_one_line(options.file),
                            base::counted(configuration.agents.size(), "agent"),
                            configuration.boxes.size() == 1
