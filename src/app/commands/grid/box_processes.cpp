@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <utility>
 
 #include <fmt/format.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "app/cli/editing_console.hpp"
 #include "app/cli/results.hpp"
 #include "core/base/words.hpp"
+#include "drivers/disk/folder.hpp"
 
 namespace ovid::app {
 namespace {
@@ -17,6 +20,10 @@ namespace {
 using Output = BoxProcess::Output;
 
 constexpr std::uint64_t kSignals = ~std::uint64_t{0};
+constexpr std::uint64_t kMembersDue = kSignals - 1;
+constexpr timespec kMembersInterval{0, 200'000'000};
+/// A removed box lingers, so it may exit just after it has been added again.
+constexpr std::chrono::seconds kLingeringMax{5};
 /// A box that ends sooner than this after its start would do so again.
 constexpr std::chrono::seconds kRestartAfter{1};
 /// How long boxes may take to end.
@@ -51,6 +58,40 @@ BoxProcesses::BoxProcesses(const std::vector<Plan>& plans, std::optional<std::si
   epoll_.watch(signals_.descriptor(), kSignals);
 }
 
+void BoxProcesses::follow(std::function<std::optional<Plans>()> changed) {
+  changed_ = std::move(changed);
+  timer_ = disk::Descriptor(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK));
+  const itimerspec period{kMembersInterval, kMembersInterval};
+  if (timerfd_settime(timer_.number(), 0, &period, nullptr) != 0) disk::fail("create a timer");
+  epoll_.watch(timer_.number(), kMembersDue);
+}
+
+void BoxProcesses::update_members() {
+  const auto plans = changed_();
+  if (!plans) return;
+  for (const Plan& plan : *plans)
+    if (std::ranges::count(boxes_, plan.name, &Box::name) == 0)
+      boxes_.emplace_back(plan).member = false;
+  for (std::size_t i = 0; i < boxes_.size(); ++i) {
+    Box& box = boxes_[i];
+    const auto plan = std::ranges::find(*plans, box.name, &Plan::name);
+    const bool was_member = std::exchange(box.member, plan != plans->end());
+    box.reads = box.member && plan->reads;
+    if (was_member || !box.member) continue;
+    box.essential = false;
+    if (box.process.runs()) {
+      box.admitted = Clock::now();
+    } else {
+      report(box.name + " was added; starting it\n");
+      start(i);
+    }
+  }
+}
+
+void BoxProcesses::report(const std::string& text) {
+  edits_ ? console_->print(text) : print_error(text);
+}
+
 bool BoxProcesses::run() {
   for (std::size_t i = 0; i < boxes_.size(); ++i) start(i);
   if (edits_) console_->print(overview() + "/help lists commands\n");
@@ -73,6 +114,7 @@ bool BoxProcesses::run() {
 void BoxProcesses::start(std::size_t box, const std::vector<std::string>& more) {
   Box& started = boxes_[box];
   started.process.start(more);
+  if (changed_ && started.started != Clock::time_point{}) started.essential = false;
   started.started = Clock::now();
   started.wanted = true;
   for (const Output each : {Output::Results, Output::Log})
@@ -85,6 +127,9 @@ bool BoxProcesses::look() {
   for (const std::uint64_t tag : ready) {
     if (tag == kSignals) {
       over_ = over_ || signals_.end_node(stream_);
+    } else if (tag == kMembersDue) {
+      std::uint64_t expirations = 0;
+      if (::read(timer_.number(), &expirations, sizeof expirations) > 0) update_members();
     } else {
       read(tag / 2, static_cast<Output>(tag % 2));
     }
@@ -115,18 +160,18 @@ void BoxProcesses::bury(std::size_t box) {
   Box& ended = boxes_[box];
   const auto [status, how] = ended.process.reap();
   const bool lived = Clock::now() - ended.started >= kRestartAfter;
-  const bool again = restart_ && ended.wanted && lived;
+  const bool removed = status == 0 && !ended.member;
+  const bool readmitted = status == 0 && Clock::now() - ended.admitted < kLingeringMax;
+  const bool again = (restart_ || readmitted) && ended.wanted && lived && !removed;
   if (terminal_ == box && !ended.wanted) {
     over_ = true;  // its person has left
   } else {
-    const std::string text =
-        fmt::format("{} exited: {}{}\n", ended.name, how, again ? "; restarting" : "");
-    edits_ ? console_->print(text) : print_error(text);
+    report(fmt::format("{} exited: {}{}\n", ended.name, how, again ? "; restarting" : ""));
   }
   if (again) start(box);
   const bool matters = status.value_or(0) != 0 && !edits_ && !again;
   failed_ = failed_ || matters;
-  over_ = over_ || (matters && !lived);
+  over_ = over_ || (matters && !lived && ended.essential);
   over_ = over_ || std::none_of(boxes_.begin(), boxes_.end(),
                                 [](const Box& each) { return each.process.runs(); });
 }
@@ -154,7 +199,7 @@ void BoxProcesses::command(std::string_view line) {
   if (!is_known) {
     return console_->print(
         "/up            list the boxes and their state\n"
-        "/kill BOX      kill a box with SIGKILL; BOX is its address or port\n"
+        "/kill BOX      kill a box with SIGKILL; BOX is its name, address or port\n"
         "/start BOX     start a box; an optional number sets its message loss rate\n"
         "/restart BOX   kill a box and start it again\n"
         "/to BOX        send further input to this box\n"
@@ -187,6 +232,7 @@ void BoxProcesses::command(std::string_view line) {
 std::string BoxProcesses::overview() const {
   std::string text;
   for (const Box& each : boxes_) {
+    if (!each.member && !each.process.runs()) continue;
     const bool is_terminal = terminal_ && &boxes_[*terminal_] == &each;
     text += fmt::format("{} {}{}\n", each.name, each.process.runs() ? "is running" : "is stopped",
                         is_terminal ? " and receives input" : "");

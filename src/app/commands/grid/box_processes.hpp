@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,12 +29,18 @@ class BoxProcesses {
     bool reads = false;  ///< one of its agents talks to a person
     /// What is typed for it may also be `start BOX LOSS`, `kill BOX` and `exit`, without a slash.
     bool controls = false;
+    int master_port = 0;
   };
+  using Plans = std::vector<Plan>;
 
   /// Starts nothing yet. `terminal`: whose box gets what is typed, if any does. The signals are
   /// borrowed.
   BoxProcesses(const std::vector<Plan>& plans, std::optional<std::size_t> terminal, bool restart,
                Signals& signals);
+
+  /// Polls `changed` for the boxes of a service, and starts those that are added. A box that was
+  /// removed exits by itself.
+  void follow(std::function<std::optional<Plans>()> changed);
 
   /// Starts all, and serves the person until a signal ends it or the box at the terminal has ended.
   /// If standard input is no terminal, also until a box cannot start. False if a box has failed,
@@ -46,16 +53,21 @@ class BoxProcesses {
     explicit Box(const Plan& plan)
         : name(plan.name), reads(plan.reads), controls(plan.controls), process(plan.command) {}
     const std::string name;
-    const bool reads;
+    bool reads;
     const bool controls;
     BoxProcess process;
     Clock::time_point started{};
-    bool wanted = true;  // to be running
+    bool wanted = true;     // to be running
+    bool essential = true;  // if it cannot start, the grid exits
+    bool member = true;     // of the service
+    Clock::time_point admitted{};
   };
 
   /// With further options, if there are any.
   void start(std::size_t box, const std::vector<std::string>& more = {});
   bool look();
+  void update_members();
+  void report(const std::string& text);
   void read(std::size_t box, BoxProcess::Output output);
   void read_last_words(std::size_t box);
   void bury(std::size_t box);
@@ -71,6 +83,8 @@ class BoxProcesses {
   observe::Stream stream_;  // what signals mean, which nobody reads
   net::Epoll epoll_;
   std::unique_ptr<Console> console_;
+  std::function<std::optional<Plans>()> changed_;
+  disk::Descriptor timer_;
   bool edits_ = false;  // it is a terminal
   bool over_ = false;
   bool failed_ = false;

@@ -5,48 +5,30 @@
 #include <optional>
 #include <variant>
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include "app/cli/arguments.hpp"
 #include "app/cli/results.hpp"
 #include "app/commands/grid/box_processes.hpp"
-#include "app/os/local_addresses.hpp"
+#include "app/commands/grid/launch_plan.hpp"
 #include "app/os/signals.hpp"
-#include "app/runtime/box_agents.hpp"
 #include "app/runtime/box_options.hpp"
 #include "app/runtime/configuration_file.hpp"
-#include "wiring/box/placement.hpp"
+#include "app/security/credentials.hpp"
+#include "core/base/cannot_start.hpp"
 
 namespace ovid::app {
 namespace {
 
 constexpr int kMasterPortMax = 65535;
 
-bool speaks_of_log(const std::string& typed) {
-  const std::string option = usual_spelling(typed);
-  return option.starts_with("--log") || option == "--debug";
-}
-
-std::vector<std::string> command_of(const GridOptions& options, const std::string& box,
-                                    int master_port, bool reads) {
-  std::vector<std::string> command{"ovid", "run", options.file, box};
-  const auto& given = options.run_options;
-  if (std::none_of(given.begin(), given.end(), speaks_of_log))
-    command.insert(command.end(), {"--log-level", "error"});
-  if (master_port > 0) command.insert(command.end(), {"--master", std::to_string(master_port)});
-  if (!reads) command.emplace_back("--no-input");
-  command.insert(command.end(), given.begin(), given.end());
-  return command;
-}
-
 /// Box i has the i-th port for its master. Exit status; 0: all are free.
-int check_masters(const GridOptions& options, const config::Configuration& grid,
-                  const LocalAddresses& here) {
+int check_masters(const GridOptions& options, const BoxProcesses::Plans& plans) {
   if (options.master_port == 0) return 0;
   std::vector<int> ports;
-  for (std::size_t i = 0; i < grid.boxes.size(); ++i)
-    if (here.contains(grid.boxes[i].host))
-      ports.push_back(options.master_port + static_cast<int>(i));
+  for (const BoxProcesses::Plan& each : plans) ports.push_back(each.master_port);
   if (!ports.empty() && ports.back() > kMasterPortMax) {
     print_error(fmt::format("ovid: --masters {}: the last box would need port {}\n",
                             options.master_port, ports.back()));
@@ -55,6 +37,22 @@ int check_masters(const GridOptions& options, const config::Configuration& grid,
   const auto again = read_configuration(options.file, options.kinds, ports);
   const auto* unusable = std::get_if<Unusable>(&again);
   return unusable ? unusable->exit_status : 0;
+}
+
+/// Without an interactive agent, nothing else would show that the service runs.
+void announce(const config::Configuration& service, const BoxProcesses::Plans& plans) {
+  std::vector<std::string> names;
+  for (const BoxProcesses::Plan& each : plans) names.push_back(each.name);
+  print_error(fmt::format("ovid: running {} on {} {}; Ctrl-C stops it\n", service.name,
+                          names.size() == 1 ? "box" : "boxes", fmt::join(names, ", ")));
+}
+
+/// A background job that touches its terminal is stopped, and would no longer supervise its boxes.
+void ignore_terminal_in_background() {
+  const pid_t foreground = tcgetpgrp(STDIN_FILENO);
+  if (foreground < 0 || foreground == getpgrp()) return;
+  const disk::Descriptor nothing(open("/dev/null", O_RDONLY | O_CLOEXEC));
+  dup2(nothing.number(), STDIN_FILENO);
 }
 
 }  // namespace
@@ -83,27 +81,24 @@ int run_grid(const GridOptions& options) {
       return 2;
     }
   }
-  const LocalAddresses here;
-  if (const int status = check_masters(options, grid, here); status != 0) return status;
-  std::vector<BoxProcesses::Plan> plans;
+  if (grid.is_service())
+    if (const auto objections = security_objections(grid, options.file); !objections.empty())
+      throw base::CannotStart(fmt::format("{}", fmt::join(objections, "\n")));
+  Signals signals;  // before the resolver's threads, which inherit the signal mask
+  LaunchPlan plan(options, grid);
+  const BoxProcesses::Plans plans = plan.initial();
+  if (plans.empty()) throw base::CannotStart(options.file + " has no box on this machine");
+  if (const int status = check_masters(options, plans); status != 0) return status;
   std::optional<std::size_t> terminal;
-  for (std::size_t i = 0; i < grid.boxes.size(); ++i) {
-    const config::Box& box = grid.boxes[i];
-    if (!here.contains(box.host)) {
-      print_error(fmt::format("ovid: {} belongs to another machine\n", box.name));
-      continue;
-    }
-    const bool reads = !who_talk_to_person(options.kinds, grid, i).empty();
-    if (reads && !terminal && (!wanted || *wanted == i)) terminal = plans.size();
-    const int port = options.master_port > 0 ? options.master_port + static_cast<int>(i) : 0;
-    const auto agents = box::agents_of(grid, i);
-    const bool controls = std::any_of(agents.begin(), agents.end(), [&](config::PhysicalId id) {
-      return kind_of(options.kinds, grid.agents.at(id)).controls_boxes;
-    });
-    plans.push_back({box.name, command_of(options, box.name, port, reads), reads, controls});
+  for (std::size_t i = 0; i < plans.size() && !terminal; ++i)
+    if (plans[i].reads && (!wanted || grid.boxes[*wanted].name == plans[i].name)) terminal = i;
+  if (grid.is_service() && !terminal) {
+    announce(grid, plans);
+    ignore_terminal_in_background();
   }
-  Signals signals;
-  return BoxProcesses(plans, terminal, options.restart, signals).run() ? 0 : 1;
+  BoxProcesses boxes(plans, terminal, options.restart, signals);
+  if (grid.is_service()) boxes.follow([&plan] { return plan.changed(); });
+  return boxes.run() ? 0 : 1;
 }
 
 }  // namespace ovid::app

@@ -1,0 +1,132 @@
+#include "app/commands/grid/launch_plan.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+#include <utility>
+
+#include "cluster/layout/planner.hpp"
+#include <fmt/format.h>
+
+#include "app/cli/results.hpp"
+#include "app/os/files.hpp"
+#include "app/runtime/box_agents.hpp"
+#include "app/runtime/box_directory.hpp"
+#include "app/runtime/box_options.hpp"
+#include "app/runtime/configuration_file.hpp"
+#include "app/runtime/service_spec.hpp"
+
+namespace ovid::app {
+namespace {
+
+bool configures_log(const std::string& typed) {
+  const std::string option = usual_spelling(typed);
+  return option.starts_with("--log") || option == "--debug";
+}
+
+std::string data_root_of(const std::vector<std::string>& run_options) {
+  std::string root = RawBox().data;
+  for (std::size_t i = 0; i < run_options.size(); ++i) {
+    const std::string& option = run_options[i];
+    if (option == "--data" && i + 1 < run_options.size()) root = run_options[i + 1];
+    if (option.starts_with("--data=")) root = option.substr(option.find('=') + 1);
+  }
+  return root;
+}
+
+/// The places of the boxes that host an agent whose kind has this property.
+std::set<std::size_t> boxes_with(bool AgentKind::*property, const config::Configuration& grid,
+                                 const AgentKinds& kinds) {
+  std::set<std::size_t> boxes;
+  for (const auto& [id, agent] : grid.agents) {
+    if (!(kind_of(kinds, agent).*property)) continue;
+    if (agent.boxes.size() <= 1) {
+      boxes.insert(agent.box);
+      continue;
+    }
+    const cluster::Layout layout = cluster::initial_layout(spec_of(grid, kinds));
+    boxes.insert(layout.groups.at(layout.owner(agent.name, {}).group).boxes.front());
+  }
+  return boxes;
+}
+
+}  // namespace
+
+LaunchPlan::LaunchPlan(const GridOptions& options, const config::Configuration& file)
+    : options_(options),
+      file_(file),
+      directory_(data_root_of(options.run_options) + "/" + file.name) {
+  for (const config::Box& box : file.boxes) ranks_.push_back(box.name);
+}
+
+BoxProcesses::Plans LaunchPlan::initial() {
+  auto grid = read_applied();
+  if (!grid) return plans_of(file_);
+  applied_.clear();  // so that changed() tells which of these boxes are leaving
+  for (const config::Box& box : file_.boxes) {
+    if (std::ranges::count(grid->boxes, box.name, &config::Box::name) > 0) continue;
+    // A box that is being removed may still have replicas to hand over.
+    if (std::filesystem::exists(directory_ + "/" + box.name))
+      grid->boxes.push_back(box);
+    else
+      print_error(
+          fmt::format("ovid: not starting {}: it is not a box of {} until `ovid apply` adds it\n",
+                      box.name, file_.name));
+  }
+  return plans_of(*grid);
+}
+
+std::optional<BoxProcesses::Plans> LaunchPlan::changed() {
+  const auto grid = read_applied();
+  return grid ? std::optional(plans_of(*grid)) : std::nullopt;
+}
+
+std::optional<config::Configuration> LaunchPlan::read_applied() {
+  std::string text;
+  if (!file_.is_service() || !read_file(newest_applied_file(directory_), text).empty() ||
+      std::exchange(applied_, text) == text)
+    return std::nullopt;
+  ParsedFile parsed = parse_service(text, options_.kinds);
+  auto* grid = std::get_if<config::Configuration>(&parsed);
+  if (!grid) {
+    print_error(fmt::format("ovid: cannot follow {}\n",
+                            config::text_of(std::get<1>(parsed).front(), "applied.toml")));
+    return std::nullopt;
+  }
+  for (config::Box& box : grid->boxes) {
+    const auto local = std::ranges::find(file_.boxes, box.name, &config::Box::name);
+    if (local != file_.boxes.end()) box = *local;
+    if (std::ranges::count(ranks_, box.name) == 0) ranks_.push_back(box.name);
+  }
+  return std::move(*grid);
+}
+
+BoxProcesses::Plans LaunchPlan::plans_of(const config::Configuration& grid) {
+  const auto interactive = boxes_with(&AgentKind::talks_to_person, grid, options_.kinds);
+  const auto controlling = boxes_with(&AgentKind::controls_boxes, grid, options_.kinds);
+  BoxProcesses::Plans plans;
+  for (const std::size_t i : hosts_.local_boxes(grid)) {
+    BoxProcesses::Plan plan{
+        grid.boxes[i].name, {}, interactive.contains(i), controlling.contains(i)};
+    if (options_.master_port > 0)
+      plan.master_port = options_.master_port +
+                         static_cast<int>(std::ranges::find(ranks_, plan.name) - ranks_.begin());
+    plan.command = command_of(plan, !grid.is_service() || !interactive.empty());
+    plans.push_back(std::move(plan));
+  }
+  return plans;
+}
+
+std::vector<std::string> LaunchPlan::command_of(const BoxProcesses::Plan& box, bool quiet) const {
+  std::vector<std::string> command{"ovid", "run", options_.file, box.name};
+  const auto& given = options_.run_options;
+  if (std::ranges::none_of(given, configures_log))
+    command.insert(command.end(), {"--log-level", quiet ? "error" : "warning"});
+  if (box.master_port > 0)
+    command.insert(command.end(), {"--master", std::to_string(box.master_port)});
+  if (!box.reads && !file_.is_service()) command.emplace_back("--no-input");
+  command.insert(command.end(), given.begin(), given.end());
+  return command;
+}
+
+}  // namespace ovid::app

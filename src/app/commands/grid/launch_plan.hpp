@@ -1,0 +1,38 @@
+#pragma once
+// Decides which processes `ovid grid` runs. For a service, that follows the applied file.
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "app/commands/grid/box_processes.hpp"
+#include "app/commands/grid/grid_command.hpp"
+#include "app/commands/grid/local_hosts.hpp"
+
+namespace ovid::app {
+
+/// Borrows the options and the file.
+class LaunchPlan {
+ public:
+  LaunchPlan(const GridOptions& options, const config::Configuration& file);
+
+  /// The boxes to start with.
+  BoxProcesses::Plans initial();
+  /// The local boxes of the applied file, if that has changed since the last call.
+  std::optional<BoxProcesses::Plans> changed();
+
+ private:
+  std::optional<config::Configuration> read_applied();
+  BoxProcesses::Plans plans_of(const config::Configuration& grid);
+  std::vector<std::string> command_of(const BoxProcesses::Plan& box, bool quiet) const;
+
+  const GridOptions& options_;
+  const config::Configuration& file_;
+  LocalHosts hosts_;
+  std::string directory_;           // of the service's boxes
+  std::string applied_;             // the text that was read last
+  std::vector<std::string> ranks_;  // the file's boxes, then added ones; for master ports
+};
+
+}  // namespace ovid::app
