@@ -23,6 +23,14 @@ groups:
             A node lost more than 5 sessions{{ with $labels.peer }} with node {{ . }}{{ end }}
             in 10 minutes
 
+      - alert: NoLeader
+        expr: max without (node) (ovid_has_leader) == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Group {{ $labels.group }} has no leader
+
       # Without a survivor, no node reports an outage. A frozen node keeps its last uptime.
       - alert: AllNodesDown
         expr: >-

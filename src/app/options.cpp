@@ -148,15 +148,15 @@ std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
   };
   return {
       command("watch",
-              {"[id...] [options]", "print the events of running nodes",
+              {"[FILE] [id...] [options]", "print the events of running nodes",
                "--config --nodes --base-port --kind --json --for", "0 2 --kind session"},
               declare_watch, watch_options),
       command("top",
-              {"[id...] [options]", "show live statistics of a grid",
-               "--config --nodes --base-port --once", "--config examples/kvs.json"},
+              {"[FILE] [id...] [options]", "show live statistics of a grid",
+               "--config --nodes --base-port --once", "examples/store.toml"},
               declare_top, with_feeds),
       command("metrics",
-              {"[id...] [options]", "export metrics to Prometheus",
+              {"[FILE] [id...] [options]", "export metrics to Prometheus",
                "--config --nodes --base-port --port", "--nodes 3 --port 9600"},
               declare_metrics, with_feeds),
       command("doctor",
@@ -164,7 +164,7 @@ std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
                "--config --nodes --base-port --key --json", "--nodes 3"},
               declare_doctor, doctor_options),
       command("record",
-              {"[id...] [options]", "record the events of running nodes",
+              {"[FILE] [id...] [options]", "record the events of running nodes",
                "--config --nodes --base-port --output --seconds", "--seconds 10 -o run.ovr"},
               declare_record, with_feeds),
   };

@@ -79,6 +79,10 @@ void assume_id(NodeOptions& options, NodeProcess& process) {
   options.mesh.elsewhere = {{id, net::address_of(options.mesh, options.mesh.self)}};
   options.mesh.self = options.links.self = id;
   process.log.set_node(id);
+  observe::Names names(process.known.members.boxes);
+  names.set(id, options.box.name());
+  process.stream.set_names(names);
+  process.log.set_names(names);
 }
 
 /// False if the node has failed.

@@ -64,6 +64,11 @@ class AlertsTest(unittest.TestCase):
         self.assert_firing(dead, "AllNodesDown")
         self.assert_firing(dead + grid(instance="b"), "AllNodesDown")
 
+    def test_a_group_is_reported_if_no_replica_has_a_leader(self):
+        isolated = grid() + [series("ovid_has_leader", "1x4 0x5", node="a", group="kv")]
+        self.assert_firing(isolated, "NoLeader")
+        self.assert_firing(isolated + [series("ovid_has_leader", "1x10", node="b", group="kv")])
+
     def test_a_frozen_grid_is_reported(self):
         self.assert_firing(grid(uptime="0+60x4 240x5"), "AllNodesDown")
 

@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "app/runtime/stored_agents.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -19,6 +21,12 @@ std::filesystem::path box_directory_of(const NodeOptions& options) {
 }
 
 }  // namespace
+
+bool is_box_directory(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::exists(std::filesystem::path(path) / kAppliedFileName, ignored) ||
+         is_service_store(peek_identity(path));
+}
 
 void publish_applied_file(const NodeOptions& options, std::uint64_t version,
                           const std::string& text) {

@@ -11,6 +11,9 @@
 
 namespace ovid::app {
 
+/// Also if the store in it is damaged.
+bool is_box_directory(const std::string& path);
+
 /// Best effort, and without a sync: the store has the authoritative copy.
 void publish_applied_file(const NodeOptions& options, std::uint64_t version,
                           const std::string& text);

@@ -7,6 +7,7 @@ app_runtime_files = files(
   'box_options.cpp',
   'configuration_file.cpp',
   'feed_places.cpp',
+  'group_figures.cpp',
   'into_file.cpp',
   'log.cpp',
   'log_line.cpp',

@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "app/runtime/box_directory.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
 #include "core/store/recovery.hpp"
@@ -50,10 +51,10 @@ std::vector<std::string> stores_in(const std::string& data) {
     std::string name = each.path().filename().string();
     if (!each.is_directory(error)) continue;
     for (const auto& box : std::filesystem::directory_iterator(each.path(), error))
-      if (box.is_directory(error) && is_service_store(peek_identity(box.path())))
+      if (box.is_directory(error) && is_box_directory(box.path()))
         names.push_back(name + "/" + box.path().filename().string());
     if (rank(name).first == base::kNodesMax && name.find(':') == std::string::npos &&
-        !is_service_store(peek_identity(each.path())))
+        !is_box_directory(each.path()))
       continue;
     if (last_segment_in(each.path(), error) > 0 || error) names.push_back(std::move(name));
   }

@@ -9,6 +9,7 @@
 #include <malloc.h>
 
 #include "app/runtime/box_directory.hpp"
+#include "app/runtime/group_figures.hpp"
 #include "app/runtime/service_spec.hpp"
 #include "app/runtime/stored_agents.hpp"
 #include "app/security/credentials.hpp"
@@ -83,6 +84,7 @@ void ServiceBox::flush(base::Time now) {
   if (parts_.supervisor.layout().version != followed_) follow_layout();
   if (now < next_tick_) return;
   next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);
+  publish_group_figures(parts_.supervisor, parts_.options.mesh.self.value, parts_.stream);
   if (now >= departures_due_) {
     if (state_ == State::Removed) return parts_.loop.stop();
     departures_due_ = base::kNever;
@@ -212,6 +214,10 @@ void ServiceBox::update_peers() {
       if (!numbers.contains(peer.name) && membership.members.emplace(id, peer).second)
         departures_due_ = net::now() + kDepartureDelay;
   peers_ = membership.members;
+  observe::Names names = parts_.stream.names();  // a removed peer has events until it is gone
+  for (const auto& [name, number] : numbers) names.set({number}, name);
+  parts_.stream.set_names(names);
+  parts_.log.set_names(names);
   parts_.loop.set_membership(std::move(membership));
 }
 

@@ -4,14 +4,17 @@
 #include <ctime>
 #include <exception>
 #include <filesystem>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "cluster/box/supervisor.hpp"
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "app/cli/arguments.hpp"
 #include "app/cli/results.hpp"
+#include "app/runtime/box_directory.hpp"
 #include "app/runtime/stored_agents.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
@@ -34,6 +37,24 @@ std::size_t size_of(const std::vector<disk::FileBytes>& files) {
   return bytes;
 }
 
+/// In a service: "box a of store, revision 1, groups (controller), kv".
+std::string owner_of(const store::Contents& contents) {
+  if (!is_service_store(contents.identity)) return store::text_of(contents.identity);
+  const auto [service, name] = base::halves_of(contents.identity.grid, '/');
+  const cluster::Layout layout = cluster::stored_layout([&contents](agent::StreamId stream) {
+    const store::AgentValues& values = contents.values_of({stream});
+    return agent::Recovery{values.checkpoint_bytes(), values.appended_bytes()};
+  });
+  const auto box = layout.spec.boxes.find(std::string(name));
+  if (layout.grid == 0 || box == layout.spec.boxes.end())
+    return fmt::format("box {} of {}, not a member", name, service);
+  std::set<std::string> groups;
+  for (const auto& [id, group] : layout.groups)
+    if (group.is_on(box->second)) groups.insert(layout.group_name(id));
+  return fmt::format("box {} of {}, revision {}, {}{}", name, service, layout.revision,
+                     groups.empty() ? "no groups" : "groups ", fmt::join(groups, ", "));
+}
+
 /// "data/0: node 0 of 3, agents echo: 7 values, 7 bytes; 262144 bytes on disk; last sync ..."
 std::string summary_of(const LoadedStore& found) {
   std::size_t values = 0;
@@ -45,7 +66,7 @@ std::string summary_of(const LoadedStore& found) {
   std::time_t changed = 0;
   for (const disk::FileBytes& each : found.files) changed = std::max(changed, each.changed);
   return fmt::format("{}: {}: {}, {}; {} on disk; last sync {:%Y-%m-%dT%H:%M:%SZ}\n", found.path,
-                     store::text_of(found.contents.identity), base::counted(values, "value"),
+                     owner_of(found.contents), base::counted(values, "value"),
                      base::counted(bytes, "byte"), base::counted(size_of(found.files), "byte"),
                      fmt::gmtime(changed));
 }
@@ -60,10 +81,11 @@ std::string verdict_on(const LoadedStore& found) {
 }
 
 void dump(const LoadedStore& found) {
+  const char* owner = is_service_store(found.contents.identity) ? "stream" : "agent";
   for (const auto& [agent, values] : found.contents.agents) {
     const auto print = [&, number = agent.value](const char* kind, const store::Value& value) {
       const disk::FileBytes& file = found.files[value.file];
-      print_result(fmt::format("{}: agent {} {} {} ({} at {} of {}): {}\n", found.path, number,
+      print_result(fmt::format("{}: {} {} {} {} ({} at {} of {}): {}\n", found.path, owner, number,
                                kind, value.number, base::counted(value.bytes.size(), "byte"),
                                value.bytes.data() - file.bytes.get(), file.name,
                                base::on_one_line(value.bytes)));
@@ -214,10 +236,13 @@ int run_data(const DataOptions& options) {
       move_agent(options.folder, AgentInBox(options.source), AgentInBox(options.target));
     return 0;
   }
-  const std::vector<std::string> stores = stores_in(folder.path());
+  std::vector<std::string> stores;
+  if (is_box_directory(folder.path())) stores.push_back(options.folder);
+  for (const std::string& name : stores_in(folder.path()))
+    stores.push_back(options.folder + "/" + name);
   if (stores.empty()) complain(options.folder + " contains no store");
-  for (const std::string& name : stores) try {
-      carry_out(options.task, fmt::format("{}/{}", options.folder, name));
+  for (const std::string& path : stores) try {
+      carry_out(options.task, path);
     } catch (const std::exception& error) {  // the other stores are looked at all the same
       complain(error.what());
     }

@@ -13,6 +13,7 @@
 #include "analysis/feed/topics.hpp"
 #include "app/cli/arguments.hpp"
 #include "app/cli/results.hpp"
+#include "app/commands/monitor/feed_news.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/writer.hpp"
@@ -46,6 +47,11 @@ class Collection {
     if (found != processes_.end() && told.stamp.seq <= found->second.last[told.event.index()])
       end(told.node);
     const auto output = [this](std::string_view piece) { disk::append(file_, piece); };
+    if (told.add_names_to(names_)) {
+      record::Writer names(record::kNobody, nodes_, output);
+      names.write_names(names_);
+      names.finish();
+    }
     Process& process =
         processes_.try_emplace(told.node, Process{{told.node, nodes_, output}, {}, false})
             .first->second;
@@ -61,8 +67,8 @@ class Collection {
     if (found->second.says_goodbye)
       found->second.writer.close();
     else
-      print_error(
-          fmt::format("ovid: node {} was killed; its last events may be missing\n", node.value));
+      print_error(fmt::format("ovid: {} {}; its last events may be missing\n", names_.title(node),
+                              names_.empty() ? "was killed" : "is gone"));
     found->second.writer.finish();
     processes_.erase(found);
   }
@@ -83,6 +89,7 @@ class Collection {
   const disk::Recording file_;
   const std::int64_t nodes_;
   std::map<base::NodeId, Process> processes_;
+  observe::Names names_;
   std::uint64_t events_ = 0;
 };
 
@@ -106,7 +113,8 @@ int run_record(const RecordOptions& options) {
   zmq::context_t context = net::make_context();
   std::signal(SIGINT, note_signal);
   std::signal(SIGTERM, note_signal);
-  net::FeedListener listener(context, options.feeds.endpoints(), subscriptions());
+  net::FeedListener listener = listen_to(context, options.feeds, subscriptions());
+  FeedNews news(options.feeds);
   Collection collection(options.output, options.feeds.nodes);
   const Clock::time_point began = Clock::now();
   const auto is_over = [&] {
@@ -115,14 +123,14 @@ int run_record(const RecordOptions& options) {
   };
   while (!is_over()) {
     if (const auto object = listener.next(kListenFor)) {
-      if (const auto told = feed::told_of(*object)) collection.add(*told);
+      if (const auto told = news.read(*object)) collection.add(*told);
       continue;
     }
-    for (const auto& each : listener.take_changes())  // after all that a lost node has told
-      if (each.there)
-        print_error(fmt::format("ovid: node {}: listening\n", each.node.value));
-      else
-        collection.end(each.node);
+    for (const auto& each : listener.take_changes()) {  // after all that a lost node has told
+      if (each.there || !each.why.empty())
+        print_error(fmt::format("ovid: {}\n", news.describe(each)));
+      if (const auto node = news.lost(each)) collection.end(*node);
+    }
   }
   const std::uint64_t events = collection.finish();
   print_result(fmt::format("{}: {}; earlier and dropped events are marked as lost\n",

@@ -55,10 +55,22 @@ class Notes {
   }
 
  private:
-  void add(const AgentNote& note, std::int64_t at, StoreHistory& history) {
-    const auto id = id_of(note.agent);
+  /// In a service, the supervisor logs an agent's note as "name: text". Removes that prefix.
+  std::optional<std::uint16_t> author_of(AgentNote& note) const {
+    if (!grid_ || !grid_->is_service()) return id_of(note.agent);
+    for (const auto& [id, plan] : grid_->agents)
+      if (note.text.starts_with(plan.name + ": ")) {
+        note.text.erase(0, plan.name.size() + 2);
+        return id.value;
+      }
+    return std::nullopt;
+  }
+
+  void add(AgentNote note, std::int64_t at, StoreHistory& history) {
+    const bool is_truncated = note.text.size() > record::kTextBytesMax;
+    const auto id = author_of(note);
     if (!id || !agents::read_store_note(note.text)) return;
-    if (note.text.size() > record::kTextBytesMax)
+    if (is_truncated)
       refuse(
           fmt::format("a request exceeds the recording limit of {} bytes", record::kTextBytesMax));
     // The simulator clones a sole client under ids that are not in the file.

@@ -1,12 +1,15 @@
 #include "app/commands/monitor/feed_choice.hpp"
 
+#include <algorithm>
 #include <string>
 #include <variant>
 
 #include <fmt/format.h>
 
 #include "app/cli/arguments.hpp"
+#include "app/runtime/box_options.hpp"
 #include "app/runtime/configuration_file.hpp"
+#include "app/security/credentials.hpp"
 #include "core/base/numbers.hpp"
 #include "wiring/box/placement.hpp"
 
@@ -16,7 +19,24 @@ namespace {
 constexpr int kPortMin = 1024;
 constexpr int kFeedPortMax = 65535 - kFeedAbove - base::kNodesMax;
 
+void read_feed_file(const std::string& option, const AgentKinds& kinds, FeedChoice& choice) {
+  const auto file = read_addresses(choice.file, kinds);
+  if (std::holds_alternative<Unusable>(file)) refuse(option, choice.file, "cannot be used");
+  const auto& grid = std::get<config::Configuration>(file);
+  choice.nodes = static_cast<int>(grid.boxes.size());
+  choice.grid.name = box::grid_name(grid);
+  choice.in_files = true;
+  if (grid.is_service()) choice.service = grid;
+}
+
 }  // namespace
+
+base::NodeId rank_of(const FeedChoice& choice, const std::string& option, const std::string& box) {
+  const auto& boxes = choice.service.boxes;
+  const auto found = std::ranges::find(boxes, box, &config::Box::name);
+  if (found == boxes.end()) refuse(option, box, "is not one of " + names_of_boxes(choice.service));
+  return {static_cast<std::uint16_t>(found - boxes.begin())};
+}
 
 std::map<base::NodeId, std::string> FeedChoice::endpoints() const {
   std::map<base::NodeId, std::string> endpoints;
@@ -31,16 +51,11 @@ std::map<base::NodeId, std::string> FeedChoice::endpoints() const {
 }
 
 void declare_feeds(CLI::App& command, FeedChoice& choice) {
-  const auto take_ids = [&choice](const std::string& called,
-                                  const std::vector<std::string>& texts) {
-    for (const std::string& text : texts) {
-      const auto id = base::read_integer(text, 0, base::kNodesMax - 1);
-      if (!id) refuse(called, text, fmt::format("is not a node id, 0..{}", base::kNodesMax - 1));
-      choice.ids.push_back(*id);
-    }
+  const auto take = [&choice](const std::string&, const std::vector<std::string>& texts) {
+    choice.arguments = texts;
   };
-  add(command, "id", fmt::format("0..{}", base::kNodesMax - 1), take_ids,
-      "nodes to subscribe to (default: all)")
+  add(command, "id", "FILE|BOX|ID", take,
+      "a configuration file, then the boxes or node ids to subscribe to (default: all)")
       .takes(0, base::kNodesMax);
   add_integer(command, "--nodes", choice.nodes, 1, base::kNodesMax,
               "number of nodes, or an upper bound");
@@ -52,7 +67,8 @@ void declare_feeds(CLI::App& command, FeedChoice& choice) {
   add_text(command, "--grid", "NAME", choice.grid.name,
            "grid name (or OVID_GRID); used only with --feed ipc");
   add_text(command, "--config", "FILE", choice.file,
-           "subscribe to the boxes of this configuration; node ids follow the order of box names");
+           "subscribe to the boxes of this service file or JSON configuration");
+  add_text(command, "--key", "PATH", choice.key, kKeyOptionHelp);
 }
 
 void complete_feeds(const CLI::App& command, const Surroundings& surroundings, FeedChoice& choice) {
@@ -63,13 +79,27 @@ void complete_feeds(const CLI::App& command, const Surroundings& surroundings, F
     take_integer(choice.grid.base_port, kPortMin, kFeedPortMax)(kBasePort, {text});
   if (is_open(command, "--grid")) choice.grid.name = variable("OVID_GRID");
   choice.folder = feed_folder(variable);
-  if (choice.file.empty()) return;
-  const auto file = read_configuration(choice.file, surroundings.kinds);
-  if (std::holds_alternative<Unusable>(file)) refuse("--config", choice.file, "cannot be used");
-  const auto& grid = std::get<config::Configuration>(file);
-  choice.nodes = static_cast<int>(grid.boxes.size());
-  choice.grid.name = box::grid_name(grid);
-  choice.in_files = true;
+  std::vector<std::string>& chosen = choice.arguments;
+  const bool names_file = choice.file.empty() && !chosen.empty() &&
+                          chosen.front().find_first_of("./") != std::string::npos;
+  if (names_file) {
+    choice.file = chosen.front();
+    chosen.erase(chosen.begin());
+  }
+  if (!choice.file.empty())
+    read_feed_file(names_file ? "file" : "--config", surroundings.kinds, choice);
+  if (chosen.empty())
+    for (const config::Box& box : choice.service.boxes) chosen.push_back(box.name);
+  for (const std::string& each : chosen) {
+    if (choice.service.is_service()) {
+      const base::NodeId rank = rank_of(choice, "box", each);
+      choice.boxes[rank] = choice.service.boxes[rank.value];
+    } else if (const auto id = base::read_integer(each, 0, base::kNodesMax - 1)) {
+      choice.ids.push_back(*id);
+    } else {
+      refuse("id", each, fmt::format("is not a node id, 0..{}", base::kNodesMax - 1));
+    }
+  }
 }
 
 }  // namespace ovid::app

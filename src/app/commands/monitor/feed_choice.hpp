@@ -15,7 +15,7 @@ class App;
 
 namespace ovid::app {
 
-/// Of one grid on this machine, whose feeds are at their default places.
+/// Of a service, or of one grid on this machine whose feeds are at their default places.
 struct FeedChoice {
   std::vector<int> ids;  ///< empty: all
   int nodes = 10;
@@ -23,10 +23,18 @@ struct FeedChoice {
   bool in_files = false;  ///< `--feed ipc`
   std::string folder{};   ///< for those files
   std::string file{};     ///< a configuration, whose boxes are the nodes; empty: none
+  std::vector<std::string> arguments{};  ///< as typed: perhaps a file, then ids or box names
+  // If `file` is a service file:
+  std::string key{};
+  config::Configuration service{};
+  std::map<base::NodeId, config::Box> boxes{};  ///< the chosen ones, by their rank in it
 
   /// Creates and validates the directory of socket files; throws as make_feed_folder does.
   std::map<base::NodeId, std::string> endpoints() const;
 };
+
+/// The rank of a box in the service file. Stops the parsing if there is no such box.
+base::NodeId rank_of(const FeedChoice& choice, const std::string& option, const std::string& box);
 
 void declare_feeds(CLI::App& command, FeedChoice& choice);
 /// Sets what was not given from the environment variables of nodes, and reads the configuration if

@@ -3,8 +3,36 @@
 #include <fmt/format.h>
 
 #include "app/cli/results.hpp"
+#include "app/security/credentials.hpp"
 
 namespace ovid::app {
+
+FeedNews::FeedNews(const FeedChoice& choice)
+    : all_exist_(!choice.ids.empty() || !choice.boxes.empty()),
+      missing_(static_cast<std::size_t>(choice.nodes)) {
+  for (const auto& [rank, box] : choice.boxes) feeds_.set(rank, box.name);
+}
+
+std::optional<feed::Told> FeedNews::read(const std::string& object) {
+  auto told = feed::told_of(object);
+  if (!told || told->box.empty()) return told;
+  told->add_names_to(names_);
+  ids_[told->box] = told->node;
+  return told;
+}
+
+std::optional<base::NodeId> FeedNews::lost(const net::FeedListener::Change& change) const {
+  if (change.there) return std::nullopt;
+  if (feeds_.empty()) return change.node;
+  const auto found = ids_.find(feeds_.of(change.node));
+  return found == ids_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::string FeedNews::describe(const net::FeedListener::Change& change) const {
+  return fmt::format("{}: {}{}{}", feeds_.title(change.node),
+                     change.there ? "listening" : "no feed", change.why.empty() ? "" : ": ",
+                     change.why);
+}
 
 void FeedNews::tell(const net::FeedListener::Change& change) {
   if (change.there) seen_.insert(change.node);
@@ -13,8 +41,16 @@ void FeedNews::tell(const net::FeedListener::Change& change) {
       print_error("ovid: no event feed found; waiting for a node\n");
     return;
   }
-  print_error(fmt::format("ovid: node {}: {}\n", change.node.value,
-                          change.there ? "listening" : "no feed; waiting for it"));
+  print_error(
+      fmt::format("ovid: {}{}\n", describe(change), change.there ? "" : "; waiting for it"));
+}
+
+net::FeedListener listen_to(zmq::context_t& context, const FeedChoice& choice,
+                            const std::vector<std::string>& subscriptions) {
+  if (!choice.service.is_service()) return {context, choice.endpoints(), subscriptions};
+  std::map<base::NodeId, net::Member> boxes;
+  for (const auto& [rank, box] : choice.boxes) boxes.emplace(rank, member_of(box));
+  return {context, boxes, operator_key(choice.service, {choice.file, choice.key}), subscriptions};
 }
 
 }  // namespace ovid::app

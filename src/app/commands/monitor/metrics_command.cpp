@@ -73,9 +73,9 @@ class Shared : public prometheus::Collectable {
     const std::lock_guard lock(mutex_);
     const bool was_per_node_only = metrics_.per_node_only();
     for (; object; object = listener.next(0ms))
-      if (const auto told = feed::told_of(*object)) metrics_.take(*told);
+      if (const auto told = news.read(*object)) metrics_.take(*told);
     for (const auto& each : changes) {
-      if (!each.there) metrics_.forget(each.node);
+      if (const auto node = news.lost(each)) metrics_.forget(*node);
       news.tell(each);
     }
     if (metrics_.per_node_only() && !was_per_node_only)
@@ -115,7 +115,7 @@ int run_metrics(const MetricsOptions& options) {
   const auto server = serve(options.port);
   server->RegisterCollectable(shared);
   zmq::context_t context = net::make_context();
-  net::FeedListener listener(context, options.feeds.endpoints(), {"figures_", "session_ended"});
+  net::FeedListener listener = listen_to(context, options.feeds, {"figures_", "session_ended"});
   print_error(fmt::format("ovid: metrics are at http://127.0.0.1:{}/metrics\n", options.port));
   for (FeedNews news(options.feeds);;) shared->update(listener, news);
 }

@@ -133,7 +133,7 @@ int TopScreen::draw_table(const feed::Overview& overview, const std::vector<Row>
   return 1 + last - first;
 }
 
-void TopScreen::show(const feed::Overview& overview) {
+void TopScreen::show(const feed::Overview& overview, const Outages& outages) {
   for (int key = getch(); key != ERR; key = getch()) type(key);
   erase();
   view_.width = COLS;
@@ -145,6 +145,8 @@ void TopScreen::show(const feed::Overview& overview) {
     move(std::exchange(moves_, 0), rows);
     line = draw_table(overview, rows) + 1;
     if (overview.nodes() == 0) print(1, "no node found yet; see ovid top --help for other ports");
+    for (const auto& [box, why] : outages)
+      if (line < LINES - 1) print(line++, why);
     if (selected_)
       for (const auto& table : {overview.links_of(*selected_), overview.replicas(selected_)})
         for (const std::string& each : table)
@@ -161,7 +163,7 @@ TopScreen::TopScreen() {
   throw base::CannotStart("top was built without ncurses (libncurses-dev): only --once works");
 }
 TopScreen::~TopScreen() = default;
-void TopScreen::show(const feed::Overview&) {}
+void TopScreen::show(const feed::Overview&, const Outages&) {}
 
 #endif
 

@@ -2,6 +2,7 @@
 // The terminal of `ovid top`, by ncurses: a table, and the links of the node that is selected.
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,9 @@
 #include "ovid/base/ids.hpp"
 
 namespace ovid::app {
+
+/// Why each missing box of a service is missing.
+using Outages = std::map<base::NodeId, std::string>;
 
 /// Takes over the terminal until it is destroyed; one at a time.
 class TopScreen {
@@ -23,7 +27,7 @@ class TopScreen {
   /// False once the user has asked to quit.
   bool goes_on() const { return goes_on_; }
   /// Does what was typed since the last call, and draws.
-  void show(const feed::Overview& overview);
+  void show(const feed::Overview& overview, const Outages& outages);
 
  private:
   void type(int key);

@@ -46,12 +46,6 @@ Take take_kinds(std::vector<std::string>& kinds) {
   };
 }
 
-Take take_peer(std::optional<int>& peer) {
-  return [&peer](const std::string& called, const std::vector<std::string>& texts) {
-    take_integer(peer.emplace(), 0, base::kNodesMax - 1)(called, texts);
-  };
-}
-
 /// "10s", "500ms", "10"
 Take take_time(milliseconds& time) {
   return [&time](const std::string& called, const std::vector<std::string>& texts) {
@@ -81,14 +75,13 @@ const char* color_of(base::Severity severity) {
 }
 
 /// "18:00:00.123456 node 0 peer 2 session_ended: down: silent for 600.2 ms ..."
-std::string watch_line(const feed::Told& told) {
+std::string watch_line(const feed::Told& told, const observe::Names& names) {
   const auto time = std::chrono::floor<std::chrono::microseconds>(told.stamp.wall);
   const auto peer = observe::peer_of(told.event);
-  return fmt::format("{:%T}.{:06} node {}{} {}: {}",
+  return fmt::format("{:%T}.{:06} {} {}: {}",
                      fmt::gmtime(std::chrono::system_clock::to_time_t(time)),
-                     time.time_since_epoch().count() % 1'000'000, told.node.value,
-                     peer ? fmt::format(" peer {}", peer->value) : "", observe::name_of(told.event),
-                     observe::text_of(told.event));
+                     time.time_since_epoch().count() % 1'000'000, names.title(told.node, peer),
+                     observe::name_of(told.event), observe::text_of(told.event, names));
 }
 
 class Watch {
@@ -98,19 +91,19 @@ class Watch {
 
   /// Prints an event that is wanted. True if it was.
   bool print(const std::string& object) {
-    const auto told = feed::told_of(object);
+    const auto told = news_.read(object);
     if (!told) return false;
     tell_gap(*told);
     const auto peer = observe::peer_of(told->event);
-    if (options_.peer && (!peer || peer->value != *options_.peer)) return false;
-    const std::string line = options_.json ? object : watch_line(*told);
+    if (!options_.peer.empty() && (!peer || news_.names().of(*peer) != options_.peer)) return false;
+    const std::string line = options_.json ? object : watch_line(*told, news_.names());
     if (line.find(options_.text) == std::string::npos) return false;
     const std::string color = colors_ ? color_of(observe::severity_of(told->event)) : "";
     print_result(color.empty() ? line + '\n' : fmt::format("{}{}\x1b[0m\n", color, line));
     return true;
   }
   void print(const net::FeedListener::Change& change) {
-    if (!change.there) gaps_.forget(change.node);
+    if (const auto node = news_.lost(change)) gaps_.forget(*node);
     news_.tell(change);
   }
   bool found() const { return news_.found(); }
@@ -120,9 +113,9 @@ class Watch {
     const std::uint64_t missing = gaps_.before(told);
     if (missing == 0) return;
     const std::string_view kind = observe::name_of(told.event);
-    print_error(fmt::format("ovid: lost {} {} of node {}\n",
+    print_error(fmt::format("ovid: lost {} {} of {}\n",
                             observe::is_uncounted(kind, missing) ? "some" : std::to_string(missing),
-                            kind, told.node.value));
+                            kind, news_.names().title(told.node)));
   }
 
   const WatchOptions& options_;
@@ -158,7 +151,7 @@ void declare_watch(CLI::App& watch, WatchOptions& options) {
   add(watch, "--kind", "NAME", take_kinds(options.kinds),
       "only event kinds with this prefix; repeatable (default: all but text_of_record and "
       "figures_*)");
-  add(watch, "--peer", "ID", take_peer(options.peer), "only events about this peer");
+  add_text(watch, "--peer", "ID|BOX", options.peer, "only events about this peer");
   add_text(watch, "--text", "TEXT", options.text, "only lines containing TEXT");
   add_flag(watch, "--json", options.json, "print one JSON object per line");
   add(watch, "--color", "auto|always|never", take_choice(options.colors, kColors),
@@ -173,13 +166,20 @@ void declare_watch(CLI::App& watch, WatchOptions& options) {
 void complete_watch(const CLI::App& watch, const Surroundings& surroundings,
                     WatchOptions& options) {
   complete_feeds(watch, surroundings, options.feeds);
+  if (!options.peer.empty() && options.feeds.service.is_service()) {
+    rank_of(options.feeds, "--peer", options.peer);
+  } else if (!is_open(watch, "--peer")) {
+    int id = 0;
+    take_integer(id, 0, base::kNodesMax - 1)("--peer", {options.peer});
+    options.peer = std::to_string(id);
+  }
   if (options.colors == Colors::Auto && !surroundings.variable("NO_COLOR").empty())
     options.colors = Colors::Never;
 }
 
 int run_watch(const WatchOptions& options) {
   zmq::context_t context = net::make_context();
-  net::FeedListener listener(context, options.feeds.endpoints(), subscriptions_of(options));
+  net::FeedListener listener = listen_to(context, options.feeds, subscriptions_of(options));
   Watch watch(options, wants_colors(options));
   const Clock::time_point began = Clock::now();
   for (int printed = 0; options.count == 0 || printed < options.count;) {

@@ -17,8 +17,8 @@ enum class Colors : std::uint8_t { Auto, Always, Never };
 struct WatchOptions {
   FeedChoice feeds;
   std::vector<std::string> kinds;  ///< beginnings of names; empty: all but texts and figures
-  std::optional<int> peer{};
-  std::string text{};  ///< only lines that contain it
+  std::string peer{};              ///< a node id or a box name; empty: any
+  std::string text{};              ///< only lines that contain it
   bool json = false;
   Colors colors = Colors::Auto;
   std::chrono::milliseconds longest = std::chrono::milliseconds::max();
