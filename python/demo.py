@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Run a three-node chatroom through startup, broadcasts, a crash and a restart.
+"""Run a three-node chatroom through startup, broadcasts, a crash and a restart, and then a
+replicated key-value store through the loss of its leader.
 
-Sends commands to master.py and prints each with its actual reply. Exits with status 1 if a reply
+Prints each command with its actual reply. Exits with status 1 if a reply
 is not the expected one.
 """
 import argparse
@@ -19,7 +20,7 @@ from typing import Dict, Iterable, List, Tuple
 # python3 -I and PYTHONSAFEPATH leave the directory of the script out of the module search path.
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 
-from lab import arguments, checkout, child, picture, tool
+from lab import arguments, checkout, child, picture, store, tool
 
 NODES = 3
 MASTER_PORT = 10000
@@ -259,6 +260,33 @@ class Story:
                 time.sleep(0.002)
 
 
+def show_store(boxes: store.Store, page: Page) -> None:
+    def call(request: str, expected: str) -> None:
+        reply = boxes.call(request)
+        page.told(f"ovid call {store.FILE} kv '{request}'".ljust(42), reply)
+        if reply != expected:
+            raise Failed(f"the reply to `{request}` should have been `{expected}`")
+
+    page.step("A replicated store",
+              f"One line of a service file, {store.FILE}, replicates any agent with Paxos:")
+    for line in store.AGENT:
+        page.told(line)
+    page.tell("Three boxes each run one replica:")
+    for box in store.BOXES:
+        page.told(f"ovid run {store.FILE} {box} &")
+        boxes.start(box)
+    boxes.await_health()
+    call("put colour blue", "ok")
+    page.step("Its leader is killed",
+              "The other two are a majority, and have every acknowledged write.")
+    leader = boxes.leader()
+    page.told(f"kill -9 {boxes.kill(leader)}    # box {leader}")
+    page.result(f"Box {boxes.leader(other_than=leader)} has taken over from box {leader}:")
+    call("get colour", "blue")
+    call("put colour green", "ok")
+    call("get colour", "green")
+
+
 def taken_ports(base_port: int) -> List[int]:
     """Those of the demo's ports that other programs use."""
     ports = [first + node for first in (MASTER_PORT, base_port) for node in range(NODES)]
@@ -278,13 +306,17 @@ def show(options: argparse.Namespace, page: Page) -> int:
                         "`ss -ltnp` identifies it; python/stopall kills this checkout's nodes; "
                         f"{arguments.BASE_PORT}=20000 ./demo uses 20000-20002 instead of "
                         f"{options.base_port}-{options.base_port + NODES - 1}.")
-    page.title(f"Ovid {checkout.version()}: a chatroom of three nodes, without a server")
+    page.title(f"Ovid {checkout.version()}: a chatroom without a server, and a replicated store")
     with tempfile.TemporaryDirectory(prefix="ovid-demo-") as folder:
         master = Master(options.process, pathlib.Path(folder), options.base_port)
         try:
             Story(master, page).tell()
             master.end()
             no_picture = picture.draw(pathlib.Path(folder, "recordings"), PICTURE)
+            with contextlib.closing(store.Store(pathlib.Path(folder), options.base_port)) as boxes:
+                show_store(boxes, page)
+        except store.Failed as failure:
+            return complain(*str(failure).splitlines())
         except Failed as failure:
             return complain(f"{failure}.", *("  " + line for line in master.evidence()))
         finally:
@@ -294,12 +326,12 @@ def show(options: argparse.Namespace, page: Page) -> int:
         return complain(f"the nodes have exited, but the ports {left} are still in use")
     page.step("The end",
               "All nodes have exited, and their ports are free. To try it yourself, run",
-              "`python3 python/master.py` and enter the commands above; ./check runs",
-              "the tests.")
+              "`python3 python/master.py` and enter the chatroom's commands, or run",
+              "`build/ovid grid examples/store.toml`. ./check runs the tests.")
     if no_picture:
         page.tell("", f"Cannot draw the diagram: {no_picture}")
     else:
-        page.tell("", "Open the message diagram of this run in a browser:",
+        page.tell("", "Open the message diagram of the chatroom in a browser:",
                   os.path.relpath(PICTURE))
     return 0
 

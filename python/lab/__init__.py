@@ -22,6 +22,7 @@ chat_sets     compares expected and actual output of Lab 2
 checkout      this checkout: folders, version, free ports
 namespace     network namespaces
 side_by_side  scripts of a grader, several at a time
+store         the replicated store of the demo
 submission    copies of the directory under test; missing interpreters
 verdict       compares expected and actual output, shows differences
 """

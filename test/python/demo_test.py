@@ -64,9 +64,19 @@ class DemoTest(fixture.ProcessTest):
         for words in ("Three nodes start", "2 start 3 10002", "2 alive   alive 0,1,2\n",
                       "They broadcast", "1 get     messages Good morning!,Coffee?,Yes please.\n",
                       "crashes", "2 alive   alive 0,2\n", "comes back", "1 alive   alive 0,1,2\n",
-                      "1 get     messages \n", "1 get     messages I am back.\n", "The end"):
+                      "1 get     messages \n", "1 get     messages I am back.\n",
+                      "replicas = 3", "blue'   ok\n", "kill -9 ", "has taken over", " blue\n",
+                      " green\n", "The end"):
             place = output.find(words, place + 1)
             self.assertNotEqual(place, -1, f"{words} is missing or too early in\n{output}")
+
+    def test_a_box_that_cannot_start_is_reported(self) -> None:
+        (self.folder / "build" / "ovid").unlink()
+        self.write_program(self.folder / "build" / "ovid", '#!/bin/sh\n[ "$1" = run ] || '
+                           f"exec '{OVID}' \"$@\"\necho no disk >&2\nexit 1\n")
+        output, errors = self.demo(status=1)
+        self.assertNotIn("taken over", output)
+        self.assertRegex(errors, "(?s)box . has exited.*no disk")
 
     def test_a_taken_port_is_named(self) -> None:
         for port in (10001, 3002):
