@@ -18,3 +18,11 @@ foreach mode : ['calls', 'redis', 'hosts', 'rolling', 'changes']
       env: faults_env, depends: [ovid, emulator], suite: suite, timeout: 600)
   endforeach
 endforeach
+
+foreach name : ['json_snapshots', 'redis', 'redis_differential', 'zmq_gateway']
+  test('operations ' + name, python, args: ['-B', files(name + '_test.py')],
+    env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
+endforeach
+test('operations redis_differential long', python,
+  args: ['-B', files('redis_differential_test.py')],
+  env: {'OVID': ovid.full_path(), 'OVID_LONG': '1'}, depends: ovid, suite: 'long', timeout: 1800)

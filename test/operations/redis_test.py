@@ -1,0 +1,190 @@
+"""The Redis gateway: real clients, limits, overload, passwords, failures and shards."""
+import contextlib
+import pathlib
+import re
+import resource
+import shutil
+import socket
+import subprocess
+import unittest
+
+from cluster import TIMEOUT, isolate
+from configurations import store_service
+from resp import ReplyError
+from service import Service
+
+MIB = 1 << 20
+REDIS_PY = """
+client = redis.Redis("127.0.0.1", 6381, client_name="test")
+print(client.pipeline().set("n", 1).incr("n").get("none").execute(), list(client.scan_iter()))
+"""
+
+
+def output_of(*command):
+    return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, timeout=TIMEOUT).stdout
+
+
+class OneGrid(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.service = cls.enterClassContext(Service(store_service(attrs={"capacity": 3 * MIB})))
+        cls.service.environment["ASAN_OPTIONS"] = "quarantine_size_mb=1"
+        cls.service.start_all()
+
+    def setUp(self):
+        self.client = self.connect()
+        self.client("FLUSHALL")
+
+    def connect(self):
+        return self.enterContext(self.service.redis("a"))
+
+    def refused(self, error, *command):
+        self.assertRaisesRegex(ReplyError, error, self.client, *command)
+
+    def resident_mib(self):
+        status = pathlib.Path(f"/proc/{self.service.processes['a'].pid}/status").read_text()
+        return int(re.search(r"VmRSS:\s*(\d+)", status)[1]) >> 10
+
+    @unittest.skipUnless(shutil.which("redis-cli"), "redis-tools is not installed")
+    def test_redis_cli_and_redis_benchmark(self):
+        self.assertEqual(output_of("redis-cli", "-p", "6381", "set", "colour", "blue"), "OK\n")
+        self.assertEqual(output_of("redis-cli", "-3", "-p", "6383", "get", "colour"), "blue\n")
+        self.assertEqual(self.service.call("kv", "get colour"), "blue")
+        report = output_of(*"redis-benchmark -p 6382 -q -n 500 -t ping,set,get,incr,mset".split())
+        self.assertNotRegex(report, "WARNING|ERR")
+        self.assertEqual(self.client("GET", "counter:__rand_int__"), "500")
+
+    def test_redis_py(self):
+        try:
+            output_of("/usr/bin/python3", "-c", "import redis")
+        except (OSError, subprocess.CalledProcessError):
+            self.skipTest("python3-redis is not installed")
+        self.assertEqual(output_of("/usr/bin/python3", "-c", "import redis" + REDIS_PY),
+                         "[True, 2, None] [b'n']\n")
+
+    def test_unsupported_features_are_named(self):
+        self.refused("expiry is not supported", "SET", "k", "v", "EX", 10)
+        for command in ("EXPIRE", "LPUSH", "EVAL", "WATCH"):
+            self.refused("not supported", command, "k", 1)
+        self.assertEqual(self.client("DBSIZE"), 0)
+
+    def test_requests_beyond_a_limit_have_no_effect(self):
+        largest = "x" * MIB
+        for key in "ab":
+            self.client("SET", key, largest)
+        self.refused("^OOM", "SET", "c", largest)
+        self.refused("value exceeds", "APPEND", "a", "x")
+        self.refused("request exceeds", "SET", "a", "\r\nFLUSHALL\r\n" * MIB)
+        self.refused("reply exceeds", "MGET", *["a"] * 10_000)
+        for error, command in (("EXECABORT", ["SET", "c", largest]), ("reply", ["GET", "b"])):
+            replies = self.client.pipeline([["MULTI"], ["DEL", "a"], command, command, ["EXEC"]])
+            self.assertIn(error, str(replies[-1]))
+        self.assertEqual(sorted(self.client("KEYS", "*")), ["a", "b"])
+        for box in "abc":
+            self.assertTrue(self.service.redis(box)("GET", "a") == largest)
+
+    def test_http_runs_nothing(self):
+        for start in (b"POST /", b"GET /", b"SET /", b"set /", b"PUT /" + b"x" * 70_000):
+            browser = self.connect()
+            with contextlib.suppress(ConnectionError):
+                browser.socket.sendall(start + b" HTTP/1.1\r\nSET a 1\r\n\r\nSET b 1\r\n")
+                self.assertRegex(browser.replies.read(), b"^-ERR Protocol error[^\n]*\n$")
+        self.assertEqual(self.client("DBSIZE"), 0)
+
+    def test_a_client_that_does_not_read_is_paused(self):
+        self.client("SET", "large", "x" * MIB)
+        before = self.resident_mib()
+        stalled = self.connect()
+        stalled.send(*[["GET", "large"]] * 2000, ["SET", "reached", 1])
+        for i in range(100):
+            self.assertEqual(self.client("INCR", "n"), i + 1)
+        self.assertLess(self.resident_mib() - before, 64)
+        self.assertIsNone(self.client("GET", "reached"))
+        for _ in range(30):
+            self.assertEqual(len(stalled.receive()), MIB)
+
+    def test_a_long_pipeline_is_answered_after_the_client_closes_its_side(self):
+        self.client.send(*[["INCR", "n"], ["ECHO", "x" * 20_000]] * 1000)
+        self.client.socket.shutdown(socket.SHUT_WR)
+        for i in range(1000):
+            self.assertEqual((self.client.receive(), len(self.client.receive())), (i + 1, 20_000))
+        self.assertEqual(self.client.replies.read(), b"")
+
+    def test_a_thousand_idle_clients(self):
+        _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+        if limit < 4096:
+            self.skipTest("the limit on open files is too low")
+        resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+        before = self.resident_mib()
+        for _ in range(1000):
+            idle = self.connect()
+            idle.socket.sendall(b"PING\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n")
+            self.assertEqual(idle.receive(), "PONG")
+        self.assertEqual(self.connect()("INCR", "n"), 1)
+        self.assertLess(self.resident_mib() - before, 32)
+
+
+class OtherGrids(unittest.TestCase):
+    def test_password(self):
+        settings = store_service("a")
+        settings["gateways"]["redis"]["password_file"] = "password"
+        with Service(settings) as service:
+            self.assertIn("password", service.run("run", service.file, "a").stderr)
+            (service.directory / "password").write_text("secret\n")
+            service.start_all()
+            client = service.redis("a")
+            for wrong in ("", "secre", "secretsecret"):
+                self.assertRaisesRegex(ReplyError, "^WRONGPASS", client, "AUTH", wrong)
+            for command in (["SET", "k", 1], ["MULTI"], ["INFO"], ["HELLO"], ["AUTH", "x" * MIB]):
+                self.assertRaisesRegex(ReplyError, "^NOAUTH", client, *command)
+            self.assertEqual(client.pipeline([["AUTH", "secret"], ["DBSIZE"]]), ["OK", 0])
+            self.assertIn("proto", service.redis("a")("HELLO", 2, "AUTH", "default", "secret"))
+
+    def test_a_connection_outlives_the_loss_of_the_majority(self):
+        with Service(store_service()) as service:
+            service.start_all()
+            client = service.redis("a")
+            client("SET", "k", "v")
+            service.kill("b", "c")
+            self.assertRaisesRegex(ReplyError, "^(CLUSTERDOWN|TIMEOUT)", client, "GET", "k")
+            service.start_all()
+            self.assertEqual(client("GET", "k"), "v")
+
+    def test_shards(self):
+        with Service(store_service(shards=3)) as service:
+            service.start_all()
+            client = service.redis("b")
+            keys = sorted(f"k{i}" for i in range(200))
+            self.assertEqual(client.pipeline([["SET", key, 1] for key in keys]), ["OK"] * 200)
+            self.assertRaisesRegex(ReplyError, "^CROSSSLOT", client, "DEL", "k1", "k2")
+            replies = client.pipeline([["MULTI"], ["DEL", "k1"], ["DEL", "k2"], ["EXEC"]])
+            self.assertIn("CROSSSLOT", str(replies[-1]))
+            self.assertEqual(client("MGET", "k1", "{k1}other"), ["1", None])
+            self.assertEqual(sorted(client("KEYS", "*")), keys)
+            self.assertEqual(service.call("kv", "list").split(), keys)
+            cursor, found = client("SCAN", 0, "COUNT", 30)
+            service.configure(store_service(shards=2))
+            service.check("apply", service.file, "--yes")
+            while cursor != "0":
+                cursor, page = client("SCAN", cursor)
+                found += page
+            self.assertEqual(sorted(found), keys)
+            self.assertEqual(client.pipeline([["DBSIZE"], ["FLUSHALL"], ["DBSIZE"]]),
+                             [200, "OK", 0])
+
+    def test_the_capacity_changes_while_the_store_runs(self):
+        with Service(store_service()) as service:
+            service.start_all()
+            client = service.redis("a")
+            client("MSET", "a", "x" * 100, "b", "y")
+            service.configure(store_service(attrs={"capacity": 50}))
+            service.check("apply", service.file, "--yes")
+            self.assertRaisesRegex(ReplyError, "^OOM", client, "SET", "c", 1)
+            self.assertEqual(client("GETDEL", "a"), "x" * 100)
+            self.assertEqual(client("SET", "c", 1), "OK")
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
