@@ -50,8 +50,13 @@ std::string bytes_of(const observe::Event& event) {
 class Comparison final : public observe::Reader {
  public:
   /// Stops the process at all events from `stop` on.
-  Comparison(const record::Process& recorded, observe::WallTime beginning, observe::WallTime stop)
-      : recorded_(recorded), node_(recorded.node), beginning_(beginning), stop_(stop) {
+  Comparison(const record::Process& recorded, observe::WallTime beginning, observe::WallTime stop,
+             const observe::Names& names)
+      : recorded_(recorded),
+        node_(recorded.node),
+        beginning_(beginning),
+        stop_(stop),
+        names_(names) {
     next_ = next_event();
   }
 
@@ -60,7 +65,7 @@ class Comparison final : public observe::Reader {
     const auto* recorded = std::get_if<observe::Event>(&next_->what);
     differs_ = !recorded || bytes_of(event) != bytes_of(*recorded);
     if (differs_) return;
-    print_result(line_of(node_, *next_, beginning_) + "\n");
+    print_result(line_of(node_, *next_, beginning_, names_) + "\n");
     if (next_->stamp.wall >= stop_ && is_debugged()) {
       with_results_written(0);
       std::raise(SIGTRAP);
@@ -77,7 +82,7 @@ class Comparison final : public observe::Reader {
     while (auto entry = recorded_.next()) {
       if (std::holds_alternative<record::Closed>(entry->what)) break;
       if (is_of_node(*entry)) return entry;
-      print_result(line_of(node_, *entry, beginning_) + "\n");
+      print_result(line_of(node_, *entry, beginning_, names_) + "\n");
     }
     return std::nullopt;
   }
@@ -86,6 +91,7 @@ class Comparison final : public observe::Reader {
   const base::NodeId node_;
   const observe::WallTime beginning_;
   const observe::WallTime stop_;
+  const observe::Names& names_;
   std::optional<record::Entry> next_;
   bool differs_ = false;
 };
@@ -113,11 +119,19 @@ observe::WallTime last_moment(const record::Process& process) {
   return last;
 }
 
+base::NodeId node_to_replay(const ReplayOptions& options, const observe::Names& names) {
+  if (options.box.empty()) return options.node;
+  for (const auto& [node, name] : names.all())
+    if (name == options.box) return node;
+  throw base::CannotStart(fmt::format("{} has no box {}", options.file, options.box));
+}
+
 }  // namespace
 
 void declare_replay(CLI::App& replay, RawReplay& raw) {
   add_text(replay, "file", "FILE", raw.file, "recording of a simulated run (*.ovr)").required();
   add_integer(replay, "--node", raw.node, 0, base::kNodesMax - 1, "node to replay");
+  add_text(replay, "--box", "NAME", raw.box, "box of a service to replay, instead of --node");
   add_real(replay, "--at", raw.at, 0, kStopAtMax,
            "break into the attached debugger at every event from this timestamp, in seconds "
            "(see ovid show; default: the node's last event)")
@@ -125,7 +139,7 @@ void declare_replay(CLI::App& replay, RawReplay& raw) {
 }
 
 std::variant<ReplayOptions, std::string> replay_options_of(const RawReplay& raw) {
-  ReplayOptions options{raw.file, {static_cast<std::uint16_t>(raw.node)}, {}, raw.kinds};
+  ReplayOptions options{raw.file, {static_cast<std::uint16_t>(raw.node)}, {}, raw.kinds, raw.box};
   if (raw.at >= 0)
     options.at = std::chrono::round<base::Duration>(std::chrono::duration<double>(raw.at));
   return options;
@@ -139,24 +153,26 @@ int run_replay(const ReplayOptions& options) {
                     "`ovid show` or `ovid draw`",
                     options.file));
   const observe::WallTime beginning = beginning_of(*run);
+  const base::NodeId node = node_to_replay(options, run->names());
   const Chosen chosen =
-      choose(*run, options.node, options.at ? beginning + *options.at : observe::WallTime::max());
+      choose(*run, node, options.at ? beginning + *options.at : observe::WallTime::max());
   if (!chosen.process)
-    throw base::CannotStart(fmt::format("{} has no node {}", options.file, options.node.value));
+    throw base::CannotStart(fmt::format("{} has no node {}", options.file, node.value));
   auto repetition = repetition_of(*run->inputs(), options.kinds);
   if (const auto* what = std::get_if<std::string>(&repetition))
     throw base::CannotStart(fmt::format("{} cannot be replayed: {}", options.file, *what));
   const auto& [setting, length] = std::get<Repetition>(repetition);
-  sim::PastLife past = sim::past_life(setting, length, options.node, chosen.life);
+  sim::PastLife past = sim::past_life(setting, length, node, chosen.life);
   const observe::WallTime stop =
       options.at ? beginning + *options.at - kRounding : last_moment(*chosen.process);
-  Comparison comparison(*chosen.process, beginning, stop);
+  Comparison comparison(*chosen.process, beginning, stop, run->names());
   observe::Stream stream;
   stream.give(comparison, observe::Kinds::all());
   node::replay(past.entries, past.config, std::move(past.agents), stream, true);
   if (!comparison.missing()) return 0;
-  throw base::CannotStart(fmt::format("this version of Ovid diverges from the recording: {}",
-                                      line_of(options.node, *comparison.missing(), beginning)));
+  throw base::CannotStart(
+      fmt::format("this version of Ovid diverges from the recording: {}",
+                  line_of(node, *comparison.missing(), beginning, run->names())));
 }
 
 }  // namespace ovid::app

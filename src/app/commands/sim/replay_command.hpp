@@ -22,6 +22,7 @@ struct RawReplay {
   int node = 0;
   double at = -1;  // not given
   AgentKinds kinds;
+  std::string box{};  ///< of a service, instead of `node`
 };
 
 struct ReplayOptions {
@@ -29,6 +30,7 @@ struct ReplayOptions {
   base::NodeId node;
   std::optional<base::Duration> at;  ///< since the run began; none: the node's last moment
   AgentKinds kinds{};                ///< for recordings of configurations
+  std::string box{};                 ///< of a service, instead of `node`
 };
 
 void declare_replay(CLI::App& replay, RawReplay& raw);
