@@ -99,16 +99,13 @@ class ServiceFileTest(unittest.TestCase):
         self.assertRegex(self.ovid("check", remote).stderr, "warning: .*ovid keys")
         self.assertEqual(self.ovid("check", 'security = "none"\n' + remote).stderr, "")
 
-    def test_plan_shows_every_part_with_and_without_graphviz(self):
-        for path in (self.service.environment["PATH"], "/nonexistent"):
-            self.service.environment["PATH"] = path
-            table = self.ovid("plan", STORE.replace(KV, KV + "\nshards = 2")).stdout
-            self.assertRegex(table, "kv/shard2 .* 8192-16383")
-            picture = "".join(ElementTree.parse(self.service.directory / "plan.svg")
-                              .getroot().itertext())
-            for text in (table, picture):
-                for part in ("kv/shard2/replica", "(controller)/replica", "kv/proxy", "gateway"):
-                    self.assertEqual(text.count(part), 3, part)
+    def test_plan_shows_every_part(self):
+        table = self.ovid("plan", STORE.replace(KV, KV + '\nshards = 2\nroutes.4 = "kv:5"')).stdout
+        self.assertRegex(table, "kv/shard2 .* 8192-16383 +4 -> kv:5")
+        picture = ElementTree.parse(self.service.directory / "plan.svg").getroot()
+        for text in (table, "".join(picture.itertext())):
+            for part in ("kv/shard2/replica", "(controller)/replica", "kv/proxy", "gateway"):
+                self.assertEqual(text.count(part), 3, part)
 
     def test_the_manual_shows_real_output(self):
         page = (cluster.ROOT / "docs" / "service-file.md").read_text()

@@ -15,6 +15,17 @@ namespace {
 
 namespace svg = base::svg;
 
+/// Agents by box.
+std::vector<std::vector<PhysicalId>> inhabitants_of(const Configuration& configuration) {
+  std::vector<std::vector<PhysicalId>> boxes(configuration.boxes.size());
+  for (const auto& [id, agent] : configuration.agents) boxes[agent.box].push_back(id);
+  return boxes;
+}
+
+std::string label_of(const Configuration& configuration, PhysicalId id) {
+  return fmt::format("{} {}", id.value, configuration.agents.at(id).type);
+}
+
 /// The contents of a quoted label, in which Graphviz expands both backslashes and entities.
 std::string dot_text(std::string_view text) {
   std::string escaped;
@@ -38,13 +49,16 @@ int width_of(std::string_view text) {
 
 class Layout {
  public:
-  explicit Layout(const Graph& graph) : boxes_(graph.boxes), arrows_(graph.arrows) {
+  explicit Layout(const Configuration& configuration)
+      : configuration_(configuration),
+        boxes_(inhabitants_of(configuration)),
+        arrows_(arrows_of(configuration)) {
     for (std::size_t i = 0; i < boxes_.size(); ++i) {
       ++rows_;  // the name of the box
-      width_ = std::max(width_, width_of(boxes_[i].label));
-      for (const auto& [id, label] : boxes_[i].parts) {
+      width_ = std::max(width_, width_of(configuration.boxes[i].name));
+      for (const PhysicalId id : boxes_[i]) {
         row_of_[id] = rows_++;
-        width_ = std::max(width_, width_of(label));
+        width_ = std::max(width_, width_of(label_of(configuration, id)));
       }
       ++rows_;  // stays free
     }
@@ -75,15 +89,15 @@ class Layout {
   }
 
   void draw_box(std::size_t box, std::string& body) const {
-    const int top = (row_of_.at(boxes_[box].parts.begin()->first) - 1) * kRow;
+    const int top = (row_of_.at(boxes_[box].front()) - 1) * kRow;
     const int middle = left_ + width_ / 2;
-    const int height = kRow * (static_cast<int>(boxes_[box].parts.size()) + 1) + 4;
+    const int height = kRow * (static_cast<int>(boxes_[box].size()) + 1) + 4;
     body += svg::rect(left_, top + 4, width_, height, "fill='#eee'");
-    body += svg::text(middle, top + 22, boxes_[box].label, "fill='#555'");
-    for (const auto& [id, label] : boxes_[box].parts)
+    body += svg::text(middle, top + 22, configuration_.boxes[box].name, "fill='#555'");
+    for (const PhysicalId id : boxes_[box])
       body += svg::rect(left_ + kMargin, y(id) - 11, width_ - 2 * kMargin, 22,
                         "rx='5' fill='white' stroke='black'") +
-              svg::text(middle, y(id) + 4, label);
+              svg::text(middle, y(id) + 4, label_of(configuration_, id));
   }
 
   /// Half an ellipse, clockwise: down at the right, up at the left.
@@ -96,11 +110,12 @@ class Layout {
     const int reach = reach_of(ends) + kMargin;
     const double radius = std::abs(to - from) / 2.0;
     body += svg::arrow(fmt::format("M{0} {1}A{2} {3} 0 0 1 {0} {4}", x, from, reach, radius, to));
-    if (!label.empty()) body += svg::label(x + side * reach, (from + to) / 2 + 4, label);
+    body += svg::label(x + side * reach, (from + to) / 2 + 4, label);
   }
 
-  const std::vector<Graph::Cluster>& boxes_;
-  const Arrows& arrows_;
+  const Configuration& configuration_;
+  const std::vector<std::vector<PhysicalId>> boxes_;
+  const Arrows arrows_;
   std::map<PhysicalId, int> row_of_;
   int rows_ = 0;
   int width_ = 0;  // of a box
@@ -121,43 +136,28 @@ Arrows arrows_of(const Configuration& configuration) {
   return arrows;
 }
 
-Graph graph_of(const Configuration& configuration) {
-  Graph graph{{}, arrows_of(configuration)};
-  for (const Box& box : configuration.boxes) graph.boxes.push_back({box.name});
-  for (const auto& [id, agent] : configuration.agents)
-    graph.boxes[agent.box].parts[id] = fmt::format("{} {}", id.value, agent.type);
-  return graph;
-}
-
 std::string dot_of(const Configuration& configuration) {
-  return dot_of(graph_of(configuration));
-}
-
-std::string dot_of(const Graph& graph) {
   std::string dot =
       "digraph {\n"
       "graph [fontname=Helvetica, fontsize=12, style=filled, color=\"#eeeeee\"];\n"
       "node [fontname=Helvetica, fontsize=12, shape=box, style=\"rounded,filled\", "
       "fillcolor=white];\n"
       "edge [fontname=Helvetica, fontsize=11];\n";
-  const auto& boxes = graph.boxes;
+  const auto boxes = inhabitants_of(configuration);
   for (std::size_t i = 0; i < boxes.size(); ++i) {
-    dot += fmt::format("subgraph cluster_{} {{\nlabel=\"{}\";\n", i, dot_text(boxes[i].label));
-    for (const auto& [id, label] : boxes[i].parts)
-      dot += fmt::format("{} [label=\"{}\"];\n", id.value, dot_text(label));
+    dot += fmt::format("subgraph cluster_{} {{\nlabel=\"{}\";\n", i,
+                       dot_text(configuration.boxes[i].name));
+    for (const PhysicalId id : boxes[i])
+      dot += fmt::format("{} [label=\"{}\"];\n", id.value, dot_text(label_of(configuration, id)));
     dot += "}\n";
   }
-  for (const auto& [ends, label] : graph.arrows)
+  for (const auto& [ends, label] : arrows_of(configuration))
     dot += fmt::format("{} -> {} [label=\"{}\"];\n", ends.first.value, ends.second.value, label);
   return dot + "}\n";
 }
 
 std::string svg_of(const Configuration& configuration) {
-  return svg_of(graph_of(configuration));
-}
-
-std::string svg_of(const Graph& graph) {
-  return Layout(graph).draw();
+  return Layout(configuration).draw();
 }
 
 }  // namespace ovid::config

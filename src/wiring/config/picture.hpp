@@ -5,7 +5,6 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "ovid/config/configuration.hpp"
 
@@ -15,23 +14,11 @@ namespace ovid::config {
 using Arrows = std::map<std::pair<PhysicalId, PhysicalId>, std::string>;
 Arrows arrows_of(const Configuration& configuration);
 
-struct Graph {
-  struct Cluster {
-    std::string label;
-    std::map<PhysicalId, std::string> parts{};  ///< at least one, with their labels
-  };
-  std::vector<Cluster> boxes;
-  Arrows arrows;
-};
-Graph graph_of(const Configuration& configuration);
-
 /// For `dot` of Graphviz (https://graphviz.org/doc/info/lang.html).
-std::string dot_of(const Graph& graph);
 std::string dot_of(const Configuration& configuration);
 
 /// An SVG image with a layout of our own: all agents below each other, arrows down at the right and
 /// up at the left.
-std::string svg_of(const Graph& graph);
 std::string svg_of(const Configuration& configuration);
 
 }  // namespace ovid::config

@@ -1,5 +1,6 @@
 wiring_service_files = files(
   'agent_section.cpp',
+  'matrix.cpp',
   'plan.cpp',
   'section.cpp',
   'service_reader.cpp',

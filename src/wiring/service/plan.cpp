@@ -1,7 +1,6 @@
 #include "wiring/service/plan.hpp"
 
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <set>
 #include <utility>
@@ -11,6 +10,7 @@
 
 #include "wiring/config/box_reader.hpp"
 #include "wiring/config/table.hpp"
+#include "wiring/service/matrix.hpp"
 
 namespace ovid::config {
 namespace {
@@ -93,54 +93,49 @@ Table part_table(const Configuration& service, const cluster::Layout& layout) {
   return rows;
 }
 
+std::vector<MatrixRow> matrix_of(const Configuration& service, const cluster::Layout& layout) {
+  std::vector<MatrixRow> rows;
+  std::map<std::string, MatrixRow> proxies;
+  const auto send = [&](MatrixRow& sender, const std::string& agent, const std::string& label) {
+    proxies[agent].name = proxy_name(agent);
+    sender.arrows[proxy_name(agent)] = label;
+    for (const auto& [box, part] : sender.cells) proxies[agent].cells[box] = proxy_name(agent);
+  };
+  for (const Gateway& gateway : service.gateways) {
+    MatrixRow& row = rows.emplace_back();
+    for (const auto& [box, address] : gateway.listen)
+      row.cells[box] = fmt::format("{} gateway :{}", gateway.name, address.port);
+    send(row, gateway.to, "");
+  }
+  std::map<std::string, std::vector<MatrixRow>> groups;
+  for (const auto& [id, group] : layout.groups) {
+    MatrixRow& row = groups[group.agent].emplace_back();
+    row.name = layout.group_name(id);
+    row.leader = layout.box_name(group.boxes.front());
+    for (std::size_t i = 0; i < group.boxes.size(); ++i)
+      row.cells[layout.box_name(group.boxes[i])] = replica_name(layout, id, i);
+    for (const auto& [agent, routes] : receivers_of(layout, group))
+      send(row, agent, listed(routes));
+    proxies[group.agent].arrows[row.name] = "";
+  }
+  for (const auto& [agent, spec] : layout.spec.agents) {
+    if (!proxies[agent].cells.empty()) rows.push_back(proxies[agent]);
+    rows.insert(rows.end(), groups[agent].begin(), groups[agent].end());
+  }
+  rows.push_back(groups.at(cluster::kController).front());
+  return rows;
+}
+
 }  // namespace
 
 std::string table_of(const Configuration& service, const cluster::Layout& layout) {
   return aligned(group_table(layout)) + "\n" + aligned(part_table(service, layout));
 }
 
-Graph graph_of(const Configuration& service, const cluster::Layout& layout) {
-  Graph graph;
-  graph.boxes.resize(service.boxes.size());
-  std::map<std::pair<BoxNumber, std::string>, PhysicalId> ids;
-  const auto part = [&](BoxNumber box, const std::string& label) {
-    const PhysicalId next{static_cast<std::uint16_t>(ids.size())};
-    const auto [found, is_new] = ids.try_emplace({box, label}, next);
-    if (is_new) graph.boxes.at(box).parts.emplace(next, label);
-    return found->second;
-  };
-  const auto replica = [&](GroupId group, std::size_t index) {
-    return part(layout.groups.at(group).boxes[index], replica_name(layout, group, index));
-  };
-  std::map<PhysicalId, std::string> proxies;
-  const auto send = [&](PhysicalId from, BoxNumber box, const std::string& to, std::string label) {
-    const PhysicalId proxy = part(box, proxy_name(to));
-    proxies[proxy] = to;
-    graph.arrows[{from, proxy}] = std::move(label);
-  };
-  for (const Gateway& gateway : service.gateways)
-    for (const auto& [name, address] : gateway.listen) {
-      const BoxNumber box = layout.spec.boxes.at(name);
-      send(part(box, fmt::format("{} gateway :{}", gateway.name, address.port)), box, gateway.to,
-           "");
-    }
-  for (const auto& [id, group] : layout.groups) {
-    const PhysicalId leader = replica(id, 0);
-    for (std::size_t i = 1; i < group.boxes.size(); ++i)
-      graph.arrows[{leader, replica(id, i)}] = "log";
-    for (const auto& [agent, routes] : receivers_of(layout, group))
-      send(leader, group.boxes.front(), agent, listed(routes));
-  }
-  for (const auto& [proxy, agent] : proxies)
-    for (const auto& [id, group] : layout.groups)
-      if (group.agent == agent) graph.arrows[{proxy, replica(id, 0)}] = "";
-  for (const Box& box : service.boxes) {
-    const BoxNumber number = layout.spec.boxes.at(box.name);
-    graph.boxes[number].label =
-        fmt::format("{} ({})", box.name, address_text({box.host, box.port}));
-    if (graph.boxes[number].parts.empty()) part(number, "(spare)");
-  }
-  return graph;
+std::string svg_of(const Configuration& service, const cluster::Layout& layout) {
+  std::vector<std::string> boxes;
+  for (const Box& box : service.boxes) boxes.push_back(box.name);
+  return draw_matrix(boxes, matrix_of(service, layout));
 }
 
 }  // namespace ovid::config

@@ -5,14 +5,14 @@
 
 #include "cluster/layout/layout.hpp"
 
-#include "wiring/config/picture.hpp"
+#include "ovid/config/configuration.hpp"
 
 namespace ovid::config {
 
 /// Tables of the groups, routes and gateways, and of the parts on each box.
 std::string table_of(const Configuration& service, const cluster::Layout& layout);
 
-/// The path of a request while each group has its preferred leader.
-Graph graph_of(const Configuration& service, const cluster::Layout& layout);
+/// A column for each box and a row for each gateway, proxy and group. Arrows show the messages.
+std::string svg_of(const Configuration& service, const cluster::Layout& layout);
 
 }  // namespace ovid::config

@@ -27,17 +27,16 @@ int run_plan(const PlanOptions& options) {
   const auto result = read_configuration(options.file, options.kinds);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
-  config::Graph graph;
+  std::optional<std::string> picture;  // by Graphviz
   if (configuration.is_service()) {
     const cluster::Layout layout = cluster::initial_layout(spec_of(configuration, options.kinds));
     print_result(config::table_of(configuration, layout));
-    graph = config::graph_of(configuration, layout);
+    write_file(options.output, config::svg_of(configuration, layout));
   } else {
     print_result(config::table_of(configuration));
-    graph = config::graph_of(configuration);
+    picture = laid_out(config::dot_of(configuration));
+    write_file(options.output, picture ? *picture : config::svg_of(configuration));
   }
-  const auto picture = laid_out(config::dot_of(graph));
-  write_file(options.output, picture ? *picture : config::svg_of(graph));
   print_result(fmt::format("\n{}: diagram written{}\n", base::on_one_line(options.output),
                            picture ? ", laid out by Graphviz" : ""));
   return 0;
