@@ -32,6 +32,20 @@ class Rotation(Case):
         self.assertEqual(self.grid.call("kv", "get colour"), "blue")
         self.wait_for_rejection("old/box-b.key_secret")
 
+    def test_a_new_box_is_rejected_until_its_key_is_applied(self):
+        self.found_with_keys()
+        settings = self.grid.settings()
+        settings["boxes"]["aa"] = "127.0.0.1:5109"
+        settings["agents"]["kv"]["replicas"] = 3
+        self.grid.configure(settings)
+        self.keys()
+        self.grid.start("aa")
+        self.logs("a", "is not authorized")
+        self.apply()
+        self.grid.wait_healthy()
+        self.grid.stop("a")
+        self.assertEqual(self.grid.call("kv", "get colour"), "blue")
+
     @needs_pyzmq
     def test_a_removed_key_loses_its_connection_and_an_old_file_does_not_restore_it(self):
         self.found_with_keys()

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <sstream>
+#include <tuple>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -71,6 +72,9 @@ void replace_with_mode(const std::string& path, std::string_view bytes,
                        std::filesystem::perms mode) {
   std::string draft = path + ".XXXXXX";
   const disk::Descriptor file(mkostemp(draft.data(), O_CLOEXEC));
+  // Keeps the owner if that is permitted: a service may run as another user than this command.
+  if (struct stat old{}; file && stat(path.c_str(), &old) == 0)
+    std::ignore = fchown(file.number(), old.st_uid, old.st_gid);
   if (!file || fchmod(file.number(), static_cast<mode_t>(mode)) != 0 ||
       !write_durably(file.number(), bytes) || std::rename(draft.c_str(), path.c_str()) != 0) {
     const std::string error = std::strerror(errno);

@@ -220,6 +220,8 @@ int run_keys(const KeysOptions& options) {
   if (!options.file.empty()) {
     auto file = read_addresses(options.file, options.kinds);
     if (const auto* unusable = std::get_if<Unusable>(&file)) return unusable->exit_status;
+    if (!fs::is_regular_file(options.file))
+      throw base::CannotStart(options.file + " is not a regular file");
     grid = std::get<config::Configuration>(std::move(file));
   }
   KeyGenerator(options, std::move(grid)).run();

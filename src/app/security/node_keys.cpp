@@ -45,9 +45,9 @@ NodeOptions with_node_keys(NodeOptions options) {
   if (const config::Configuration& grid = options.box.grid; grid.is_service()) {
     if (exposed && !uses_keys(grid) && grid.security != "none")
       throw base::CannotStart(
-          fmt::format("box {} has no key, so it cannot listen on {}; run `ovid keys` on the "
-                      "service file, or set security = \"none\" on a trusted network",
-                      options.box.name(), listener.host));
+          fmt::format("box {} has no key, so it cannot listen on {}; run `ovid keys {}`, "
+                      "or set security = \"none\" on a trusted network",
+                      options.box.name(), listener.host, options.box.file));
     return options;
   }
   const std::string& directory = options.key_directory;
