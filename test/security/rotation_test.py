@@ -1,8 +1,9 @@
 """Keys of a running service are added, replaced and removed."""
 import shutil
+import sys
 import unittest
 
-from cluster import isolate, wait_until
+from cluster import OPERATOR, ROOT, isolate, wait_until
 from fixtures import Case, needs_pyzmq
 
 
@@ -89,6 +90,21 @@ class Rotation(Case):
         self.apply()
         self.assertEqual(self.grid.call("kv", "get colour"), "blue")
         wait_until(lambda: not self.findings(self.grid.file), "doctor to find nothing")
+
+    def test_the_feed_reaches_an_operator_on_another_host(self):
+        sys.path.append(str(ROOT / "test" / "faults"))
+        import namespaces
+        if reason := namespaces.impossible():
+            self.skipTest(reason)
+        cables = namespaces.Cables(3)
+        self.addCleanup(cables.close)
+        self.grid.machines.update(zip(("a", "b", OPERATOR), cables.machines))
+        boxes = {box: f"{cables.address(host)}:5101" for host, box in enumerate("ab")}
+        self.grid.configure({**self.grid.settings(), "boxes": boxes})
+        self.found_with_keys()
+        watch = self.grid.spawn("watch", "watch", "--config", self.grid.file, "--json",
+                                "--kind", "figures_of_node")
+        self.assertIn("figures_of_node", watch.receive())
 
     def test_commands_need_an_operator_key(self):
         self.found_with_keys()
