@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "grid.hpp"
+#include "patience.hpp"
 #include <gtest/gtest.h>
 #include <sys/eventfd.h>
 

@@ -30,7 +30,7 @@ toml::table parse_for_edit(std::string& text) try {
 }
 
 toml::node_view<toml::node> parent_of(toml::table& root, const TomlPath& path) {
-  toml::node_view<toml::node> node(root);
+  toml::node_view<toml::node> node(&root);
   for (std::size_t i = 0; i + 1 < path.size(); ++i) node = node[path[i]];
   return node;
 }
