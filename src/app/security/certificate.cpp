@@ -35,6 +35,10 @@ std::string read_certificate_field(const std::string& path, std::string_view fie
       fmt::format("{} is not a ZeroMQ certificate with a valid {}", path, field));
 }
 
+std::string public_fields(const net::KeyPair& keys) {
+  return fmt::format("metadata\ncurve\n    public-key = \"{}\"\n", keys.public_key);
+}
+
 bool write_durably(int descriptor, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t count = write(descriptor, bytes.data(), bytes.size());
@@ -54,17 +58,17 @@ net::KeyPair read_key_pair(const std::string& path) {
   return net::key_pair_of(read_certificate_field(path, "secret-key")).value();
 }
 
+std::string secret_certificate(const net::KeyPair& keys) {
+  return fmt::format(
+      "# ZeroMQ CURVE secret certificate. Keep it private.\n{}    secret-key = \"{}\"\n",
+      public_fields(keys), keys.secret_key);
+}
+
 void write_certificates(const std::string& stem, const net::KeyPair& keys) {
   using std::filesystem::perms;
-  const std::string body =
-      fmt::format("metadata\ncurve\n    public-key = \"{}\"\n", keys.public_key);
-  replace_with_mode(
-      stem + kSecretSuffix,
-      fmt::format(
-          "# ZeroMQ CURVE secret certificate. Keep it private.\n{}    secret-key = \"{}\"\n", body,
-          keys.secret_key),
-      kOwnerOnly);
-  replace_with_mode(stem + kPublicSuffix, "# ZeroMQ CURVE public certificate.\n" + body,
+  replace_with_mode(stem + kSecretSuffix, secret_certificate(keys), kOwnerOnly);
+  replace_with_mode(stem + kPublicSuffix,
+                    "# ZeroMQ CURVE public certificate.\n" + public_fields(keys),
                     kOwnerOnly | perms::group_read | perms::others_read);
 }
 

@@ -24,6 +24,8 @@ inline std::string box_stem(const std::string& directory, const std::string& box
 
 std::string read_public_key(const std::string& path);
 net::KeyPair read_key_pair(const std::string& path);
+/// The contents of STEM.key_secret.
+std::string secret_certificate(const net::KeyPair& keys);
 void write_certificates(const std::string& stem, const net::KeyPair& keys);
 
 /// Atomic and durable. The file never has wider permissions than `mode`.
