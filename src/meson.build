@@ -6,6 +6,7 @@ subdir('app')
 subdir('app/cli')
 subdir('app/commands/chat')
 subdir('app/commands/config')
+subdir('app/commands/deploy')
 subdir('app/commands/doctor')
 subdir('app/commands/grid')
 subdir('app/commands/inspect')
@@ -177,6 +178,8 @@ operate = static_library('ovid_operate', app_commands_operate_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json])
 service_sim = static_library('ovid_service_sim', app_service_sim_files, services_examples_files,
   override_options: cold, dependencies: core_dep)
+deploy = static_library('ovid_deploy', app_commands_deploy_files,
+  override_options: cold, dependencies: [net_dep, nlohmann_json, tomlplusplus])
 commands = static_library('ovid_commands',
   app_files,
   app_cli_files,
@@ -193,7 +196,7 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, drivers, paxos, cluster, services, sim, history, three_phase_commit, runtime,
-  gateways, analysis, config, service_file, security, service, operate, service_sim, commands]
+  gateways, analysis, config, service_file, security, deploy, service, operate, service_sim, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -8,6 +8,7 @@
 #include "app/cli/surroundings.hpp"
 #include "app/commands/config/check_command.hpp"
 #include "app/commands/config/plan_command.hpp"
+#include "app/commands/deploy/deploy_command.hpp"
 #include "app/commands/doctor/doctor_command.hpp"
 #include "app/commands/grid/grid_command.hpp"
 #include "app/commands/inspect/data_command.hpp"
@@ -32,7 +33,7 @@ using Parsed =
     std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions, DrawOptions,
                  ReplayOptions, DoctorOptions, WatchOptions, TopOptions, RecordOptions,
                  MetricsOptions, CheckOptions, KeysOptions, PlanOptions, GridOptions,
-                 LinearizableOptions, OperatorOptions, BenchOptions, Answer>;
+                 LinearizableOptions, OperatorOptions, BenchOptions, DeployOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

@@ -196,6 +196,7 @@ struct Serve {
     return ended(run_linearizable(options));
   }
   int operator()(const KeysOptions& options) const { return ended(run_keys(options)); }
+  int operator()(const DeployOptions& options) const { return ended(run_deploy(options)); }
   int operator()(const PlanOptions& options) const { return ended(run_plan(options)); }
 
   static int ended(int status) { return with_results_written(status); }

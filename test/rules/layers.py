@@ -51,6 +51,7 @@ _SIM = {"sim", "sim/network"}
 _COMMANDS = {
     "app/commands/chat": _BELOW_COMMANDS,
     "app/commands/config": _BELOW_COMMANDS,
+    "app/commands/deploy": _BELOW_COMMANDS,
     "app/commands/doctor": _BELOW_COMMANDS,
     "app/commands/grid": _BELOW_COMMANDS,
     "app/commands/labs": _BELOW_COMMANDS,

@@ -1,0 +1,11 @@
+#pragma once
+// The files for instances of share/packaging/ovid@.service.
+
+#include "app/commands/deploy/deployment.hpp"
+
+namespace ovid::app {
+
+/// One directory per box, with a script that installs it on the box's host.
+DeployedFiles systemd_files(const Deployment& deployment);
+
+}  // namespace ovid::app
