@@ -3,7 +3,7 @@
 # What projects with agents of their own include (docs/library.md), and what that includes. All other
 # headers are internal: test/rules/public_headers.py.
 public_headers = {
-  'agent': ['address', 'agent', 'effect', 'effects', 'event', 'promises', 'recorder'],
+  'agent': ['address', 'agent', 'effect', 'effects', 'event', 'promises', 'recorder', 'state'],
   'app': ['agent_kinds', 'program'],
   'base': ['bytes', 'end_cause', 'ids', 'severity', 'time', 'virtual_id'],
   'config': ['agent_type', 'attributes', 'configuration'],
@@ -28,6 +28,7 @@ if get_option('b_sanitize') == 'none'
     # Before version 1.0 each minor version may break programs.
     soversion: '.'.join(version[0], version[1]),
     install: true)
+  alias_target('installable', ovid, ovid_bench, libovid)
   # Plain texts, so that programs do not need what libovid itself is made with.
   import('pkgconfig').generate(
     name: 'ovid',

@@ -1,0 +1,79 @@
+"""What `ovid deploy` writes and refuses, and the systemd unit."""
+import os
+import shutil
+import subprocess
+import unittest
+
+from cluster import OVID, ROOT
+from guide import BOXES, STORE
+from service import SERVICE, Service
+
+
+class Files(unittest.TestCase):
+    def setUp(self):
+        self.service = self.enterContext(Service(STORE))
+        self.service.check("keys", SERVICE)
+        self.home = self.service.directory
+        self.text = (self.home / SERVICE).read_text()
+
+    def refused(self, reason, *options, file=SERVICE):
+        before = sorted(self.home.rglob("*"))
+        result = self.service.run("deploy", file, "--to", *options)
+        self.assertEqual(result.returncode, 1, result)
+        self.assertIn(reason, result.stderr)
+        self.assertEqual(sorted(self.home.rglob("*")), before)
+
+    def test_a_box_gets_only_its_own_secrets_and_other_users_get_none(self):
+        for _ in range(2):
+            self.service.check("deploy", SERVICE, "--to", "systemd")
+        output = self.home / "store-systemd"
+        for box in BOXES:
+            self.assertCountEqual(os.listdir(output / box / "etc/store.keys"),
+                                  [f"box-{box}.key_secret", "redis.password"])
+        self.assertEqual([path for path in output.rglob("*") if path.stat().st_mode & 0o77], [])
+
+    def test_a_service_without_keys_is_refused(self):
+        self.refused("ovid keys", "kubernetes", file=ROOT / "examples/store.toml")
+        self.service.configure(STORE)
+        self.refused("ovid keys", "systemd")
+
+    def test_missing_and_misplaced_secrets_are_refused(self):
+        for path in ("../password", str(self.home / "store.keys/redis.password"), "missing"):
+            self.service.configure(self.text.replace("store.keys/redis.password", path))
+            self.refused(path, "systemd")
+        self.service.configure(self.text)
+        (self.home / "store.keys/box-gamma.key_secret").unlink()
+        self.refused("box-gamma", "systemd")
+
+    def test_other_bad_input_is_refused(self):
+        self.refused("service file", "systemd", file=ROOT / "examples/kvs.json")
+        self.refused("overwrite", "kubernetes", "-o", ".")
+        self.refused("cannot", "systemd", "-o", SERVICE)
+        self.service.configure(self.text.replace("beta", "be_ta"))
+        self.refused("store-be_ta", "kubernetes")
+
+    def test_bash_completes_the_commands_of_services(self):
+        def complete(*words):
+            code = '. "$0"; COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _ovid; echo ${COMPREPLY[*]}'
+            return subprocess.check_output(
+                ["bash", "-c", code, ROOT / "share/ovid.bash", OVID, *words], text=True).split()
+
+        self.assertEqual(complete("deploy", SERVICE, "--to", ""), ["systemd", "kubernetes"])
+        for command in ("apply", "backup", "call", "deploy", "keys", "restore", "status"):
+            self.assertIn(command, complete(command[0]))
+
+    @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd-analyze is not installed")
+    def test_systemd_accepts_the_unit_and_rates_it_as_hardened(self):
+        unit = self.home / "ovid@store-alpha.service"
+        unit.write_text((ROOT / "share/packaging/ovid@.service").read_text()
+                        .replace("/usr/bin/ovid", f'"{OVID}"'))
+        for words in ("verify --man=no --recursive-errors=no",
+                      "security --offline=yes --threshold=20"):
+            result = subprocess.run(["systemd-analyze", *words.split(), unit], text=True,
+                                    capture_output=True)
+            self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+            self.assertNotIn("ovid@", result.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
