@@ -20,7 +20,8 @@ class Nemesis:
         self.cluster, self.boxes, self.cables = cluster, boxes, cables
         self.random, self.on_kill = random, on_kill
         self.cuts = set()
-        self.deck = []
+        # The faults that a subclass adds come first, since they are the point of a short run.
+        self.deck = [name for name in self.WEIGHTS if name not in Nemesis.WEIGHTS]
         self.counts = collections.Counter()
 
     def step(self):
