@@ -7,6 +7,13 @@ foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_te
     env: {'OVID': ovid.full_path(), 'OVID_HELD_SYNC': held_sync.full_path()},
     depends: [ovid, held_sync], suite: 'system', timeout: 300)
 endforeach
+foreach name : ['apply', 'backup', 'growing', 'lifecycle']
+  test('service ' + name, python, args: ['-B', files(name + '_test.py')],
+    env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
+endforeach
+test('service backup of a full store', python, args: ['-B', files('backup_test.py'), 'UnderLoad'],
+  env: {'OVID': ovid.full_path(), 'OVID_BACKUP_MIB': '1024'}, depends: ovid, suite: 'long',
+  is_parallel: false, timeout: 1800)
 test('operations simulation long', python, args: ['-B', files('simulation_test.py')],
   env: {'OVID': ovid.full_path(), 'OVID_LONG': '1'}, depends: ovid, suite: 'long', timeout: 1800)
 

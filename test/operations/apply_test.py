@@ -1,0 +1,149 @@
+"""`ovid apply`, and how boxes join, follow and leave a grid that changes."""
+import socket
+import unittest
+
+from cluster import TIMEOUT, isolate, wait_until
+from configurations import store_service
+from resp import ReplyError
+from service_case import ServiceCase, apply, groups_of, wait_for_log
+
+
+def is_listening(port):
+    with socket.socket() as client:
+        return client.connect_ex(("127.0.0.1", port)) == 0
+
+
+class Apply(ServiceCase):
+    def test_nothing_changes_without_consent(self):
+        with self.store("a") as service:
+            self.assertIn("nothing to change", service.check("apply", service.file))
+            self.assert_fails(service, "no change is in progress", "apply", "--abort")
+            service.configure(store_service("a", shards=2))
+            self.assertIn("CROSSSLOT", service.check("apply", service.file, "--dry-run"))
+            self.assert_fails(service, "nothing was changed", "apply")
+            self.assertEqual(service.status()["revision"], 1)
+            self.assertFalse(service.status()["file_applied"])
+            self.assertEqual(service.run("apply", service.file, stdin="y\n").returncode, 0)
+            self.assertEqual(len(groups_of(service)), 2)
+            renamed = {**store_service("a"), "agents": {"new": {"type": "kvs"}}, "gateways": {}}
+            service.configure(renamed)
+            self.assert_fails(service, "--delete-data", "apply", "--yes")
+            self.assertEqual(service.call("kv", "get colour"), "blue")
+            apply(service, renamed, "--delete-data")
+            self.assert_fails(service, "unknown agent kv", "call", "kv", "get colour")
+            self.assertEqual(service.call("new", "put colour red"), "ok")
+
+    def test_a_new_box_waits_replaces_a_dead_one_and_gets_a_number_other_than_its_rank(self):
+        with self.store("bcd") as service:
+            service.configure(store_service("bcd"), "old.toml")
+            service.kill("d")
+            service.configure(store_service("abc"))
+            service.start("a")
+            wait_for_log(service, "a", "waiting to be admitted")
+            with self.counting(service.redis("b")):
+                apply(service, store_service("abc"))
+            service.wait_healthy()
+            service.spawn("d", "run", "old.toml", "d")
+            for box, file in (("b", service.file), ("c", "old.toml")):
+                service.wipe(box)
+                service.spawn(box, "run", file, box)
+                service.wait_healthy()
+            wait_for_log(service, "c", "following the grid")
+            self.assertIn("127.0.0.1:5101", service.check("status", "old.toml"))
+            self.assert_exits(service, "d", 0, "was removed")
+            service.configure(store_service("abcd", replicas=1, box="d"))
+            service.start("d")
+            service.check("apply", service.file, "--yes")
+            self.assertEqual(groups_of(service)[0]["leader"], "d")
+            self.assertEqual(service.redis("a")("GET", "colour"), "blue")
+
+    def test_a_change_outlives_its_command_and_can_be_aborted(self):
+        def begin(boxes):
+            service.configure(store_service(boxes))
+            service.spawn("apply", "apply", service.file, "--yes")
+            wait_until(lambda: f"box {boxes[1]}" in (service.status()["change"] or ""), "a change")
+
+        with self.store("a") as service:
+            begin("ade")
+            service.configure(store_service("abc"))
+            self.assert_fails(service, "another change is in progress", "apply", "--yes")
+            service.check("apply", service.file, "--abort")
+            self.assert_exits(service, "apply", 1, "aborted")
+            service.wait_healthy()
+            begin("abc")
+            service.kill("apply", "a")
+            service.start("a")
+            output = service.spawn("apply", "apply", service.file)
+            self.assertIn("already being applied", output.receive())
+            service.start("b", "c")
+            self.assertEqual(service.processes["apply"].wait(TIMEOUT), 0)
+            service.wait_healthy()
+            service.wipe("a")
+            service.configure(store_service("a"))
+            service.start_all()  # with the first file, it must not found a second grid
+            self.assertEqual(service.call("kv", "get colour"), "blue")
+
+    def test_a_change_that_would_cut_off_a_box_or_a_majority_is_refused(self):
+        with self.store() as service:
+            moved = store_service()
+            moved["boxes"]["c"] = "127.0.0.1:5200"
+            service.configure(moved)
+            self.assert_fails(service, "box c is running.*restart", "apply", "--yes")
+            service.kill("c")
+            wait_until(lambda: groups_of(service)[0]["replicas"][2]["role"] == "down", "c to fail")
+            service.configure(store_service("ac"))
+            self.assert_fails(service, "no majority", "apply", "--yes")
+            self.assertIn("change the address", apply(service, moved))
+            service.start_all()
+
+    def test_gateways_follow_the_applied_file_even_after_a_restart_with_an_old_one(self):
+        with self.store("a") as service:
+            service.configure(store_service("a"), "old.toml")
+            (service.directory / "password").write_text("secret\n")
+            settings = store_service("a")
+            settings["gateways"]["redis"].update(listen={"a": "127.0.0.1:6400"},
+                                                 password_file="password")
+            self.assertIn("listen on 127.0.0.1:6400", apply(service, settings))
+            self.assertEqual((is_listening(6381), is_listening(6400)), (False, True))
+            service.stop("a")
+            service.configure(store_service("a"))
+            service.spawn("a", "run", "old.toml", "a")
+            self.assertRaisesRegex(ReplyError, "NOAUTH", service.redis("a"), "GET", "colour")
+            self.assertIn("remove gateway redis", apply(service, {**settings, "gateways": {}}))
+            self.assertFalse(is_listening(6381))
+
+    def test_a_founded_grid_gets_keys_and_a_removed_key_stays_removed(self):
+        first, second = (f"--key=store.keys/operator{name}.key_secret" for name in ("", "-new"))
+        with self.store("a") as service:
+            service.stop("a")
+            service.check("keys", service.file)
+            service.start_all()
+            old = service.settings()
+            service.configure(old, "old.toml")
+            service.check("keys", service.file, "--operator", "new")
+            self.assertIn("operators: add key", service.check("apply", service.file, "--yes"))
+            settings = service.settings()
+            settings["operators"].remove(*old["operators"])
+            service.configure(settings)
+            self.assert_fails(service, "operator key in use", "apply", "--yes", first)
+            service.check("apply", service.file, "--yes", second)
+            for options, status in (((), 1), (("--trust-local-keys",), 0)):
+                service.stop("a")
+                service.spawn("a", "run", "old.toml", "a", *options)
+                service.wait_healthy()
+                self.assertEqual(service.run("status", "old.toml", first).returncode, status)
+            own = "--key=store.keys/box-a.key_secret"
+            service.check("status", service.file, "--box", "a", own)
+            self.assert_fails(service, "requires an operator key", "call", "kv", "get colour", own)
+            settings["boxes"]["b"] = "127.0.0.1:5102"
+            service.configure(settings)
+            service.check("keys", service.file)
+            service.start("b")
+            wait_for_log(service, "b", "waiting to be admitted")
+            service.check("apply", service.file, "--yes")
+            service.wait_healthy()
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()

@@ -1,0 +1,149 @@
+"""`ovid backup` and `ovid restore`. $OVID_BACKUP_MIB is the capacity that UnderLoad fills."""
+import itertools
+import os
+import random
+import unittest
+
+from cluster import TIMEOUT, isolate, wait_until
+from configurations import store_service
+from service import Service
+from service_case import ServiceCase, apply, groups_of
+
+CAPACITY = int(os.environ.get("OVID_BACKUP_MIB", "6")) << 20
+
+
+def batch(number):
+    """Binary entries of about 2 MB in all, one of which has the maximum size."""
+    generator = random.Random(number)
+    return {f"key{number}.{index}": generator.randbytes(size)
+            for index, size in enumerate([0, 1_000_000] + [2000] * 500)}
+
+
+def write(redis, entries):
+    return redis.pipeline([("SET", *entry) for entry in entries.items()])
+
+
+def read(redis, keys):
+    values = redis.pipeline([("GET", key) for key in keys])
+    return {key: value.encode(errors="surrogateescape")
+            for key, value in zip(keys, values) if value is not None}
+
+
+class UnderLoad(ServiceCase):
+    def test_a_full_store_is_restored_into_a_new_grid_and_is_equal(self):
+        with self.store(attrs={"capacity": CAPACITY}) as service:
+            redis = service.redis("a")
+            redis("SET", "count", "x" * 100)  # reserves space for the counter
+            for last in itertools.count():
+                if errors := [reply for reply in write(redis, batch(last)) if reply != "OK"]:
+                    break
+            self.assertRegex(str(errors[0]), "^OOM")
+            size, tail = redis("DBSIZE"), read(redis, batch(last))
+            redis("DEL", "count")
+            with self.counting(service.redis("b")) as replies:
+                before = len(replies)
+                service.check("backup", service.file, "kv", "-o", "kv.backup")
+            service.wipe(*"abc")
+            service.start_all()
+            service.check("restore", service.file, "kv", "kv.backup")
+            service.wait_healthy()
+            service.kill(*"abc")
+            service.start_all()
+            redis = service.redis("c")
+            self.assertIn(int(redis("GET", "count")), range(before, len(replies) + 1))
+            self.assertEqual(redis("DBSIZE"), size)
+            for entries in itertools.chain(map(batch, range(last)), [tail]):
+                self.assertTrue(read(redis, entries) == entries)
+
+
+class Restore(ServiceCase):
+    def test_a_backup_taken_while_resharding_fits_any_number_of_shards(self):
+        with self.store("a", shards=2) as service:
+            redis, entries = service.redis("a"), batch(0)
+            write(redis, entries)
+            service.configure(store_service("a", shards=3))
+            service.spawn("apply", "apply", service.file, "--yes").receive()
+            service.check("backup", service.file, "kv", "-o", "kv.backup")
+            self.assertEqual(service.processes["apply"].wait(TIMEOUT), 0)
+            for shards in (1, 4):
+                redis("FLUSHALL")
+                redis("SET", "later", "1")
+                apply(service, store_service("a", shards=shards))
+                service.check("restore", service.file, "kv", "kv.backup", "--delete-data")
+                self.assertEqual(len(groups_of(service)), shards)
+                self.assertTrue(read(redis, [*entries, "later"]) == entries)
+
+    def test_a_survivor_restores_a_group_that_lost_two_disks(self):
+        with self.store() as service:
+            wait_until(lambda: not any(each["lag"] for each in groups_of(service)[0]["replicas"]),
+                       "all replicas to have the write")
+            service.wipe("a", "b")
+            service.start("a", "b")
+            wait_until(lambda: all(each["lost"] for each in service.status()["groups"]), "the loss")
+            self.assert_fails(service, "kv has lost.*ovid restore", "status")
+            self.assert_fails(service, "no data", "restore", "vk", service.data("c"))
+            result = service.run("restore", service.file, "kv", service.data("c"))
+            self.assertEqual(result.returncode, 0, result)
+            self.assertIn("may be missing", result.stderr)
+            service.wait_healthy()
+            service.wipe("c")
+            self.assertEqual(service.call("kv", "get colour"), "blue")
+
+    def test_shards_are_collected_from_several_directories(self):
+        with self.store("ab", replicas=1, shards=2) as service:
+            write(service.redis("a"), batch(0))
+            service.kill("a", "b")
+            service.data("a").parent.rename(service.directory / "saved")
+            service.configure(store_service("c"))
+            service.start_all()
+            self.assert_fails(service, "directory of one box", "restore", "kv", "saved")
+            self.assert_fails(service, "8192 of 16384", "restore", "kv", "saved/a", "saved/a")
+            service.check("restore", service.file, "kv", "saved/a", "saved/b")
+            self.assertTrue(read(service.redis("c"), batch(0)) == batch(0))
+
+    def test_any_agent_is_restored_but_not_over_data_or_into_another_type(self):
+        settings = store_service("a")
+        settings["agents"].update(
+            user={"type": "tty", "routes": {"1": "echo"}}, spare={"type": "kvs"},
+            echo={"type": "echo", "routes": {"1": "user"}})
+        with Service(settings) as service:
+            service.start_all()
+            self.assertEqual(service.ask("a", "first"), "1 first")
+            service.call("kv", "put colour blue")
+            for agent in ("echo", "kv"):
+                service.check("backup", service.file, agent, "-o", agent)
+                self.assert_fails(service, "--delete-data", "restore", agent, agent)
+            self.assert_fails(service, "no durable state", "backup", "user", "-o", "user")
+            self.assert_fails(service, "of type echo", "restore", "kv", "echo", "--delete-data")
+            service.check("restore", service.file, "spare", "kv")
+            self.assert_fails(service, "--delete-data", "restore", "spare", "kv")
+            self.assertEqual(service.call("spare", "get colour"), "blue")
+            self.assertEqual(service.ask("a", "undone"), "2 undone")
+            service.check("restore", service.file, "echo", "echo", "--delete-data")
+            self.assertEqual(service.ask("a", "again"), "2 again")
+
+    def test_damage_is_detected_and_a_failed_backup_keeps_the_previous_one(self):
+        with self.store("a") as service:
+            service.check("backup", service.file, "kv", "-o", "good")
+            good = (service.directory / "good").read_bytes()
+            self.assert_fails(service, "unknown agent", "backup", "vk", "-o", "good")
+            self.assert_fails(service, "cannot write", "backup", "kv", "-o", "absent/good")
+            self.assert_fails(service, "not a regular file", "backup", "kv", "-o", "ovid-data")
+            self.assertEqual([each.read_bytes() for each in service.directory.glob("good*")],
+                             [good])
+            self.assertIn("intact", service.check("restore", service.file, "kv", "good",
+                                                  "--dry-run"))
+            cases = [(b"", "not an Ovid backup"), (good + b"\n", "damaged"),
+                     (good.replace(b"backup 1", b"backup 2"), "newer"), (good[:-18], "truncated")]
+            for at in range(14, len(good), len(good) // 12):
+                flipped = good[:at] + bytes([good[at] ^ 1]) + good[at + 1:]
+                cases += [(good[:at], "truncated"), (flipped, "damaged|truncated")]
+            for contents, error in cases:
+                (service.directory / "bad").write_bytes(contents)
+                self.assert_fails(service, error, "restore", "kv", "bad", "--delete-data")
+            self.assertEqual(service.status()["revision"], 1)
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()

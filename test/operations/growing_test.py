@@ -1,0 +1,58 @@
+"""Runs the files and commands of docs/growing.md."""
+import re
+import shlex
+import shutil
+import subprocess
+import unittest
+
+from cluster import ROOT, isolate, wait_until
+from readme_test import running_boxes
+from service import Service
+from service_case import groups_of
+
+
+@unittest.skipUnless(shutil.which("redis-cli"), "redis-cli is not installed")
+class Guide(unittest.TestCase):
+    def execute(self, service, line):
+        program, *arguments = shlex.split(line)
+        if program == "redis-cli":
+            client = subprocess.Popen("exec " + line.removesuffix("&"), shell=True,
+                                      cwd=service.directory)
+            service.enter_context(client)
+            service.callback(client.kill)
+        elif arguments[0] == "grid":
+            service.spawn("grid", *arguments)
+            service.callback(service.stop, "grid")
+        else:
+            self.output = service.check(*arguments)
+
+    def shape(self, service):
+        """The number of boxes and the replicas of each shard, once the client has advanced."""
+        before = service.call("kv", "get visits")
+        wait_until(lambda: service.call("kv", "get visits") != before, "the client to count")
+        boxes = service.settings()["boxes"].keys()
+        wait_until(lambda: running_boxes(service.processes["grid"]).keys() == boxes, "the boxes")
+        return len(boxes), [len(group["replicas"]) for group in groups_of(service)]
+
+    def test_a_client_counts_through_every_change(self):
+        guide = (ROOT / "docs" / "growing.md").read_text(encoding="utf-8")
+        shapes = []
+        with Service() as service:
+            service.file = "store.toml"
+            for section in guide.split("\n## ")[1:]:
+                service.configure(re.search(r"```toml\n(.*?)```", section, re.S)[1], service.file)
+                for line in "".join(re.findall(r"```sh\n(.*?)```", section, re.S)).splitlines():
+                    self.execute(service, line)
+                shapes.append(self.shape(service))
+            self.assertEqual(shapes, [(1, [1]), (3, [3]), (5, [3] * 4), (1, [1])])
+            self.assertEqual(self.output, "blue\n")
+            count = int(service.call("kv", "get visits"))
+            visits = service.directory / "visits.txt"
+            wait_until(lambda: visits.read_text().count("\n") >= count, "the client's output")
+            self.assertEqual(visits.read_text().splitlines()[:count],
+                             [str(number + 1) for number in range(count)])
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
