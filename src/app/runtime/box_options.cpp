@@ -16,6 +16,7 @@
 #include "app/runtime/box_agents.hpp"
 #include "app/runtime/box_directory.hpp"
 #include "app/runtime/configuration_file.hpp"
+#include "app/runtime/stored_agents.hpp"
 #include "app/security/node_keys.hpp"
 #include "core/base/numbers.hpp"
 #include "drivers/net/now.hpp"
@@ -69,10 +70,17 @@ FeedOptions feed_of_box(const CLI::App& run, RawNode raw, const std::string& gri
   return feed;
 }
 
-/// A box that `ovid apply` has added is not in the file that `ovid grid` was started with.
-void find_added_box(config::Configuration& service, const RawBox& raw, const AgentKinds& kinds) {
+/// Takes the applied file of a neighboring box if the given one cannot lead to the grid: it lacks
+/// this box, which was added later, or it lists no peer and the box has lost its data.
+void replace_outdated_file(config::Configuration& service, const RawBox& raw,
+                           const AgentKinds& kinds) {
+  const std::string directory = raw.data + "/" + service.name;
+  if (find_box(service, raw.box) &&
+      (service.boxes.size() > 1 ||
+       is_service_store(peek_identity(directory + "/" + service.boxes[0].name))))
+    return;
   std::string text;
-  if (!read_file(newest_applied_file(raw.data + "/" + service.name), text).empty()) return;
+  if (!read_file(newest_applied_file(directory), text).empty()) return;
   ParsedFile file = parse_service(text, kinds);
   auto* applied = std::get_if<config::Configuration>(&file);
   if (applied && applied->name == service.name && find_box(*applied, raw.box))
@@ -176,7 +184,7 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   auto& grid = std::get<config::Configuration>(file);
   if (grid.is_service() && (!is_open(run, "--loss") || !raw.delay_ms.empty()))
     return "--loss and --delay-ms require a JSON configuration; use `ovid sim` to inject faults";
-  if (grid.is_service() && !find_box(grid, raw.box)) find_added_box(grid, raw, surroundings.kinds);
+  if (grid.is_service()) replace_outdated_file(grid, raw, surroundings.kinds);
   const auto box = find_box(grid, raw.box);
   if (!box)
     return fmt::format("{} has no box {}; there are {}", raw.file, raw.box, names_of_boxes(grid));

@@ -109,9 +109,6 @@ LoadedStore load_store(const disk::Folder& folder) {
 
 void save_store(const disk::Folder& folder, const LoadedStore& loaded, const std::string& box,
                 std::uint64_t salt) {
-  if (is_service_store(loaded.contents.identity))
-    throw base::CannotStart(folder.path() +
-                            " belongs to a service; use `ovid apply` to move agents");
   store::Identity identity{.grid = box, .nodes = 1, .node = 0, .agents = {}};
   std::map<store::AgentNumber, store::AgentValues> values;
   std::uint16_t place = 0;
