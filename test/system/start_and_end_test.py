@@ -230,7 +230,7 @@ class StartAndEnd(grid.SystemTest):
                                 (["node", "0", "3", "10000", "--base-port", "32766"], "32766"),
                                 (["node", "0", "3", "10001", "--base-port", "10000"], "10001"),
                                 (["node", "0", "3", "10000", "--base-port", "65534"], "65534"),
-                                (["node", "0", "3", "10000", "--host", "nowhere"], "nowhere"),
+                                (["node", "0", "3", "10000", "--host", "no where"], "no where"),
                                 (["node", "0", "3", "10000", "--log-level", "loud"], "loud"),
                                 (["node", "0", "3", "10000", "--silence-ms", "1"], "1"),
                                 (["node", "0", "3", "10000", "--nonsense"], "--nonsense"),
