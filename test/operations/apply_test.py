@@ -57,6 +57,23 @@ class Apply(ServiceCase):
             self.assertEqual(groups_of(service)[0]["leader"], "d")
             self.assertEqual(service.redis("a")("GET", "colour"), "blue")
 
+    def test_a_box_that_was_removed_while_down_returns_with_its_old_directory(self):
+        with self.store() as service:
+            for others in ("ab", "abd"):  # d takes the number that c had
+                service.kill("c")
+                apply(service, store_service("ab"))
+                service.configure(store_service(others))
+                service.start(*others[2:])
+                service.check("apply", service.file, "--yes")
+                service.call("kv", f"put colour {others}")
+                service.configure(store_service(others + "c", replicas=len(others) + 1))
+                service.spawn("apply", "apply", service.file, "--yes")
+                wait_until(lambda: service.status()["change"], "the change")
+                service.start("c")
+                self.assert_exits(service, "apply", 0, "")
+                service.wait_healthy()
+                self.assertEqual(service.redis("c")("GET", "colour"), others)
+
     def test_a_change_outlives_its_command_and_can_be_aborted(self):
         def begin(boxes):
             service.configure(store_service(boxes))

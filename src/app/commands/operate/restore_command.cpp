@@ -79,7 +79,9 @@ int run_restore(const OperatorOptions& options) {
   const cluster::Layout begun = submit_restore(grid, backup, request);
   backup = {};
   if (follow_change(grid, begun).layout.aborted)
-    throw base::CannotStart("the restore was aborted; see `ovid status`");
+    throw base::CannotStart(
+        "the restore was aborted by an operator, by the loss of a disk, or because the agent "
+        "cannot start from this data; see the logs of the boxes");
   print_result(fmt::format("restored {}: {}\n", options.agent, size));
   return 0;
 }
