@@ -38,6 +38,9 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   const cluster::Layout& layout() const { return layout_; }
   /// Permits a wipe, and remembers it, if every group keeps a majority with its data.
   bool permit_wipe(cluster::BoxNumber box);
+  bool has_joined(cluster::BoxNumber box) const {
+    return reports_.contains(box) && reports_.at(box).drained > 0;
+  }
   /// What a grid without faults should not show for long.
   std::optional<std::string> unsettled() const;
 

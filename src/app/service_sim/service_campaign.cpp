@@ -199,7 +199,7 @@ cluster::Settings settings_of(SeedState& run, const std::string& box) {
   const auto shrink = [&](std::size_t& value, std::size_t least, std::uint64_t bits) {
     if (run.random(4) > 0) value = least << run.random(bits);
   };
-  shrink(settings.tuning.chunk_bytes, 512, 4);
+  shrink(settings.tuning.chunk_bytes, 256, 6);
   shrink(settings.tuning.snapshot_bytes, 512, 7);
   shrink(settings.tuning.retained_bytes, 64, 8);
   shrink(settings.tuning.pipeline_slots, 1, 4);
@@ -281,6 +281,15 @@ std::vector<node::Hosted> make_service_box(const std::shared_ptr<SeedState>& run
   return hosted;
 }
 
+/// Boxes that are all empty cannot know of a grid beyond their file, and would found one.
+bool permit_wipe(SeedState& run, cluster::BoxNumber wiped) {
+  const auto remembers = [&](const auto& box) {
+    return box.second != wiped && run.groups.has_joined(box.second);
+  };
+  return std::ranges::any_of(run.scenario->specs.front().boxes, remembers) &&
+         run.groups.permit_wipe(wiped);
+}
+
 sim::Cast cast_of(const std::shared_ptr<SeedState>& run) {
   return {.make_agents = [run](const sim::Birth& birth) { return make_service_box(run, birth); },
           .judge =
@@ -291,7 +300,7 @@ sim::Cast cast_of(const std::shared_ptr<SeedState>& run) {
               },
           .restless = true,
           .calm = [run] { run->checkers.calm(); },
-          .permit_wipe = [run](base::NodeId node) { return run->groups.permit_wipe(node.value); },
+          .permit_wipe = [run](base::NodeId node) { return permit_wipe(*run, node.value); },
           .unanswered =
               [run] {
                 auto what = run->unfinished();
@@ -309,9 +318,10 @@ std::string rehearsal_obstacle(const std::vector<config::Configuration>& files) 
   for (const config::Configuration& file : files) {
     if (!file.is_service() || file.name != first.name)
       return "all files must be service files with the same name";
-    if (std::ranges::find_first_of(file.boxes, first.boxes, {}, &config::Box::name,
-                                   &config::Box::name) == file.boxes.end())
-      return "a change must keep at least one box";
+    for (const config::Configuration& other : files)
+      if (std::ranges::find_first_of(file.boxes, other.boxes, {}, &config::Box::name,
+                                     &config::Box::name) == file.boxes.end())
+        return "a change must keep at least one box";
     if (files.size() > 2 && file.agents.size() != first.agents.size())
       return "the files of a random sequence must have the same agents";
     for (const auto& [id, plan] : file.agents)

@@ -158,13 +158,8 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
 
 void Box::adopt(Layout next) {
   if (next.version <= latest.version) return;
-  std::string missing = missing_type(next.spec);
-  if (missing.empty() && next.change && !next.aborted) missing = missing_type(next.change->target);
-  if (!missing.empty()) {
-    if (std::exchange(obstacle_, missing) != missing)
-      perform(agent::Note{base::Severity::Error, missing});
-    return;
-  }
+  if (const std::string missing = missing_type(next.spec); !missing.empty())
+    throw std::runtime_error(missing);
   const Version before = std::exchange(latest, std::move(next)).version;
   platform->replace(kLayoutStream, encode(latest));
   layout_mark_ = platform->written();
@@ -235,6 +230,7 @@ void Box::tick() {
 void Box::publish(const StoreStamp& stamp) {
   Report own{settings.box, latest.grid, latest.version, drained_, fingerprint_, stamp};
   for (auto& [group, replica] : replicas_.all()) own.replicas[group] = replica.report();
+  if (latest.change) own.objection = missing_type(latest.change->target);
   peers_.publish(own);
   needs_report_ = false;
   needs_review_ = true;

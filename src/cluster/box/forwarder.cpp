@@ -47,17 +47,21 @@ void Forwarder::start_over() {
   probes_ = true;
 }
 
+void Forwarder::enter_session(std::uint64_t session, bool is_own) {
+  while (!writes_.empty() && writes_.begin()->second.transmitted)
+    finish(writes_, writes_.begin()->first,
+           {Outcome::Unknown, "the session with the agent has ended"});
+  session_ = session;
+  is_open_ = is_own;
+  executed_ = 0;
+  start_over();
+}
+
 void Forwarder::receive(Results results) {
   if (results.session < session_) return;
   heard_at_ = box_.now();
-  if (std::exchange(session_, results.session) != results.session) {
-    while (!writes_.empty() && writes_.begin()->second.transmitted)
-      finish(writes_, writes_.begin()->first,
-             {Outcome::Unknown, "the session with the group expired"});
-    is_open_ = results.incarnation == box_.incarnation;
-    executed_ = 0;
-    start_over();
-  }
+  if (results.session > session_)
+    enter_session(results.session, results.incarnation == box_.incarnation);
   if (!is_open_) return;
   executed_ = std::max(executed_, results.executed);
   for (auto& [number, result] : results.results) finish(writes_, number, std::move(result));
@@ -74,6 +78,8 @@ void Forwarder::receive(ReadResults results) {
 void Forwarder::review() {
   const auto leader = leadership_of(box_.up, group_);
   if (std::exchange(leader_, leader) == leader) return;
+  // Such a group forgets its sessions when its box restarts.
+  if (box_.latest.groups.at(group_).logging == Logging::None) enter_session(0, false);
   if (leader && !writes_.empty() && writes_.begin()->second.transmitted)
     box_.count_state("call sent again after a failover");
   start_over();

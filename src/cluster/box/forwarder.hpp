@@ -53,6 +53,7 @@ class Forwarder {
   using OpenCalls = std::map<std::uint64_t, Open>;
 
   void start_over();
+  void enter_session(std::uint64_t session, bool is_own);
   void finish(OpenCalls& calls, std::uint64_t number, Result result);
   void flush_writes();
   void flush_reads();

@@ -99,8 +99,8 @@ std::string Peers::founding_obstacle(std::uint64_t fingerprint) const {
       return "cannot found the grid: the file of box " + name + " has other boxes or agents";
   }
   if (absent.empty()) return {};
-  return fmt::format("waiting for {} {} to found the grid", absent.size() == 1 ? "box" : "boxes",
-                     fmt::join(absent, ", "));
+  return fmt::format("waiting for {} {} to found or join the grid",
+                     absent.size() == 1 ? "box" : "boxes", fmt::join(absent, ", "));
 }
 
 }  // namespace ovid::cluster

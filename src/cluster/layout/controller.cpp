@@ -30,6 +30,8 @@ std::string awaited_box(const Layout& layout, const Reports& reports) {
   for (const BoxNumber box : needed)
     if (!reports.contains(box)) return "waiting for box " + layout.box_name(box) + " to start";
   for (const auto& [box, report] : reports)
+    if (!report.objection.empty()) return "waiting: " + report.objection;
+  for (const auto& [box, report] : reports)
     if (report.version < layout.version)
       return "waiting for box " + report.box + " to accept the file";
   return {};
@@ -170,7 +172,7 @@ void complete_abort(Layout& layout, const Layout& before, const Reports& reports
     if (plan.agent == kController) continue;
     AgentSpec& agent = layout.spec.agents.at(plan.agent);
     ++agent.shards;
-    agent.replicas = static_cast<std::uint16_t>(plan.hosts().size());
+    if (!plan.boxes.empty()) agent.replicas = static_cast<std::uint16_t>(plan.hosts().size());
     for (const BoxNumber box : plan.hosts())
       if (std::ranges::count(agent.boxes, layout.box_name(box)) == 0)
         agent.boxes.push_back(layout.box_name(box));
@@ -238,6 +240,11 @@ Layout begin_restore(Layout layout, const std::string& agent, const std::vector<
   std::erase_if(replaced.groups, [&](const auto& group) { return group.second.agent == agent; });
   replaced.groups.insert(restored.begin(), restored.end());
   Change change = plan_change(replaced, layout.spec);
+  // Other agents stay as they are: they may be waiting for a restore themselves.
+  std::erase_if(change.goals, [&](const auto& goal) { return goal.second.agent != agent; });
+  std::erase_if(change.placing, [&](GroupId id) { return !change.goals.contains(id); });
+  for (const auto& [id, plan] : layout.groups)
+    if (plan.agent != agent) change.goals[id] = plan;
   for (auto& [id, plan] : restored) {
     // A shard that is to be merged is replicated too, because it serves until then.
     plan.boxes = change.goals.at(change.goals.contains(id) ? id : restored.begin()->first).boxes;
@@ -261,8 +268,12 @@ Layout replace_controller(Layout layout, const Reports& reports) {
 std::optional<Layout> advance(const Layout& layout, const Reports& reports,
                               std::size_t move_bytes) {
   if (!layout.change) return std::nullopt;
-  for (const auto& [id, plan] : layout.groups)
-    if (plan.restored && is_lost(layout, reports, id)) return abort_change(layout);
+  for (const auto& [id, plan] : layout.groups) {
+    if (!plan.restored) continue;
+    const ReplicaStatus* status = most_advanced(reports, id);
+    if (is_lost(layout, reports, id) || (status && status->problem.starts_with(kCannotStart)))
+      return abort_change(layout);
+  }
   if (!awaited(layout, reports).empty()) return std::nullopt;
   Layout next = layout;
   ++next.version;

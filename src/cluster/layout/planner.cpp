@@ -206,6 +206,10 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
   if (change.target.name != layout.spec.name) return {"the grid is named " + layout.spec.name};
   if (layout.spec.boxes.size() + change.added_boxes.size() > kBoxesMax)
     return {fmt::format("old and new boxes together exceed {}; remove some first", kBoxesMax)};
+  if (change.added_boxes.size() == change.target.boxes.size())
+    return {
+        "the file keeps no box of the grid, so its boxes would found another one; add the new "
+        "boxes first, and remove the old ones in a second change"};
   std::vector<std::string> found;
   for (const auto& [id, plan] : layout.groups) {
     if (plan.logging == Logging::None) continue;

@@ -16,6 +16,9 @@
 
 namespace ovid::cluster {
 
+/// How the problem of a stopped agent begins.
+inline constexpr const char* kCannotStart = "cannot start: ";
+
 struct ReplicaStatus {
   ReplicaId id = 0;
   /// The first log slot of the present membership. 0: the replica has no durable state yet.
@@ -69,10 +72,11 @@ struct Report {
   std::uint64_t fingerprint = 0;  ///< of the boxes and agents in its own file
   StoreStamp stamp{};
   std::map<GroupId, ReplicaStatus> replicas{};
+  std::string objection{};  ///< why its program cannot run the target of the change
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
-                    self.replicas);
+                    self.replicas, self.objection);
   }
   bool operator==(const Report&) const = default;
 };

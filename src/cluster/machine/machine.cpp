@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/layout/report.hpp"
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
@@ -170,7 +171,7 @@ bool Machine::step(const Input& input) {
   const std::string why = done.end == Step::End::Failure ? done.failure : "crashed";
   if (std::holds_alternative<Boot>(input)) {
     state_.phase = Phase::Stopped;
-    const std::string problem = "cannot start: " + why;
+    const std::string problem = kCannotStart + why;
     if (std::exchange(state_.problem, problem) != problem) note(base::Severity::Error, problem);
   } else if (done.end == Step::End::CrashWhenSent) {
     state_.phase = Phase::Draining;

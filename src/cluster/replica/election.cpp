@@ -51,6 +51,7 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
       candidate.fit && own.votes(box_.self) && 2 * (peers.size() + 1) > own.voters.size();
   own.priority = !eligible ? 0 : lags ? 1 : priority_of(candidate);
 
+  eligible_since_ = eligible ? std::min(eligible_since_, box_.now()) : base::kNever;
   const bool new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;
   if (own.leads || own.follows) {
     campaigns_ = 0;
@@ -63,6 +64,8 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
   if (candidate.campaigning || box_.now() < earliest_) return Action::None;
 
   const bool is_best = std::ranges::all_of(peers, [&](const auto& peer) {
+    // A peer that has just started may be about to report a higher priority.
+    if (peer.second->priority == 0) return box_.now() > eligible_since_ + kTick / 2;
     return std::pair(own.priority, peer.first) > std::pair(peer.second->priority, box_.self);
   });
   const bool takes_over =

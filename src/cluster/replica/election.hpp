@@ -36,7 +36,8 @@ class Election {
   base::Time earliest_{};             // of the next campaign
   base::Time latest_ = base::kNever;  // when it stops waiting for a better candidate
   base::Time steady_since_{};         // all voters have been up under one leader
-  int campaigns_ = 0;                 // since there was a leader
+  base::Time eligible_since_ = base::kNever;
+  int campaigns_ = 0;  // since there was a leader
 };
 
 }  // namespace ovid::cluster
