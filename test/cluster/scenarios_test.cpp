@@ -1,0 +1,16 @@
+#include "scenarios.hpp"
+
+#include <gtest/gtest.h>
+
+namespace ovid::test {
+
+class Scenario : public testing::TestWithParam<decltype(scenarios::kAll)::value_type> {};
+
+TEST_P(Scenario, Holds) {
+  EXPECT_EQ(scenarios::error_of(GetParam().second), "no error");
+}
+
+INSTANTIATE_TEST_SUITE_P(Cluster, Scenario, testing::ValuesIn(scenarios::kAll),
+                         [](const auto& each) { return each.param.first; });
+
+}  // namespace ovid::test

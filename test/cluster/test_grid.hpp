@@ -1,0 +1,186 @@
+#pragma once
+
+// Supervisors on a scripted network and disks, for situations that random faults do not produce.
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "cluster/box/supervisor.hpp"
+
+#include "ovid/agent/effect.hpp"
+
+namespace ovid::test {
+
+inline void require(bool holds, const std::string& what, int line = __builtin_LINE()) {
+  if (!holds) throw std::runtime_error("line " + std::to_string(line) + ": " + what);
+}
+
+struct TestBox final : agent::Platform, agent::AsValues {
+  struct Stream {
+    std::optional<std::string> checkpoint;
+    std::deque<std::string> appended{};
+  };
+  using Disk = std::map<agent::StreamId, Stream>;
+
+  base::Time now() const override { return time; }
+  agent::Recovery recover(agent::StreamId id) override {
+    return {disk[id].checkpoint, {disk[id].appended.begin(), disk[id].appended.end()}};
+  }
+  void write(agent::StreamId id, std::string_view value) override {
+    unsynced.emplace_back(id, false, value);
+  }
+  void replace(agent::StreamId id, std::string_view value) override {
+    unsynced.emplace_back(id, true, value);
+  }
+  std::uint64_t written() const override { return syncs + (unsynced.empty() ? 0 : 1); }
+  std::uint64_t durable() const override { return syncs; }
+  void done(agent::Effect effect) override {
+    if (auto* send = std::get_if<agent::Send>(&effect)) sent.push_back(std::move(*send));
+    if (const auto* note = std::get_if<agent::Note>(&effect)) log += note->text + "\n";
+  }
+
+  void sync() {
+    if (disk_hangs) return;
+    syncs = written();
+    for (auto& [id, replaces, value] : std::exchange(unsynced, {}))
+      replaces ? void(disk[id] = {value}) : disk[id].appended.push_back(value);
+  }
+  void step(const agent::Event& event) { supervisor->step(event, *this); }
+  std::size_t disk_bytes() const {
+    std::size_t bytes = 0;
+    for (const auto& [id, stream] : disk)
+      for (const std::string& value : stream.appended) bytes += value.size();
+    return bytes;
+  }
+
+  std::unique_ptr<cluster::Supervisor> supervisor;
+  Disk disk;
+  std::vector<std::tuple<agent::StreamId, bool, std::string>> unsynced;
+  std::uint64_t syncs = 0;
+  bool disk_hangs = false;
+  bool muted = false;  // its messages are lost in both directions, and it does not notice
+  base::Time time;
+  std::vector<agent::Send> sent;
+  std::string log;
+};
+
+/// Boxes are named by single letters. A message and a sync each take one round of 10 ms.
+class TestGrid {
+ public:
+  using Pending = std::shared_ptr<std::optional<cluster::Result>>;
+
+  cluster::Spec spec;
+  cluster::FindKind kinds;
+  cluster::Tuning tuning{.chunk_bytes = 4096, .snapshot_bytes = 4096, .retained_bytes = 2048};
+  char stepping = 0;
+
+  TestBox& operator[](char name) { return boxes_[name]; }
+  const cluster::Layout& layout(char name = 'a') { return boxes_[name].supervisor->layout(); }
+
+  void start(std::string_view names) {
+    for (const char name : names) {
+      TestBox& box = boxes_[stepping = name];
+      box.supervisor = cluster::make_supervisor({{name}, spec, kinds, tuning});
+      box.supervisor->attach(box);
+      box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});
+      for (const char other : running_) {
+        box.step(agent::PeerUp{id(other)});
+        boxes_[other].step(agent::PeerUp{id(name)});
+      }
+      running_.insert(name);
+    }
+  }
+  void mute(char name) {
+    boxes_[name].muted = true;
+    for (const char other : running_)
+      if (other != name) boxes_[other].step(agent::PeerDown{id(name)});
+  }
+  void kill(std::string_view names) {
+    for (const char name : names) {
+      mute(name);
+      running_.erase(name);
+      TestBox::Disk disk = std::move(boxes_[name].disk);
+      boxes_.erase(name);
+      boxes_[name].disk = std::move(disk);
+    }
+  }
+  void wipe(std::string_view names) {
+    kill(names);
+    for (const char name : names) boxes_.erase(name);
+  }
+
+  void run(int ms) {
+    for (; ms > 0; ms -= 10) {
+      for (const char name : running_) {
+        TestBox& box = boxes_[stepping = name];
+        box.time += std::chrono::milliseconds(10);
+        box.sync();
+        box.step(agent::Timer{agent::kTurnEnd});
+      }
+      for (const char name : running_)
+        for (const agent::Send& send : std::exchange(boxes_[name].sent, {})) {
+          stepping = static_cast<char>('a' + std::get<agent::Address>(send.to).node.value);
+          if (running_.contains(stepping) && !boxes_[name].muted && !boxes_[stepping].muted)
+            boxes_[stepping].step(agent::Message{id(name), send.contents});
+        }
+    }
+  }
+  void until(const std::function<bool()>& holds, int line = __builtin_LINE()) {
+    for (int rounds = 0; !holds(); ++rounds, run(10)) require(rounds < 3000, "no progress", line);
+  }
+
+  Pending begin(char at, const std::string& request, const std::string& agent = "x") {
+    Pending result = std::make_shared<Pending::element_type>();
+    cluster::Calls& calls = boxes_[at].supervisor->calls();
+    calls.call(calls.connect(
+                   agent, [result](cluster::Result done) { *result = std::move(done); },
+                   std::chrono::seconds(5)),
+               request);
+    return result;
+  }
+  /// The reply, or the outcome and the cause.
+  std::string await(const Pending& pending) {
+    until([&] { return pending->has_value(); });
+    const auto& [outcome, text] = **pending;
+    if (outcome == cluster::Outcome::Replied) return text;
+    return (outcome == cluster::Outcome::Unknown ? "unknown: " : "not executed: ") + text;
+  }
+  std::string call(char at, const std::string& request, const std::string& agent = "x") {
+    return await(begin(at, request, agent));
+  }
+
+  /// Repeats a request to the controller until it has taken effect.
+  void operate(const std::function<cluster::Supervisor::Refusal(cluster::Supervisor&,
+                                                                std::uint64_t token)>& request) {
+    const std::uint64_t token = ++starts_;
+    until([&] {
+      for (const char name : running_)
+        for (const std::string& why : request(*boxes_[name].supervisor, token))
+          throw std::invalid_argument(why);
+      return layout(*running_.begin()).token == token;
+    });
+  }
+  void apply() {
+    operate([&](cluster::Supervisor& box, std::uint64_t token) {
+      return box.apply(spec, box.layout().version, false, token);
+    });
+  }
+  void settle() {
+    until([&] { return !layout(*running_.begin()).change; });
+    run(1000);
+  }
+
+ private:
+  static base::NodeId id(char name) { return {static_cast<std::uint16_t>(name - 'a')}; }
+
+  std::map<char, TestBox> boxes_;
+  std::set<char> running_;
+  std::uint64_t starts_ = 0;
+};
+
+}  // namespace ovid::test
