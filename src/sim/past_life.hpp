@@ -20,4 +20,9 @@ struct PastLife {
 /// Does the run again. `life` counts the node's processes, from 1.
 PastLife past_life(const Setting& setting, base::Duration length, base::NodeId node, int life);
 
+/// Repeats the whole run, for agents that share state with those of other nodes. The reader gets
+/// the node's events from that process on.
+void observe_life(const Setting& setting, base::Duration length, const Birth& process,
+                  observe::Reader& reader);
+
 }  // namespace ovid::sim

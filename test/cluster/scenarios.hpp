@@ -107,6 +107,19 @@ inline void snapshots_bound_the_log_and_restart_nobody() {
   same(grid.call('c', "count"), "20101");
 }
 
+inline void a_crash_during_a_snapshot_loses_nothing() {
+  ProbeGrid grid(kStore, false, "");
+  grid.place("a", 1);
+  grid.tuning = {.chunk_bytes = 256, .snapshot_bytes = 256};
+  for (int i = 0; i < 30; ++i) {
+    grid.start("a");
+    if (i > 0) same(grid.call('a', "get k"), std::to_string(i - 1));
+    grid.call('a', "put k " + std::to_string(i));
+    grid.run(i % 6 * 10);
+    grid.kill("a");
+  }
+}
+
 inline void a_failover_keeps_volatile_state_timers_and_calls() {
   ProbeGrid grid;
   grid.call('c', "count timer");
@@ -134,7 +147,9 @@ inline void a_failed_step_is_discarded_by_a_restart() {
   for (const std::string failure : {"throw", "breach", "crash"}) {
     const auto open = grid.begin('a', "timer hold");
     contains(grid.call('a', "count tell " + failure), "unknown");
-    require(open->has_value(), "an open call has survived the restart");
+    contains(grid.await(open), failure == "throw"   ? "x threw"
+                               : failure == "crash" ? "x crashed"
+                                                    : "x sends");
     grid.run(3000);
     same(grid.call('a', "total"), "0");
     same(grid.call('a', "seen"), "reach 1;");
@@ -302,6 +317,7 @@ inline void a_box_without_a_new_type_delays_only_the_change() {
 }
 
 inline const std::map<std::string, void (*)()> kAll{
+    {"a_crash_during_a_snapshot_loses_nothing", a_crash_during_a_snapshot_loses_nothing},
     {"calls_survive_the_restart_of_an_agent_without_a_log",
      calls_survive_the_restart_of_an_agent_without_a_log},
     {"agents_lost_during_a_change_can_be_restored", agents_lost_during_a_change_can_be_restored},

@@ -107,8 +107,8 @@ class MonitorTest(unittest.TestCase):
             self.assertRegex(trace, r"t=\S+ crash (east|north|west)")
             self.assertNotRegex(trace, r"\b(node|peer) \d")
             self.assert_named(service, "run.ovr")
-            replay = service.run("replay", "run.ovr", "--box", "west")
-            self.assertRegex(replay.stdout, r"^\S+ box west ")
+            replay = service.check("replay", "run.ovr", "--box", "west")
+            self.assertRegex(replay, r"^\S+ box west ")
 
 
 if __name__ == "__main__":

@@ -62,6 +62,7 @@ class Comparison final : public observe::Reader {
 
   void read(const observe::Event& event) override {
     if (!next_ || differs_) return;  // what comes later was not recorded
+    if (std::holds_alternative<observe::SocketEvent>(event)) return;
     const auto* recorded = std::get_if<observe::Event>(&next_->what);
     differs_ = !recorded || bytes_of(event) != bytes_of(*recorded);
     if (differs_) return;
@@ -162,13 +163,18 @@ int run_replay(const ReplayOptions& options) {
   if (const auto* what = std::get_if<std::string>(&repetition))
     throw base::CannotStart(fmt::format("{} cannot be replayed: {}", options.file, *what));
   const auto& [setting, length] = std::get<Repetition>(repetition);
-  sim::PastLife past = sim::past_life(setting, length, node, chosen.life);
+
   const observe::WallTime stop =
       options.at ? beginning + *options.at - kRounding : last_moment(*chosen.process);
   Comparison comparison(*chosen.process, beginning, stop, run->names());
-  observe::Stream stream;
-  stream.give(comparison, observe::Kinds::all());
-  node::replay(past.entries, past.config, std::move(past.agents), stream, true);
+  if (run->names().all().empty()) {
+    sim::PastLife past = sim::past_life(setting, length, node, chosen.life);
+    observe::Stream stream;
+    stream.give(comparison, observe::Kinds::all());
+    node::replay(past.entries, past.config, std::move(past.agents), stream, true);
+  } else {  // the callers and the operator of a service span its boxes
+    sim::observe_life(setting, length, {node, chosen.life}, comparison);
+  }
   if (!comparison.missing()) return 0;
   throw base::CannotStart(
       fmt::format("this version of Ovid diverges from the recording: {}",
