@@ -370,12 +370,13 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
       "{} sim {}--nodes {} --seconds {} --faults {} --fault-count {} "
       "--draw {} --agents {} --silence-ms-max {} --broadcasts-per-s {} --unacked-kib-max {} "
       "--long-text-bytes {}",
-      raw.program, raw.file.empty() ? "" : raw.file + " ", campaign.nodes, raw.seconds, raw.faults,
-      raw.fault_count, word_of(kDraw, raw.draw), word_of(kAgents, raw.agents), raw.silence_ms_max,
-      broadcasts, raw.unacked_kib_max, raw.long_text_bytes);
+      raw.program, raw.file.empty() ? "" : replay_argument(raw.file) + " ", campaign.nodes,
+      raw.seconds, raw.faults, raw.fault_count, word_of(kDraw, raw.draw),
+      word_of(kAgents, raw.agents), raw.silence_ms_max, broadcasts, raw.unacked_kib_max,
+      raw.long_text_bytes);
   if (raw.lab != Lab::None) options.command += fmt::format(" --lab {}", word_of(kLabs, raw.lab));
   if (!raw.path.empty()) options.command += " --path " + raw.path;
-  if (!raw.apply.empty()) options.command += " --apply " + raw.apply;
+  if (!raw.apply.empty()) options.command += " --apply " + replay_argument(raw.apply);
   if (raw.healthy) options.command += " --healthy";
   return options;
 }

@@ -1,6 +1,7 @@
 #include "app/commands/sim/sim_setting.hpp"
 
 #include <algorithm>
+#include <iomanip>
 #include <iterator>
 #include <sstream>
 #include <utility>
@@ -15,7 +16,8 @@ namespace {
 /// The words after "ovid sim".
 std::vector<std::string> arguments_in(const std::string& command) {
   std::istringstream stream(command);
-  std::vector<std::string> words(std::istream_iterator<std::string>(stream), {});
+  std::vector<std::string> words;
+  for (std::string word; stream >> std::quoted(word);) words.push_back(word);
   words.erase(words.begin(), words.begin() + std::min<std::ptrdiff_t>(2, std::ssize(words)));
   return words;
 }
@@ -59,6 +61,16 @@ std::variant<Repetition, std::string> repetition_of(const record::Inputs& inputs
   auto setting = setting_of(options, inputs.scenario);
   if (auto* what = std::get_if<std::string>(&setting)) return std::move(*what);
   return Repetition{std::get<sim::Setting>(std::move(setting)), campaign.length};
+}
+
+std::string replay_argument(const std::string& path) {
+  if (path.find_first_of(" \t\n\"\\$`'&|;<>()[]{}*?#~") == std::string::npos) return path;
+  std::string word = "\"";
+  for (const char each : path) {
+    if (each == '"' || each == '\\' || each == '$' || each == '`') word += '\\';
+    word += each;
+  }
+  return word + '"';
 }
 
 }  // namespace ovid::app
