@@ -41,6 +41,10 @@ zmq = [
 includes = include_directories('include', 'src')
 
 subdir('src')
+subdir('src/python')
+if get_option('wheel')
+  subdir_done()
+endif
 # Here and not in src, so that they are build/ovid and, beside it, build/ovid-bench.
 ovid = executable('ovid', 'src/app/main.cpp',
   link_whole: libraries, dependencies: app_dep, install: true)

@@ -76,7 +76,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/service": _BELOW_COMMANDS,
     "app/service_sim": {*_PURE, *_SIM, "app/runtime"},
     **_COMMANDS,
-    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim"},
+    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "app/service"},
     "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "app/service"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }

@@ -1,0 +1,130 @@
+#include "python/hosted_agent.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "ovid/agent/state.hpp"
+
+namespace ovid::python {
+namespace {
+
+/// As in ovid/_step.py.
+enum class Code : std::uint8_t {
+  Send,
+  SetTimer,
+  CancelTimer,
+  Append,
+  Checkpoint,
+  Log,
+  Count,
+  Fail
+};
+
+void perform_effect(const py::tuple& effect, agent::Effects& effects) {
+  const auto bytes = [&] { return effect[1].cast<std::string>(); };
+  const auto timer = [&] { return agent::TimerId{effect[1].cast<std::uint32_t>()}; };
+  const auto number = [&](std::size_t at) { return effect[at].cast<std::int64_t>(); };
+  switch (static_cast<Code>(number(0))) {
+    case Code::Send:
+      return effects.send(agent::Route{{effect[2].cast<std::uint16_t>()}}, bytes());
+    case Code::SetTimer:
+      return effects.timer(timer(), base::Duration(number(2)), base::Duration(number(3)));
+    case Code::CancelTimer:
+      return effects.cancel(timer());
+    case Code::Append:
+      return effects.append(bytes());
+    case Code::Checkpoint:
+      return effects.checkpoint(bytes());
+    case Code::Log:
+      return effects.note(std::min(static_cast<base::Severity>(number(2)), base::Severity::Error),
+                          bytes());
+    case Code::Count:
+      return effects.count_state(bytes());
+    case Code::Fail:
+      throw std::runtime_error(bytes());
+  }
+}
+
+class HostedAgent : public agent::Agent {
+ public:
+  HostedAgent(const py::object& host, Watchdog& watchdog)
+      : step_(hold(host.attr("step"))),
+        label_(host.attr("label").cast<std::string>()),
+        durable_(host.attr("kind").attr("durable").cast<bool>()),
+        watchdog_(watchdog) {}
+
+  bool needs_store() const override { return durable_; }
+
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    const Gil gil;
+    if (const auto* delivery = std::get_if<agent::Delivery>(&event)) {
+      handle(effects, "on_message", delivery->port.value, py::bytes(delivery->contents));
+    } else if (const auto* timer = std::get_if<agent::Timer>(&event)) {
+      handle(effects, "on_timer", timer->id.value);
+    } else if (const auto* reach = std::get_if<agent::Reach>(&event)) {
+      handle(effects, "on_reach", reach->to.value, reach->agents);
+    } else if (const auto* start = std::get_if<agent::Start>(&event)) {
+      const auto [checkpoint, appended] = start->recovered.value_or(agent::Recovered{});
+      handle(effects, "on_start", start->incarnation.value, std::optional<py::bytes>(checkpoint),
+             std::vector<py::bytes>(appended.begin(), appended.end()));
+    }
+  }
+
+ protected:
+  std::vector<py::tuple> effects_of(const char* handler, const auto&... arguments) const {
+    const Watchdog::Watch watch(watchdog_, label_, handler);
+    return py::cast<std::vector<py::tuple>>((*step_)(handler, arguments...));
+  }
+
+  void handle(agent::Effects& effects, const char* handler, const auto&... arguments) {
+    for (const py::tuple& effect : effects_of(handler, arguments...))
+      perform_effect(effect, effects);
+  }
+
+ private:
+  const Reference step_;
+  const std::string label_;
+  const bool durable_;
+  Watchdog& watchdog_;
+};
+
+class HostedShard final : public HostedAgent, public agent::Shardable {
+ public:
+  using HostedAgent::HostedAgent;
+
+  /// The pieces come as appends.
+  base::Rope export_slots(agent::SlotRange slots) const override {
+    const Gil gil;
+    base::Rope pieces;
+    for (const py::tuple& effect : effects_of("export_keys", slots.first, slots.end)) {
+      const auto code = static_cast<Code>(effect[0].cast<int>());
+      if (code == Code::Fail) throw std::runtime_error(effect[1].cast<std::string>());
+      if (code == Code::Append) pieces.push_back(base::Bytes::of(effect[1].cast<std::string>()));
+    }
+    return pieces;
+  }
+
+  void import_piece(std::string_view piece, agent::Effects& effects) override {
+    const Gil gil;
+    handle(effects, "import_keys", py::bytes(piece));
+  }
+
+  void drop_slots(agent::SlotRange slots, agent::Effects& effects) override {
+    const Gil gil;
+    handle(effects, "drop_keys", slots.first, slots.end);
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<agent::Agent> make_hosted_agent(const py::object& host, Watchdog& watchdog) {
+  if (host.attr("kind").attr("shardable").cast<bool>())
+    return std::make_unique<HostedShard>(host, watchdog);
+  return std::make_unique<HostedAgent>(host, watchdog);
+}
+
+}  // namespace ovid::python

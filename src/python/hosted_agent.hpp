@@ -1,0 +1,18 @@
+#pragma once
+
+// Adapts an ovid._host.Host to the agent contract. Events are copied into Python and effects come
+// back as a list of values, so Python never holds a pointer that could outlive a step.
+
+#include <memory>
+
+#include "python/reference.hpp"
+#include "python/watchdog.hpp"
+
+#include "ovid/agent/agent.hpp"
+
+namespace ovid::python {
+
+/// Call it with the GIL. The watchdog must outlive the agent.
+std::unique_ptr<agent::Agent> make_hosted_agent(const py::object& host, Watchdog& watchdog);
+
+}  // namespace ovid::python

@@ -1,0 +1,145 @@
+#include "python/loader.hpp"
+
+#include <limits>
+#include <map>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "python/hosted_agent.hpp"
+#include "python/simulation.hpp"
+
+#include "app/commands/sim/seed_runs.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::python {
+namespace {
+
+using RunSeed = std::function<sim::Verdict(std::uint64_t)>;
+
+/// `kind` is an ovid._kind.Kind.
+config::AgentType type_of(const std::string& name, const Reference& kind) {
+  using Limits = std::numeric_limits<std::int64_t>;
+  using Rules = std::vector<std::tuple<std::string, int, bool>>;
+  config::AgentType type{.name = name, .protocol = name};
+  for (const auto& [attribute, holds, required] : kind->attr("attributes").cast<Rules>())
+    type.attributes.push_back({.name = attribute,
+                               .kind = static_cast<config::AttributeKind>(holds),
+                               .required = required,
+                               .min = Limits::min(),
+                               .max = Limits::max()});
+  for (const auto& [route, id] :
+       kind->attr("routes").cast<std::map<std::string, std::uint16_t>>()) {
+    type.route_names[route] = {id};
+    type.destinations.push_back({id});
+  }
+  type.check_wiring = [kind](const config::Configuration& grid, config::PhysicalId id) {
+    const config::AgentPlan& plan = grid.agents.at(id);
+    const Gil gil;
+    std::vector<config::WiringError> errors;
+    for (const py::handle error : kind->attr("check")(plan.attributes.all(), plan.shards)) {
+      const auto [key, problem, expected] = error.cast<std::array<std::string, 3>>();
+      errors.push_back({key, problem, expected});
+    }
+    return errors;
+  };
+  return type;
+}
+
+agent::Scope scope_of(const py::object& kind, std::string_view message) {
+  const Gil gil;
+  const auto [key, read_only] =
+      kind.attr("scope")(py::bytes(message)).cast<std::pair<std::string, bool>>();
+  return {.slots = agent::SlotRange::of_key(key), .read_only = read_only};
+}
+
+/// What a worker process sends of a verdict.
+auto fields_of(sim::Verdict& verdict) {
+  return std::tie(verdict.violation, verdict.trace_hash, verdict.delivered, verdict.faults,
+                  verdict.coverage.operations, verdict.coverage.states);
+}
+
+template <typename... Fields>
+void assign(std::tuple<Fields&...> fields, const py::object& values) {
+  fields = values.cast<std::tuple<Fields...>>();
+}
+
+class Loader final : public app::CampaignRunner {
+ public:
+  explicit Loader(const py::object& runtime) : runtime_(hold(runtime)) {
+    if (runtime.attr("replaying").cast<bool>()) watchdog_.stop();  // a debugger may take its time
+  }
+
+  void search_beside(const std::string& file) override {
+    const Gil gil;
+    runtime_->attr("search_beside")(py::bytes(file));
+  }
+
+  const app::AgentKind& load(const std::string& type) override {
+    if (const auto known = kinds_.find(type); known != kinds_.end()) return known->second;
+    const Gil gil;
+    const Reference loaded = hold(runtime_->attr("load")(py::bytes(type)));
+    if (py::isinstance<py::str>(*loaded)) throw base::CannotStart(loaded->cast<std::string>());
+    app::AgentKind kind{.type = type_of(type, loaded),
+                        .restless = loaded->attr("has_timers").cast<bool>()};
+    kind.make = [this, loaded](const config::Attributes& attributes) {
+      const Gil inner;
+      return make_hosted_agent(runtime_->attr("make")(*loaded, attributes.all()), watchdog_);
+    };
+    if (loaded->attr("scoped").cast<bool>())
+      kind.traits.scope = [loaded](std::string_view message) { return scope_of(*loaded, message); };
+    add_python_checks(kind, runtime_);
+    return kinds_.emplace(type, std::move(kind)).first->second;
+  }
+
+  app::SeedRuns run_campaign(const app::SeedRange& range, int jobs, const RunSeed& run,
+                             const std::function<void(std::uint64_t)>& tell) override {
+    const auto lent = std::make_shared<RunSeed>(run);
+    const Reference pool = start_pool(range, jobs, lent);
+    if (pool->is_none()) return app::run_seeds(range, jobs, run, tell);
+    app::SeedRuns runs = app::run_seeds(range, jobs, [&pool](std::uint64_t seed) {
+      const Gil gil;
+      sim::Verdict verdict;
+      assign(fields_of(verdict), pool->attr("run")(seed));
+      return verdict;
+    });
+    const Gil gil;
+    pool->attr("finish")(runs.failed);
+    return runs;
+  }
+
+ private:
+  /// An ovid._campaign.Pool, or None if no Python code takes part. Never returns in a worker.
+  Reference start_pool(const app::SeedRange& range, int jobs, const std::weak_ptr<RunSeed>& lent) {
+    const Gil gil;
+    const py::cpp_function run_seed([lent](std::uint64_t seed) {
+      const auto run = lent.lock();
+      if (!run) throw std::runtime_error("the campaign has ended");
+      sim::Verdict verdict = (*run)(seed);
+      if (verdict.violation) verdict.violation = base::on_one_line(*verdict.violation);
+      return py::cast(fields_of(verdict));
+    });
+    return hold(runtime_->attr("campaign")(run_seed, range.first, range.last, jobs));
+  }
+
+  const Reference runtime_;
+  Watchdog watchdog_;
+  std::map<std::string, app::AgentKind> kinds_;
+};
+
+}  // namespace
+
+app::AgentKinds kinds_with_python(const py::object& runtime) {
+  app::AgentKinds kinds = app::kinds_of_ovid();
+  if (runtime.attr("has_test_code").cast<bool>())
+    for (app::AgentKind& kind : kinds) add_python_checks(kind, hold(runtime));
+  const auto loader = std::make_shared<Loader>(runtime);
+  const auto load = [loader](const std::string& name) -> const config::AgentType& {
+    return loader->load(name).type;
+  };
+  kinds.push_back({.type = {.name = "python:", .built = false, .load = load}, .loader = loader});
+  return kinds;
+}
+
+}  // namespace ovid::python

@@ -1,0 +1,186 @@
+"""The base classes of agents, and the arguments of their handlers."""
+import abc
+import dataclasses
+from collections.abc import Hashable, Iterable, Mapping
+from random import Random
+from typing import TYPE_CHECKING, ClassVar, Literal
+
+from . import _step
+from ._codec import Payload, encode
+from ._native import FIRST_CALL_PORT, MESSAGE_BYTES_MAX, TIMER_NS_MAX, VALUE_BYTES_MAX, hash_slot
+from ._step import Context, StepError, encode_at_most
+
+if TYPE_CHECKING:
+    from ._world import Caller
+
+_LEVELS = {"debug": 1, "info": 2, "warning": 3, "error": 4}
+
+
+class Message(Payload):
+    """A payload and the `port` on which it arrived."""
+
+    __slots__ = ("port", "_context", "_effects")
+
+    def __init__(self, data: bytes, port: int, context: Context) -> None:
+        self.data = data
+        self.port = port
+        self._context = context
+        self._effects = context.effects
+
+    @property
+    def is_call(self) -> bool:
+        """Whether it comes from a caller outside the service, who waits for one reply."""
+        return self.port >= FIRST_CALL_PORT
+
+    def reply(self, value: object) -> None:
+        """Sends to the route with the number of `port`. Raises `StepError` in a later step."""
+        if self._effects is None or self._effects is not self._context.effects:
+            raise StepError("this message was kept beyond its step; to reply later, keep "
+                            "message.port and call self.send(port, value)")
+        self._effects.append((_step.SEND, encode_at_most(value, MESSAGE_BYTES_MAX), self.port))
+
+
+@dataclasses.dataclass(frozen=True)
+class Saved:
+    """An agent's durable state: its last checkpoint, and the values appended after it."""
+
+    checkpoint: Payload | None
+    appended: list[Payload]
+
+
+class Agent:
+    """A deterministic state machine. Override the ``on_*`` handlers; each call is one step.
+
+    The parameters of ``__init__`` are the ``attrs`` of the service file. A handler must not block,
+    perform I/O, read the clock, use the `random` module or keep state outside ``self``.
+    """
+
+    routes: ClassVar[Mapping[str, int]] = {}
+    """Names for the numbers of routes. The service file must connect each of them."""
+
+    durable: ClassVar[bool] = True
+    """False if the agent never saves anything. A single replica then needs no disk."""
+
+    _ovid = Context("")  # replaced before on_start
+
+    def on_start(self, saved: Saved) -> None:
+        """Runs first, and on a new object after each restart. Only `saved` survives a restart."""
+
+    def on_message(self, message: Message) -> None:
+        """Handles a call or a message. Those of one sender arrive in order."""
+
+    def on_timer(self, name: Hashable) -> None:
+        """Handles a timer that was set with this name."""
+
+    def on_reach(self, route: str | int, agents: int) -> None:
+        """Reports how many agents of a route are reachable; `route` is its name if it has one.
+
+        Messages to an agent that became unreachable may or may not have arrived.
+        """
+
+    @staticmethod
+    def is_read_only(request: Payload) -> bool:
+        """Whether handling this request does nothing but reply, and so needs no disk write."""
+        return False
+
+    @staticmethod
+    def workload(caller: "Caller") -> Iterable[object]:
+        """Yields the requests of one simulated caller.
+
+        By default these are unique words, and there are none if a route leads to the agent.
+        """
+        return iter(caller.unique, None)
+
+    def send(self, route: str | int, value: object) -> None:
+        """Sends bytes, text, a dataclass or plain data to all reachable agents of a route."""
+        effects = self._ovid.current(changes_state=False)
+        number = type(self).routes.get(route) if isinstance(route, str) else route
+        if not isinstance(number, int) or not 0 <= number <= 65535:
+            raise ValueError(f"unknown route {route!r}; expected a number from 0 to 65535 or a "
+                             f"name in {type(self).__name__}.routes")
+        effects.append((_step.SEND, encode_at_most(value, MESSAGE_BYTES_MAX), number))
+
+    def set_timer(self, name: Hashable, seconds: float, seconds_max: float | None = None) -> None:
+        """Sets or replaces a one-shot timer. With `seconds_max`, the delay is random."""
+        context = self._ovid
+        effects = context.current()
+        first, last = seconds * 1e9, (seconds if seconds_max is None else seconds_max) * 1e9
+        if not 0 <= first <= last <= TIMER_NS_MAX:
+            raise ValueError("expected 0 <= seconds <= seconds_max <= one year")
+        while name not in context.timer_ids:
+            context.last_timer = (context.last_timer + 1) % 2**31
+            if context.last_timer not in context.timer_names:
+                context.timer_ids[name] = context.last_timer
+                context.timer_names[context.last_timer] = name
+        effects.append((_step.SET_TIMER, context.timer_ids[name], round(first), round(last)))
+
+    def cancel_timer(self, name: Hashable) -> None:
+        """Cancels the timer, if it is set."""
+        effects = self._ovid.current()
+        if (number := self._ovid.timer_ids.pop(name, None)) is not None:
+            del self._ovid.timer_names[number]
+            effects.append((_step.CANCEL_TIMER, number))
+
+    def append(self, value: object) -> None:
+        """Adds a value to the saved state. Later messages leave only when it is durable."""
+        self.__save(_step.APPEND, value)
+
+    def checkpoint(self, value: object) -> None:
+        """Replaces all saved state. Later messages leave only when it is durable."""
+        self.__save(_step.CHECKPOINT, value)
+
+    def log(self, text: object,
+            level: Literal["debug", "info", "warning", "error"] = "info") -> None:
+        """Writes a line to the log of the box, or to the trace of a simulation."""
+        if level not in _LEVELS:
+            raise ValueError(f"unknown level {level!r}; expected one of {', '.join(_LEVELS)}")
+        self._ovid.current(False).append((_step.LOG, encode(str(text)), _LEVELS[level]))
+
+    def count_state(self, name: str) -> None:
+        """Counts a visit to a rare state, for ``ovid sim --coverage``."""
+        self._ovid.current(False).append((_step.COUNT, name.encode()))
+
+    @property
+    def random(self) -> Random:
+        """A generator that repeats with the seed and agrees on all replicas. Not for secrets."""
+        context = self._ovid
+        context.current()
+        if context.generator is None:
+            context.generator = _step.Generator(context)
+        return context.generator
+
+    def __save(self, code: int, value: object) -> None:
+        if not type(self).durable:
+            raise ValueError(f"{type(self).__name__} cannot save, because `durable` is False")
+        self._ovid.current().append((code, encode_at_most(value, VALUE_BYTES_MAX)))
+
+
+@dataclasses.dataclass(frozen=True)
+class Keys:
+    """The keys that move to another shard. Test them with ``key in keys``."""
+
+    slots: range
+
+    def __contains__(self, key: str | bytes) -> bool:
+        return hash_slot(encode(key)) in self.slots
+
+
+class ShardedAgent(Agent, abc.ABC):
+    """An agent whose state is partitioned by key, so that ``shards = N`` works."""
+
+    @staticmethod
+    @abc.abstractmethod
+    def key_of(request: Payload) -> str | bytes:
+        """Returns the key that a request is for. If it raises, the key is empty."""
+
+    @abc.abstractmethod
+    def export_keys(self, keys: Keys) -> Iterable[object]:
+        """Yields the state of these keys in any number of pieces, and changes nothing."""
+
+    @abc.abstractmethod
+    def import_keys(self, piece: Payload) -> None:
+        """Adds an exported piece to the state, and saves it."""
+
+    @abc.abstractmethod
+    def drop_keys(self, keys: Keys) -> None:
+        """Removes these keys from the state, and saves that."""

@@ -1,0 +1,62 @@
+"""Calls the agents of a running service."""
+import math
+import os
+from collections.abc import Callable
+
+from . import _native
+from ._codec import Payload
+from ._step import encode_at_most
+
+
+class CallError(Exception):
+    """A call got no reply."""
+
+
+class NotExecuted(CallError):
+    """The request has had no effect and never will, so it is safe to retry."""
+
+
+class OutcomeUnknown(CallError):
+    """The request may have taken effect, or may still do so."""
+
+
+class Client:
+    """Connections to the boxes of a service file, which needs no gateway.
+
+    `key` is the file of an operator's secret key, and `box` restricts the client to one box.
+    Threads that share a client take turns. Raises ValueError if a file is invalid.
+    """
+
+    def __init__(self, file: str | os.PathLike[str], *, key: str | os.PathLike[str] = "",
+                 box: str = "") -> None:
+        self._process = os.getpid()
+        try:
+            self._call: Callable[[str, bytes, int], tuple[bool, bool, bytes]] | None = (
+                _native.connect(os.fsencode(file), os.fsencode(key), box))
+        except RuntimeError as error:
+            raise ValueError(str(error)) from None
+
+    def call(self, agent: str, request: object, *, timeout: float = 10) -> Payload:
+        """Executes a request at most once, and waits up to `timeout` seconds for the reply.
+
+        Raises `NotExecuted` or `OutcomeUnknown`.
+        """
+        if self._call is None or self._process != os.getpid():
+            raise ValueError("the client is closed, or belongs to the parent process")
+        if not 0 < timeout <= 3600:
+            raise ValueError("timeout must be positive, and at most 3600 seconds")
+        replied, unknown, data = self._call(
+            agent, encode_at_most(request, _native.MESSAGE_BYTES_MAX), math.ceil(timeout * 1000))
+        if not replied:
+            raise (OutcomeUnknown if unknown else NotExecuted)(data.decode(errors="replace"))
+        return Payload(data)
+
+    def close(self) -> None:
+        """Closes the connections."""
+        self._call = None
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

@@ -1,0 +1,80 @@
+"""Steps one agent object for hosted_agent.cpp."""
+from typing import TYPE_CHECKING, Any
+
+from ._agent import Keys, Message, Saved
+from ._codec import Payload, encode
+from ._errors import explain, write
+from ._kind import Kind
+from ._native import FIRST_CALL_PORT
+from ._step import APPEND, FAIL, Context, Effect
+
+if TYPE_CHECKING:
+    from ._run import Run
+
+
+class Host:
+    """Only C++ holds a strong reference to it, so it is gone as soon as its box crashes."""
+
+    def __init__(self, kind: Kind, attributes: dict[str, Any], run: "Run | None") -> None:
+        self.kind = kind
+        self.name: str = attributes.get("ovid.agent", attributes.get("ovid.id", ""))
+        self.shard: int = attributes.get("ovid.shard", 1)
+        self.label = f"{self.name} ({kind.path})"
+        self.agent: Any = None
+        self.steps = 0
+        self._attributes = attributes
+        self._context = Context(self.name)
+        self._run = run
+
+    def step(self, handler: str, *arguments: Any) -> list[Effect]:
+        effects: list[Effect] = []
+        context, run = self._context, self._run
+        context.effects, context.read_only = effects, False
+        try:
+            getattr(self, handler)(*arguments)
+        except BaseException as error:
+            summary, trace = explain(error)
+            effects.append((FAIL, summary.encode()))
+            if run:
+                run.traceback = run.traceback or trace
+            else:
+                write(2, f"ovid: agent {self.label}: exception in {handler}\n{trace}")
+        context.effects = None
+        self.steps += not context.read_only
+        if run and run.steps is not None:
+            run.steps.append((self.label, self.steps, handler, arguments, effects))
+        return effects
+
+    def on_start(self, incarnation: int, checkpoint: bytes | None, appended: list[bytes]) -> None:
+        self._context.incarnation = incarnation
+        self.agent = self.kind.construct(self._attributes)
+        object.__setattr__(self.agent, "_ovid", self._context)
+        self.agent.on_start(Saved(None if checkpoint is None else Payload(checkpoint),
+                                  list(map(Payload, appended))))
+        if self._run:
+            self._run.started(self, incarnation)
+
+    def on_message(self, port: int, data: bytes) -> None:
+        if self.kind.has_reads and port >= FIRST_CALL_PORT:
+            self._context.read_only = self.kind.scope(data)[1]
+        self.agent.on_message(Message(data, port, self._context))
+
+    def on_timer(self, number: int) -> None:
+        name = self._context.timer_names.pop(number)
+        del self._context.timer_ids[name]
+        self.agent.on_timer(name)
+
+    def on_reach(self, route: int, agents: int) -> None:
+        self.agent.on_reach(self.kind.route_names.get(route, route), agents)
+
+    def export_keys(self, first: int, end: int) -> None:
+        effects = self._context.current()
+        self._context.read_only = True
+        for piece in self.agent.export_keys(Keys(range(first, end))):
+            effects.append((APPEND, encode(piece)))
+
+    def import_keys(self, piece: bytes) -> None:
+        self.agent.import_keys(Payload(piece))
+
+    def drop_keys(self, first: int, end: int) -> None:
+        self.agent.drop_keys(Keys(range(first, end)))

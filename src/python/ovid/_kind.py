@@ -1,0 +1,117 @@
+"""Imports an agent class and describes it for the configuration reader."""
+import importlib
+import importlib.machinery
+import inspect
+import sys
+import types
+import typing
+from typing import Any
+
+from ._agent import Agent, ShardedAgent
+from ._codec import Payload, encode
+from ._errors import explain
+from ._native import FIRST_CALL_PORT
+from ._world import Invariant
+
+_ATTRIBUTE_TYPES = [str, int, bool, list[str], list[int]]  # in the order of config::AttributeKind
+_HANDLERS = ("on_start", "on_message", "on_timer", "on_reach", "import_keys", "drop_keys")
+
+
+class LoadError(Exception):
+    """The type names no usable class."""
+
+
+def _import(name: str, wanted: str, directory: str) -> types.ModuleType:
+    top = name.partition(".")[0]
+    importlib.invalidate_caches()
+    beside = importlib.machinery.PathFinder.find_spec(top, [directory])
+    if beside and (top == "ovid" or top in sys.stdlib_module_names):
+        raise LoadError(f"{top} is also the name of a library module; rename yours")
+    if beside and not hasattr(sys.modules.get(name), wanted):
+        sys.modules.pop(name, None)  # `ovid apply` may name a class that is newer than this process
+    try:
+        __import__(name)
+    except ModuleNotFoundError as error:
+        if error.name in (name, top):
+            raise LoadError(f"no module {name} in {directory} or on sys.path") from None
+        raise
+    return sys.modules[name]
+
+
+def _attribute(parameter: inspect.Parameter) -> tuple[str, int, bool]:
+    required = parameter.default is parameter.empty
+    hint = parameter.annotation
+    if hint is parameter.empty:
+        hint = str if required or parameter.default is None else type(parameter.default)
+    for number, known in enumerate(_ATTRIBUTE_TYPES):
+        if hint in (known, typing.Optional[known]):
+            return parameter.name, number, required
+    raise LoadError(f"parameter {parameter.name} of __init__ is not annotated as "
+                    "str, int, bool, list[str] or list[int]")
+
+
+def _validate(cls: type[Agent]) -> None:
+    if missing := sorted(getattr(cls, "__abstractmethods__", ())):
+        raise LoadError(f"{cls.__name__} does not define {', '.join(missing)}")
+    for name in _HANDLERS:
+        handler = getattr(cls, name, None)
+        if inspect.iscoroutinefunction(handler) or inspect.isgeneratorfunction(handler):
+            raise LoadError(f"{cls.__name__}.{name} uses async or yield, so it would never run")
+    for name in ("is_read_only", "key_of", "workload"):
+        if inspect.isfunction(inspect.getattr_static(cls, name, None)):
+            raise LoadError(f"{cls.__name__}.{name} is not a @staticmethod")
+    if not isinstance(cls.routes, dict) or not all(
+            isinstance(name, str) and isinstance(number, int) and 0 <= number < FIRST_CALL_PORT
+            for name, number in cls.routes.items()):
+        raise LoadError(f"{cls.__name__}.routes is not a dict from names to numbers "
+                        f"below {FIRST_CALL_PORT}")
+
+
+class Kind:
+    def __init__(self, path: str, directory: str) -> None:
+        module_name, _, class_name = path.rpartition(".")
+        if not module_name or "" in path.split("."):
+            raise LoadError("it does not name a module and a class")
+        module = _import(module_name, class_name, directory)
+        cls = getattr(module, class_name, None)
+        if not isinstance(cls, type) or not issubclass(cls, Agent):
+            raise LoadError(f"{module_name} has no subclass of ovid.Agent named {class_name}")
+        _validate(cls)
+        self.path = path
+        self.cls: Any = cls
+        self.attributes = [
+            _attribute(each) for each in inspect.signature(cls, eval_str=True).parameters.values()
+            if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)]
+        self.routes = dict(cls.routes)
+        self.route_names = {number: name for name, number in cls.routes.items()}
+        self.durable = bool(cls.durable)
+        self.has_timers = cls.on_timer is not Agent.on_timer
+        self.has_reads = cls.is_read_only is not Agent.is_read_only
+        self.shardable = issubclass(cls, ShardedAgent)
+        self.scoped = self.shardable or self.has_reads
+        self.workload = None if cls.workload is Agent.workload else cls.workload
+        self.invariants = [each for each in vars(module).values() if isinstance(each, Invariant)]
+
+    def construct(self, attributes: dict[str, Any]) -> Any:
+        return self.cls(**{name: attributes[name] for name, _, _ in self.attributes
+                           if name in attributes})
+
+    def check(self, attributes: dict[str, Any], shards: int) -> list[tuple[str, str, str]]:
+        """Returns the key, the problem and the expectation of each error."""
+        if shards > 1 and not self.shardable:
+            return [("shards", f"{self.path} cannot be sharded", "a subclass of ovid.ShardedAgent")]
+        try:
+            self.construct(attributes)
+        except BaseException as error:
+            return [("attrs", explain(error)[0], f"{self.path}.__init__ to succeed")]
+        return []
+
+    def scope(self, data: bytes) -> tuple[bytes, bool]:
+        """Returns the key of a request, and whether it is read-only."""
+        key, request = b"", Payload(data)
+        try:
+            if self.shardable:
+                key = encode(self.cls.key_of(request))
+            return key, bool(self.cls.is_read_only(request))
+        except BaseException:  # any bytes can arrive; on_message rejects them
+            return key, False

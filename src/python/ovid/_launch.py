@@ -1,0 +1,88 @@
+"""Starts fresh interpreters, and passes them the invariants and workloads of a test."""
+import dataclasses
+import dis
+import importlib
+import marshal
+import os
+import pickle
+import sys
+import types
+from collections.abc import Iterator
+from typing import Any
+
+from ._world import Invariant, Workload
+
+COMMAND = [sys.executable, "-P", "-m", "ovid"]
+WORKER_VARIABLE = "OVID_WORKER"  # the descriptor on which a worker gets its seeds
+TEST_VARIABLE = "OVID_TEST"  # the file of a TestCode
+
+
+def environment() -> dict[str, str]:
+    return {**os.environ, "PYTHONHASHSEED": "0"}
+
+
+@dataclasses.dataclass
+class TestCode:
+    invariants: list[Invariant]
+    workloads: dict[str, Workload]
+
+    def save(self, path: str) -> None:
+        with open(path, "wb") as file:
+            pickle.dump([os.path.abspath(each) for each in sys.path], file)
+            _Pickler(file).dump(self)
+
+    @staticmethod
+    def load(path: str) -> "TestCode":
+        with open(path, "rb") as file:
+            sys.path[:0] = pickle.load(file)
+            code: TestCode = pickle.load(file)
+        return code
+
+
+class _Pickler(pickle.Pickler):
+    """Copies the functions that cannot be imported: lambdas, closures, and those of a script."""
+
+    def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, types.ModuleType):
+            return importlib.import_module, (value.__name__,)
+        if not isinstance(value, (types.FunctionType, type)):
+            return NotImplemented
+        in_script = value.__module__ == "__main__"
+        if isinstance(value, type):
+            if in_script or "<locals>" in value.__qualname__:
+                raise TypeError(f"define class {value.__name__} at the top level of a module")
+            return NotImplemented
+        named = getattr(sys.modules.get(value.__module__), value.__qualname__, None)
+        if not in_script and named is value:
+            return NotImplemented
+        if not in_script and isinstance(named, Invariant):
+            return _check_of, (sys.modules[value.__module__], value.__qualname__)
+        used = {name: value.__globals__[name] for name in _global_names(value.__code__)
+                if name in value.__globals__}
+        state = (used, [cell.cell_contents for cell in value.__closure__ or ()],
+                 value.__defaults__, value.__kwdefaults__)
+        return _new_function, (marshal.dumps(value.__code__),), state, None, None, _fill_function
+
+
+def _global_names(code: types.CodeType) -> Iterator[str]:
+    yield from (each.argval for each in dis.get_instructions(code) if each.opname == "LOAD_GLOBAL")
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            yield from _global_names(constant)
+
+
+def _check_of(module: types.ModuleType, name: str) -> Any:
+    return getattr(module, name).check
+
+
+def _new_function(marshalled: bytes) -> types.FunctionType:
+    code = marshal.loads(marshalled)
+    return types.FunctionType(code, {"__builtins__": __builtins__},
+                              closure=tuple(types.CellType() for _ in code.co_freevars))
+
+
+def _fill_function(function: Any, state: tuple[Any, ...]) -> None:
+    used, cells, function.__defaults__, function.__kwdefaults__ = state
+    function.__globals__.update(used)
+    for cell, contents in zip(function.__closure__ or (), cells):
+        cell.cell_contents = contents

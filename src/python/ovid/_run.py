@@ -1,0 +1,103 @@
+"""Follows one simulated run, and executes its invariants and workloads."""
+import weakref
+from collections.abc import Iterator
+from typing import Any
+
+from ._codec import Payload
+from ._determinism import Step
+from ._errors import explain
+from ._host import Host
+from ._native import MESSAGE_BYTES_MAX
+from ._step import encode_at_most
+from ._world import Call, Caller, Invariant, Workload, World
+
+Replicas = list["weakref.ref[Host]"]
+ByPort = list[tuple[int, bytes]]
+
+
+class Run:
+    def __init__(self, agents: dict[int, str], invariants: list[Invariant],
+                 steps: list[Step] | None) -> None:
+        self.names = ", ".join([*(each.name for each in invariants), "determinism"])
+        self.steps = steps  # None unless the run is compared with another
+        self.types: set[str] = set()
+        self.traceback = ""
+        self._agents = agents
+        self._each_step = [each for each in invariants if not each.at_end]
+        self._at_end = [each for each in invariants if each.at_end]
+        self._world = World(self._running)
+        self._failure: str | None = None
+        self._time = 0
+        self._callers = 0
+        self._open: dict[tuple[int, int], Call] = {}  # by agent and port
+        self._ambiguous: set[tuple[int, int]] = set()  # open at several shards at once
+        self._started: dict[tuple[str, int], tuple[str, Replicas]] = {}  # by name and incarnation
+        self._current: dict[str, Replicas] = {}  # those whose start is the latest in the log
+
+    def started(self, host: Host, incarnation: int) -> None:
+        group = host.name if host.shard == 1 else f"{host.name}/shard{host.shard}"
+        self._started.setdefault((host.name, incarnation), (group, []))[1].append(weakref.ref(host))
+
+    def stepped(self, agent: int, incarnation: int | None, requests: ByPort,
+                replies: ByPort) -> str | None:
+        """Gets each logical step once, however many replicas execute it."""
+        self._time += 1
+        name, world = self._agents[agent], self._world
+        if incarnation is not None and (start := self._started.get((name, incarnation))):
+            self._current[start[0]] = start[1]
+        arrived = {}  # apart, because a read-only call may share its port with an open one
+        for port, data in requests:
+            arrived[agent, port] = Call(name, Payload(data), self._time)
+            world.calls.append(arrived[agent, port])
+        for port, data in replies:
+            if call := arrived.pop((agent, port), None) or self._open.pop((agent, port), None):
+                call.reply, call.ended = Payload(data), self._time
+            if call or (agent, port) in self._ambiguous:
+                world.replies.append(Payload(data).text)
+        for key, call in arrived.items():
+            if self._open.pop(key, None):
+                self._ambiguous.add(key)
+            if key not in self._ambiguous:
+                self._open[key] = call
+        return self._check(self._each_step)
+
+    def finish(self) -> str | None:
+        remaining, self._at_end = self._at_end, []
+        return self._check(remaining)
+
+    def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
+        self._callers += 1
+        label = f"{agent} (its workload)"
+        try:
+            for number, request in enumerate(workload(Caller(agent, self._callers, seed)), 1):
+                data = encode_at_most(request, MESSAGE_BYTES_MAX)
+                if self.steps is not None:
+                    self.steps.append((label, number, "yield", (data,), []))
+                yield data
+        except GeneratorExit:
+            raise
+        except BaseException as error:
+            self._fail(f"the workload of {agent}", error)
+
+    def _running(self) -> dict[str, Any]:
+        agents = {}
+        for name, replicas in self._current.items():
+            steps = 0
+            for replica in replicas:
+                if (host := replica()) and host.steps > steps:
+                    agents[name], steps = host.agent, host.steps
+        return agents
+
+    def _check(self, invariants: list[Invariant]) -> str | None:
+        for each in invariants:
+            try:
+                if not self._failure and each.check(self._world) is False:
+                    self._failure = f"{each.name} returned False"
+            except BaseException as error:
+                self._fail(each.name, error)
+        return self._failure
+
+    def _fail(self, where: str, error: BaseException) -> None:
+        if not self._failure:
+            summary, self.traceback = explain(error)
+            self._failure = f"{where}: {summary}"

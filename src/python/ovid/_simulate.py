@@ -1,0 +1,106 @@
+"""`ovid sim` as a function, for tests."""
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from ._launch import COMMAND, TEST_VARIABLE, TestCode, environment
+from ._world import Check, Workload, invariant
+
+
+class SimulationFailure(AssertionError):
+    """A seed has failed. The message has its reduced faults and the traceback."""
+
+    __module__ = "ovid"
+    seed: int
+    diagram: Path | None = None
+    """The run as an HTML page; None if the failure does not repeat."""
+    replay: str | None = None
+    """A shell command that repeats the run and stops at ``breakpoint()``."""
+
+
+def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
+             faults: str | Iterable[str] = "all", invariants: Iterable[Check] = (),
+             workloads: Mapping[str, Workload] | None = None, seconds: float = 30,
+             options: Iterable[str] = ()) -> str:
+    """Simulates a service on all cores, and returns the summary.
+
+    Args:
+        file: A service file or a JSON configuration.
+        seeds: A count (from seed 1), a range, or text such as "7" or "1..500".
+        faults: "all", "none", or names such as ["crash", "partition"].
+        invariants: Functions of a `World`, in addition to those in the agents' modules.
+        workloads: By agent name, functions that yield the requests of a `Caller`.
+        seconds: The virtual duration of each run.
+        options: Further arguments of ``ovid sim``, such as ["--apply", "new.toml"].
+
+    Invariants and workloads run in other processes, on copies of the variables that they use.
+
+    Raises:
+        SimulationFailure: An invariant failed, or an agent raised or is not deterministic.
+        ValueError: The file or an argument is invalid.
+    """
+    __tracebackhide__ = True  # for pytest
+    if isinstance(seeds, int):
+        seeds = range(1, seeds + 1)
+    if isinstance(seeds, range):
+        if not seeds or seeds.step != 1:
+            raise ValueError("seeds must be consecutive, and at least one")
+        seeds = f"{seeds[0]}..{seeds[-1]}"
+    if not isinstance(faults, str):
+        faults = ",".join(faults) or "none"
+    test = TestCode([invariant(each) for each in invariants], dict(workloads or {}))
+    directory = tempfile.mkdtemp(prefix="ovid-sim-")
+    test_file, failure = os.path.join(directory, "test.pickle"), None
+    try:
+        test.save(test_file)
+        status, report, errors = _run(
+            ["sim", os.path.abspath(file), "--seeds", seeds, "--faults", faults,
+             "--seconds", str(seconds), *options], {TEST_VARIABLE: test_file, "TMPDIR": directory})
+        if status == 0:
+            return report
+        if not (seed := re.match(r"seed (\d+)", report)):
+            raise (ValueError if status == 2 else RuntimeError)(
+                f"ovid sim exited with status {status}\n{errors}{report}".strip())
+        failure = _failure(report, test_file)
+        failure.seed = int(seed[1])
+        raise failure
+    finally:
+        if not (failure and failure.replay):
+            shutil.rmtree(directory)
+
+
+def _run(arguments: list[str], variables: dict[str, str]) -> tuple[int, str, str]:
+    """Returns the exit status, the output, and the errors, which it also passes on as they come."""
+    with tempfile.TemporaryFile("w+", errors="replace") as output, subprocess.Popen(
+            COMMAND + arguments, env=environment() | variables, stdin=subprocess.DEVNULL,
+            stdout=output, stderr=subprocess.PIPE, errors="replace") as process:
+        try:
+            errors = ""
+            for line in process.stderr or ():
+                errors += line
+                sys.stderr.write(line)
+            status = process.wait()
+        finally:
+            process.kill()
+        output.seek(0)
+        return status, output.read(), errors
+
+
+def _failure(report: str, test_file: str) -> SimulationFailure:
+    failure = SimulationFailure()
+    if replay := re.search(r"^  replay: (.*)", report, re.MULTILINE):
+        failure.replay = f"{TEST_VARIABLE}={shlex.quote(test_file)} {replay[1]}"
+        report = report.replace(replay[0], f"  replay: {failure.replay}")
+    if recording := re.search(r"^  recording: (.*)\n(  picture: .*)", report, re.MULTILINE):
+        diagram = Path(recording[1]).with_suffix(".html")
+        if _run(["draw", recording[1], "-o", str(diagram)], {})[0] == 0:
+            failure.diagram = diagram
+            report = report.replace(recording[2], f"  diagram: {diagram}")
+    failure.args = (re.sub(r"\n  last events:(\n    .*)*", "", report).strip(),)
+    return failure

@@ -1,0 +1,111 @@
+"""What invariants and workloads see of a simulated run."""
+import dataclasses
+from collections.abc import Callable, Iterable
+from random import Random
+from typing import Any, Literal, NamedTuple, TypeVar
+
+from . import _native
+from ._codec import Payload
+
+T = TypeVar("T")
+
+
+@dataclasses.dataclass
+class Call:
+    """A request that reached an agent, and the reply so far. Times are numbers of steps."""
+
+    agent: str
+    request: Payload
+    began: int
+    reply: Payload | None = None
+    ended: int | None = None
+
+
+class World:
+    """The state of one run. Invariants must change nothing but `memory`."""
+
+    def __init__(self, running: Callable[[], dict[str, Any]]) -> None:
+        self._running = running
+        self.calls: list[Call] = []
+        """All calls so far, in the order of their arrival."""
+        self.replies: list[str] = []
+        """The text of all replies to them, in the order in which they were sent."""
+        self.memory: dict[Any, Any] = {}
+        """For what invariants need to remember. It is empty at the start of each run."""
+
+    @property
+    def agents(self) -> dict[str, Any]:
+        """The running Python agents by name. A replicated one is its most advanced replica."""
+        return self._running()
+
+    def all(self, cls: type[T]) -> list[T]:
+        """Returns the running agents of this class."""
+        return [agent for agent in self._running().values() if isinstance(agent, cls)]
+
+
+Check = Callable[[World], object]
+
+
+@dataclasses.dataclass(frozen=True)
+class Invariant:
+    check: Check
+    at_end: bool
+
+    @property
+    def name(self) -> str:
+        return getattr(self.check, "__name__", "invariant")
+
+    def __call__(self, world: World) -> object:
+        return self.check(world)
+
+
+def invariant(check: Check) -> Invariant:
+    """Marks a function to run after every step. It fails by raising, or by returning False.
+
+    The simulator uses all such functions in the modules that the service file names.
+    """
+    return check if isinstance(check, Invariant) else Invariant(check, at_end=False)
+
+
+def at_end(check: Check) -> Invariant:
+    """Like `invariant`, but the function runs once, at the end of each run."""
+    return Invariant(check, at_end=True)
+
+
+class Caller:
+    """One simulated caller of the agent named `agent`, with a seeded generator in `random`."""
+
+    def __init__(self, agent: str, number: int, seed: int) -> None:
+        self.agent = agent
+        self.random = Random(seed)
+        self._number = number
+        self._count = 0
+
+    def unique(self) -> str:
+        """Returns a word that occurs only once in the run."""
+        self._count += 1
+        return f"{self._number}.{self._count}"
+
+
+Workload = Callable[[Caller], Iterable[object]]
+
+
+class Operation(NamedTuple):
+    """A call as a read or write of a register. A get of a missing key has the value None."""
+
+    call: Call
+    kind: Literal["get", "put"]
+    key: str
+    value: str | None
+
+
+def assert_linearizable(operations: Iterable[Operation]) -> None:
+    """Raises AssertionError, with a drawing of the conflict, unless the history is linearizable.
+
+    A call without a reply may take effect at any later time, or never.
+    """
+    conflict = _native.find_conflict([
+        (number, kind, key, value, call.began, call.ended)
+        for number, (call, kind, key, value) in enumerate(operations)])
+    if conflict:
+        raise AssertionError(f"the history is not linearizable\n{conflict}")

@@ -1,0 +1,32 @@
+package_files = [
+  '__init__.py',
+  '__main__.py',
+  '_agent.py',
+  '_campaign.py',
+  '_client.py',
+  '_codec.py',
+  '_determinism.py',
+  '_errors.py',
+  '_host.py',
+  '_kind.py',
+  '_launch.py',
+  '_native.pyi',
+  '_run.py',
+  '_runtime.py',
+  '_simulate.py',
+  '_step.py',
+  '_world.py',
+  'py.typed',
+]
+python_package += package_python.extension_module('_native', python_files,
+  cpp_args: version_args, link_whole: libraries, link_args: '-Wl,--exclude-libs,ALL',
+  dependencies: [app_dep, python_headers.as_system(), pybind11],
+  subdir: 'ovid', install: get_option('wheel'))
+if get_option('wheel')
+  package_python.install_sources(package_files, subdir: 'ovid', pure: false)
+else
+  foreach name : package_files
+    python_package += custom_target(input: name, output: name, build_by_default: true,
+      command: ['cp', '@INPUT@', '@OUTPUT@'])
+  endforeach
+endif

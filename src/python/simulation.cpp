@@ -1,0 +1,135 @@
+#include "python/simulation.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ovid::python {
+namespace {
+
+/// Reports each logical step to an ovid._run.Run, and to the kind's own invariants.
+class PythonInvariants final : public agent::Promises {
+ public:
+  PythonInvariants(const py::object& run, std::unique_ptr<agent::Promises> own)
+      : run_(hold(run)), stepped_(hold(run.attr("stepped"))), own_(std::move(own)) {}
+
+  void turn_of(std::uint16_t agent) override {
+    agent_ = agent;
+    if (own_) own_->turn_of(agent);
+  }
+
+  void event(const agent::Event& event) override {
+    if (own_) own_->event(event);
+    step_ = {};
+    if (const auto* start = std::get_if<agent::Start>(&event))
+      step_.started = start->incarnation.value;
+    const auto* delivery = std::get_if<agent::Delivery>(&event);
+    if (delivery && delivery->port.value >= agent::kFirstCallPort)
+      step_.requests.emplace_back(delivery->port.value, delivery->contents);
+  }
+
+  void effect(const agent::Effect& effect) override {
+    if (own_) own_->effect(effect);
+    const auto* send = std::get_if<agent::Send>(&effect);
+    const auto* route = send ? std::get_if<agent::Route>(&send->to) : nullptr;
+    if (route && route->to.value >= agent::kFirstCallPort)
+      step_.replies.emplace_back(route->to.value, send->contents);
+  }
+
+  void stepped() override {
+    if (own_) own_->stepped();
+    const Gil gil;
+    judge((*stepped_)(agent_, step_.started, as_list(step_.requests), as_list(step_.replies)));
+  }
+
+  void calm() override {
+    if (own_) own_->calm();
+  }
+
+  void finish() override {
+    if (own_) own_->finish();
+    const Gil gil;
+    judge(run_->attr("finish")());
+  }
+
+  std::string invariant_names() const override {
+    const Gil gil;
+    return (own_ ? own_->invariant_names() + ", " : "") + run_->attr("names").cast<std::string>();
+  }
+
+  bool covers_agent(std::uint16_t agent) const override {
+    return own_ && own_->covers_agent(agent);
+  }
+
+  bool tolerates_wipe(std::uint16_t agent, const std::set<std::uint16_t>& wiped) const override {
+    return own_ && own_->tolerates_wipe(agent, wiped);
+  }
+
+ private:
+  using ByPort = std::vector<std::pair<std::uint16_t, std::string>>;
+  struct Step {
+    std::optional<std::uint64_t> started;
+    ByPort requests;
+    ByPort replies;
+  };
+
+  static py::list as_list(const ByPort& messages) {
+    py::list list;
+    for (const auto& [port, contents] : messages)
+      list.append(py::make_tuple(port, py::bytes(contents)));
+    return list;
+  }
+
+  void judge(const py::object& failure) {
+    if (!failure.is_none()) broken(failure.cast<std::string>());
+    if (const auto what = own_ ? own_->violation() : std::nullopt) broken(*what);
+  }
+
+  const Reference run_;
+  const Reference stepped_;
+  const std::unique_ptr<agent::Promises> own_;  // may be null
+  std::uint16_t agent_ = 0;
+  Step step_;
+};
+
+bool is_routed_to(const app::WorkloadContext& context) {
+  for (const auto& [id, plan] : context.grid.agents)
+    for (const auto& [route, targets] : plan.routes)
+      for (const config::Target& target : targets)
+        if (target.agent == context.agent) return true;
+  return false;
+}
+
+}  // namespace
+
+void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
+  const std::string& type = kind.type.name;
+  kind.promises = [runtime, type, own = kind.promises](const config::Configuration& grid) {
+    std::map<std::uint16_t, std::string> names;
+    for (const auto& [id, plan] : grid.agents)
+      names[id.value] = grid.is_service() ? plan.name : std::to_string(id.value);
+    const Gil gil;
+    return std::make_unique<PythonInvariants>(runtime->attr("run_for")(type, names),
+                                              own ? own(grid) : nullptr);
+  };
+  kind.calls = [runtime, type, own = kind.calls, interactive = kind.talks_to_person](
+                   const app::WorkloadContext& context) -> app::TerminalWorkload {
+    const Gil gil;
+    const Reference next =
+        hold(runtime->attr("requests")(type, context.grid.agents.at(context.agent).name,
+                                       context.random(std::numeric_limits<std::int64_t>::max())));
+    if (!next->is_none())
+      return {[next] {
+        const Gil inner;
+        return (*next)().cast<std::optional<std::string>>();
+      }};
+    if (own) return own(context);
+    if (interactive || is_routed_to(context)) return {};
+    return {context.unique};
+  };
+}
+
+}  // namespace ovid::python
