@@ -1,0 +1,95 @@
+import json
+import subprocess
+
+import ovid
+import pytest
+from cluster import TIMEOUT, wait_until
+
+
+def start(service, cls, *others, **settings):
+    file = service.define(cls, *others, **settings)
+    service.start_all()
+    return service.enter_context(ovid.Client(file))
+
+
+def test_misuse_raises_and_restarts_only_the_agent(service):
+    client = start(service, "Evaluator", box="a")
+    client.call("it", r"self.checkpoint(b'\xff\0'), self.append(''), self.log('noted', 'error')")
+    for expression, error in [
+        ("self.previous.reply(1)", "kept beyond its step"),
+        ("self.checkpoint('discarded'), sys.exit()", "SystemExit"),
+        ("self.on_message(message)", "RecursionError"),
+        ("self.send(65536, '')", "unknown route"),
+        ("self.set_timer(1, float('nan'))", "seconds"),
+        ("bytes(2 << 20)", "exceed the limit"),
+        ("object()", "cannot encode"),
+        ("input()", "EOFError"),
+        ("ovid_typo", "NameError"),
+        ("self._ovid.effects.append(None)", "threw"),
+        ("sys.modules['ovid']._native.run_program([], None)", "one ovid command"),
+        ("self.random.random() # read", "can only reply"),
+    ]:
+        with pytest.raises(ovid.CallError, match=error):
+            client.call("it", expression)
+    assert client.call("it", "self.saved.checkpoint").data == b"\xff\0"
+    assert client.call("it", "len(self.saved.appended) # read").decode(int) == 1
+    assert "message.reply(eval(" in service.log("a") and "it: noted" in service.log("a")
+    with pytest.raises(ovid.NotExecuted):
+        client.call("nobody", "")
+
+
+@pytest.mark.parametrize("expression", ["time.sleep(600)", "sum(range(10**15))"])
+def test_a_blocked_handler_is_named_and_its_box_can_be_stopped(service, expression):
+    start(service, "Evaluator", box="a")
+    service.spawn("caller", "call", service.file, "it", expression)
+    wait_until(lambda: "it (subjects.Evaluator): on_message has blocked" in service.log("a"),
+               "the warning")
+    service.processes["a"].terminate()
+    assert service.processes["a"].wait(TIMEOUT) == 1
+
+
+def test_a_python_agent_calls_a_cpp_agent_under_grid(service):
+    service.define("Proxy", {"kv": {"type": "kvs", "routes": {1: "it"}}}, routes={"store": "kv"})
+    service.spawn("grid", "grid", service.file)
+    service.wait_healthy()
+    wait_until(lambda: service.call("it", "put colour blue"), "the route")
+    assert "blue" in service.call("it", "get colour")
+    service.processes["grid"].terminate()
+    assert service.processes["grid"].wait(TIMEOUT) == 0
+
+
+def test_print_stays_out_of_the_replies_of_a_json_configuration(service):
+    file = service.directory / "grid.json"
+    file.write_text(json.dumps({
+        1: {"type": "python:subjects.Evaluator", "box": "127.0.0.1:5401", "routes": {1: {2: 1}}},
+        2: {"type": "tty", "box": "127.0.0.1:5401", "routes": {1: {1: 1}}}}))
+    result = subprocess.run(["ovid", "grid", file], input="print('noise') or 42\n", text=True,
+                            cwd=service.directory, capture_output=True, timeout=TIMEOUT)
+    assert result.stdout == "42\n" and "noise" in result.stderr
+
+
+def test_replicas_draw_the_same_numbers_after_a_snapshot(service):
+    client = start(service, "Evaluator", replicas=3)
+    draw = "print('drew', x := [self.random.random(), hash('text')]) or str(x)"
+    first = client.call("it", draw).text
+    service.wipe("b")
+    service.start_all()
+    with pytest.raises(ovid.CallError):
+        client.call("it", "1 / 0")  # a rebuilt replica runs the agent from its next restart on
+    second = service.call("it", draw)
+    assert second != first
+    wait_until(lambda: all(second in service.log(box) for box in "abc"), "all replicas")
+
+
+def test_apply_backup_and_restore(service):
+    client = start(service, "counters.Counters")
+    for name in "abcdef":
+        client.call("it", f"add {name}")
+    service.define("counters.Counters", {"new": {"type": "python:subjects.Evaluator"}},
+                   shards=3, replicas=3)
+    service.check("apply", service.file, "--yes")
+    assert client.call("new", "6 * 7").text == "42"
+    service.check("backup", service.file, "it", "-o", "backup")
+    assert [client.call("it", f"add {name}").text for name in "abcdef"] == ["2"] * 6
+    service.check("restore", service.file, "it", "backup", "--delete-data")
+    assert [client.call("it", f"get {name}").text for name in "abcdef"] == ["1"] * 6

@@ -1,0 +1,40 @@
+import os
+import pathlib
+import shutil
+import sysconfig
+import venv
+
+import cluster
+import ovid
+import pytest
+from service import Service
+
+
+@pytest.fixture(scope="session", autouse=True)
+def installed(tmp_path_factory):
+    """Activates a fresh venv with a copy of the built package. pip_test.py uses pip instead."""
+    root = tmp_path_factory.mktemp("venv")
+    venv.create(root, system_site_packages=True, symlinks=True)
+    site = pathlib.Path(sysconfig.get_path("platlib", "venv", {"platbase": root}))
+    shutil.copytree(ovid.__path__[0], site / "ovid", ignore=shutil.ignore_patterns("*.p"))
+    command = root / "bin/ovid"
+    command.write_text(f"#!{root}/bin/python\nfrom ovid.__main__ import main\nexit(main())\n")
+    command.chmod(0o755)
+    os.environ["PATH"] = f"{root}/bin:{os.environ['PATH']}"
+    cluster.OVID = str(command)
+
+
+@pytest.fixture
+def service():
+    """Three boxes. `define` writes a service file whose agent "it" is a class of subjects.py."""
+    def define(cls, others=(), **settings):
+        it = {"type": f"python:{cls if '.' in cls else 'subjects.' + cls}", **settings}
+        boxes = {box: f"127.0.0.1:{port}" for port, box in enumerate("abc", 5401)}
+        made.configure({"name": "test", "boxes": boxes, "agents": {"it": it, **dict(others)}})
+        return made.directory / made.file
+
+    with Service("") as made:
+        shutil.copy(pathlib.Path(__file__).with_name("subjects.py"), made.directory)
+        shutil.copy(cluster.ROOT / "examples/python/counters.py", made.directory)
+        made.define = define
+        yield made

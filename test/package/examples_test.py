@@ -1,0 +1,28 @@
+import os
+import shutil
+
+import ovid
+import pytest
+from cluster import ROOT
+
+EXAMPLES = ROOT / "examples/python"
+SEEDS = 1000 if os.environ.get("OVID_LONG") else 6
+
+
+@pytest.mark.parametrize("name", ["causal_broadcast", "counters", "raft", "two_phase_commit"])
+def test_the_invariants_hold(name):
+    report = ovid.simulate(EXAMPLES / f"{name}.toml", seeds=SEEDS)
+    assert "all invariants held" in report and "\n0 operations" not in report
+
+
+@pytest.mark.parametrize("name, violation", [
+    ("causal_broadcast", "before its cause"),
+    ("two_phase_commit", "both committed and aborted"),
+    ("raft", "leader_completeness"),
+])
+def test_the_known_bug_is_found(tmp_path, name, violation):
+    shutil.copy(EXAMPLES / f"{name}.py", tmp_path)
+    file = tmp_path / f"{name}.toml"
+    file.write_text((EXAMPLES / file.name).read_text().replace("bug = false", "bug = true"))
+    with pytest.raises(ovid.SimulationFailure, match=violation):
+        ovid.simulate(file, seeds=1000)

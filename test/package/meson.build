@@ -1,0 +1,20 @@
+# The Python package, as built in src/python.
+if python_package.length() > 0
+  package_env = {
+    'OVID_BUILD': meson.project_build_root(),
+    'PYTHONPATH': meson.project_build_root() / 'src/python',
+  }
+  package_runner = ['-B', files('run.py')]
+  foreach name : ['boxes', 'codec', 'examples', 'loading', 'simulate', 'tutorial']
+    test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
+      env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
+  endforeach
+  foreach name : ['examples', 'pip']
+    test('package ' + name + ' long', package_python,
+      args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},
+      depends: [python_package, ovid, libovid], suite: 'long', timeout: 3600)
+  endforeach
+elif get_option('b_sanitize') == 'none'
+  test('package', python, suite: 'system',
+    args: ['-c', 'print("skipped: needs pybind11 and the headers of Python 3.11+"); exit(77)'])
+endif

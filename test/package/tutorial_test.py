@@ -1,0 +1,47 @@
+"""Follows docs/python-tutorial.md in one shell. In its output, `...` stands for any text."""
+import os
+import re
+import signal
+import subprocess
+
+from cluster import ROOT, Lines
+
+BLOCK = re.compile(r"(?:`([\w.]+)`:\n\n)?```(\w+)\n(.*?)```", re.DOTALL)
+
+
+def edit(project, diff):
+    before, after = ("".join(line[1:] for line in diff.splitlines(True) if line[0] != sign)
+                     for sign in "+-")
+    [file] = [each for each in project.glob("tickets.*") if before in each.read_text()]
+    file.write_text(file.read_text().replace(before, after))
+
+
+def execute(shell, command, expected):
+    shell.send(f"{command}\necho exit status $?")
+    output = ""
+    while not (line := shell.receive(timeout=600)).startswith("exit status"):
+        output += line + "\n"
+    assert line == f"exit status {int('violates' in expected)}", f"{command}\n{output}"
+    pattern = "".join(r"(.*\n)*" if line == "...\n" else re.escape(line).replace(r"\.\.\.", ".*")
+                      for line in expected.splitlines(True))
+    assert not expected or re.fullmatch(pattern, output), f"{command}\n{output}"
+
+
+def test_the_tutorial_is_true(tmp_path, monkeypatch):
+    monkeypatch.delenv("PYTHONPATH")
+    project = tmp_path / "tickets"
+    with subprocess.Popen("bash", cwd=tmp_path, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          start_new_session=True) as bash:
+        try:
+            shell = Lines(bash.stdin, bash.stdout)
+            for name, kind, text in BLOCK.findall((ROOT / "docs/python-tutorial.md").read_text()):
+                if kind == "console":
+                    for each in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
+                        execute(shell, *each.split("\n", 1))
+                elif kind == "diff":
+                    edit(project, text)
+                elif kind != "sh":  # the installation is in pip_test.py
+                    assert (project / name).read_text() == text
+        finally:
+            os.killpg(bash.pid, signal.SIGKILL)
+    assert "<html" in (project / "bug.html").read_text()
