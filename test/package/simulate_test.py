@@ -84,6 +84,17 @@ def test_the_seeded_generator_agrees_on_all_replicas_and_workers(service):
     assert len(reports) == 1 and "rolling" not in reports.pop()
 
 
+def test_invariants_never_see_a_replica_that_lags_behind_the_replies(service):
+    def up_to_date(world):
+        for call in world.calls[-3:]:
+            for shard in world.agents.values():
+                count = shard.counts.get(call.request.text[4:])
+                assert count is None or count >= call.reply.decode(int)
+
+    file = service.define("counters.Counters", shards=2, replicas=3)
+    assert "up_to_date" in ovid.simulate(file, seeds=20, invariants=[up_to_date])
+
+
 def test_invariants_see_every_shard(service):
     both = ovid.at_end(lambda world: sorted(world.agents) == ["it", "it/shard2"])
     file = service.define("counters.Counters", shards=2, replicas=3)

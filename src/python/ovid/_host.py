@@ -6,6 +6,7 @@ from ._codec import Payload, encode
 from ._errors import explain, write
 from ._kind import Kind
 from ._native import FIRST_CALL_PORT
+from ._replicas import Replicas
 from ._step import APPEND, FAIL, Context, Effect
 
 if TYPE_CHECKING:
@@ -22,6 +23,8 @@ class Host:
         self.label = f"{self.name} ({kind.path})"
         self.agent: Any = None
         self.steps = 0
+        self.history = 0  # in a simulation: a hash of the events since the start
+        self._replicas: Replicas | None = None
         self._attributes = attributes
         self._context = Context(self.name)
         self._run = run
@@ -41,6 +44,10 @@ class Host:
                 write(2, f"ovid: agent {self.label}: exception in {handler}\n{trace}")
         context.effects = None
         self.steps += not context.read_only
+        if self._replicas and not context.read_only:
+            if self.steps > 1:
+                self.history = hash((self.history, handler, arguments))
+            self._replicas.stepped(self)
         if run and run.steps is not None:
             run.steps.append((self.label, self.steps, handler, arguments, effects))
         return effects
@@ -52,7 +59,7 @@ class Host:
         self.agent.on_start(Saved(None if checkpoint is None else Payload(checkpoint),
                                   list(map(Payload, appended))))
         if self._run:
-            self._run.started(self, incarnation)
+            self._replicas = self._run.started(self, incarnation)
 
     def on_message(self, port: int, data: bytes) -> None:
         if self.kind.has_reads and port >= FIRST_CALL_PORT:

@@ -1,5 +1,4 @@
 """Follows one simulated run, and executes its invariants and workloads."""
-import weakref
 from collections.abc import Iterator
 from typing import Any
 
@@ -8,10 +7,10 @@ from ._determinism import Step
 from ._errors import explain
 from ._host import Host
 from ._native import MESSAGE_BYTES_MAX
+from ._replicas import Replicas
 from ._step import encode_at_most
 from ._world import Call, Caller, Invariant, Workload, World
 
-Replicas = list["weakref.ref[Host]"]
 ByPort = list[tuple[int, bytes]]
 
 
@@ -31,12 +30,11 @@ class Run:
         self._callers = 0
         self._open: dict[tuple[int, int], Call] = {}  # by agent and port
         self._ambiguous: set[tuple[int, int]] = set()  # open at several shards at once
-        self._started: dict[tuple[str, int], tuple[str, Replicas]] = {}  # by name and incarnation
+        self._started: dict[tuple[str, int], Replicas] = {}  # by name and incarnation
         self._current: dict[str, Replicas] = {}  # those whose start is the latest in the log
 
-    def started(self, host: Host, incarnation: int) -> None:
-        group = host.name if host.shard == 1 else f"{host.name}/shard{host.shard}"
-        self._started.setdefault((host.name, incarnation), (group, []))[1].append(weakref.ref(host))
+    def started(self, host: Host, incarnation: int) -> Replicas:
+        return self._started.setdefault((host.name, incarnation), Replicas(host))
 
     def stepped(self, agent: int, incarnation: int | None, requests: ByPort,
                 replies: ByPort) -> str | None:
@@ -44,7 +42,7 @@ class Run:
         self._time += 1
         name, world = self._agents[agent], self._world
         if incarnation is not None and (start := self._started.get((name, incarnation))):
-            self._current[start[0]] = start[1]
+            self._current[start.name] = start
         arrived = {}  # apart, because a read-only call may share its port with an open one
         for port, data in requests:
             arrived[agent, port] = Call(name, Payload(data), self._time)
@@ -80,13 +78,8 @@ class Run:
             self._fail(f"the workload of {agent}", error)
 
     def _running(self) -> dict[str, Any]:
-        agents = {}
-        for name, replicas in self._current.items():
-            steps = 0
-            for replica in replicas:
-                if (host := replica()) and host.steps > steps:
-                    agents[name], steps = host.agent, host.steps
-        return agents
+        return {name: host.agent for name, replicas in self._current.items()
+                if (host := replicas.leader())}
 
     def _check(self, invariants: list[Invariant]) -> str | None:
         for each in invariants:

@@ -35,7 +35,7 @@ class World:
 
     @property
     def agents(self) -> dict[str, Any]:
-        """The running Python agents by name. A replicated one is its most advanced replica."""
+        """The running Python agents by name. A replicated one is its leader's object."""
         return self._running()
 
     def all(self, cls: type[T]) -> list[T]:

@@ -11,6 +11,7 @@ package_files = [
   '_kind.py',
   '_launch.py',
   '_native.pyi',
+  '_replicas.py',
   '_run.py',
   '_runtime.py',
   '_simulate.py',
