@@ -45,6 +45,9 @@ struct PageEntry {
 /// The offset at which the key belongs, and whether it is there.
 std::pair<std::size_t, bool> seek_entry(std::string_view entries, std::uint32_t hash,
                                         std::string_view key) {
+  // Each entry leads to the next, so its cache misses would otherwise come one after the other.
+  for (std::size_t at = 0; at < std::min(entries.size(), kPageBytes); at += 64)
+    __builtin_prefetch(&entries[at]);
   std::size_t offset = 0;
   while (offset < entries.size()) {
     const PageEntry entry{&entries[offset]};
@@ -106,11 +109,29 @@ void KeyTable::Slot::split(std::size_t index) {
   split(index);
 }
 
+const KeyTable::Slot* KeyTable::find_slot(std::size_t number) const {
+  const std::vector<Slot>& block = blocks_[number / kBlockSlots];
+  return block.empty() || block[number % kBlockSlots].keys == 0 ? nullptr
+                                                                : &block[number % kBlockSlots];
+}
+
+KeyTable::Slot& KeyTable::slot_at(std::size_t number) {
+  std::vector<Slot>& block = blocks_[number / kBlockSlots];
+  block.resize(kBlockSlots);
+  return block[number % kBlockSlots];
+}
+
+std::size_t KeyTable::next_slot(std::size_t from, std::size_t end) const {
+  while (from < std::min<std::size_t>(end, agent::kHashSlots) && !find_slot(from))
+    from += blocks_[from / kBlockSlots].empty() ? kBlockSlots - from % kBlockSlots : 1;
+  return from < agent::kHashSlots ? from : end;
+}
+
 std::optional<std::string_view> KeyTable::find(std::string_view key) const {
-  const auto slot = slots_.find(agent::hash_slot(key));
-  if (slot == slots_.end()) return std::nullopt;
+  const Slot* slot = find_slot(agent::hash_slot(key));
+  if (!slot) return std::nullopt;
   const std::uint32_t hash = key_hash(key);
-  const std::string_view entries = slot->second.pages[slot->second.page_of(hash)].entries();
+  const std::string_view entries = slot->pages[slot->page_of(hash)].entries();
   const auto [offset, found] = seek_entry(entries, hash, key);
   if (!found) return std::nullopt;
   return PageEntry{&entries[offset]}.value();
@@ -120,15 +141,14 @@ std::optional<base::Bytes> KeyTable::retain(std::string_view key) const {
   const auto value = find(key);
   if (!value) return std::nullopt;
   if (value->size() < kPageBytes) return base::Bytes::of(std::string(*value));
-  const Slot& slot = slots_.at(agent::hash_slot(key));
+  const Slot& slot = *find_slot(agent::hash_slot(key));
   const Page& page = slot.pages[slot.page_of(key_hash(key))];
   page.capacity = 0;
   return base::Bytes(page.buffer, *value);
 }
 
 void KeyTable::assign(std::string_view key, std::optional<std::string_view> value) {
-  const auto place = slots_.try_emplace(agent::hash_slot(key)).first;
-  Slot& slot = place->second;
+  Slot& slot = slot_at(agent::hash_slot(key));
   if (slot.pages.empty()) slot.pages.emplace_back("");
   const std::uint32_t hash = key_hash(key);
   const std::size_t index = slot.page_of(hash);
@@ -141,7 +161,6 @@ void KeyTable::assign(std::string_view key, std::optional<std::string_view> valu
   bytes_ = bytes_ + charged_bytes(added) - charged_bytes(removed);
   if (page.size + added == removed) {
     slot.pages.erase(slot.pages.begin() + static_cast<std::ptrdiff_t>(index));
-    if (slot.pages.empty()) slots_.erase(place);
     return;
   }
   char* to = page.splice(offset, removed, added);
@@ -154,23 +173,24 @@ void KeyTable::assign(std::string_view key, std::optional<std::string_view> valu
 }
 
 void KeyTable::drop(agent::SlotRange slots) {
-  for (auto at = slots_.lower_bound(slots.first); at != slots_.end() && at->first < slots.end;) {
-    bytes_ -= at->second.bytes;
-    at = slots_.erase(at);
-  }
+  for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
+       at = next_slot(at + 1, slots.end))
+    bytes_ -= std::exchange(slot_at(at), {}).bytes;
 }
 
 std::size_t KeyTable::count(agent::SlotRange slots) const {
   std::size_t keys = 0;
-  for (auto at = slots_.lower_bound(slots.first); at != slots_.end() && at->first < slots.end; ++at)
-    keys += at->second.keys;
+  for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
+       at = next_slot(at + 1, slots.end))
+    keys += find_slot(at)->keys;
   return keys;
 }
 
 void KeyTable::scan(agent::SlotRange slots, Position from, const Visitor& visit) const {
-  for (auto at = slots_.lower_bound(std::max(slots.first, slot_of(from)));
-       at != slots_.end() && at->first < slots.end; ++at) {
-    const auto& [number, slot] = *at;
+  for (std::size_t at = next_slot(std::max(slots.first, slot_of(from)), slots.end); at < slots.end;
+       at = next_slot(at + 1, slots.end)) {
+    const auto number = static_cast<std::uint16_t>(at);
+    const Slot& slot = *find_slot(at);
     const auto hash = static_cast<std::uint32_t>(number == slot_of(from) ? from : 0);
     for (std::size_t index = slot.page_of(hash); index < slot.pages.size(); ++index) {
       for (std::string_view left = slot.pages[index].entries(); !left.empty();) {
@@ -184,8 +204,9 @@ void KeyTable::scan(agent::SlotRange slots, Position from, const Visitor& visit)
 }
 
 void KeyTable::share_pages(agent::SlotRange slots, base::Rope& pages) const {
-  for (auto at = slots_.lower_bound(slots.first); at != slots_.end() && at->first < slots.end; ++at)
-    for (const Page& page : at->second.pages) {
+  for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
+       at = next_slot(at + 1, slots.end))
+    for (const Page& page : find_slot(at)->pages) {
       page.capacity = 0;
       pages.emplace_back(page.buffer, std::string_view(page.buffer.get(), page.size + 1));
     }
@@ -203,7 +224,7 @@ void KeyTable::load_page(std::string_view bytes) {
     left.remove_prefix(entry.size());
   }
   const PageEntry first{entries.data()};
-  Slot& slot = slots_[agent::hash_slot(first.key())];
+  Slot& slot = slot_at(agent::hash_slot(first.key()));
   slot.pages.emplace(std::ranges::upper_bound(slot.pages, first.hash(), {}, &Page::first_hash),
                      entries);
   slot.keys += keys;

@@ -6,10 +6,10 @@
 //   page  = %x00 1*entry                          ; one hash slot, ordered by hash and then by key
 //   entry = hash key-size value-size key value    ; three little-endian 32-bit numbers first
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -71,12 +71,20 @@ class KeyTable {
     std::size_t page_of(std::uint32_t hash) const;
     void split(std::size_t index);
 
-    std::vector<Page> pages;  // never empty; in order; equal hashes are in the same page
+    std::vector<Page> pages;  // in order; equal hashes are in the same page
     std::size_t keys = 0;
     std::size_t bytes = 0;
   };
 
-  std::map<std::uint16_t, Slot> slots_;
+  static constexpr std::size_t kBlockSlots = 64;
+
+  /// Null if it has no keys.
+  const Slot* find_slot(std::size_t number) const;
+  Slot& slot_at(std::size_t number);
+  /// The first slot with keys in [from, end), or at least `end`.
+  std::size_t next_slot(std::size_t from, std::size_t end) const;
+
+  std::array<std::vector<Slot>, agent::kHashSlots / kBlockSlots> blocks_;  // allocated on first use
   std::size_t bytes_ = 0;
 };
 
