@@ -96,6 +96,18 @@ inline void a_write_needs_one_sync_on_a_majority() {
   contains(grid.call('a', "count"), "unknown");
 }
 
+inline void a_hung_disk_neither_stops_the_group_nor_fills_memory() {
+  ProbeGrid grid(kStore, false, "");
+  grid.tuning = {};
+  grid.start("abc");
+  grid.run(1000);
+  grid['a'].disk_hangs = true;
+  for (int i = 0; i < 50; ++i) same(grid.call('b', "put k " + std::string(1'000'000, 'v')), "ok");
+  std::size_t bytes = 0;
+  for (const auto& [stream, replaces, value] : grid['a'].unsynced) bytes += value.size();
+  require(bytes < 40'000'000, "writes pile up");
+}
+
 inline void snapshots_bound_the_log_and_restart_nobody() {
   ProbeGrid grid;
   grid.kill("c");
@@ -317,6 +329,8 @@ inline void a_box_without_a_new_type_delays_only_the_change() {
 }
 
 inline const std::map<std::string, void (*)()> kAll{
+    {"a_hung_disk_neither_stops_the_group_nor_fills_memory",
+     a_hung_disk_neither_stops_the_group_nor_fills_memory},
     {"a_crash_during_a_snapshot_loses_nothing", a_crash_during_a_snapshot_loses_nothing},
     {"calls_survive_the_restart_of_an_agent_without_a_log",
      calls_survive_the_restart_of_an_agent_without_a_log},

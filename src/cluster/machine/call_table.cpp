@@ -27,16 +27,14 @@ bool CallTable::accept(const Requests& requests, Outbox out) {
   Results* const results = out ? &response(requests.box, out) : nullptr;
   if (requests.session != session.id) return false;
 
-  for (auto each = session.results.begin();
-       each != session.results.end() && each->first <= requests.received;) {
-    const auto at = each++;
-    if (requests.waiting.contains(at->first)) continue;
-    session.result_bytes -= at->second.text.size();
-    session.results.erase(at);
-  }
+  std::erase_if(session.results, [&](const auto& each) {
+    if (each.first > requests.received || requests.waiting.contains(each.first)) return false;
+    session.result_bytes -= each.second.text.size();
+    return true;
+  });
   session.open = requests.waiting.size() + session.executed - requests.received;
   if (std::exchange(session.attempt, requests.attempt) != requests.attempt && results)
-    results->results.assign(session.results.begin(), session.results.end());
+    results->results = session.results;
   if (requests.after <= session.executed) return true;
   if (results) results->refused = requests.attempt;
   return false;
@@ -59,7 +57,7 @@ void CallTable::finish(BoxNumber box, std::uint64_t number, Result result, Outbo
   CallSession& session = sessions_.at(box);
   if (out) response(box, out).results.emplace_back(number, result);
   session.result_bytes += result.text.size();
-  session.results.emplace_hint(session.results.end(), number, std::move(result));
+  session.results.emplace_back(number, std::move(result));
 }
 
 std::optional<std::uint16_t> CallTable::borrow(BoxNumber box, std::uint64_t number,

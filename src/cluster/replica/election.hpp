@@ -17,7 +17,7 @@ class Election {
     bool campaigning = false;  ///< or leading
     bool led_last = false;
     bool warm = false;  ///< it can lead without restarting the agent
-    bool fit = true;    ///< it does not need a snapshot
+    bool fit = true;    ///< it needs no snapshot, and its disk keeps up
   };
 
   Election(Context& box, GroupId group) : box_(box), group_(group) {}

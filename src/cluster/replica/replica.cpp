@@ -172,7 +172,7 @@ bool Replica::shares_epoch(BoxNumber box, ReplicaId id, std::uint64_t epoch) con
 
 void Replica::receive(BoxNumber from, const Consensus& message) {
   const auto letter = applier_ ? paxos::decode(message.letter) : std::nullopt;
-  if (!letter || letter->from.value != from) return;
+  if (!letter || letter->from.value != from || store_.is_backlogged()) return;
   const bool counts = std::visit(
       base::Match{
           [&](const paxos::Ask& ask) { return ask.first >= member_.learner().first(); },
@@ -303,9 +303,10 @@ void Replica::review() {
   for (auto action = Election::Action::Campaign; action != Election::Action::None;) {
     update_term();
     update_status();
-    action = election_.review(status_, {member_.leader().phase() != LeaderPhase::Passive,
-                                        leader_ && leader_->box == box_.self, applier_->warm(),
-                                        !download_ && incoming_.empty()});
+    action =
+        election_.review(status_, {member_.leader().phase() != LeaderPhase::Passive,
+                                   leader_ && leader_->box == box_.self, applier_->warm(),
+                                   !download_ && incoming_.empty() && !store_.is_backlogged()});
     if (action == Election::Action::Campaign) member_.campaign(*this);
     if (action == Election::Action::Resign) member_.resign();
   }

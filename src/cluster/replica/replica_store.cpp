@@ -27,6 +27,16 @@ std::vector<std::string_view> ReplicaStore::read_journal() {
 void ReplicaStore::append(std::string_view records) {
   platform_.write(journal(manifest_.journal), records);
   journal_bytes_ += records.size();
+  if (platform_.durable() >= backlog_mark_) {
+    backlog_mark_ = platform_.written();
+    backlog_bytes_ = 0;
+  }
+  backlog_bytes_ += records.size();
+}
+
+bool ReplicaStore::is_backlogged() const {
+  constexpr std::size_t kBacklogBytesMax = std::size_t{32} << 20;
+  return backlog_bytes_ > kBacklogBytesMax && platform_.durable() < backlog_mark_;
 }
 
 void ReplicaStore::rotate(std::string_view records) {

@@ -43,6 +43,8 @@ class ReplicaStore {
   std::vector<std::string_view> read_journal();
 
   void append(std::string_view records);
+  /// Whether too much of the journal waits in memory for a slow disk.
+  bool is_backlogged() const;
   /// Written since the last rotate().
   std::size_t journal_bytes() const { return journal_bytes_; }
   /// Begins a journal with these records, which together with the next snapshot replace all others.
@@ -69,6 +71,8 @@ class ReplicaStore {
   agent::StreamId first_;
   Manifest manifest_;
   std::size_t journal_bytes_ = 0;
+  std::uint64_t backlog_mark_ = 0;
+  std::size_t backlog_bytes_ = 0;  // appended since that mark was set
   std::optional<Chunker> chunker_;
   std::uint64_t chunk_mark_ = 0;
 };

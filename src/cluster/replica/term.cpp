@@ -12,6 +12,7 @@ namespace {
 constexpr std::size_t kCaughtUpTicks = 4;
 /// Between attempts to start a stopped agent, or to repeat a failed import.
 constexpr int kRetryTicks = 25;
+constexpr std::size_t kPendingBytesMax = std::size_t{32} << 20;
 
 }  // namespace
 
@@ -33,6 +34,14 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
   review();
 }
 
+void Term::propose(std::string entry) {
+  pending_bytes_ += pending_.emplace_back(std::move(entry)).size();
+}
+
+void Term::offer(std::string_view entry) {
+  if (pending_bytes_ < kPendingBytesMax) propose(std::string(entry));
+}
+
 bool Term::configure(const Layout& layout) {
   if (layout.version <= configured_) return false;
   configured_ = layout.version;
@@ -41,7 +50,7 @@ bool Term::configure(const Layout& layout) {
 }
 
 void Term::receive(const Packet& packet, std::string_view message) {
-  if (transmitter_.receive(packet)) propose(std::string(message));
+  if (transmitter_.receive(packet)) offer(message);
 }
 
 void Term::receive(const Chunk& chunk) {
@@ -170,7 +179,7 @@ std::vector<std::string> Term::take_proposals() {
     return {};
   if (!applier_.warm() && latest().state().phase == Phase::Running) {
     box_.count_state("agent restarted by a leader without its volatile state");
-    pending_.push_front(tagged(Restart{{box_.next()}}));
+    pending_bytes_ += pending_.emplace_front(tagged(Restart{{box_.next()}})).size();
   }
   if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty())) return {};
 
@@ -178,6 +187,7 @@ std::vector<std::string> Term::take_proposals() {
   for (std::size_t bytes = 0; !pending_.empty() && bytes < Tuning().chunk_bytes / 2;
        pending_.pop_front()) {
     bytes += pending_.front().size();
+    pending_bytes_ -= pending_.front().size();
     add(batch, pending_.front());
   }
   closed_ = next_voters_.has_value();

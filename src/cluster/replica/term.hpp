@@ -22,7 +22,9 @@ class Term {
  public:
   Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics& metrics);
 
-  void propose(std::string entry) { pending_.push_back(std::move(entry)); }
+  void propose(std::string entry);
+  /// For an entry that its sender repeats. Dropped while too much is pending.
+  void offer(std::string_view entry);
   /// False if this version, or a later one, has been proposed already.
   bool configure(const Layout& layout);
   void receive(const Packet& packet, std::string_view message);
@@ -63,6 +65,7 @@ class Term {
   Outputs outputs_;
   bool has_outputs_ = true;
   std::deque<std::string> pending_;
+  std::size_t pending_bytes_ = 0;
   std::deque<Proposed> proposed_;  // batches that are not applied
   std::uint64_t last_part_;
   Version configured_;
