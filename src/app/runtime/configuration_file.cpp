@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <exception>
 #include <optional>
+#include <set>
 #include <span>
 
 #include <fmt/format.h>
@@ -15,6 +16,8 @@
 #include "app/runtime/kind_loader.hpp"
 #include "app/runtime/service_spec.hpp"
 #include "core/base/shown.hpp"
+#include "drivers/net/now.hpp"
+#include "drivers/net/resolver.hpp"
 #include "wiring/config/reader.hpp"
 #include "wiring/service/service_reader.hpp"
 
@@ -62,9 +65,29 @@ ParsedFile parse_typed_service(std::string_view text, const AgentKinds& kinds,
   return config::read_service(text, &types, canonical_host, masters);
 }
 
+/// Names stay unresolved, unless that would make two boxes of two spellings of one address.
+ParsedFile parse_json(std::string_view text, const AgentKinds& kinds,
+                      std::span<const config::Listener> masters, bool finds_aliases) {
+  ParsedFile plain = config::read(text, types_of(kinds), canonical_host, masters);
+  const auto* grid = std::get_if<config::Configuration>(&plain);
+  std::set<std::uint16_t> ports;
+  const auto has_own_port = [&](const config::Box& box) { return ports.insert(box.port).second; };
+  if (!finds_aliases || (grid && std::ranges::all_of(grid->boxes, has_own_port))) return plain;
+
+  const auto look_up = [deadline = net::now() + std::chrono::seconds(1)](const std::string& host) {
+    const auto known = canonical_host(host);
+    if (known != host || net::now() >= deadline) return known;
+    const net::Resolution found = net::resolve(host, deadline - net::now());
+    return found.addresses.empty() ? known : found.addresses.front();
+  };
+  ParsedFile resolved = config::read(text, types_of(kinds), look_up, masters);
+  const auto* merged = std::get_if<config::Configuration>(&resolved);
+  return merged && (!grid || merged->boxes.size() < grid->boxes.size()) ? resolved : plain;
+}
+
 std::variant<config::Configuration, Unusable> read_either_format(
     const std::string& path, const AgentKinds& kinds, std::span<const config::Listener> masters,
-    bool check_types) {
+    bool check_types, bool finds_aliases = true) {
   std::string bytes;
   if (const std::string error = read_file(path, bytes, kFileBytesMax); !error.empty()) {
     print_error(fmt::format("ovid: cannot read {}: {}\n", path, error));
@@ -76,7 +99,7 @@ std::variant<config::Configuration, Unusable> read_either_format(
   if (is_service_file(path, bytes))
     result = check_types ? parse_typed_service(bytes, kinds, masters) : parse_service(bytes);
   else
-    result = config::read(bytes, types_of(kinds), canonical_host, masters);
+    result = parse_json(bytes, kinds, masters, finds_aliases);
   if (auto* configuration = std::get_if<config::Configuration>(&result))
     return std::move(*configuration);
   for (const config::Mistake& each : std::get<std::vector<config::Mistake>>(result))
@@ -97,6 +120,11 @@ std::variant<config::Configuration, Unusable> read_configuration(
 std::variant<config::Configuration, Unusable> read_addresses(const std::string& path,
                                                              const AgentKinds& kinds) {
   return read_either_format(path, kinds, {}, false);
+}
+
+std::variant<config::Configuration, Unusable> read_offline(const std::string& path,
+                                                           const AgentKinds& kinds) {
+  return read_either_format(path, kinds, {}, true, false);
 }
 
 ParsedFile parse_service(std::string_view text, const AgentKinds& kinds) {

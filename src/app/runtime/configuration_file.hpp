@@ -23,6 +23,10 @@ struct Unusable {
 std::variant<config::Configuration, Unusable> read_configuration(
     const std::string& path, const AgentKinds& kinds, const std::vector<int>& master_ports = {});
 
+/// The same without any name lookup, so two names for one address of a JSON file are two boxes.
+std::variant<config::Configuration, Unusable> read_offline(const std::string& path,
+                                                           const AgentKinds& kinds);
+
 using ParsedFile = std::variant<config::Configuration, std::vector<config::Mistake>>;
 
 /// Parses the text of a service file without printing.

@@ -24,7 +24,7 @@ void declare_plan(CLI::App& plan, PlanOptions& options) {
 }
 
 int run_plan(const PlanOptions& options) {
-  const auto result = read_configuration(options.file, options.kinds);
+  const auto result = read_offline(options.file, options.kinds);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
   std::optional<std::string> picture;  // by Graphviz

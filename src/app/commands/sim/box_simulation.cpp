@@ -163,7 +163,7 @@ std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options)
     paths.emplace_back(base::halves_of(left, ',').first);
   std::vector<Configuration> files;
   for (const std::string& path : paths) {
-    auto file = read_configuration(path, raw.kinds);
+    auto file = read_offline(path, raw.kinds);
     if (std::holds_alternative<Unusable>(file)) return path + " cannot be used";
     files.push_back(std::get<Configuration>(std::move(file)));
   }
