@@ -118,8 +118,7 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");
   app::add_help(
       command,
-      {"[figures] [options]",
-       "benchmark Ovid against bare libzmq, plain TCP and, if installed, NATS, etcd and Redis",
+      {"[figures] [options]", "benchmark Ovid against bare libzmq, plain TCP, NATS, etcd and Redis",
        "--nodes --bytes --rounds --against --json", "one latency --nodes 3,8"},
       "ovid-bench " OVID_VERSION);
   try {
