@@ -87,3 +87,24 @@ class Hosts(emulated.EmulatedNetwork):
     def close(self):
         super().close()
         self.resources.close()
+
+
+class RoutedHosts(Hosts):
+    """Hosts with fixed addresses that the kernel connects, with the first one as the router. The
+    emulator is a single process, and cannot keep up with a mesh of dozens of hosts."""
+
+    def _set_up(self, number):
+        router, machine, address = self.machines[0], self.machines[number], self.address(number)
+        machine.ip("link set lo up")
+        machine.ip(f"addr add {address}/32 dev lo")
+        if machine is router:
+            with router.entered():
+                pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+            return
+        router.ip(f"link add to{number} up type veth peer name uplink netns {machine.path}")
+        machine.ip("link set uplink up")
+        router.ip(f"route add {address} dev to{number}")
+        machine.ip(f"route add {emulated.NETWORK} via {self.address(0)} dev uplink onlink")
+
+    def change(self, path, seed=1):
+        assert path.rtt_ms == 0

@@ -6,7 +6,7 @@ import statistics
 import time
 
 from cluster import OPERATOR, isolate
-from hosts import HOSTS_MAX, Hosts, require_hosts
+from hosts import HOSTS_MAX, RoutedHosts, require_hosts
 from service import Service
 
 
@@ -15,7 +15,7 @@ def seconds_to_meet(count, curve):
     settings = {"name": "meeting", "agents": {"kv": {"type": "kvs", "replicas": 3}},
                 "boxes": {name: {"address": f"{name}:5101", "bind": "0.0.0.0"} for name in names},
                 **({} if curve else {"security": "none"})}
-    with contextlib.closing(Hosts([*names, OPERATOR])) as hosts, \
+    with contextlib.closing(RoutedHosts([*names, OPERATOR])) as hosts, \
             Service(settings, dict(zip(hosts.names, hosts.machines))) as service:
         if curve:
             service.check("keys", service.file)
