@@ -313,6 +313,14 @@ inline void agents_lost_during_a_change_can_be_restored() {
   same(restore("x", "7"), "7");
   same(restore("y", "8"), "8");
   same(restore("x", "a checkpoint that Start rejects"), "7");
+  require(grid.layout().earlier_files.size() == 1, "the file that names box c is gone");
+
+  grid.kill("d");
+  grid.run(500);
+  grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.restore("x", {{cluster::SlotSet(1)}}, token);
+  });
+  same(grid.call('a', "count"), "not executed: x is being restored");
 }
 
 inline void a_box_without_a_new_type_delays_only_the_change() {

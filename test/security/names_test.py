@@ -44,6 +44,13 @@ class Names(Case):
         self.meet(self.node(1), first)
         self.grid.stop("0")
 
+    def test_a_json_box_may_be_spelled_by_name_and_by_address(self):
+        self.private_hosts().write_text("127.0.0.2 b.test\n")
+        (self.grid.directory / "alias.json").write_text(
+            '{"1": {"type": "dummy", "box": "b.test:5000"},'
+            ' "2": {"type": "dummy", "box": "127.0.0.2:5000"}}')
+        self.assertRegex(self.grid.check("check", "alias.json"), r"\b1 box\b")
+
     def test_json_boxes_serve_while_the_name_of_another_hangs(self):
         self.private_hosts(silent_dns=True)
         client, server = configurations.loopback(2)

@@ -23,6 +23,7 @@ std::string unknown_agent(const Layout& layout, const std::string& agent) {
 
 std::string unavailability(const Context& box, GroupId group, const std::string& agent) {
   if (box.latest.grid == 0) return "box " + box.settings.box + " has not joined a grid yet";
+  if (box.latest.is_restoring(agent)) return agent + " is being restored";
   if (group == 0) return agent + " is unavailable";
   const std::string name = box.latest.group_name(group);
   if (is_lost(box.latest, box.up, group))

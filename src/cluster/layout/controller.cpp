@@ -154,7 +154,7 @@ void complete_change(Layout& layout) {
   std::erase_if(layout.groups,
                 [&](const auto& group) { return !layout.change->goals.contains(group.first); });
   layout.spec = layout.change->target;
-  layout.earlier_files.clear();
+  if (layout.change->has_file) layout.earlier_files.clear();
   layout.change.reset();
 }
 
@@ -197,7 +197,8 @@ Layout begin_change(Layout layout, Change change, std::uint64_t token) {
   layout.token = token;
   layout.aborted = false;
   layout.spec.boxes.insert(change.target.boxes.begin(), change.target.boxes.end());
-  layout.earlier_files.push_back(std::exchange(layout.spec.file, change.target.file));
+  if (change.has_file)
+    layout.earlier_files.push_back(std::exchange(layout.spec.file, change.target.file));
   layout.last_group = std::max(layout.last_group, change.goals.rbegin()->first);
   layout.change = std::move(change);
   return layout;
@@ -211,6 +212,7 @@ Layout abort_change(Layout layout) {
     return group.second.restored || group.second.slots.empty();
   });
   if (std::exchange(layout.change->stage, Stage::Abort) == Stage::AdmitBoxes) {
+    if (!layout.change->has_file) return layout;
     layout.spec.file = layout.earlier_files.back();
     layout.earlier_files.pop_back();
     return layout;
@@ -243,8 +245,13 @@ Layout begin_restore(Layout layout, const std::string& agent, const std::vector<
   // Other agents stay as they are: they may be waiting for a restore themselves.
   std::erase_if(change.goals, [&](const auto& goal) { return goal.second.agent != agent; });
   std::erase_if(change.placing, [&](GroupId id) { return !change.goals.contains(id); });
-  for (const auto& [id, plan] : layout.groups)
-    if (plan.agent != agent) change.goals[id] = plan;
+  change.has_file = false;
+  for (auto& [id, plan] : layout.groups) {
+    if (plan.agent == agent)
+      plan.resharded = layout.version + 1;
+    else
+      change.goals[id] = plan;
+  }
   for (auto& [id, plan] : restored) {
     // A shard that is to be merged is replicated too, because it serves until then.
     plan.boxes = change.goals.at(change.goals.contains(id) ? id : restored.begin()->first).boxes;

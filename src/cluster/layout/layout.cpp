@@ -48,12 +48,18 @@ Assignment Layout::owner(std::string_view agent, agent::SlotRange slots) const {
     for (const agent::SlotRange owned : plan.slots) {
       if (!owned.contains(slots.first)) continue;
       slots.end = std::min(slots.end, owned.end);
-      return {id, slots,
-              move && move->from == id && move->slots.first < slots.end &&
-                  slots.first < move->slots.end};
+      const bool is_fenced = move && move->from == id && move->slots.first < slots.end &&
+                             slots.first < move->slots.end;
+      return {id, slots, is_fenced || is_restoring(agent)};
     }
   }
   return {};
+}
+
+bool Layout::is_restoring(std::string_view agent) const {
+  return change && std::ranges::any_of(groups, [&](const auto& each) {
+           return each.second.restored && each.second.agent == agent;
+         });
 }
 
 std::string Layout::group_name(GroupId group) const {

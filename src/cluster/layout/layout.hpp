@@ -131,9 +131,11 @@ struct Change {
   std::set<std::string> added_boxes{};
   std::set<GroupId> placing{};  ///< groups that are new or get other voters
   Stage stage = Stage::AdmitBoxes;
+  bool has_file = true;  ///< false for a restore
 
   static auto fields(auto& self) {
-    return std::tie(self.target, self.goals, self.added_boxes, self.placing, self.stage);
+    return std::tie(self.target, self.goals, self.added_boxes, self.placing, self.stage,
+                    self.has_file);
   }
   bool operator==(const Change&) const = default;
 };
@@ -168,6 +170,8 @@ struct Layout {
   GroupId controller() const;
   /// The owner of the first of these slots, and how far it owns them. Group 0: unknown agent.
   Assignment owner(std::string_view agent, agent::SlotRange slots) const;
+  /// Then it serves nothing, because its data is about to be replaced.
+  bool is_restoring(std::string_view agent) const;
   /// "kv", or "kv/shard2".
   std::string group_name(GroupId group) const;
   std::string box_name(BoxNumber box) const;
