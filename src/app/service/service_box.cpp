@@ -25,6 +25,7 @@ namespace {
 constexpr std::chrono::milliseconds kJoiningTick{100};
 constexpr std::chrono::milliseconds kServiceTick{1000};
 constexpr std::chrono::milliseconds kDiscoveryPausePerBox{50};
+constexpr std::uint64_t kTrimBytesMin = std::uint64_t{16} << 20;
 /// Long enough for the last layout to reach a removed box, or to leave it.
 constexpr std::chrono::seconds kDepartureDelay{2};
 
@@ -93,10 +94,23 @@ void ServiceBox::flush(base::Time now) {
   }
   if (!gateway_errors_.empty()) update_gateways();
   discover_members(now);
-  if (operators_.expire_transfers(now) || now >= trim_due_) {
-    malloc_trim(0);  // by itself, glibc releases only the top of the heap
-    trim_due_ = base::kNever;
-  }
+  release_memory(now);
+}
+
+/// After recovery, a change, a transfer or a mass deletion. By itself, glibc releases only the top
+/// of the heap.
+void ServiceBox::release_memory(base::Time now) {
+  std::uint64_t bytes = 0;
+  const cluster::Reports& reports = parts_.supervisor.reports();
+  if (const auto own = reports.find(parts_.options.mesh.self.value); own != reports.end())
+    for (const auto& [group, replica] : own->second.replicas) bytes += replica.bytes;
+  state_bytes_peak_ = std::max(state_bytes_peak_, bytes);
+  if (state_bytes_peak_ > 2 * bytes + kTrimBytesMin)
+    trim_due_ = std::min(trim_due_, now + kServiceTick);
+  if (!operators_.expire_transfers(now) && now < trim_due_) return;
+  malloc_trim(0);
+  trim_due_ = base::kNever;
+  state_bytes_peak_ = bytes;
 }
 
 void ServiceBox::follow_layout() {

@@ -62,6 +62,7 @@ class ServiceBox final : private net::Source {
   void read(const Turn&) override {}
   void flush(base::Time now) override;
 
+  void release_memory(base::Time now);
   void follow_layout();
   void discover_members(base::Time now);
   void hear(const MemberDiscovery::Round& round);
@@ -85,6 +86,7 @@ class ServiceBox final : private net::Source {
   base::Time next_tick_{};
   base::Time next_discovery_{};
   base::Time trim_due_{};
+  std::uint64_t state_bytes_peak_ = 0;  // since the last trim
   rpc::Errors gateway_errors_;
   gateways::Gateways gateways_;
   OperatorServer operators_;
