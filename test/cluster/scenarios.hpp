@@ -316,7 +316,10 @@ inline void agents_lost_during_a_change_can_be_restored() {
   require(grid.layout().earlier_files.size() == 1, "the file that names box c is gone");
 
   grid.kill("d");
+  contains(error_of([&] { restore("x", "1"); }), "box d is down");
+  grid.start("d");
   grid.run(500);
+  grid['d'].disk_hangs = true;
   grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
     return box.restore("x", {{cluster::SlotSet(1)}}, token);
   });

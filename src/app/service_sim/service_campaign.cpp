@@ -354,7 +354,12 @@ std::string simulate_service(std::vector<config::Configuration> files, const Age
   campaign.cast = [scenario](std::uint64_t seed) {
     return cast_of(std::make_shared<SeedState>(scenario, seed));
   };
-  return "checked: replicas agree, messages and calls take effect at most once, every group "
+  const std::string changes =
+      scenario->files.size() > 1
+          ? "checked: each change, run as with --delete-data, ends unless a fault is permanent\n"
+          : "";
+  return changes +
+         "checked: replicas agree, messages and calls take effect at most once, every group "
          "recovers\n" +
          SeedState(scenario, 0).checkers.describe(scenario->all, [&](config::PhysicalId id) {
            const config::AgentPlan& plan = scenario->all.agents.at(id);

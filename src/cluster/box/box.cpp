@@ -88,7 +88,7 @@ std::string Box::missing_type(const Spec& spec) const {
 void Box::warn_of_file() {
   if (fingerprint_of(latest.change ? latest.change->target : latest.spec) == fingerprint_) return;
   perform(agent::Note{base::Severity::Warning,
-                      fmt::format("the file differs from version {} of the grid; following the "
+                      fmt::format("the file differs from revision {} of the grid; following the "
                                   "grid. To change it: ovid apply FILE",
                                   latest.revision)});
 }
@@ -322,10 +322,15 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
   std::vector<SlotSet> slots(shards.size());
   std::ranges::transform(shards, slots.begin(), &Image::slots);
   refusal = objections_to_restore(latest, agent, slots);
-  if (refusal.empty() &&
-      term->configure(begin_restore(latest, agent, slots, {{self, generations_->store()}}, token)))
-    replicas_.stage(token, shards);
-  return refusal;
+  if (!refusal.empty()) return refusal;
+  const Layout next = begin_restore(latest, agent, slots, {{self, generations_->store()}}, token);
+  for (const auto& [group, goal] : next.change->goals)
+    for (const BoxNumber box : goal.boxes)
+      if (goal.agent == agent && !up.contains(box))
+        return {"box " + latest.box_name(box) +
+                " is down; start it, with an empty directory if need be"};
+  if (term->configure(next)) replicas_.stage(token, shards);
+  return {};
 }
 
 }  // namespace ovid::cluster

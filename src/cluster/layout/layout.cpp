@@ -64,8 +64,9 @@ bool Layout::is_restoring(std::string_view agent) const {
 
 std::string Layout::group_name(GroupId group) const {
   const GroupPlan& plan = groups.at(group);
-  if (plan.shard == 1 && covers(plan.slots, {})) return plan.agent;
-  return plan.agent + "/shard" + std::to_string(plan.shard);
+  const bool is_whole = plan.shard == 1 && covers(plan.slots, {});
+  return plan.agent + (is_whole ? "" : "/shard" + std::to_string(plan.shard)) +
+         (plan.restored ? " (being restored)" : "");
 }
 
 std::string Layout::box_name(BoxNumber box) const {

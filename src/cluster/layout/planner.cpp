@@ -128,6 +128,8 @@ void describe_agent(const std::string& name, const AgentSpec& now, const AgentSp
   if (now.attributes != then.attributes)
     steps.push_back("restart " + name + " with new attributes");
   if (now.routes != then.routes) steps.push_back("change the routes of " + name);
+  if (now.replicas != then.replicas && then.replicas == 2)
+    steps.push_back("warning: with two replicas, " + name + " stops if either is down");
   if (now.shards == 1 && then.shards > 1)
     steps.push_back("warning: requests to " + name +
                     " with keys in different slots will fail with CROSSSLOT");
@@ -220,9 +222,9 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
     } else if (!leader_of(reports, id) && plan.agent != kController &&
                (change.placing.contains(id) || !change.goals.contains(id) ||
                 change.goals.at(id).slots != plan.slots)) {
-      found.push_back(
-          layout.group_name(id) +
-          " has no majority, so its data cannot move; start its boxes, or use `ovid restore`");
+      found.push_back(layout.group_name(id) +
+                      " has no majority, so its data cannot move. Start its boxes; if their data "
+                      "is gone, start empty boxes with the same names and use `ovid restore`");
     }
   }
   const Layout result = result_of(change);

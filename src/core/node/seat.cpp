@@ -48,6 +48,7 @@ void Seat::step(const agent::Event& event) {
   try {
     agent_->step(event, *this);
   } catch (const std::exception& error) {
+    if (uses_platform_ && effects_.obeys()) effects_.fail(error.what());  // it speaks for its node
     breaks(fmt::format("threw: {}", error.what()));
   } catch (...) {
     breaks("threw something that is not a std::exception");
