@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "app/runtime/stored_agents.hpp"
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/connection.hpp"
 
@@ -26,6 +27,15 @@ std::string taken_port(const NodeOptions& options) {
   if (options.door.port != 0 && net::is_port_taken({options.door.host, options.door.port}))
     return fmt::format("master port {} on {} is taken", options.door.port, options.door.host);
   return {};
+}
+
+/// The stores of a service's boxes differ only in `grid`, which is SERVICE/BOX.
+void require_own_store(const std::string& path, const store::Identity& owner) {
+  const store::Identity found = peek_identity(path);
+  if (is_service_store(found) && found.grid != owner.grid)
+    throw base::CannotStart(
+        fmt::format("{} contains the data of box {}, not of box {}; check the box name and --data",
+                    path, found.grid, owner.grid));
 }
 
 }  // namespace
@@ -82,6 +92,7 @@ bool NodeStore::reserve() {
 bool NodeStore::open(base::RandomSource& random) {
   if (!needed_ || log_) return true;
   if (!folder_ && !lock()) return false;
+  if (is_service_store(owner_)) require_own_store(path_, owner_);
   if (box_) box_->adapt(*folder_, owner_, random.next());
   driver_.attach(log_.emplace(std::move(*folder_), owner_, random.next()));
   return true;

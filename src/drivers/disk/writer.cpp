@@ -1,5 +1,6 @@
 #include "drivers/disk/writer.hpp"
 
+#include <cerrno>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -46,6 +47,9 @@ void Writer::perform(const store::WriteBytes& step) {
 void Writer::perform(const store::SyncFile& step) {
   use(step.name, step);
   if (fdatasync(file_.number()) != 0) fail(step);
+  // Syncing a deleted file succeeds, but its contents are lost when the process exits.
+  if (faccessat(folder_.descriptor(), name_.c_str(), F_OK, 0) != 0 && errno == ENOENT)
+    disk::fail(fmt::format("sync {}/{}, which was deleted while in use", folder_.path(), name_));
 }
 
 void Writer::perform(const store::SyncFolder& step) {
