@@ -74,6 +74,19 @@ class Files(unittest.TestCase):
             self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
             self.assertNotIn("ovid@", result.stderr)
 
+    def test_secrets_are_ignored_by_git_and_removed_boxes_are_reported(self):
+        output = self.home / "out"
+        output.mkdir()
+        (output / ".gitignore").write_text("mine")
+        for target in ("kubernetes", "systemd"):
+            self.assertIn("contains secrets",
+                          self.service.check("deploy", SERVICE, "--to", target, "-o", "out"))
+        shutil.copytree(output / "alpha", output / "delta")
+        result = self.service.run("deploy", SERVICE, "--to", "systemd", "-o", "out")
+        self.assertRegex(result.stderr, r"^warning: out/delta .*\n$")
+        self.assertCountEqual((output / ".gitignore").read_text().splitlines(),
+                              ["mine", "/secrets.yaml", *(f"/{box}/etc/" for box in BOXES)])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,6 +1,8 @@
 #include "app/commands/deploy/deploy_command.hpp"
 
 #include <filesystem>
+#include <fstream>
+#include <set>
 #include <system_error>
 #include <variant>
 
@@ -24,11 +26,14 @@ namespace {
 /// The password keeps its relative path, which `ovid apply` will send to the boxes again.
 void add_password(DeployedFiles& secrets, const config::Gateway& gateway, const std::string& file) {
   const auto path = std::filesystem::path(gateway.password_file).lexically_normal();
-  if (path.is_absolute() || gateway.password_file.find("..") != std::string::npos ||
-      *path.begin() == "environment" || *path.begin() == "service.toml")
+  if (path.is_absolute() || gateway.password_file.find("..") != std::string::npos)
     throw base::CannotStart(fmt::format(
-        "cannot deploy password_file {} of gateway {}; expected a relative path without \"..\", "
-        "other than environment and service.toml",
+        "cannot deploy password_file {} of gateway {}; move or link the password into the "
+        "directory of {}, and set password_file to its relative path, without \"..\"",
+        gateway.password_file, gateway.name, file));
+  if (*path.begin() == "environment" || *path.begin() == "service.toml")
+    throw base::CannotStart(fmt::format(
+        "cannot deploy password_file {} of gateway {}: the name is reserved; rename the file",
         gateway.password_file, gateway.name));
   const std::string source = std::filesystem::path(file).parent_path() / path;
   std::string password;
@@ -50,7 +55,12 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
   return deployment;
 }
 
-config::Configuration in_pods(const config::Configuration& service) {
+config::Configuration in_pods(const config::Configuration& service, const std::string& file) {
+  if (!uses_keys(service) && service.security != "none")
+    throw base::CannotStart(
+        fmt::format("pods communicate over the cluster network, so the boxes need keys; run `ovid "
+                    "keys {}`, or set security = \"none\" on a trusted network",
+                    file));
   const ParsedFile parsed = parse_service(with_pod_addresses(service));
   if (const auto* mistakes = std::get_if<std::vector<config::Mistake>>(&parsed))
     throw base::CannotStart("the service cannot run in pods: " + mistakes->front().what);
@@ -73,6 +83,37 @@ void write_deployed(const DeployedFiles& files, const std::filesystem::path& dir
     replace_with_mode(directory / name, contents, kOwnerOnly);
     print_result(base::on_one_line((directory / name).string()) + "\n");
   }
+}
+
+/// Appends to .gitignore, because the directory may contain the user's own files.
+void ignore_secrets(const Deployment& deployment, const std::string& directory, bool kubernetes) {
+  std::set<std::string> patterns;
+  for (const auto& [box, secrets] : deployment.secrets)
+    if (!secrets.empty()) patterns.insert(kubernetes ? "/secrets.yaml" : "/" + box + "/etc/");
+  if (patterns.empty()) return;
+  const std::string path = directory + "/.gitignore";
+  std::ifstream existing(path);
+  bool unterminated = false;
+  for (std::string line; std::getline(existing, line); unterminated = existing.eof())
+    patterns.erase(line);
+  std::ofstream file(path, std::ios::app);
+  if (unterminated) file << '\n';
+  for (const std::string& pattern : patterns) file << pattern << '\n';
+  if (!file.flush()) throw base::CannotStart("cannot write " + path);
+  print_result(
+      fmt::format("\n{} contains secrets; keep it private. Its .gitignore excludes them.\n",
+                  base::on_one_line(directory)));
+}
+
+void warn_of_removed_boxes(const Deployment& deployment, const std::string& directory) {
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, ignored))
+    if (!deployment.secrets.contains(entry.path().filename()) &&
+        std::filesystem::exists(entry.path() / "etc/service.toml", ignored))
+      print_error(
+          fmt::format("warning: {} is for a box that is not in the service file, and may contain "
+                      "secrets; delete it if it is no longer needed\n",
+                      base::on_one_line(entry.path().string())));
 }
 
 void print_caveats(const config::Configuration& service, bool kubernetes) {
@@ -115,14 +156,17 @@ int run_deploy(const DeployOptions& options) {
   if (!service.is_service())
     throw base::CannotStart(options.file + " is a JSON configuration; expected a service file");
   const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
+  const Deployment deployment =
+      deployment_of(kubernetes ? in_pods(service, options.file) : service, options);
   const DeployedFiles files = kubernetes
-                                  ? kubernetes_files(deployment_of(in_pods(service), options),
-                                                     options.image, options.volume_gib)
-                                  : systemd_files(deployment_of(service, options));
+                                  ? kubernetes_files(deployment, options.image, options.volume_gib)
+                                  : systemd_files(deployment);
   const std::string directory = options.output.empty()
                                     ? service.name + (kubernetes ? "-kubernetes" : "-systemd")
                                     : options.output;
   write_deployed(files, directory, options.file);
+  ignore_secrets(deployment, directory, kubernetes);
+  warn_of_removed_boxes(deployment, directory);
   print_caveats(service, kubernetes);
   const std::string shown = base::on_one_line(directory);
   print_result(
