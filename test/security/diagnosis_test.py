@@ -50,6 +50,26 @@ class Diagnosis(Case):
                 box.send_multipart([caller, b"OVOP" + version + header[5:], *body])
                 self.assertEqual(findings.result(), ["other_version"])
 
+    def test_a_key_that_is_used_before_it_is_applied(self):
+        self.keys()
+        self.grid.start_all()
+        self.assertEqual(self.findings(self.grid.file, "--key", "store.keys/box-a.key_secret"),
+                         ["not_operator"] * 2)
+        self.keys("--rotate", "b")
+        self.grid.stop("b")
+        self.grid.start("b")
+        self.logs("a", "is not authorized")
+        self.assertIn("not_connected", self.findings(self.grid.file))
+
+    def test_the_addresses_of_peers_are_detected(self):
+        self.private_hosts().write_text("127.0.1.1 alpha\n127.0.0.3 beta\n")
+        self.grid.check("keys", "--nodes", "2", "--dir", "keys")
+        shared = ("--key", "keys", "--grid", "detected")
+        self.meet(self.node(0, "--host", "alpha", "--peer", "1=beta:3001", *shared),
+                  self.node(1, "--host", "beta", "--peer", "0=alpha:3000", *shared))
+        self.assertEqual(self.findings("--grid", "detected"), [])
+        self.assertEqual(self.findings(*shared), [])
+
 
 if __name__ == "__main__":
     isolate()

@@ -31,7 +31,7 @@ const char* text_of(RequestError error) {
     case RequestError::Refused:
       return "connection refused";
     case RequestError::NoHandshake:
-      return "no handshake (wrong server key, or the process is stalled)";
+      return "no handshake (the process is stalled, or is not the expected box)";
     case RequestError::MechanismMismatch:
       return "only one side uses keys";
     case RequestError::KeyRejected:

@@ -198,18 +198,34 @@ double clock_rate() {
   return ticks + static_cast<double>(clock.freq) / 65536 / 1e6;
 }
 
+/// Takes the addresses of nodes on other hosts from the --peer options of the grid's local nodes.
+void adopt_remote_peers(GridPlan& plan, std::vector<RunningNode> local) {
+  std::erase_if(local, [&plan](const RunningNode& node) {
+    return node.grid != plan.grid || node.mesh.host != plan.mesh.host ||
+           node.mesh.base_port != plan.mesh.base_port;
+  });
+  std::set<base::NodeId> running;
+  for (const RunningNode& node : local) running.insert(node.mesh.self);
+  for (const RunningNode& node : local)
+    for (const auto& [id, address] : node.mesh.elsewhere)
+      if (!running.contains(id) && address.host != plan.mesh.host)
+        plan.mesh.elsewhere.emplace(id, address);
+}
+
 }  // namespace
 
 GridPlan completed(GridPlan plan) {
   if (!plan.file.empty()) return plan;
   net::MeshConfig& mesh = plan.mesh;
   std::map<std::tuple<int, std::string, std::string, int>, int> votes;
+  std::vector<RunningNode> local;
   for (const Process& each : processes_with_sockets()) {
     const auto node = node_of(each, plan);
     if (!node || (mesh.base_port != 0 && node->mesh.base_port != mesh.base_port) ||
         (!plan.grid.empty() && node->grid != plan.grid) ||
         (!mesh.host.empty() && node->mesh.host != mesh.host))
       continue;
+    local.push_back(*node);
     ++votes[{node->mesh.base_port, node->grid, node->mesh.host, node->mesh.nodes}];
   }
   const auto most = std::max_element(
@@ -221,6 +237,7 @@ GridPlan completed(GridPlan plan) {
   if (mesh.host.empty()) mesh.host = host;
   if (mesh.nodes == 0) mesh.nodes = nodes;
   if (plan.grid.empty()) plan.grid = grid;
+  adopt_remote_peers(plan, std::move(local));
   return plan;
 }
 

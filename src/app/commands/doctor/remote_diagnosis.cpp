@@ -16,7 +16,7 @@ constexpr std::chrono::seconds kIdentityTimeout{7};
 constexpr const char* kUseOneVersion = "install the same version of Ovid on all hosts";
 
 /// The kind of finding, and the remedy.
-std::pair<std::string_view, const char*> advice_for(net::RequestError error) {
+std::pair<std::string_view, const char*> advice_for(net::RequestError error, bool keyed) {
   using Error = net::RequestError;
   switch (error) {
     case Error::NoSuchName:
@@ -31,8 +31,11 @@ std::pair<std::string_view, const char*> advice_for(net::RequestError error) {
       return {"not_running", "start the box; if it is running, check its log and its bind address"};
     case Error::NoHandshake:
       return {"no_handshake",
-              "check the box's log, which reports a wrong server key; otherwise check that the box "
-              "is not suspended, and that no other program has its port"};
+              keyed
+                  ? "if the box logs that a client expects a different server key, copy the "
+                    "current file and secret key to its host and restart it; otherwise check that "
+                    "it is not suspended, and that no other program has its port"
+                  : "check that the box is not suspended, and that no other program has its port"};
     case Error::MechanismMismatch:
       return {"security_differs",
               "use the file that `ovid keys` has updated on all hosts, and restart the boxes that "
@@ -40,8 +43,10 @@ std::pair<std::string_view, const char*> advice_for(net::RequestError error) {
     case Error::KeyRejected:
       return {"key_rejected",
               "pass an authorized key with --key, or have an operator add this one"};
-    case Error::OtherVersion:
     case Error::NotServed:
+      if (keyed) return {"not_operator", "pass an operator key with --key, not the key of a box"};
+      [[fallthrough]];
+    case Error::OtherVersion:
       return {"other_version", kUseOneVersion};
     case Error::None:
     case Error::TooLarge:
@@ -63,7 +68,7 @@ std::optional<Finding> diagnose_remote(const RemoteGrid& plan, const RemoteBox& 
         wrong};
   };
   if (box.error != net::RequestError::None) {
-    const auto [kind, to_do] = advice_for(box.error);
+    const auto [kind, to_do] = advice_for(box.error, uses_keys(plan.grid));
     return finding(kind, net::text_of(box.error), to_do);
   }
   const net::NodeIdentity& found = box.identity;
@@ -78,16 +83,26 @@ std::optional<Finding> diagnose_remote(const RemoteGrid& plan, const RemoteBox& 
         fmt::format("it runs another file, as box {} of the grid \"{}\"", found.name, found.grid),
         "correct the address, or restart that process with this configuration");
   if (plan.grid.is_service() && found.fingerprint != file_fingerprint(plan.grid))
-    return finding("other_file",
-                   "it runs another file, with different boxes, agents, gateways or keys",
-                   fmt::format("compare them with `ovid apply {} --dry-run`; if the grid is not "
-                               "founded yet, restart the box with this file",
-                               plan.file));
+    return finding(
+        "other_file", "it runs another file, with different boxes, agents, gateways or keys",
+        fmt::format("compare them with `ovid apply {} --dry-run`; if this file is already applied "
+                    "or the grid is not founded yet, copy it to the box's host and restart the box",
+                    plan.file));
   if (!found.release.empty() && found.release != OVID_VERSION)
     return finding("versions_differ",
                    fmt::format("it runs version {}, not {}", found.release, OVID_VERSION), "",
                    false);
   return std::nullopt;
+}
+
+/// True also if it runs another revision of the file.
+bool is_expected_box(const RemoteGrid& plan, const RemoteBox& box) {
+  return box.error == net::RequestError::None && box.identity.wire_version == wire::kVersion &&
+         box.identity.grid == plan.name && box.identity.name == box.member.name;
+}
+
+std::string without_peer_name(const std::string& cause, const std::string& peer) {
+  return cause.starts_with(peer + " at ") ? cause.substr(peer.size() + 1) : cause;
 }
 
 }  // namespace
@@ -114,7 +129,7 @@ std::vector<Finding> diagnose(const RemoteGrid& plan, const std::vector<RemoteBo
   std::map<std::string, int> sound;
   for (std::size_t id = 0; id < boxes.size(); ++id) {
     auto finding = diagnose_remote(plan, boxes[id], static_cast<int>(id));
-    if (!finding || !finding->wrong) sound[boxes[id].member.name] = static_cast<int>(id);
+    if (is_expected_box(plan, boxes[id])) sound[boxes[id].member.name] = static_cast<int>(id);
     if (finding) findings.push_back(*std::move(finding));
   }
   for (const auto& [name, id] : sound)
@@ -123,8 +138,12 @@ std::vector<Finding> diagnose(const RemoteGrid& plan, const std::vector<RemoteBo
         findings.push_back(
             {"not_connected",
              {id, sound.at(peer)},
-             fmt::format("Box {} has no session with box {} ({}).", name, peer, cause),
-             fmt::format("check the log of box {}, and run doctor on its host", name)});
+             fmt::format("Box {} has no session with box {} ({}).", name, peer,
+                         without_peer_name(cause, peer)),
+             fmt::format("check the log of box {}{}, and run doctor on its host", name,
+                         plan.grid.is_service() && uses_keys(plan.grid)
+                             ? " (a new key is rejected until `ovid apply`)"
+                             : "")});
   return findings;
 }
 
