@@ -1,6 +1,7 @@
 """`ovid keys`, and the refusal to start a service that would be unprotected."""
 import re
 import unittest
+from unittest import mock
 
 from cluster import isolate
 from configurations import store_service
@@ -91,6 +92,40 @@ class Keys(Case):
             self.fails("ovid keys", *run)
         self.grid.configure({**settings, "security": "none"})
         self.grid.start_all()
+
+    def test_absent_secrets_are_named_and_can_be_replaced(self):
+        self.grid.configure(STYLES)
+        self.keys()
+        for name, remedy in (("redis.password", "--gateway redis"),
+                             ("box-a.key_secret", "--rotate a")):
+            (self.grid.directory / "store.keys" / name).unlink()
+            self.assertEqual(self.keys(), "")
+            self.fails(remedy, "keys", self.grid.file, status=0)
+            self.keys(*remedy.split())
+            self.assertEqual(self.keys(), "no keys are missing\n")
+        for name, remedy in (("operator", "--operator"), ("client-api", "--client")):
+            (self.grid.directory / f"store.keys/{name}.key_secret").unlink()
+            self.fails(remedy, "keys", self.grid.file, status=0)
+
+    def test_a_revoked_key_is_not_restored(self):
+        self.grid.configure(STYLES)
+        self.keys()
+        no_client, no_operator = self.grid.settings(), self.grid.settings()
+        no_client["gateways"]["api"]["keys"] = no_operator["operators"] = []
+        for settings in (no_client, no_operator):
+            self.grid.configure(settings)
+            self.fails("revoked", "keys", self.grid.file)
+            self.assertEqual(self.grid.settings(), settings)
+
+    def test_overriding_an_opt_out_is_reported(self):
+        self.grid.configure(INLINE)
+        self.fails('security = "none"', "keys", self.grid.file, status=0)
+
+    def test_a_node_takes_its_key_from_the_environment_or_a_file(self):
+        self.grid.check("keys", "--nodes", "2", "--dir", "keys")
+        with mock.patch.dict(self.grid.environment, OVID_KEY="keys"):
+            first = self.node(0)
+        self.meet(first, self.node(1, "--key", "keys/box-1.key_secret"))
 
 
 if __name__ == "__main__":

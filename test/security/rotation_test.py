@@ -4,6 +4,7 @@ import sys
 import unittest
 
 from cluster import OPERATOR, ROOT, isolate, wait_until
+from configurations import store_service
 from fixtures import Case, needs_pyzmq
 
 
@@ -118,6 +119,16 @@ class Rotation(Case):
                 self.assertNotEqual(result.returncode, 0, result)
                 self.assertIn("key", result.stdout + result.stderr, result)
             self.grid.check(*command, "--key", "old/operator.key_secret")
+
+    def test_a_lost_box_key_is_replaced_while_the_box_is_down(self):
+        self.grid.configure(store_service())
+        self.found_with_keys()
+        self.grid.stop("b")
+        (self.grid.directory / "store.keys/box-b.key_secret").unlink()
+        self.keys("--rotate", "b")
+        self.grid.start("b")
+        self.apply()
+        self.grid.wait_healthy()
 
 
 if __name__ == "__main__":

@@ -88,9 +88,10 @@ struct Variable {
   Take take;
 };
 
-std::array<Variable, 7> variables_of(RawNode& raw) {
+std::array<Variable, 8> variables_of(RawNode& raw) {
   return {{{"OVID_BASE_PORT", "--base-port", take_integer(raw.base_port, kPortMin, kPortMax)},
            {"OVID_GRID", "--grid", take_grid(raw.grid)},
+           {"OVID_KEY", "--key", take_text(raw.key)},
            {"OVID_DIALECT", "--answers", take_choice(raw.answers, kDialects)},
            {"OVID_EPHEMERAL_OK", "--ephemeral-ok", take_choice(raw.ephemeral_ok, kYesOrNo)},
            {"OVID_LOG_FORMAT", "--log-format", take_choice(raw.log.format, kLogFormats)},
@@ -245,8 +246,7 @@ void declare_running(CLI::App& node, RawNode& raw) {
   add(node, "--bind", "HOST[:PORT]", take_listen_address(raw.bind),
       "where to listen for peers, if not at the address that they connect to");
   add_text(node, "--key", "PATH", raw.key,
-           "key directory from `ovid keys`; for a service file also the box's secret key file (or "
-           "OVID_KEY)");
+           "key directory from `ovid keys`, or this node's secret key file (or OVID_KEY)");
   add(node, "--log-level", "trace|debug|info|warning|error",
       take_choice(raw.log.severity, kSeverities), "minimum severity logged to standard error")
       .shown_default("info");

@@ -31,6 +31,9 @@ std::string read_certificate_field(const std::string& path, std::string_view fie
   for (std::string line; std::getline(lines, line);)
     if (line.starts_with(prefix) && net::is_curve_key(line.substr(prefix.size())))
       return line.substr(prefix.size());
+  if (field == "secret-key" && path.ends_with(kPublicSuffix))
+    throw base::CannotStart(
+        fmt::format("{0} has no valid secret-key; .key files are public, use {0}_secret", path));
   throw base::CannotStart(
       fmt::format("{} is not a ZeroMQ certificate with a valid {}", path, field));
 }

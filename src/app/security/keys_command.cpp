@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -28,7 +29,7 @@ namespace {
 namespace fs = std::filesystem;
 
 /// Secrets are written before the service file names them and deleted afterwards, so an interrupted
-/// run can be repeated.
+/// run loses no key.
 class KeyGenerator {
  public:
   KeyGenerator(const KeysOptions& options, config::Configuration grid)
@@ -44,11 +45,12 @@ class KeyGenerator {
     for (const config::Box& box : grid_.boxes) update_box(box);
     if (grid_.operator_keys.empty() || !options_.operator_name.empty())
       authorize({"name"}, "operators", grid_.operator_keys,
-                "operator" + (options_.operator_name.empty() ? "" : "-" + options_.operator_name));
+                "operator" + (options_.operator_name.empty() ? "" : "-" + options_.operator_name),
+                !options_.operator_name.empty());
     for (const config::Gateway& gateway : grid_.gateways) update_gateway(gateway);
     if (grid_.is_service()) save();
     if (!options_.retire.empty()) delete_previous(box_stem(directory_, options_.retire));
-    if (!changed_) print_result("no keys are missing\n");
+    if (report_absent_secrets() == 0 && !changed_) print_result("no keys are missing\n");
     if (!options_.rotate.empty())
       print_result(fmt::format("next: {}, restart box {} with its new key, then use --retire {}\n",
                                grid_.is_service()
@@ -61,6 +63,59 @@ class KeyGenerator {
   void report(const char* action, const std::string& path) {
     changed_ = true;
     print_result(fmt::format("{} {}\n", action, base::on_one_line(path)));
+  }
+
+  static void warn(const std::string& text) {
+    print_error(fmt::format("warning: {}\n", base::on_one_line(text)));
+  }
+
+  /// Not an error: a secret may have been moved to the host that uses it.
+  int report_absent_secrets() const {
+    int count = 0;
+    const auto absent = [&](const std::string& what, const std::string& options) {
+      ++count;
+      warn(fmt::format(
+          "{}; if it is lost, replace it with `ovid keys {}{} {}`", what,
+          options_.file.empty() ? fmt::format("--nodes {}", options_.nodes) : options_.file,
+          options_.directory.empty() ? "" : " --dir " + directory_, options));
+    };
+    for (const config::Box& box : grid_.boxes)
+      if (const std::string path = box_stem(directory_, box.name) + kSecretSuffix; !may_exist(path))
+        absent(path + " is absent", "--rotate " + box.name);
+    const std::set<std::string> present = keys_with_secrets();
+    const auto check = [&](const std::vector<std::string>& keys, const char* role,
+                           const std::string& options) {
+      for (const std::string& key : keys)
+        if (!present.contains(key))
+          absent(fmt::format("the secret of {} key {} is not in {}", role, key, directory_),
+                 options);
+    };
+    check(grid_.operator_keys, "operator", "--operator NAME");
+    for (const config::Gateway& gateway : grid_.gateways) {
+      check(gateway.keys, "client", fmt::format("--gateway {} --client NAME", gateway.name));
+      if (!gateway.password_file.empty() && !may_exist(password_path(gateway)))
+        absent(password_path(gateway) + " is absent", "--gateway " + gateway.name);
+    }
+    return count;
+  }
+
+  std::set<std::string> keys_with_secrets() const {
+    std::set<std::string> keys;
+    for (const auto& entry : fs::directory_iterator(directory_)) {
+      if (entry.path().extension() != kSecretSuffix) continue;
+      try {
+        keys.insert(read_key_pair(entry.path()).public_key);
+      } catch (const base::CannotStart& error) {
+        warn(error.what());
+      }
+    }
+    return keys;
+  }
+
+  std::string password_path(const config::Gateway& gateway) const {
+    if (gateway.password_file.empty())
+      return fmt::format("{}/{}.password", directory_, gateway.name);
+    return fs::path(options_.file).parent_path() / gateway.password_file;
   }
 
   void check_names() const {
@@ -138,8 +193,20 @@ class KeyGenerator {
   }
 
   void authorize(const TomlPath& sibling, const std::string& list, std::vector<std::string> keys,
-                 const std::string& name) {
-    keys.push_back(ensure_key(directory_ + "/" + name));
+                 const std::string& name, bool named_by_user) {
+    const std::string stem = directory_ + "/" + name;
+    const std::string stored = stored_key(stem);
+    const bool had_keys =
+        std::ranges::any_of(grid_.boxes, [](const config::Box& box) { return !box.keys.empty(); });
+    if (had_keys && !stored.empty() && std::ranges::count(keys, stored) == 0) {
+      const std::string problem =
+          fmt::format("{}.key is not listed in `{}` and may have been revoked", stem, list);
+      if (!named_by_user)
+        throw base::CannotStart(
+            problem + "; delete it and its .key_secret to get a new key, or list it again");
+      warn(problem + "; authorizing it again");
+    }
+    keys.push_back(ensure_key(stem));
     if (grid_.is_service() && std::ranges::count(keys, keys.back()) == 1)
       append_toml_item(text_, sibling, list, keys);
   }
@@ -152,18 +219,25 @@ class KeyGenerator {
       if (chosen || (needed && gateway.keys.empty()))
         authorize(sibling, "keys", gateway.keys,
                   "client-" + gateway.name +
-                      (chosen && !options_.client.empty() ? "." + options_.client : ""));
+                      (chosen && !options_.client.empty() ? "." + options_.client : ""),
+                  chosen && !options_.client.empty());
       return;
     }
-    if (!needed || !gateway.password_file.empty()) return;
-    const std::string path = fmt::format("{}/{}.password", directory_, gateway.name);
+    const std::string path = password_path(gateway);
     const bool exists = may_exist(path);
+    const bool configured = !gateway.password_file.empty();
+    if (configured ? exists || !chosen : !needed) return;
     if (net::SystemRandom random; !exists)
       replace_with_mode(path, fmt::format("{:016x}{:016x}\n", random.next(), random.next()),
                         kOwnerOnly);
     report(exists ? "reused" : "created", path);
+    if (configured) return;
     const fs::path relative = fs::relative(path, fs::absolute(options_.file).parent_path());
     set_toml_value(text_, sibling, "password_file", toml_string(relative));
+    if (*relative.begin() == "..")
+      warn(path +
+           " is outside the directory of the service file; for `ovid deploy`, move or link it "
+           "there and update password_file");
   }
 
   void save() {
@@ -176,6 +250,8 @@ class KeyGenerator {
     const fs::path target = fs::canonical(options_.file);
     replace_with_mode(target, text_, fs::status(target).permissions());
     report("updated", options_.file);
+    if (grid_.security == "none")
+      warn(R"(changed security = "none" to "curve"; restart all running boxes with this file)");
   }
 
   const KeysOptions& options_;

@@ -10,7 +10,11 @@
 
 namespace ovid::app {
 
-config::Configuration with_public_keys(config::Configuration grid, const std::string& directory) {
+config::Configuration with_public_keys(config::Configuration grid, const std::string& location) {
+  std::error_code ignored;
+  const std::string directory = std::filesystem::is_regular_file(location, ignored)
+                                    ? std::filesystem::absolute(location).parent_path().string()
+                                    : location;
   std::map<std::string, std::string> owners;
   const auto read_once = [&owners](const std::string& path, const std::string& owner) {
     const auto entry = owners.emplace(read_public_key(path), owner).first;
@@ -59,7 +63,8 @@ NodeOptions with_node_keys(NodeOptions options) {
     return options;
   }
   const config::Configuration grid = with_public_keys(options.box.grid, directory);
-  mesh.key = box_key(grid, options.box.name(), {directory, directory});
+  mesh.key =
+      box_key(grid, options.box.name(), {"box-" + options.box.name() + kPublicSuffix, directory});
   mesh.membership.operator_keys = grid.operator_keys;
   for (base::NodeId id{0}; id.value < grid.boxes.size(); ++id.value)
     mesh.membership.members[id] = member_of(grid.boxes[id.value]);

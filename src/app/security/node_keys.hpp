@@ -9,8 +9,8 @@
 
 namespace ovid::app {
 
-/// The grid with the public keys of this directory. Throws base::CannotStart.
-config::Configuration with_public_keys(config::Configuration grid, const std::string& directory);
+/// The grid with the public keys of this directory, or next to this file. Throws base::CannotStart.
+config::Configuration with_public_keys(config::Configuration grid, const std::string& location);
 
 /// `chosen`, or else the key directory of the JSON file if it exists; empty if there is neither.
 std::string find_key_directory(const std::string& chosen, const std::string& file);
