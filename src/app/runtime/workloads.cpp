@@ -153,11 +153,13 @@ void randomize_replica(Configuration& grid, PhysicalId replica, const RandomBelo
   shrink_threshold(plan, "checkpoint_bytes", 14, random);
   shrink_threshold(plan, "pipeline_slots", 2, random);
   // The log is truncated only as far as every member reports.
-  plan.attributes.set("truncation_slots", std::int64_t{1} << random(7));
-  // A store in another box may stay down, and then its replica has no snapshot to offer.
+  const std::int64_t slots = std::int64_t{1} << random(7);
+  plan.attributes.set("truncation_slots", slots);
+  // Snapshots only where the log is short anyway, because other bugs need a long one to replay. A
+  // store in another box may stay down, and then its replica has no snapshot to offer.
   const auto service = service_of(plan);
-  if (!service.empty() && grid.agents.at(service.front().agent).box == plan.box && random(2) == 0)
-    shrink_threshold(plan, "retained_bytes", 14, random);
+  if (slots == 2 && !service.empty() && grid.agents.at(service.front().agent).box == plan.box)
+    plan.attributes.set("retained_bytes", std::int64_t{512});
 }
 
 void randomize_store(Configuration& grid, PhysicalId store, const RandomBelow& random) {
