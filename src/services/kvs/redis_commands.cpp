@@ -28,6 +28,12 @@ bool is_one_of(std::string_view text, std::string_view keywords) {
   return false;
 }
 
+/// Empty slots count too: whether the table can skip them depends on its history, which differs
+/// between replicas.
+void charge_walk(RedisTransaction& txn, agent::SlotRange slots) {
+  if (slots.first < slots.end) txn.charge(4 * static_cast<std::size_t>(slots.end - slots.first));
+}
+
 void get(const Arguments& args, RedisTransaction& txn) {
   txn.reply_value(txn.table().find(args[1]));
 }
@@ -161,6 +167,8 @@ void scan(const Arguments& args, RedisTransaction& txn) {
     }
     return !txn.failed();
   });
+  charge_walk(txn,
+              {KeyTable::slot_of(*cursor), next == 0 ? txn.slots().end : KeyTable::slot_of(next)});
   txn.reply("*2\r\n" + resp::bulk(std::to_string(next)) + resp::header('*', count) + found);
 }
 
@@ -174,12 +182,14 @@ void keys(const Arguments& args, RedisTransaction& txn) {
     }
     return !txn.failed() && found.size() <= agent::kContentsBytesMax;
   });
+  charge_walk(txn, txn.slots());
   txn.reply(resp::header('*', count));
   txn.reply(found);
 }
 
 void dbsize(const Arguments& /*args*/, RedisTransaction& txn) {
   const std::size_t count = txn.table().count(txn.slots());
+  charge_walk(txn, txn.slots());
   txn.charge(16 * std::min<std::size_t>(count, agent::kHashSlots));
   txn.reply(resp::header(':', count));
 }
@@ -187,6 +197,7 @@ void dbsize(const Arguments& /*args*/, RedisTransaction& txn) {
 void flush(const Arguments& args, RedisTransaction& txn) {
   if (args.size() > 2 || (args.size() == 2 && !is_one_of(args[1], "sync async")))
     return txn.reply(resp::kSyntaxError);
+  charge_walk(txn, txn.slots());
   txn.flush();
   txn.reply(resp::kOk);
 }
