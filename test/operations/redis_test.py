@@ -126,6 +126,16 @@ class OneGrid(unittest.TestCase):
 
 
 class OtherGrids(unittest.TestCase):
+    def test_walking_empty_slots_counts_as_work(self):
+        with Service(store_service("a")) as service:
+            service.start_all()
+            client = service.redis("a")
+            client("SET", "k", "v")
+            for command in (["DBSIZE"], ["FLUSHALL"], ["KEYS", "*"], ["SCAN", 0]):
+                replies = client.pipeline([["MULTI"], *[command] * 5000, ["EXEC"]])
+                self.assertIn("work limit", str(replies[-1])[:100])
+                self.assertEqual(client("GET", "k"), "v")
+
     def test_password(self):
         settings = store_service("a")
         settings["gateways"]["redis"]["password_file"] = "password"
@@ -147,8 +157,11 @@ class OtherGrids(unittest.TestCase):
             client = service.redis("a")
             client("SET", "k", "v")
             service.kill("b", "c")
-            self.assertRaisesRegex(ReplyError, "^(CLUSTERDOWN|TIMEOUT)", client, "GET", "k")
+            client.send(*[["GET", "k"]] * 1000)
+            self.assertRegex(str(client.receive()), "^CLUSTERDOWN")
             service.start_all()
+            for _ in range(999):  # they failed with the first, instead of waiting for their turn
+                self.assertRegex(str(client.receive()), "^CLUSTERDOWN")
             self.assertEqual(client("GET", "k"), "v")
 
     def test_shards(self):

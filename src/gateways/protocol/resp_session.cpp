@@ -71,6 +71,7 @@ void RespSession::receive(std::string_view bytes) {
   input_.bytes += bytes;
   input_ended_ = bytes.empty();
   starved_ = false;
+  backlog_error_.clear();
 }
 
 bool RespSession::can_run() const {
@@ -93,6 +94,7 @@ std::size_t RespSession::request_limit() const {
 }
 
 void RespSession::run() {
+  if (std::exchange(succeeded_, false)) backlog_error_.clear();
   std::string_view input = input_.view();
   resp::Arguments args;
   for (int left = kCommandsPerTurn; left > 0 && can_run(); --left) {
@@ -175,12 +177,17 @@ void RespSession::enqueue(const std::string& command) {
 }
 
 void RespSession::call(std::string request) {
+  if (!backlog_error_.empty()) return reply(backlog_error_);
   open_.push_back({connection_.uses_resp3()});
   caller_.call(std::move(request));
 }
 
 void RespSession::complete(const cluster::Result& result) {
   const OpenCall completed = open_.pop_front();
+  if (result.outcome == cluster::Outcome::Replied)
+    succeeded_ = true;
+  else if (result.outcome != cluster::Outcome::CrossShard)
+    backlog_error_ = failure_reply({cluster::Outcome::NotExecuted, result.text});
   if (result.outcome == cluster::Outcome::Replied && result.text.ends_with("\r\n"))
     append_reply(output_.bytes, result.text, completed.resp3);
   else

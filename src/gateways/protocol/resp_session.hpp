@@ -71,7 +71,11 @@ class RespSession {
   base::Fifo<OpenCall> open_;
   std::size_t held_bytes_ = 0;  // of all `followed_by`
   std::optional<Transaction> transaction_;
-  bool starved_ = true;  // the input has no complete command
+  // If calls only fail, the commands that were waiting behind them get this reply, instead of
+  // timing out one window after another.
+  std::string backlog_error_;
+  bool succeeded_ = false;  // a call has, since the last run()
+  bool starved_ = true;     // the input has no complete command
   bool input_ended_ = false;
   Caller caller_;
 };
