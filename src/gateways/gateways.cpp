@@ -43,28 +43,36 @@ Gateways::~Gateways() {
   for (const auto& [name, running] : running_) settings_.loop.remove(*running.source);
 }
 
-bool Gateways::is_unchanged(const config::Gateway& before, const config::Gateway& after) const {
-  const auto listen = after.listen.find(settings_.box);
-  return before.name == after.name && before.protocol == after.protocol && before.to == after.to &&
-         before.keys.empty() == after.keys.empty() && before.password_file == after.password_file &&
-         listen != after.listen.end() && listen->second == before.listen.at(settings_.box);
+bool Gateways::is_current(const config::Gateway& running) const {
+  const config::Gateway& wanted = wanted_.at(running.name);
+  return running.protocol == wanted.protocol && running.to == wanted.to &&
+         running.keys.empty() == wanted.keys.empty() &&
+         running.password_file == wanted.password_file &&
+         running.listen.at(settings_.box) == wanted.listen.at(settings_.box);
+}
+
+void Gateways::close_if(const std::function<bool(const config::Gateway&)>& condition) {
+  std::erase_if(running_, [&](const auto& each) {
+    const bool closes = condition(each.second.gateway);
+    if (closes) settings_.loop.remove(*each.second.source);
+    return closes;
+  });
 }
 
 std::vector<std::string> Gateways::configure(const std::vector<config::Gateway>& gateways) {
-  std::erase_if(running_, [&](const auto& each) {
-    const Running& running = each.second;
-    const bool stays = std::ranges::any_of(
-        gateways, [&](const auto& after) { return is_unchanged(running.gateway, after); });
-    if (!stays) settings_.loop.remove(*running.source);
-    return !stays;
-  });
+  wanted_.clear();
+  for (const config::Gateway& gateway : gateways)
+    if (gateway.listen.contains(settings_.box)) wanted_.emplace(gateway.name, gateway);
+  close_if([this](const config::Gateway& old) { return !wanted_.contains(old.name); });
   resolved_ = resolver_.take();
   std::vector<std::string> errors;
-  for (const config::Gateway& gateway : gateways) {
+  for (const auto& [name, gateway] : wanted_) {
     try {
-      if (gateway.listen.contains(settings_.box)) update(gateway);
+      update(gateway);
     } catch (const std::exception& error) {
-      errors.push_back(fmt::format("gateway {}: {}", gateway.name, error.what()));
+      errors.push_back(
+          fmt::format("gateway {}: {}{}", name, error.what(),
+                      running_.contains(name) ? "; its previous settings remain in force" : ""));
     }
   }
   starting_ = false;
@@ -72,9 +80,11 @@ std::vector<std::string> Gateways::configure(const std::vector<config::Gateway>&
 }
 
 void Gateways::update(const config::Gateway& gateway) {
-  settings_.loop.authenticator().allow("gateway " + gateway.name, gateway.keys);
-  if (running_.contains(gateway.name)) return;
+  if (!gateway.keys.empty())
+    settings_.loop.authenticator().allow("gateway " + gateway.name, gateway.keys);
+  if (running_.contains(gateway.name) && is_current(running_.at(gateway.name).gateway)) return;
   Running opened{gateway, open(gateway)};
+  close_if([&](const config::Gateway& old) { return old.name == gateway.name; });
   settings_.loop.add(*opened.source);
   running_.emplace(gateway.name, std::move(opened));
 }
@@ -99,13 +109,19 @@ net::Address Gateways::address_of(const config::Gateway& gateway) {
 
 std::unique_ptr<net::Source> Gateways::open(const config::Gateway& gateway) {
   const net::Address address = address_of(gateway);
+  RespServer server{.box = settings_.box, .agent = gateway.to};
+  if (!gateway.password_file.empty())
+    server.password = read_password(settings_.directory / gateway.password_file);
+  // An outdated gateway gives up its port only after everything else has been checked.
+  if (!disk::Descriptor(net::listen_at({address.host, 0}, 1, 0)))
+    net::cannot_bind(address, "TCP", errno);
+  close_if([&](const config::Gateway& old) {
+    return old.listen.at(settings_.box).port == address.port && !is_current(old);
+  });
   net::Authenticator& authenticator = settings_.loop.authenticator();
   if (gateway.protocol == "zmq")
     return std::make_unique<ZmqGateway>(settings_.context, gateway, address, settings_.calls,
                                         authenticator);
-  RespServer server{.box = settings_.box, .agent = gateway.to};
-  if (!gateway.password_file.empty())
-    server.password = read_password(settings_.directory / gateway.password_file);
   disk::Descriptor listener(net::listen_at(address, SOMAXCONN, 0));
   if (!listener) net::cannot_bind(address, "TCP", errno);
   const auto warn = [&authenticator, name = gateway.name](const std::string& text) {

@@ -3,6 +3,7 @@
 // The gateways of one box, opened and closed as its service file changes.
 
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -34,9 +35,11 @@ class Gateways {
   ~Gateways();
 
   /// Opens and closes gateways to match; unchanged ones keep their connections. Returns one error
-  /// for each that could not be opened; call it again to retry. Only the first call waits for name
-  /// resolution.
+  /// for each that could not be opened, which keeps its previous settings if it has any; call it
+  /// again to retry. Only the first call waits for name resolution.
   std::vector<std::string> configure(const std::vector<config::Gateway>& gateways);
+  /// Whether every gateway listens, if only with its previous settings.
+  bool all_open() const { return running_.size() == wanted_.size(); }
 
  private:
   struct Running {
@@ -44,7 +47,8 @@ class Gateways {
     std::unique_ptr<net::Source> source;
   };
 
-  bool is_unchanged(const config::Gateway& before, const config::Gateway& after) const;
+  bool is_current(const config::Gateway& running) const;
+  void close_if(const std::function<bool(const config::Gateway&)>& condition);
   void update(const config::Gateway& gateway);
   net::Address address_of(const config::Gateway& gateway);
   std::unique_ptr<net::Source> open(const config::Gateway& gateway);
@@ -54,6 +58,7 @@ class Gateways {
   bool starting_ = true;
   net::Resolver resolver_;
   std::map<std::string, net::Resolution> resolved_;  // since the previous configure()
+  std::map<std::string, config::Gateway> wanted_;    // by name
   std::map<std::string, Running> running_;           // by name
 };
 

@@ -33,6 +33,15 @@ class Apply(ServiceCase):
             self.assert_fails(service, "unknown agent kv", "call", "kv", "get colour")
             self.assertEqual(service.call("new", "put colour red"), "ok")
 
+    def test_a_change_that_overfills_a_store_gets_a_warning(self):
+        with self.store("a", shards=2) as service:
+            service.redis("a").pipeline([("SET", key, "x" * 30_000) for key in range(100)])
+            wait_until(lambda: sum(each["bytes"] for each in groups_of(service)) > 3e6, "the size")
+            for shards in (1, 2):
+                service.configure(store_service("a", shards=shards, attrs={"capacity": 2 << 20}))
+                result = service.run("apply", service.file, "--dry-run")
+                self.assertEqual("over its capacity" in result.stderr, shards == 1, result)
+
     def test_a_new_box_waits_replaces_a_dead_one_and_gets_a_number_other_than_its_rank(self):
         with self.store("bcd") as service:
             service.configure(store_service("bcd"), "old.toml")
@@ -82,6 +91,7 @@ class Apply(ServiceCase):
 
         with self.store("a") as service:
             begin("ade")
+            self.assert_fails(service, "another change", "restore", "kv", service.data("a"))
             service.configure(store_service("abc"))
             self.assert_fails(service, "another change is in progress", "apply", "--yes")
             service.check("apply", service.file, "--abort")
@@ -123,11 +133,10 @@ class Apply(ServiceCase):
             self.assertIn("listen on 127.0.0.1:6400", apply(service, settings))
             self.assertEqual((is_listening(6381), is_listening(6400)), (False, True))
             service.stop("a")
-            service.configure(store_service("a"))
             service.spawn("a", "run", "old.toml", "a")
             self.assertRaisesRegex(ReplyError, "NOAUTH", service.redis("a"), "GET", "colour")
             self.assertIn("remove gateway redis", apply(service, {**settings, "gateways": {}}))
-            self.assertFalse(is_listening(6381))
+            self.assertFalse(is_listening(6400))
 
     def test_a_founded_grid_gets_keys_and_a_removed_key_stays_removed(self):
         first, second = (f"--key=store.keys/operator{name}.key_secret" for name in ("", "-new"))
@@ -148,7 +157,9 @@ class Apply(ServiceCase):
                 service.stop("a")
                 service.spawn("a", "run", "old.toml", "a", *options)
                 service.wait_healthy()
-                self.assertEqual(service.run("status", "old.toml", first).returncode, status)
+                result = service.run("status", "old.toml", first)
+                self.assertEqual(result.returncode, status)
+                self.assertEqual("rejects the key" in result.stdout, status == 1)
             own = "--key=store.keys/box-a.key_secret"
             service.check("status", service.file, "--box", "a", own)
             self.assert_fails(service, "requires an operator key", "call", "kv", "get colour", own)

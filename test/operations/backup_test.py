@@ -2,6 +2,7 @@
 import itertools
 import os
 import random
+import shutil
 import unittest
 
 from cluster import TIMEOUT, isolate, wait_until
@@ -101,6 +102,51 @@ class Restore(ServiceCase):
             service.check("restore", service.file, "kv", "saved/a", "saved/b")
             self.assertTrue(read(service.redis("c"), batch(0)) == batch(0))
 
+    def test_older_sources_supply_only_the_slots_that_newer_ones_lack(self):
+        with self.store("ab", replicas=1) as service:
+            def save(shard, name):
+                box = groups_of(service)[shard]["leader"]
+                service.stop(box)
+                shutil.copytree(service.data(box), service.directory / name)
+                service.start_all()
+
+            # {b} hashes to the lower half of the slots, and {a} to the upper half.
+            keys = ["{b}", "{a}", "{a}deleted"]
+            write(service.redis("a"), dict.fromkeys(keys, "old"))
+            service.check("backup", service.file, "kv", "-o", "backup")
+            save(0, "donor")
+            apply(service, store_service("ab", replicas=1, shards=2))
+            write(service.redis("a"), dict.fromkeys(keys, "new"))
+            service.redis("a")("DEL", "{a}deleted")
+            save(1, "recipient")
+            apply(service, store_service("ab", replicas=1))
+            self.assert_fails(service, "only the last", "restore", "kv", "backup", "recipient")
+            for sources in ("donor recipient", "recipient donor", "recipient backup"):
+                service.check("restore", service.file, "kv", *sources.split(), "--delete-data")
+                self.assertEqual(read(service.redis("a"), keys), {"{b}": b"old", "{a}": b"new"})
+
+    def test_an_abort_during_the_resharding_reports_that_the_data_was_replaced(self):
+        def stall_resharding():
+            service.start_all()
+            redis("SET", "colour", "red")
+            service.spawn("restore", "restore", service.file, "kv", "backup", "--delete-data")
+            wait_until(lambda: redis.pipeline([("GET", "colour")]) == ["blue"], "the new data")
+            service.kill("c")
+            if service.run("apply", service.file, "--abort").stdout.startswith("the restore had"):
+                return True
+            self.assert_exits(service, "restore", 0, "")  # it finished first
+            return False
+
+        with self.store(replicas=1) as service:
+            service.check("backup", service.file, "kv", "-o", "backup")
+            apply(service, store_service(replicas=1, shards=24))
+            redis = service.redis("a")
+            wait_until(stall_resharding, "an abort while slots are moving")
+            self.assert_exits(service, "restore", 0, "the data was replaced")
+            service.start_all()
+            service.check("apply", service.file, "--yes")
+            self.assertEqual((len(groups_of(service)), redis("GET", "colour")), (24, "blue"))
+
     def test_any_agent_is_restored_but_not_over_data_or_into_another_type(self):
         settings = store_service("a")
         settings["agents"].update(
@@ -115,6 +161,9 @@ class Restore(ServiceCase):
                 self.assert_fails(service, "--delete-data", "restore", agent, agent)
             self.assert_fails(service, "no durable state", "backup", "user", "-o", "user")
             self.assert_fails(service, "of type echo", "restore", "kv", "echo", "--delete-data")
+            self.assert_fails(service, "echo.*of type kvs$", "restore", "kv", "echo", "--dry-run")
+            self.assert_fails(service, "different types", "restore", "kv", service.data("a"),
+                              "echo")
             service.check("restore", service.file, "spare", "kv")
             self.assert_fails(service, "--delete-data", "restore", "spare", "kv")
             self.assertEqual(service.call("spare", "get colour"), "blue")
@@ -124,6 +173,8 @@ class Restore(ServiceCase):
 
     def test_damage_is_detected_and_a_failed_backup_keeps_the_previous_one(self):
         with self.store("a") as service:
+            service.check("backup", service.file, "kv", "-o", "good")
+            self.assert_fails(service, "not an Ovid backup", "backup", "kv", "-o", service.file)
             service.check("backup", service.file, "kv", "-o", "good")
             good = (service.directory / "good").read_bytes()
             self.assert_fails(service, "unknown agent", "backup", "vk", "-o", "good")

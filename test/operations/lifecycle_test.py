@@ -90,6 +90,7 @@ class Failures(ServiceCase):
             self.assertEqual(service.call("kv", "get colour"), "blue")
             service.kill("a", "b")
             wait_until(lambda: not groups_of(service)[0]["leader"], "the leader to step down")
+            self.assert_fails(service, "Start the missing boxes", "status")
             self.assert_fails(service, "not executed.*majority", "call", "kv", "put colour red")
             service.start_all()
             self.assertEqual(service.call("kv", "get colour"), "blue")

@@ -9,6 +9,7 @@
 #include "app/security/credentials.hpp"
 #include "app/service/service_files.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
 
 namespace ovid::app {
@@ -41,6 +42,15 @@ std::string summarize(const BoxErrors& errors) {
 std::string Survey::obstacle() const {
   if (replies.empty()) return fmt::format("no box is reachable ({})", summarize(errors));
   return health().founding_obstacle();
+}
+
+rpc::Errors Survey::collect(rpc::Errors rpc::Status::Reply::*field) const {
+  rpc::Errors lines;
+  for (const auto& [box, reply] : replies)
+    if (layout.spec.boxes.contains(box))
+      for (const std::string& line : reply.*field)
+        lines.push_back(fmt::format("box {}: {}", box, base::on_one_line(line)));
+  return lines;
 }
 
 GridClient::GridClient(const std::string& file, const std::string& key)
@@ -89,6 +99,8 @@ Survey GridClient::survey(base::Duration grace) {
     if (open.erase(response->id) == 0) continue;
     auto [reply, error] = rpc::decode<rpc::Status>(*response);
     survey.errors[response->box] = error;
+    if (response->error == net::RequestError::KeyRejected)
+      survey.key_rejected_by.insert(response->box);
     if (!reply) continue;
     if (reply->layout.grid != 0) deadline = std::min(deadline, net::now() + grace);
     for (const std::string& name : discover(reply->layout)) ask_box(name);

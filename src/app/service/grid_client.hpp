@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,10 +28,13 @@ struct Survey {
   cluster::Reports reports{};  ///< a box's own report, if it has replied, replaces its peer's copy
   std::map<std::string, rpc::Status::Reply> replies{};
   BoxErrors errors{};
+  std::set<std::string> key_rejected_by{};
 
   GridHealth health() const { return {layout, reports}; }
   /// Why there is no layout; empty if there is one.
   std::string obstacle() const;
+  /// The problems or the warnings of all members, each with the name of its box.
+  rpc::Errors collect(rpc::Errors rpc::Status::Reply::*field) const;
 };
 
 /// Used by one thread at a time.

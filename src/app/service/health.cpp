@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
+#include "wiring/config/topology.hpp"
 
 namespace ovid::app {
 
@@ -62,7 +63,10 @@ std::string GridHealth::group_outage(cluster::GroupId group) const {
   const auto* latest = cluster::most_advanced(reports, group);
   if (latest && !latest->problem.empty())
     return fmt::format("{} has no leader: {}", name, latest->problem);
-  return name + " has no leader; a majority of its replicas must be up and connected";
+  return name + " has no leader; a majority of its replicas must be up and connected" +
+         (group == layout.controller() ? ". Start the missing boxes; if their hosts are gone, "
+                                         "start them under their old names with empty directories"
+                                       : "");
 }
 
 std::string GridHealth::agent_outage(const std::string& agent) const {
@@ -87,9 +91,7 @@ std::string GridHealth::readiness_obstacle(cluster::BoxNumber box) const {
 std::string GridHealth::restore_objection(const rpc::Restore& restore) const {
   if (std::string unknown = unknown_agent(restore.agent); !unknown.empty()) return unknown;
   const std::string& type = layout.spec.agents.at(restore.agent).type;
-  if (type != restore.type)
-    return fmt::format("the data is of type {}, but agent {} is of type {}", restore.type,
-                       restore.agent, type);
+  if (type != restore.type) return type_mismatch(restore.type, restore.agent, type);
   if (restore.delete_data) return {};
   for (const auto& [group, plan] : layout.groups) {
     if (plan.agent != restore.agent || cluster::is_lost(layout, reports, group)) continue;
@@ -101,6 +103,16 @@ std::string GridHealth::restore_objection(const rpc::Restore& restore) const {
                          layout.group_name(group), used ? "has" : "is unavailable and may have");
   }
   return {};
+}
+
+std::string type_mismatch(const std::string& data_type, const std::string& agent,
+                          const std::string& agent_type) {
+  if (data_type == agent_type) return {};
+  const auto as_written = [](const std::string& type) {
+    return type == config::kStoreProtocol ? "kvs" : type;
+  };
+  return fmt::format("the data is of type {}, but agent {} is of type {}", as_written(data_type),
+                     agent, as_written(agent_type));
 }
 
 }  // namespace ovid::app

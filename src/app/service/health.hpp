@@ -32,4 +32,8 @@ struct GridHealth {
   std::string restore_objection(const rpc::Restore& restore) const;
 };
 
+/// Why data of one type cannot be restored into an agent of another; empty if they are equal.
+std::string type_mismatch(const std::string& data_type, const std::string& agent,
+                          const std::string& agent_type);
+
 }  // namespace ovid::app

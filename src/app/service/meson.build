@@ -1,5 +1,6 @@
 app_service_files = files(
   'call_client.cpp',
+  'gateway_settings.cpp',
   'grid_client.cpp',
   'health.cpp',
   'image_chunks.cpp',

@@ -48,10 +48,10 @@ std::string OperatorServer::execute(const rpc::Join&, const net::ReplyTo&) {
 
 std::string OperatorServer::execute(const rpc::Probe& probe, const net::ReplyTo&) {
   const cluster::Layout& layout = supervisor_.layout();
-  const rpc::Errors problems = host_.problems();
+  const Condition box = host_.condition();
   rpc::Probe::Reply reply;
-  if (!problems.empty() && (layout.grid == 0 || !probe.agent))
-    reply.obstacle = problems.front();
+  if (!box.serves && !box.problems.empty() && (layout.grid == 0 || !probe.agent))
+    reply.obstacle = box.problems.front();
   else if (layout.grid == 0)
     reply.obstacle = health().founding_obstacle();
   else if (!layout.spec.boxes.contains(host_.box))
@@ -66,7 +66,9 @@ std::string OperatorServer::execute(const rpc::Probe& probe, const net::ReplyTo&
 }
 
 std::string OperatorServer::execute(const rpc::Status&, const net::ReplyTo&) {
-  return rpc::success<rpc::Status>({supervisor_.layout(), supervisor_.reports(), host_.problems()});
+  const Condition box = host_.condition();
+  return rpc::success<rpc::Status>(
+      {supervisor_.layout(), supervisor_.reports(), box.problems, box.warnings});
 }
 
 std::string OperatorServer::execute(const rpc::Call& call, const net::ReplyTo& to) {

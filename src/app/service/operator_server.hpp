@@ -18,12 +18,17 @@ namespace ovid::app {
 /// Used on the loop's thread, inside a turn. Borrows the supervisor.
 class OperatorServer {
  public:
+  /// Of the box, apart from its replicas.
+  struct Condition {
+    rpc::Errors problems;
+    rpc::Errors warnings;
+    bool serves;  ///< despite the problems
+  };
   struct Host {
     std::string service;
     std::string box;
     std::function<void(const net::ReplyTo&, const std::string&)> respond;
-    /// What keeps the box from serving, apart from its replicas.
-    std::function<rpc::Errors()> problems;
+    std::function<Condition()> condition;
   };
 
   OperatorServer(cluster::Supervisor& supervisor, Host host);

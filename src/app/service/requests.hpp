@@ -59,7 +59,10 @@ struct Status {
     cluster::Layout layout{};
     cluster::Reports reports{};
     Errors problems{};  ///< of the box itself, such as a gateway that cannot listen
-    static auto fields(auto& self) { return std::tie(self.layout, self.reports, self.problems); }
+    Errors warnings{};  ///< do not make it unhealthy
+    static auto fields(auto& self) {
+      return std::tie(self.layout, self.reports, self.problems, self.warnings);
+    }
   };
   static auto fields(auto&) { return std::tie(); }
 };

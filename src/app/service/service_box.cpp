@@ -59,6 +59,8 @@ ServiceBox::ServiceBox(const Parts& parts)
       name_(parts.options.box.name()),
       local_(parts.options.box.grid),
       trim_due_(net::now() + kServiceTick),
+      local_gateways_(name_, std::filesystem::path(parts.options.data) / name_,
+                      parts.options.box.trust_local_keys),
       gateways_({.loop = parts.loop,
                  .context = parts.context,
                  .calls = parts.supervisor.calls(),
@@ -67,7 +69,7 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .connections_max = net::connections_for_clients(cluster::kBoxesMax)}),
       operators_(parts.supervisor,
                  {local_.name, name_, std::bind_front(&net::Loop::respond, &parts.loop),
-                  [this] { return problems(); }}) {
+                  [this] { return condition(); }}) {
   reconfigure();
   // A member starts without its gateway, because the grid may need its vote to correct the file.
   if (!gateway_errors_.empty() && parts_.known.members.grid == 0)
@@ -119,7 +121,10 @@ void ServiceBox::follow_layout() {
   followed_ = layout.version;
   parts_.known.joined = true;
   if (!layout.change) trim_due_ = net::now() + kServiceTick;
+  const std::set<std::string> before = std::exchange(agents_, {});
+  for (const auto& [name, agent] : layout.spec.agents) agents_.insert(name);
   learn(rpc::Members::of(layout));
+  if (agents_ != before && state_ == State::Connecting) update_gateways();
 }
 
 /// Asks the boxes that are not connected, until the box has joined and whenever it is isolated.
@@ -237,16 +242,17 @@ void ServiceBox::update_peers() {
 
 void ServiceBox::update_gateways() {
   const bool is_member = parts_.known.members.boxes.contains(name_);
-  rpc::Errors errors = gateways_.configure(
-      is_member ? gateways_in_force(local_, applied_, parts_.options.box.trust_local_keys)
-                : local_.gateways);
+  auto wanted = is_member ? applied_gateways(applied_, agents_) : local_.gateways;
+  gateway_warnings_ = is_member ? local_gateways_.overlay(wanted, local_) : rpc::Errors{};
+  rpc::Errors errors = gateways_.configure(wanted);
   if (is_member && errors != gateway_errors_)
     for (const std::string& error : errors) parts_.log.write(observe::OptionRemark{error});
   gateway_errors_ = std::move(errors);
 }
 
-rpc::Errors ServiceBox::problems() const {
-  return reason_.empty() ? gateway_errors_ : rpc::Errors{reason_};
+OperatorServer::Condition ServiceBox::condition() const {
+  if (!reason_.empty()) return {{reason_}, {}, false};
+  return {gateway_errors_, gateway_warnings_, gateways_.all_open()};
 }
 
 }  // namespace ovid::app

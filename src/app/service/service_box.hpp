@@ -6,10 +6,12 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "app/runtime/node_options.hpp"
+#include "app/service/gateway_settings.hpp"
 #include "app/service/member_discovery.hpp"
 #include "app/service/operator_server.hpp"
 #include "gateways/gateways.hpp"
@@ -72,7 +74,7 @@ class ServiceBox final : private net::Source {
   void enter(State state, const std::string& reason = "");
   void update_peers();
   void update_gateways();
-  rpc::Errors problems() const;
+  OperatorServer::Condition condition() const;
 
   const Parts parts_;
   const std::string name_;
@@ -81,6 +83,7 @@ class ServiceBox final : private net::Source {
   State state_ = State::Searching;
   std::string reason_;             // for the state, unless it is a normal one
   cluster::Version followed_ = 0;  // of the supervisor's layout
+  std::set<std::string> agents_;   // of that layout
   std::map<base::NodeId, net::Member> peers_;
   base::Time departures_due_ = base::kNever;  // removed boxes, this one too, stay until then
   base::Time next_tick_{};
@@ -88,6 +91,8 @@ class ServiceBox final : private net::Source {
   base::Time trim_due_{};
   std::uint64_t state_bytes_peak_ = 0;  // since the last trim
   rpc::Errors gateway_errors_;
+  rpc::Errors gateway_warnings_;
+  LocalGatewaySettings local_gateways_;
   gateways::Gateways gateways_;
   OperatorServer operators_;
   std::optional<MemberDiscovery> discovery_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <map>
 #include <utility>
 
 #include <fmt/format.h>
@@ -46,34 +45,6 @@ const config::Gateway* gateway_named(const config::Configuration& service,
                                      const std::string& name) {
   const auto found = std::ranges::find(service.gateways, name, &config::Gateway::name);
   return found == service.gateways.end() ? nullptr : &*found;
-}
-
-std::vector<config::Gateway> gateways_in_force(const config::Configuration& local,
-                                               const std::vector<config::Configuration>& applied,
-                                               bool trust_local_keys) {
-  std::map<std::string, config::Gateway> merged;
-  for (const config::Configuration& file : applied)
-    for (config::Gateway gateway : file.gateways) {
-      config::Gateway& earlier = merged[gateway.name];
-      if (earlier.protocol == gateway.protocol) {
-        gateway.listen.merge(earlier.listen);
-        gateway.keys.insert(gateway.keys.end(), earlier.keys.begin(), earlier.keys.end());
-        if (gateway.password_file.empty()) gateway.password_file = earlier.password_file;
-      }
-      earlier = std::move(gateway);
-    }
-  std::vector<config::Gateway> gateways;
-  for (const auto& [name, applied_gateway] : merged) {
-    config::Gateway& gateway = gateways.emplace_back(applied_gateway);
-    const config::Gateway* own = gateway_named(local, name);
-    if (!own || own->protocol != gateway.protocol) continue;
-    for (auto& [box, address] : gateway.listen)
-      if (own->listen.contains(box)) address = own->listen.at(box);
-    if (gateway.keys.empty() || trust_local_keys)
-      gateway.keys.insert(gateway.keys.end(), own->keys.begin(), own->keys.end());
-    if (!own->password_file.empty()) gateway.password_file = own->password_file;
-  }
-  return gateways;
 }
 
 }  // namespace ovid::app

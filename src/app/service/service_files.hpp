@@ -20,11 +20,4 @@ std::vector<config::Configuration> parse_applied(const std::vector<std::string>&
 const config::Box* box_named(const config::Configuration& service, const std::string& name);
 const config::Gateway* gateway_named(const config::Configuration& service, const std::string& name);
 
-/// The applied files decide which gateways exist, in which boxes, and with which client keys. The
-/// local file decides listen addresses and the path of a password, and supplies keys only for a
-/// gateway that has none, or with `trust_local_keys`.
-std::vector<config::Gateway> gateways_in_force(const config::Configuration& local,
-                                               const std::vector<config::Configuration>& applied,
-                                               bool trust_local_keys);
-
 }  // namespace ovid::app

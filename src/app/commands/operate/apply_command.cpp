@@ -1,8 +1,11 @@
 #include "app/commands/operate/apply_command.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <iostream>
+#include <map>
+#include <thread>
 #include <utility>
 
 #include "cluster/layout/planner.hpp"
@@ -11,15 +14,22 @@
 #include "app/cli/results.hpp"
 #include "app/commands/operate/changes.hpp"
 #include "app/commands/operate/file_differences.hpp"
+#include "app/commands/operate/progress.hpp"
 #include "app/runtime/configuration_file.hpp"
 #include "app/runtime/service_spec.hpp"
 #include "app/security/credentials.hpp"
 #include "app/service/service_files.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "drivers/net/now.hpp"
+#include "services/kvs/key_value_store.hpp"
+#include "wiring/config/topology.hpp"
 
 namespace ovid::app {
 namespace {
+
+/// A gateway may need a few attempts, while its port is released or its host name is resolved.
+constexpr std::chrono::seconds kGatewayOpenTimeout{4};
 
 template <typename Sent>
 std::string send_change(GridClient& grid, const std::string& box, Sent request) {
@@ -62,6 +72,35 @@ rpc::Errors lockouts(GridClient& grid, const Survey& survey) {
   return objections;
 }
 
+/// Assumes that the data of a shard is spread evenly over its slots.
+void warn_about_capacity(const Survey& survey, const cluster::Change& change) {
+  std::map<std::string, std::uint64_t> largest_shard;
+  for (const auto& [id, goal] : change.goals) {
+    std::uint64_t bytes = 0;
+    for (const auto& [source, plan] : survey.layout.groups) {
+      if (plan.agent != goal.agent || plan.slots.empty()) continue;
+      const std::size_t owned = cluster::count_of(plan.slots);
+      const std::size_t shared =
+          owned - cluster::count_of(cluster::without(plan.slots, goal.slots));
+      if (const auto* replica = cluster::most_advanced(survey.reports, source))
+        bytes += replica->bytes * shared / owned;
+    }
+    largest_shard[goal.agent] = std::max(largest_shard[goal.agent], bytes);
+  }
+  for (const auto& [name, agent] : change.target.agents) {
+    if (agent.type != config::kStoreProtocol) continue;
+    const std::uint64_t capacity =
+        agent.attributes.has("capacity")
+            ? static_cast<std::uint64_t>(agent.attributes.number("capacity"))
+            : agents::KeyValueStore::Service{}.capacity;
+    if (largest_shard[name] > capacity)
+      print_error(
+          fmt::format("warning: a shard of {} will hold about {}, over its capacity of {}, and "
+                      "will refuse writes that add data\n",
+                      name, format_size(largest_shard[name]), format_size(capacity)));
+  }
+}
+
 void confirm_steps() {
   print_error("Apply these steps? [y/N] ");
   std::string answer;
@@ -82,14 +121,28 @@ cluster::Layout submit_file(GridClient& grid, const cluster::Layout& compared, r
                        [&](const cluster::Layout& now) { return now.token == request.token; });
 }
 
+/// Throws if a box cannot put the applied file into effect.
+void verify_boxes(GridClient& grid, Survey survey) {
+  using Reply = rpc::Status::Reply;
+  std::fflush(stdout);
+  const base::Time deadline = net::now() + kGatewayOpenTimeout;
+  while (!survey.collect(&Reply::problems).empty() && net::now() < deadline) {
+    std::this_thread::sleep_for(kGridPollInterval);
+    survey = grid.survey(GridClient::kStatusTimeout);
+  }
+  for (const std::string& warning : survey.collect(&Reply::warnings))
+    print_error(fmt::format("warning: {}\n", warning));
+  if (const rpc::Errors problems = survey.collect(&Reply::problems); !problems.empty())
+    throw base::CannotStart(
+        fmt::format("the file is not in effect everywhere; these boxes keep trying:\n  {}",
+                    fmt::join(problems, "\n  ")));
+}
+
 int await_applied(GridClient& grid, const cluster::Layout& begun) {
   const Survey survey = follow_change(grid, begun);
   if (survey.layout.aborted) throw base::CannotStart("the change was aborted");
-  for (const auto& [box, reply] : survey.replies)
-    for (const std::string& problem : reply.problems)
-      if (survey.layout.spec.boxes.contains(box))
-        print_error(fmt::format("warning: box {}: {}\n", box, base::on_one_line(problem)));
   print_result(fmt::format("applied revision {}\n", survey.layout.revision));
+  verify_boxes(grid, survey);
   return 0;
 }
 
@@ -104,9 +157,17 @@ int abort_running_change(const OperatorOptions& options) {
     return now.version >= running.version &&
            (now.aborted || !now.change || now.token != running.token);
   });
-  if (!follow_change(grid, running).layout.aborted)
-    throw base::CannotStart("the change completed before it could be aborted");
-  print_result("aborted; completed steps remain in effect until the next `ovid apply`\n");
+  const cluster::Layout ended = follow_change(grid, running).layout;
+  if (!ended.aborted) throw base::CannotStart("the change completed before it could be aborted");
+  const auto was_discarded = [&](const auto& group) {
+    return group.second.restored && !ended.groups.contains(group.first);
+  };
+  if (running.change->has_file || running.aborted)
+    print_result("aborted; completed steps remain in effect until the next `ovid apply`\n");
+  else if (std::ranges::any_of(running.groups, was_discarded))
+    print_result("aborted the restore; the previous data is kept\n");
+  else
+    print_result("the restore had already replaced the data; only its resharding was aborted\n");
   return 0;
 }
 
@@ -123,8 +184,7 @@ int run_apply(const OperatorOptions& options) {
   const Survey survey = find_grid(grid);
   const cluster::Layout& layout = survey.layout;
   if (layout.change) {
-    if (layout.aborted || layout.change->target.file != target.file)
-      refuse_on({"another change is in progress; wait for it, or stop it with --abort"});
+    if (layout.aborted || layout.change->target.file != target.file) refuse_on({kChangeInProgress});
     print_result("this file is already being applied\n");
     std::fflush(stdout);
     return options.dry_run ? 0 : await_applied(grid, layout);
@@ -133,11 +193,13 @@ int run_apply(const OperatorOptions& options) {
   const std::vector<std::string> steps = steps_to(service, survey, change);
   if (steps.empty()) {
     print_result(fmt::format("nothing to change; the grid runs revision {}\n", layout.revision));
+    if (!options.dry_run) verify_boxes(grid, survey);
     return 0;
   }
   print_result(fmt::format("changes to {}, revision {}:\n", target.name, layout.revision));
   for (const std::string& step : steps) print_result("  " + base::on_one_line(step) + "\n");
   std::fflush(stdout);
+  warn_about_capacity(survey, change);
   refuse_on(lockouts(grid, survey));
   refuse_on(cluster::objections(layout, change, survey.reports, options.delete_data));
   if (!survey.health().coordinator())

@@ -48,6 +48,13 @@ BackupWriter::BackupWriter(std::string path)
   const auto existing = std::filesystem::symlink_status(path_);
   if (path_.empty() || (exists(existing) && !is_regular_file(existing)))
     throw base::CannotStart(fmt::format("cannot write {}: not a regular file", path_));
+  if (exists(existing)) {
+    std::ifstream old(path_, std::ios::binary);
+    if (!old) disk::fail("read " + path_);
+    if (const std::string start = read_up_to(old, kBackupMagic.size());
+        !start.empty() && start != kBackupMagic)
+      throw base::CannotStart(fmt::format("refusing to overwrite {}: not an Ovid backup", path_));
+  }
   file_ = disk::Descriptor(
       open(partial_path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!file_) disk::fail("write " + path_);

@@ -29,4 +29,7 @@ cluster::Layout submit_change(GridClient& grid, const SubmitChange& submit,
 /// Shows progress until the change of this layout has ended on every reachable box.
 Survey follow_change(GridClient& grid, const cluster::Layout& begun);
 
+inline constexpr const char* kChangeInProgress =
+    "another change is in progress; wait for it, or stop it with `ovid apply --abort`";
+
 }  // namespace ovid::app

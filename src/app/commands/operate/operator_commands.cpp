@@ -60,7 +60,7 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_restore);
   add_text(command, "agent", "AGENT", options.agent, "agent that receives the data").required();
   add_texts(command, "source", "PATH", options.sources,
-            "a backup file, or the data directories of surviving boxes")
+            "directories of surviving boxes, a backup file, or both")
       .required();
   add_text(command, "--from-agent", "NAME", options.from_agent,
            "the agent's name in the directories, if it differs");

@@ -1,5 +1,6 @@
 #include "app/commands/operate/restore_command.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -65,6 +66,7 @@ int run_restore(const OperatorOptions& options) {
   Backup backup = read_restore_source(options);
   const std::string size = format_size(bytes_in(backup));
   if (options.dry_run) {
+    require_target_type(backup, options);
     print_result(fmt::format("the source is intact: {} in {}\n", size,
                              base::counted(backup.images.size(), "shard")));
     return 0;
@@ -72,16 +74,28 @@ int run_restore(const OperatorOptions& options) {
   GridClient grid(options.file, options.key);
   const rpc::Restore request{new_token(), options.agent, backup.header.type, options.delete_data};
   const Survey before = find_grid(grid);
+  // Rebuilding a lost controller aborts its change.
+  if (before.layout.change &&
+      !cluster::is_lost(before.layout, before.reports, before.layout.controller()))
+    refuse_on({kChangeInProgress});
   if (const std::string objection = before.health().restore_objection(request); !objection.empty())
     refuse_on({objection});
   if (!before.health().coordinator())
     refuse_on({before.health().group_outage(before.layout.controller())});
   const cluster::Layout begun = submit_restore(grid, backup, request);
   backup = {};
-  if (follow_change(grid, begun).layout.aborted)
+  const cluster::Layout ended = follow_change(grid, begun).layout;
+  const auto has_old_data = [&](const auto& group) {
+    return group.second.agent == options.agent && before.layout.groups.contains(group.first);
+  };
+  if (ended.aborted && std::ranges::any_of(ended.groups, has_old_data))
     throw base::CannotStart(
         "the restore was aborted by an operator, by the loss of a disk, or because the agent "
-        "cannot start from this data; see the logs of the boxes");
+        "cannot start from this data (see the logs of the boxes); the previous data is kept");
+  if (ended.aborted)
+    print_error(
+        "warning: the data was replaced, but its resharding was aborted; `ovid apply` completes "
+        "it\n");
   print_result(fmt::format("restored {}: {}\n", options.agent, size));
   return 0;
 }

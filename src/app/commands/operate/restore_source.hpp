@@ -12,4 +12,7 @@ namespace ovid::app {
 /// lack. Throws base::CannotStart or std::system_error.
 Backup read_restore_source(const OperatorOptions& options);
 
+/// Throws base::CannotStart unless the service file gives the agent the type of the data.
+void require_target_type(const Backup& backup, const OperatorOptions& options);
+
 }  // namespace ovid::app

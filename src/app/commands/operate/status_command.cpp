@@ -44,7 +44,8 @@ StatusJson box_status(const Survey& survey, const net::Member& box, rpc::Errors&
   const config::Endpoint address{box.address.host, static_cast<std::uint16_t>(box.address.port)};
   return {{"name", box.name},
           {"address", config::address_text(address)},
-          {"up", found != survey.replies.end()}};
+          {"up", found != survey.replies.end()},
+          {"key_rejected", survey.key_rejected_by.contains(box.name)}};
 }
 
 StatusJson replica_status(const GridHealth& health, cluster::GroupId group, cluster::BoxNumber box,
@@ -112,6 +113,7 @@ StatusJson grid_status(GridClient& grid) {
           {"change",
            layout.change ? StatusJson(cluster::progress_of(layout, survey.reports)) : StatusJson()},
           {"problems", problems},
+          {"warnings", survey.collect(&rpc::Status::Reply::warnings)},
           {"boxes", boxes},
           {"groups", groups}};
 }
@@ -141,14 +143,18 @@ void print_status(const StatusJson& status) {
                            founded ? ", revision " + status_cell(status["revision"]) : ""));
   for (const StatusJson& problem : status["problems"])
     print_result(fmt::format("  {}\n", status_cell(problem)));
+  for (const StatusJson& warning : status["warnings"])
+    print_result(fmt::format("warning: {}\n", status_cell(warning)));
   if (!status["change"].is_null())
     print_result(fmt::format("change in progress: {}\n", status_cell(status["change"])));
   else if (founded && !status["file_applied"].get<bool>())
     print_result("this file differs from what the grid runs; see `ovid apply --dry-run`\n");
   StatusTable boxes{{"BOX", "ADDRESS", "STATE"}};
-  for (const StatusJson& box : status["boxes"])
+  for (const StatusJson& box : status["boxes"]) {
+    const char* failure = box["key_rejected"].get<bool>() ? "rejects the key" : "down";
     boxes.push_back({status_cell(box["name"]), status_cell(box["address"]),
-                     box["up"].get<bool>() ? "up" : "down"});
+                     box["up"].get<bool>() ? "up" : failure});
+  }
   print_status_table(boxes);
   StatusTable replicas{{"GROUP", "BOX", "ROLE", "APPLIED", "LAG", "SIZE"}};
   for (const StatusJson& group : status["groups"])
