@@ -74,7 +74,7 @@ void Caller::pipeline() {
 
 void Caller::call(const std::string& request, std::string expected) {
   const std::int64_t id = ++log_.moment;
-  if (is_store_)
+  if (is_store_ && agents::read_typed_request(request).verb != agents::Verb::Invalid)
     log_.history.add(id, agent_,
                      text_of(agents::StoreNote{agents::StoreNote::What::Asks, 0,
                                                text_of(agents::read_typed_request(request))}),
