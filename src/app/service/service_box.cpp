@@ -26,6 +26,8 @@ constexpr std::chrono::milliseconds kJoiningTick{100};
 constexpr std::chrono::milliseconds kServiceTick{1000};
 constexpr std::chrono::milliseconds kDiscoveryPausePerBox{50};
 constexpr std::uint64_t kTrimBytesMin = std::uint64_t{16} << 20;
+/// Any member can answer, and asking all would double the connections of a grid that starts.
+constexpr std::size_t kDiscoverySample = 4;
 /// Long enough for the last layout to reach a removed box, or to leave it.
 constexpr std::chrono::seconds kDepartureDelay{2};
 
@@ -141,11 +143,16 @@ void ServiceBox::discover_members(base::Time now) {
   if (candidates.empty()) return;
   std::vector<net::Member> boxes;
   for (const auto& [name, box] : candidates) boxes.push_back(box);
+  next_discovery_ = now + std::ssize(boxes) * kDiscoveryPausePerBox;
+  if (boxes.size() > kDiscoverySample && (parts_.known.joined || parts_.known.members.grid == 0)) {
+    const auto first = static_cast<std::ptrdiff_t>(net::SystemRandom().next() % boxes.size());
+    std::rotate(boxes.begin(), boxes.begin() + first, boxes.end());
+    boxes.resize(kDiscoverySample);
+  }
   if (!discovery_)
     discovery_.emplace(parts_.loop, parts_.context, parts_.options.mesh.key,
                        std::bind_front(&ServiceBox::hear, this));
   discovery_->ask(local_.name, boxes);
-  next_discovery_ = now + std::ssize(boxes) * kDiscoveryPausePerBox;
 }
 
 void ServiceBox::hear(const MemberDiscovery::Round& round) {
@@ -157,11 +164,12 @@ void ServiceBox::hear(const MemberDiscovery::Round& round) {
   if (known.members.grid != 0 || state_ == State::Renumbered) return;
   const State next = round.rejected_by.empty() ? State::Connecting : State::Excluded;
   if (next == state_) return;
-  enter(next, next == State::Connecting
-                  ? ""
-                  : fmt::format("waiting to be admitted: box {} rejects the key of box {}; "
-                                "add it with `ovid apply`",
-                                round.rejected_by, name_));
+  enter(next,
+        next == State::Connecting
+            ? ""
+            : fmt::format("waiting to be admitted: box {} rejects the key of box {}; "
+                          "add it with `ovid apply`, or restart it with the current file and key",
+                          round.rejected_by, name_));
   update_peers();
 }
 
