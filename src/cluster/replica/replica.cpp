@@ -68,7 +68,9 @@ Image Replica::salvage() {
     if (!decided && !accepted.contains(at.next)) break;
     applier_->apply(decided ? *decided : accepted.at(at.next).command, nullptr, true);
   }
-  return applier_->image();
+  Image image = applier_->image();
+  image.slots = applier_->machine().state().held;  // the former owner may have dropped an import
+  return image;
 }
 
 void Replica::load(base::Rope snapshot) {
