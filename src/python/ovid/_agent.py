@@ -33,7 +33,11 @@ class Message(Payload):
         return self.port >= FIRST_CALL_PORT
 
     def reply(self, value: object) -> None:
-        """Sends to the route with the number of `port`. Raises `StepError` in a later step."""
+        """Answers a call, or else sends to the route with the number of `port`.
+
+        A reply to an agent is dropped unless the service file connects that route.
+        Raises `StepError` in a later step.
+        """
         if self._effects is None or self._effects is not self._context.effects:
             raise StepError("this message was kept beyond its step; to reply later, keep "
                             "message.port and call self.send(port, value)")
@@ -104,7 +108,10 @@ class Agent:
         """Sets or replaces a one-shot timer. With `seconds_max`, the delay is random."""
         context = self._ovid
         effects = context.current()
-        first, last = seconds * 1e9, (seconds if seconds_max is None else seconds_max) * 1e9
+        try:
+            first, last = seconds * 1e9, (seconds if seconds_max is None else seconds_max) * 1e9
+        except TypeError:
+            raise TypeError("set_timer takes a name, then a number of seconds") from None
         if not 0 <= first <= last <= TIMER_NS_MAX:
             raise ValueError("expected 0 <= seconds <= seconds_max <= one year")
         while name not in context.timer_ids:

@@ -22,8 +22,9 @@ def explain(error: BaseException) -> tuple[str, str]:
         exit_now(1)
     shown = traceback.TracebackException.from_exception(error)
     shown.stack = _users(shown.stack)
-    places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in shown.stack]
-    text = str(shown).partition("\n")[0]
+    places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in shown.stack
+                                        if each.filename != "<string>"]  # generated code
+    text = str(shown).partition("\n")[0].replace("\0", "\\x00")  # a NUL would end it in C++
     if isinstance(error, SyntaxError) and error.filename:
         text, places = error.msg, [(error.filename, error.lineno)]
     if not text or not isinstance(error, AssertionError):

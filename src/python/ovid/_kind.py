@@ -1,4 +1,5 @@
 """Imports an agent class and describes it for the configuration reader."""
+import difflib
 import importlib
 import importlib.machinery
 import inspect
@@ -11,7 +12,7 @@ from ._agent import Agent, ShardedAgent
 from ._codec import Payload, encode
 from ._errors import explain
 from ._native import FIRST_CALL_PORT
-from ._world import Invariant
+from ._world import Invariant, is_lazy
 
 _ATTRIBUTE_TYPES = [str, int, bool, list[str], list[int]]  # in the order of config::AttributeKind
 _HANDLERS = ("on_start", "on_message", "on_timer", "on_reach", "import_keys", "drop_keys")
@@ -54,9 +55,18 @@ def _validate(cls: type[Agent]) -> None:
     if missing := sorted(getattr(cls, "__abstractmethods__", ())):
         raise LoadError(f"{cls.__name__} does not define {', '.join(missing)}")
     for name in _HANDLERS:
-        handler = getattr(cls, name, None)
-        if inspect.iscoroutinefunction(handler) or inspect.isgeneratorfunction(handler):
+        if is_lazy(getattr(cls, name, None)):
             raise LoadError(f"{cls.__name__}.{name} uses async or yield, so it would never run")
+    inherited = [name for name in _HANDLERS
+                 if hasattr(Agent, name) and getattr(cls, name) is getattr(Agent, name)]
+    for name in dir(cls):
+        member = inspect.getattr_static(cls, name, None)
+        if isinstance(getattr(member, "__func__", member), Invariant):
+            raise LoadError(f"invariant {name} would never run; move it out of {cls.__name__}")
+        if name not in _HANDLERS and name.startswith("on") and inspect.isfunction(member):
+            if meant := difflib.get_close_matches(name.lower(), inherited, cutoff=0.9):
+                raise LoadError(f"{cls.__name__}.{name} looks like a misspelling of {meant[0]}; "
+                                "rename it")
     for name in ("is_read_only", "key_of", "workload"):
         if inspect.isfunction(inspect.getattr_static(cls, name, None)):
             raise LoadError(f"{cls.__name__}.{name} is not a @staticmethod")

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from ._launch import COMMAND, TEST_VARIABLE, TestCode, environment
-from ._world import Check, Workload, invariant
+from ._world import Check, T, Workload, invariant
 
 
 class SimulationFailure(AssertionError):
@@ -26,7 +26,7 @@ class SimulationFailure(AssertionError):
 
 def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
              faults: str | Iterable[str] = "all", invariants: Iterable[Check] = (),
-             workloads: Mapping[str, Workload] | None = None, seconds: float = 30,
+             workloads: Mapping[str, Workload] | None = None, seconds: float | None = None,
              options: Iterable[str] = ()) -> str:
     """Simulates a service on all cores, and returns the summary.
 
@@ -36,7 +36,7 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         faults: "all", "none", or names such as ["crash", "partition"].
         invariants: Functions of a `World`, in addition to those in the agents' modules.
         workloads: By agent name, functions that yield the requests of a `Caller`.
-        seconds: The virtual duration of each run.
+        seconds: The virtual duration of each run; 30 by default.
         options: Further arguments of ``ovid sim``, such as ["--apply", "new.toml"].
 
     Invariants and workloads run in other processes, on copies of the variables that they use.
@@ -44,6 +44,7 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
     Raises:
         SimulationFailure: An invariant failed, or an agent raised or is not deterministic.
         ValueError: The file or an argument is invalid.
+        TypeError: An argument has the wrong type.
     """
     __tracebackhide__ = True  # for pytest
     if isinstance(seeds, int):
@@ -52,16 +53,25 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         if not seeds or seeds.step != 1:
             raise ValueError("seeds must be consecutive, and at least one")
         seeds = f"{seeds[0]}..{seeds[-1]}"
+    if not isinstance(seeds, str):
+        raise TypeError(f'seeds must be a count, a range or text such as "1..9", not {seeds!r}')
     if not isinstance(faults, str):
-        faults = ",".join(faults) or "none"
-    test = TestCode([invariant(each) for each in invariants], dict(workloads or {}))
+        faults = ",".join(_listed("faults", faults)) or "none"
+    options = [str(each) for each in _listed("options", options)]
+    if seconds is not None:
+        options += ["--seconds", str(seconds)]
+    if workloads and not (isinstance(workloads, Mapping)
+                          and all(map(callable, workloads.values()))):
+        raise TypeError("workloads must map agent names to functions that yield requests")
+    test = TestCode([invariant(each) for each in _listed("invariants", invariants)],
+                    dict(workloads or {}))
     directory = tempfile.mkdtemp(prefix="ovid-sim-")
     test_file, failure = os.path.join(directory, "test.pickle"), None
     try:
         test.save(test_file)
         status, report, errors = _run(
-            ["sim", os.path.abspath(file), "--seeds", seeds, "--faults", faults,
-             "--seconds", str(seconds), *options], {TEST_VARIABLE: test_file, "TMPDIR": directory})
+            ["sim", os.path.abspath(file), "--seeds", seeds, "--faults", faults, *options],
+            {TEST_VARIABLE: test_file, "TMPDIR": directory})
         if status == 0:
             return report
         if not (seed := re.match(r"seed (\d+)", report)):
@@ -73,6 +83,12 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
     finally:
         if not (failure and failure.replay):
             shutil.rmtree(directory)
+
+
+def _listed(name: str, values: Iterable[T]) -> list[T]:
+    if isinstance(values, str) or not isinstance(values, Iterable):
+        raise TypeError(f"{name} must be a list, not {values!r}")
+    return list(values)
 
 
 def _run(arguments: list[str], variables: dict[str, str]) -> tuple[int, str, str]:

@@ -1,5 +1,6 @@
 """What invariants and workloads see of a simulated run."""
 import dataclasses
+import inspect
 from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any, Literal, NamedTuple, TypeVar
@@ -46,10 +47,22 @@ class World:
 Check = Callable[[World], object]
 
 
+def is_lazy(function: object) -> bool:
+    """Whether a call returns without executing the function's body."""
+    return (inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function)
+            or inspect.isasyncgenfunction(function))
+
+
 @dataclasses.dataclass(frozen=True)
 class Invariant:
     check: Check
     at_end: bool
+
+    def __post_init__(self) -> None:
+        if not callable(self.check):
+            raise TypeError(f"an invariant must be a function, not {self.check!r}")
+        if is_lazy(self.check):
+            raise TypeError(f"invariant {self.name} uses async or yield, so it would never run")
 
     @property
     def name(self) -> str:

@@ -1,0 +1,52 @@
+"""Common mistakes get a clear error, and never a test that passes without checking anything."""
+import ovid
+import pytest
+
+
+def define(service, body):
+    (service.directory / "mine.py").write_text(f"import ovid\nclass A(ovid.Agent):\n {body}\n")
+    return service.define("mine.A")
+
+
+@pytest.mark.parametrize("body, error", [
+    ("def on_mesage(self, message): pass", "misspelling of on_message"),
+    ("def onStart(self, saved): pass", "misspelling of on_start"),
+    ("async def on_message(self, message): yield", "async or yield"),
+    ("@ovid.invariant\n def safe(self): pass", "safe would never run; move it out of A"),
+    ("@staticmethod\n @ovid.at_end\n def safe(world): pass", "move it out of A"),
+    ("pass\n@ovid.invariant\nasync def safe(world): pass", r"async or yield.*mine.py:4"),
+    ("pass\n@ovid.at_end\ndef safe(world): yield False", "async or yield"),
+])
+def test_code_that_would_never_run_is_rejected(service, body, error):
+    with pytest.raises(ValueError, match=error):
+        ovid.simulate(define(service, body), seeds=1)
+
+
+def test_helpers_may_resemble_handlers(service):
+    names = ["on_read", "on_restart", "on_timeout", "on_message", "on_messages"]
+    file = define(service, "\n ".join(f"def {name}(self, event): pass" for name in names))
+    assert "all invariants held" in ovid.simulate(file, seeds=1, faults="none", seconds=7)
+
+
+def test_options_may_set_the_duration(service):
+    file = define(service, "pass")
+    assert "7 s each" in ovid.simulate(file, seeds=1, faults="none", options=["--seconds", 7])
+
+
+@pytest.mark.parametrize("name, value", [
+    ("seeds", [1, 3]), ("faults", None), ("options", "--coverage"), ("invariants", len),
+    ("workloads", {"it": ["request"]}), ("workloads", len),
+])
+def test_an_argument_of_the_wrong_type_is_named(name, value):
+    with pytest.raises(TypeError, match=f"^{name} must"):
+        ovid.simulate("unused.toml", **{name: value})
+
+
+@pytest.mark.parametrize("statement, error", [
+    ("self.set_timer(1, 'tick')", "a name, then a number of seconds"),
+    (r"raise ValueError('a\0b')", r"x00b \(mine.py:3\)"),
+])
+def test_a_failed_step_is_explained(service, statement, error):
+    file = define(service, f"def on_start(self, saved): {statement}")
+    with pytest.raises(ovid.SimulationFailure, match=error):
+        ovid.simulate(file, seeds=1, faults="none")
