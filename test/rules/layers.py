@@ -72,7 +72,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/os": {"core/observe", "drivers/disk", "drivers/net"},
     "app/cli": {"core/wire", "app/os"},
     "app/runtime": {*_BELOW_APP, "app/cli", "app/os"},
-    "app/security": _BELOW_COMMANDS,
+    "app/security": _BELOW_COMMANDS - {"app/security"},
     "app/service": _BELOW_COMMANDS,
     "app/service_sim": {*_PURE, *_SIM, "app/runtime"},
     **_COMMANDS,
