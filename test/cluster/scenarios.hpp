@@ -108,6 +108,16 @@ inline void a_hung_disk_neither_stops_the_group_nor_fills_memory() {
   require(bytes < 40'000'000, "writes pile up");
 }
 
+inline void slow_votes_cause_no_flood_of_retransmissions() {
+  ProbeGrid grid(kStore);
+  grid.call('a', "put k v");
+  grid['b'].disk_hangs = grid['c'].disk_hangs = true;
+  grid['a'].sent_bytes = 0;
+  grid.begin('a', "put k " + std::string(10'000, 'v'));
+  grid.run(800);
+  require(grid['a'].sent_bytes < 30'000, std::to_string(grid['a'].sent_bytes) + " bytes were sent");
+}
+
 inline void snapshots_bound_the_log_and_restart_nobody() {
   ProbeGrid grid;
   grid.kill("c");
@@ -340,6 +350,7 @@ inline void a_box_without_a_new_type_delays_only_the_change() {
 }
 
 inline const std::map<std::string, void (*)()> kAll{
+    {"slow_votes_cause_no_flood_of_retransmissions", slow_votes_cause_no_flood_of_retransmissions},
     {"a_hung_disk_neither_stops_the_group_nor_fills_memory",
      a_hung_disk_neither_stops_the_group_nor_fills_memory},
     {"a_crash_during_a_snapshot_loses_nothing", a_crash_during_a_snapshot_loses_nothing},

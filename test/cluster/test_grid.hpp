@@ -40,7 +40,8 @@ struct TestBox final : agent::Platform, agent::AsValues {
   std::uint64_t written() const override { return syncs + (unsynced.empty() ? 0 : 1); }
   std::uint64_t durable() const override { return syncs; }
   void done(agent::Effect effect) override {
-    if (auto* send = std::get_if<agent::Send>(&effect)) sent.push_back(std::move(*send));
+    if (auto* send = std::get_if<agent::Send>(&effect))
+      sent_bytes += sent.emplace_back(std::move(*send)).contents.size();
     if (const auto* note = std::get_if<agent::Note>(&effect)) log += note->text + "\n";
   }
 
@@ -66,6 +67,7 @@ struct TestBox final : agent::Platform, agent::AsValues {
   bool muted = false;  // its messages are lost in both directions, and it does not notice
   base::Time time;
   std::vector<agent::Send> sent;
+  std::size_t sent_bytes = 0;
   std::string log;
 };
 

@@ -17,6 +17,9 @@ using LeaderPhase = paxos::Leader::Phase;
 constexpr std::size_t kNoLimit = std::size_t{1} << 60;
 /// A new journal begins with the slots that are not applied, so there must be few.
 constexpr paxos::Slot kUnappliedSlotsMax = 64;
+/// Added to the retransmission timeouts of Paxos. A session loses nothing, so on a long path
+/// earlier copies would only fill the link.
+constexpr base::Duration kResendDelay = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -132,7 +135,10 @@ void Replica::keep(std::string_view records) {
 }
 
 void Replica::set(paxos::Alarm alarm, base::Duration min, base::Duration max) {
-  if (alarm != paxos::Alarm::Lead) alarms_.set(alarm, box_.now() + box_.between(min, max));
+  if (alarm == paxos::Alarm::Lead) return;  // the election decides that
+  const bool resends = alarm == paxos::Alarm::Retry || alarm == paxos::Alarm::Gap;
+  alarms_.set(alarm,
+              box_.now() + box_.between(min, max) + (resends ? kResendDelay : base::Duration()));
 }
 
 void Replica::send(const std::vector<paxos::MemberId>& to, const paxos::Message& message) {
@@ -257,6 +263,17 @@ void Replica::catch_up() {
   download_.emplace(box_, *donor, Fetch{group_, group_});
 }
 
+/// A voter that has just connected, or just reached this epoch, has missed the open requests.
+void Replica::greet_voters() {
+  const auto before = std::exchange(greeted_, {});
+  for (const auto& [box, id] : applier_->position().voters) {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    if (box == box_.self || !peer || !shares_epoch(box, peer->id, peer->epoch)) continue;
+    greeted_.emplace(box, peer->epoch);
+    if (!before.contains({box, peer->epoch})) member_.leader().ask_again({box}, *this);
+  }
+}
+
 void Replica::update_status() {
   const LogPosition& at = applier_->position();
   const MachineState& state = applier_->machine().state();
@@ -302,6 +319,7 @@ void Replica::review() {
     }
     leader_ = leader;
   }
+  greet_voters();
   for (auto action = Election::Action::Campaign; action != Election::Action::None;) {
     update_term();
     update_status();

@@ -7,8 +7,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/replica/election.hpp"
@@ -68,6 +70,7 @@ class Replica final : private paxos::Outside {
   void update_term();
   void end_term();
   void catch_up();
+  void greet_voters();
   void update_status();
   bool shares_epoch(BoxNumber box, ReplicaId id, std::uint64_t epoch) const;
 
@@ -86,6 +89,7 @@ class Replica final : private paxos::Outside {
   base::Rope incoming_;           // a snapshot that is loaded once it is written
   paxos::Slot incoming_min_ = 0;  // the journal may lack the slots after an older one
   std::uint64_t first_snapshot_mark_ = 0;
+  std::set<std::pair<BoxNumber, std::uint64_t>> greeted_;  // connected voters, and their epoch
   bool recovering_ = false;
   bool asked_ = false;  // for decisions, since the last tick
   paxos::Slot beat_at_ = 0;
