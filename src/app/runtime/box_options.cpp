@@ -96,6 +96,7 @@ void adapt_to_service(NodeOptions& options, const RawBox& raw) {
   options.mesh.nodes = options.links.nodes = cluster::kBoxesMax;
   options.mesh.dynamic = options.links.dynamic = true;
   options.links.grid = service;
+  options.links.first_window_records = link::kServiceWindowRecords;
   options.data = raw.data.empty() ? "" : raw.data + "/" + service;
   options.store.grid = service + "/" + box.name;
   // Subscribers use the mesh port.

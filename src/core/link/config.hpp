@@ -20,6 +20,10 @@ inline constexpr int kDoublingsMax = 3;
 /// Config::silence_max over networks, by default.
 inline constexpr base::Duration kSilenceMax = 3s;
 
+/// Config::first_window_records for the boxes of a service, about TCP's initial window (RFC 6928).
+/// A failover moves all traffic at once to links that were idle.
+inline constexpr std::size_t kServiceWindowRecords = 8;
+
 struct Config {
   /// The defaults below, scaled to a grid of n nodes of which `nodes_here` (1..n) share a machine
   /// with two processors. Waits that become longer than the default: hello with more than 10 nodes
@@ -81,6 +85,8 @@ struct Config {
   /// ends at twice this limit plus unstoppable_bytes, which a source may add before it can stop.
   std::size_t unacked_bytes_max = std::size_t{64} << 20;
   std::size_t unstoppable_bytes = 0;
+  /// The window of a new connection, in records of the largest size.
+  std::size_t first_window_records = 1;
   /// The node starts without peers, and the driver adds and removes them; `nodes` bounds their ids.
   bool dynamic = false;
 

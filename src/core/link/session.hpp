@@ -31,7 +31,8 @@ class Session {
   Session(const SessionName& name, base::Incarnation peer, const Config& config)
       : name_(name),
         peer_(peer),
-        window_(config.learns() ? kForeignWaitMax : base::Duration::max()) {}
+        window_(config.learns() ? kForeignWaitMax : base::Duration::max(),
+                config.first_window_records) {}
 
   const SessionName& name() const { return name_; }
   base::Incarnation peer() const { return peer_; }

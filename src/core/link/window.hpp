@@ -45,8 +45,9 @@ inline constexpr base::Duration kForeignWaitMax = std::chrono::milliseconds(150)
 class Window {
  public:
   /// busy_max: by how much the "shortest" round trip may exceed the least one that was measured.
-  explicit Window(base::Duration busy_max = base::Duration::max()) : busy_max_(busy_max) {}
-  Window anew() const { return Window(busy_max_); }
+  explicit Window(base::Duration busy_max = base::Duration::max(), std::size_t first_records = 1)
+      : busy_max_(busy_max), first_records_(first_records) {}
+  Window anew() const { return Window(busy_max_, first_records_); }
 
   /// Whether a body of `bytes` may be sent with `in_flight` bytes before it. With none, any may.
   bool admits(std::size_t bytes, std::size_t in_flight) const {
@@ -85,7 +86,8 @@ class Window {
   }
 
   base::Duration busy_max_;
-  std::size_t bytes_ = wire::kRecordBytesMax;
+  std::size_t first_records_;
+  std::size_t bytes_ = first_records_ * wire::kRecordBytesMax;
   std::size_t used_ = 0;                 // of bytes_, when the window was full
   std::uint64_t sent_ = 0;               // bytes, over the connection's life
   std::uint64_t acknowledged_ = 0;       // of these

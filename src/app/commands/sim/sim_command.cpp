@@ -350,6 +350,8 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   campaign.broadcasts = broadcasts > 0;
   campaign.broadcasts_per_s = grid && broadcasts == 0 ? kBroadcastsPerSecond : broadcasts;
   campaign.links = link::Config::for_grid({}, campaign.nodes, campaign.nodes);
+  if (!campaign.names.all().empty())
+    campaign.links.first_window_records = link::kServiceWindowRecords;
   campaign.links.silence_max = silence_max_of(raw, campaign);
   campaign.unacked_bytes_max = static_cast<std::size_t>(raw.unacked_kib_max) << 10;
   campaign.long_text_bytes = static_cast<std::size_t>(raw.long_text_bytes);
