@@ -64,6 +64,14 @@ inline void a_lost_majority_stops_until_a_restore() {
   same(grid.call('b', "get k"), "v");
 }
 
+inline void the_first_write_is_reported_at_once() {
+  ProbeGrid grid(kStore);
+  grid.run(120);  // to just after a periodic report
+  grid.call('b', "put k v");
+  require(most_advanced(grid['c'].supervisor->reports(), grid.group('c'))->deliveries > 0,
+          "a restore would take the agent for unused");
+}
+
 inline void every_disk_can_be_replaced_in_turn() {
   ProbeGrid grid(kStore);
   grid.call('a', "put k v");
@@ -350,6 +358,7 @@ inline void a_box_without_a_new_type_delays_only_the_change() {
 }
 
 inline const std::map<std::string, void (*)()> kAll{
+    {"the_first_write_is_reported_at_once", the_first_write_is_reported_at_once},
     {"slow_votes_cause_no_flood_of_retransmissions", slow_votes_cause_no_flood_of_retransmissions},
     {"a_hung_disk_neither_stops_the_group_nor_fills_memory",
      a_hung_disk_neither_stops_the_group_nor_fills_memory},

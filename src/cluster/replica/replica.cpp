@@ -31,8 +31,7 @@ Replica::Replica(Context& box, ReplicaStore store)
       member_({{box.self}, {{box.self}}}, paxos::Propose::Leader,
               {.page_bytes = box.settings.tuning.chunk_bytes,
                .batch_bytes = 0,
-               .checkpoint_bytes = kNoLimit,
-               .truncation_slots = kNoLimit}),
+               .checkpoint_bytes = kNoLimit}),
       tail_(box, group_),
       election_(box, group_),
       uploads_(box),
@@ -142,9 +141,7 @@ void Replica::set(paxos::Alarm alarm, base::Duration min, base::Duration max) {
 }
 
 void Replica::send(const std::vector<paxos::MemberId>& to, const paxos::Message& message) {
-  if (std::holds_alternative<paxos::Heartbeat>(message) ||
-      std::holds_alternative<paxos::Kept>(message))
-    return;  // reports say that
+  if (std::holds_alternative<paxos::Heartbeat>(message)) return;  // reports say that
   std::set<BoxNumber> receivers;
   for (const paxos::MemberId each : to) receivers.insert(each.value);
   if (std::holds_alternative<paxos::Decision>(message)) {
@@ -298,13 +295,13 @@ void Replica::update_status() {
 }
 
 const ReplicaStatus& Replica::report() {
-  if (applier_ && box_.platform->durable() >= first_snapshot_mark_) update_status();
+  if (has_durable_state()) update_status();
   return status_;
 }
 
 void Replica::review() {
   catch_up();
-  if (!applier_ || box_.platform->durable() < first_snapshot_mark_) return;
+  if (!has_durable_state()) return;
   if (const auto other = tail_.compare(applier_->position().voters); other && divergence_.empty()) {
     divergence_ =
         fmt::format("is not deterministic: the replicas on boxes {} and {} had different effects",
@@ -344,27 +341,28 @@ void Replica::tick() {
 
 bool Replica::turn() {
   write_snapshot(box_.settings.tuning.chunk_bytes);
-  if (!applier_ || box_.platform->durable() < first_snapshot_mark_) return false;
+  if (!has_durable_state()) return false;
   while (const auto alarm = alarms_.pop_due(box_.now())) member_.ring(*alarm, *this);
   if (term_) {
     term_->release();
     for (std::string& command : term_->take_proposals()) member_.propose(std::move(command), *this);
   }
   truncate();
-  const std::array<std::uint64_t, 8> urgent{
+  const std::array<std::uint64_t, 9> urgent{
       applier_->position().epoch,
       applier_->settled() ? 1U : 0U,
       member_.highest().round,
       static_cast<std::uint64_t>(member_.leader().phase()) + (term_ ? 1U : 0U),
       layout()->version,
       applier_->machine().state().imported,
+      applier_->machine().state().deliveries > 0 ? 1U : 0U,  // guards the data against a restore
       status_.priority,
       status_.follows ? 1U : 0U};
   return std::exchange(announced_, urgent) != urgent;
 }
 
 base::Time Replica::deadline() const {
-  if (box_.platform->durable() < first_snapshot_mark_) return base::kNever;
+  if (!has_durable_state()) return base::kNever;
   return std::min(alarms_.next(), term_ ? applier_->next_timer() : base::kNever);
 }
 

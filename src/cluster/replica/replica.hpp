@@ -72,6 +72,9 @@ class Replica final : private paxos::Outside {
   void catch_up();
   void greet_voters();
   void update_status();
+  bool has_durable_state() const {
+    return applier_ && box_.platform->durable() >= first_snapshot_mark_;
+  }
   bool shares_epoch(BoxNumber box, ReplicaId id, std::uint64_t epoch) const;
 
   Context& box_;
@@ -96,7 +99,7 @@ class Replica final : private paxos::Outside {
   std::optional<Leadership> leader_;  // the last one
   std::string divergence_;
   ReplicaStatus status_;
-  std::array<std::uint64_t, 8> announced_{};  // the urgent parts of the status
+  std::array<std::uint64_t, 9> announced_{};  // the urgent parts of the status
   GroupMetrics metrics_;
 };
 
