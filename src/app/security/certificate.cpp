@@ -42,15 +42,6 @@ std::string public_fields(const net::KeyPair& keys) {
   return fmt::format("metadata\ncurve\n    public-key = \"{}\"\n", keys.public_key);
 }
 
-bool write_durably(int descriptor, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t count = write(descriptor, bytes.data(), bytes.size());
-    if (count < 0) return false;
-    bytes.remove_prefix(static_cast<std::size_t>(count));
-  }
-  return fsync(descriptor) == 0;
-}
-
 }  // namespace
 
 std::string read_public_key(const std::string& path) {
@@ -83,7 +74,8 @@ void replace_with_mode(const std::string& path, std::string_view bytes,
   if (struct stat old{}; file && stat(path.c_str(), &old) == 0)
     std::ignore = fchown(file.number(), old.st_uid, old.st_gid);
   if (!file || fchmod(file.number(), static_cast<mode_t>(mode)) != 0 ||
-      !write_durably(file.number(), bytes) || std::rename(draft.c_str(), path.c_str()) != 0) {
+      !disk::write_all(file, bytes) || fsync(file.number()) != 0 ||
+      std::rename(draft.c_str(), path.c_str()) != 0) {
     const std::string error = std::strerror(errno);
     if (file) unlink(draft.c_str());
     throw base::CannotStart(fmt::format("cannot write {}: {}", path, error));

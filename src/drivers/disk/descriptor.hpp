@@ -2,6 +2,7 @@
 // Ownership of a file descriptor of any kind: file, directory, socket, pipe or eventfd.
 
 #include <cerrno>
+#include <string_view>
 #include <utility>
 
 #include <unistd.h>
@@ -32,5 +33,17 @@ class Descriptor {
  private:
   int number_ = -1;
 };
+
+/// Writes to a blocking descriptor. False on an error, which errno then names.
+inline bool write_all(const Descriptor& file, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t count = ::write(file.number(), bytes.data(), bytes.size());
+    if (count >= 0)
+      bytes.remove_prefix(static_cast<std::size_t>(count));
+    else if (errno != EINTR)
+      return false;
+  }
+  return true;
+}
 
 }  // namespace ovid::disk

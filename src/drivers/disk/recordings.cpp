@@ -68,13 +68,7 @@ Recording make_next_recording(const std::string& folder, const std::string& name
 }
 
 void append(const Recording& recording, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t count = write(recording.file.number(), bytes.data(), bytes.size());
-    if (count >= 0)
-      bytes.remove_prefix(static_cast<std::size_t>(count));
-    else if (errno != EINTR)
-      fail("write the recording " + recording.path);
-  }
+  if (!write_all(recording.file, bytes)) fail("write the recording " + recording.path);
 }
 
 std::vector<FileBytes> read_recordings(const std::vector<std::string>& paths) {

@@ -91,11 +91,7 @@ void BackupWriter::commit() {
 }
 
 void BackupWriter::write(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = ::write(file_.number(), bytes.data(), bytes.size());
-    if (written < 0) disk::fail("write " + path_);
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
+  if (!disk::write_all(file_, bytes)) disk::fail("write " + path_);
 }
 
 Backup read_backup(const std::string& path) {
