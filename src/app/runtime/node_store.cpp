@@ -34,7 +34,8 @@ void require_own_store(const std::string& path, const store::Identity& owner) {
   const store::Identity found = peek_identity(path);
   if (is_service_store(found) && found.grid != owner.grid)
     throw base::CannotStart(
-        fmt::format("{} contains the data of box {}, not of box {}; check the box name and --data",
+        fmt::format("{} belongs to another box: it has the data of box {}, not of box {}; check "
+                    "the box name and --data",
                     path, found.grid, owner.grid));
 }
 
