@@ -33,8 +33,7 @@ std::string CommitPlan::key(std::int64_t request) const {
 CommitTimes::CommitTimes(Clock::time_point start)
     : start_(start), processor_(processor_seconds()), last_(start) {}
 
-void CommitTimes::add(Clock::time_point sent, int requests, int failed) {
-  const auto now = Clock::now();
+void CommitTimes::add(Clock::time_point sent, Clock::time_point now, int requests, int failed) {
   gap_ = std::max(gap_, Seconds(now - std::exchange(last_, now)).count());
   times_.push_back(Seconds(now - sent).count());
   requests_ += requests;
@@ -63,7 +62,7 @@ bool CommitLoad::answered(int client, bool failed) {
   if (is_over_) return false;
   if (now < start_) return true;
   if (!times_) times_.emplace(start_);
-  times_->add(began_[static_cast<std::size_t>(client)], 1, failed ? 1 : 0);
+  times_->add(began_[static_cast<std::size_t>(client)], now, 1, failed ? 1 : 0);
   is_over_ = now >= start_ + plan_.length;
   if (is_over_)
     for (const std::int64_t word : std::bit_cast<CommitWords>(times_->summary())) parent_.say(word);

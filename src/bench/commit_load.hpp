@@ -45,7 +45,7 @@ class CommitTimes {
   explicit CommitTimes(Clock::time_point start);
 
   /// The last reply to a batch of requests has just arrived.
-  void add(Clock::time_point sent, int requests, int failed);
+  void add(Clock::time_point sent, Clock::time_point now, int requests, int failed);
   /// Needs at least one reply.
   Commits summary() const;
 

@@ -22,7 +22,6 @@ void run(const bench::Options& options) {
   bench::Table table(options.json ? stderr : stdout);
   // The user's environment variables must not change the nodes that are measured.
   for (const char* variable : app::kNodeVariables) unsetenv(variable);
-  unsetenv("OVID_KEY");
   bench::measure(choice, table);
   if (table.empty() && !choice.figures.contains(bench::Figure::Pipeline))  // which may be skipped
     throw bench::BenchError("nothing to measure: a grid of one has no peers");

@@ -45,7 +45,7 @@ Commits RespClients::run_until(const std::function<bool(std::int64_t)>& done) {
       Connection& connection = connections_[event.data.u64];
       receive(connection);
       if (connection.awaited > 0) continue;
-      times.add(connection.sent, pipeline_, std::exchange(connection.failed, 0));
+      times.add(connection.sent, Clock::now(), pipeline_, std::exchange(connection.failed, 0));
       if (sending)
         send_batch(connection);
       else

@@ -18,19 +18,17 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
   for (const auto& [group, metrics] : supervisor.metrics()) {
     const cluster::ReplicaStatus* replica = cluster::status_of(reports, self, group);
     if (!replica || !supervisor.layout().groups.contains(group)) continue;
-    const cluster::ReplicaStatus* ahead = cluster::most_advanced(reports, group);
-    stream.tell(observe::GroupFigures{
-        .group = supervisor.layout().group_name(group),
-        .leads = replica->leads,
-        .has_leader = replica->leads || replica->follows,
-        .votes = replica->votes(self),
-        .applied = replica->applied,
-        .lag = ahead ? ahead->applied - std::min(ahead->applied, replica->applied) : 0,
-        .bytes = replica->bytes,
-        .leader_changes = metrics.leader_changes,
-        .commits = metrics.commits,
-        .commit_time = metrics.commit_time,
-        .within = metrics.commits_within});
+    stream.tell(observe::GroupFigures{.group = supervisor.layout().group_name(group),
+                                      .leads = replica->leads,
+                                      .has_leader = replica->leads || replica->follows,
+                                      .votes = replica->votes(self),
+                                      .applied = replica->applied,
+                                      .lag = lag_of(reports, group, *replica),
+                                      .bytes = replica->bytes,
+                                      .leader_changes = metrics.leader_changes,
+                                      .commits = metrics.commits,
+                                      .commit_time = metrics.commit_time,
+                                      .within = metrics.commits_within});
   }
 }
 

@@ -53,7 +53,6 @@ struct RawNode {
   RawFeed feed;
   std::string key;
   std::optional<net::Address> bind;
-  bool trust_local_keys = false;
 
   /// The nodes that share this machine.
   int sharing() const { return nodes_here > 0 ? nodes_here : nodes; }
@@ -96,7 +95,7 @@ struct NodeOptions {
 /// The environment variables. An option wins over its variable.
 inline constexpr std::array kNodeVariables{
     "OVID_BASE_PORT",  "OVID_GRID",       "OVID_DIALECT", "OVID_EPHEMERAL_OK",
-    "OVID_LOG_FORMAT", "OVID_RECORD_DIR", "OVID_NO_FEED"};
+    "OVID_LOG_FORMAT", "OVID_RECORD_DIR", "OVID_NO_FEED", "OVID_KEY"};
 
 /// The options that say where the nodes of a grid are and what it is called.
 void declare_grid(CLI::App& command, RawNode& raw);

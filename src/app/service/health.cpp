@@ -18,11 +18,6 @@ bool GridHealth::votes(cluster::GroupId group, cluster::BoxNumber box) const {
          latest->voters.contains(box) && latest->voters.at(box) == replica->id;
 }
 
-std::uint64_t GridHealth::lag(cluster::GroupId group, const cluster::ReplicaStatus& replica) const {
-  const auto* latest = cluster::most_advanced(reports, group);
-  return latest ? latest->applied - std::min(latest->applied, replica.applied) : 0;
-}
-
 std::optional<cluster::BoxNumber> GridHealth::coordinator() const {
   if (layout.grid == 0 || reports.empty()) return std::nullopt;
   if (cluster::is_lost(layout, reports, layout.controller())) return reports.begin()->first;

@@ -18,8 +18,6 @@ struct GridHealth {
 
   /// Whether the replica is up and a voter in the latest known membership.
   bool votes(cluster::GroupId group, cluster::BoxNumber box) const;
-  /// In log slots, behind the most advanced replica.
-  std::uint64_t lag(cluster::GroupId group, const cluster::ReplicaStatus& replica) const;
   /// The box that accepts changes: the controller's leader, or the one that would rebuild it.
   std::optional<cluster::BoxNumber> coordinator() const;
 

@@ -57,7 +57,7 @@ void Forwarder::enter_session(std::uint64_t session, bool is_own) {
   start_over();
 }
 
-void Forwarder::receive(Results results) {
+void Forwarder::receive(Results&& results) {
   if (results.session < session_) return;
   heard_at_ = box_.now();
   if (results.session > session_)
@@ -68,7 +68,7 @@ void Forwarder::receive(Results results) {
   if (results.refused == attempt_) start_over();
 }
 
-void Forwarder::receive(ReadResults results) {
+void Forwarder::receive(ReadResults&& results) {
   if (results.batch != read_batch_) return;
   read_batch_ = 0;
   for (auto& [number, result] : results.results) finish(reads_, number, std::move(result));

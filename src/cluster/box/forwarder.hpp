@@ -36,8 +36,8 @@ class Forwarder {
   /// Ends all calls, because the group no longer exists.
   void close();
 
-  void receive(Results results);
-  void receive(ReadResults results);
+  void receive(Results&& results);
+  void receive(ReadResults&& results);
   /// After reports have changed.
   void review();
   void tick();

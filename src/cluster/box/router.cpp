@@ -143,13 +143,12 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
   if (owner.slots != scope.slots || !call.replies.empty())
     call.part = kind.traits.narrow(call.request, owner.slots);
   call.part_end = owner.slots.end;
-  if (!forwarder(owner.group))
-    forwarders_.try_emplace(
-        owner.group, box_, owner.group,
-        [this](Forwarder::Ticket done, Result result) { complete(done, std::move(result)); });
+  const auto on_result = [this](Forwarder::Ticket done, Result result) {
+    complete(done, std::move(result));
+  };
+  Forwarder& via = forwarders_.try_emplace(owner.group, box_, owner.group, on_result).first->second;
   call.group = owner.group;
-  call.number =
-      forwarder(owner.group)->add(ticket, call.part ? *call.part : call.request, call.as_read);
+  call.number = via.add(ticket, call.part ? *call.part : call.request, call.as_read);
   ++(call.as_read ? client.reads : client.writes);
   client.routed = box_.latest.version;
   return true;

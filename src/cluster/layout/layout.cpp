@@ -15,7 +15,8 @@ SlotSet without(SlotSet slots, const SlotSet& removed) {
 }
 
 SlotSet with(SlotSet slots, agent::SlotRange added) {
-  return without(SlotSet(1), without(without(SlotSet(1), slots), {added}));
+  slots.push_back(added);
+  return without(SlotSet(1), without(SlotSet(1), slots));
 }
 
 bool covers(const SlotSet& slots, agent::SlotRange range) {

@@ -44,6 +44,11 @@ const ReplicaStatus* most_advanced(const Reports& reports, GroupId group) {
   return best;
 }
 
+std::uint64_t lag_of(const Reports& reports, GroupId group, const ReplicaStatus& replica) {
+  const ReplicaStatus* latest = most_advanced(reports, group);
+  return latest ? latest->applied - std::min(latest->applied, replica.applied) : 0;
+}
+
 bool is_lost(const Layout& layout, const Reports& reports, GroupId group) {
   const auto plan = layout.groups.find(group);
   if (plan == layout.groups.end() || plan->second.logging == Logging::None) return false;

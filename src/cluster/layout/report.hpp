@@ -98,6 +98,8 @@ std::optional<Leadership> leadership_of(const Reports& reports, GroupId group);
 std::vector<BoxNumber> boxes_of(const Voters& voters);
 /// The replica that has applied the most; null if none with data is up.
 const ReplicaStatus* most_advanced(const Reports& reports, GroupId group);
+/// In log slots, behind the most advanced replica.
+std::uint64_t lag_of(const Reports& reports, GroupId group, const ReplicaStatus& replica);
 /// Whether so many voters are back without their data that only a restore can help.
 bool is_lost(const Layout& layout, const Reports& reports, GroupId group);
 

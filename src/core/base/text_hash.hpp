@@ -31,4 +31,12 @@ inline std::uint64_t text_hash(std::string_view text, std::uint64_t seed = 0) {
   return hash;
 }
 
+/// FNV-1a with 64 bits (G. Fowler, L. C. Noll, K.-P. Vo, D. Eastlake: draft-eastlake-fnv).
+/// Grid names and stored pages depend on its values.
+inline std::uint64_t fnv1a(std::string_view text) {
+  std::uint64_t hash = 0xcbf29ce484222325;
+  for (const char each : text) hash = (hash ^ static_cast<unsigned char>(each)) * 0x100000001b3;
+  return hash;
+}
+
 }  // namespace ovid::base

@@ -48,8 +48,6 @@ class Loop final : private node::Outside, private node::Sources {
   /// The source is borrowed until remove(). Both may be called at any time, also by a source.
   void add(Source& source) { sources_.push_back({&source}); }
   void remove(Source& source);
-  /// False under backpressure.
-  bool accepts_input() const { return node_.accepts_lines(); }
   Authenticator& authenticator() { return mesh_.listener().authenticator(); }
 
   /// The handler gets requests of Topic::Command inside a turn, also under backpressure.

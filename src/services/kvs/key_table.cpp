@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/little_endian.hpp"
+#include "core/base/text_hash.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -17,8 +18,7 @@ constexpr std::size_t kEntryHeaderBytes = 12;
 
 /// 64-bit FNV-1a, folded.
 std::uint32_t key_hash(std::string_view key) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char each : key) hash = (hash ^ static_cast<unsigned char>(each)) * 0x100000001b3;
+  const std::uint64_t hash = base::fnv1a(key);
   return static_cast<std::uint32_t>(hash ^ (hash >> 32));
 }
 

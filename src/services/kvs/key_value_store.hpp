@@ -37,8 +37,6 @@ class KeyValueStore final : public agent::Agent,
   /// more are refused.
   static constexpr std::size_t kBytesMax = std::size_t{32} << 20;
   static constexpr std::size_t kEntryBytes = KeyTable::kEntryBytes;
-  /// Longest answer to `list`, in bytes; it ends with " ..." if there are more keys.
-  static constexpr std::size_t kListBytesMax = KeyListing::kBytesMax;
 
   static constexpr std::size_t kCheckpointBytes = std::size_t{1} << 20;
 

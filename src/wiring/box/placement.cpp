@@ -6,17 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "core/base/text_hash.hpp"
+
 namespace ovid::box {
-namespace {
-
-/// FNV-1a with 64 bits (G. Fowler, L. C. Noll, K.-P. Vo, D. Eastlake: draft-eastlake-fnv).
-std::uint64_t hash_of(std::string_view text) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char each : text) hash = (hash ^ static_cast<unsigned char>(each)) * 0x100000001b3;
-  return hash;
-}
-
-}  // namespace
 
 std::vector<config::PhysicalId> agents_of(const config::Configuration& grid, std::size_t box) {
   std::vector<config::PhysicalId> agents;
@@ -49,7 +41,7 @@ std::string grid_name(const config::Configuration& grid) {
     fmt::format_to(std::back_inserter(places), "{} ", box.name);
   for (const auto& [id, plan] : grid.agents)
     fmt::format_to(std::back_inserter(places), "{} {} {} ", id.value, plan.type, plan.box);
-  return fmt::format("boxes-{:016x}", hash_of(places));
+  return fmt::format("boxes-{:016x}", base::fnv1a(places));
 }
 
 }  // namespace ovid::box

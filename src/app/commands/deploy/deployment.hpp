@@ -4,6 +4,8 @@
 #include <map>
 #include <string>
 
+#include "app/security/certificate.hpp"
+#include "app/security/credentials.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::app {
@@ -19,7 +21,7 @@ struct Deployment {
 
 /// Where a box looks for its key by default.
 inline std::string deployed_key_path(const config::Configuration& service, const std::string& box) {
-  return service.name + ".keys/box-" + box + ".key_secret";
+  return box_stem(key_directory(service, ""), box) + kSecretSuffix;
 }
 
 }  // namespace ovid::app

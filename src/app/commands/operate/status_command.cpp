@@ -64,7 +64,7 @@ StatusJson replica_status(const GridHealth& health, cluster::GroupId group, clus
           {"role", up ? role : "down"},
           {"voting", voting},
           {"applied", up ? StatusJson(replica.applied) : StatusJson()},
-          {"lag", up ? StatusJson(health.lag(group, replica)) : StatusJson()},
+          {"lag", up ? StatusJson(lag_of(health.reports, group, replica)) : StatusJson()},
           {"bytes", up ? StatusJson(replica.bytes) : StatusJson()},
           {"problem", replica.problem.empty() ? StatusJson() : StatusJson(replica.problem)}};
 }
