@@ -130,6 +130,23 @@ TEST_F(ALog, FreesObsoleteValuesWhileItRuns) {
   EXPECT_EQ(recovered(*log, kOther), "|kept");
 }
 
+TEST_F(ALog, CommitsACheckpointBeforeItHasRemovedAllObsoleteSegments) {
+  auto log = open(kNode, {.segment_bytes = 4096, .ahead_bytes = 0});
+  const std::string value(3000, 'x');
+  for (std::uint64_t number = 1; number <= 20; ++number) {
+    number < 20 ? log->append(kAgent, value) : log->checkpoint(kAgent, value);
+    log->sync(number);
+    expect_synced(*log, number);
+  }
+  const Folder folder(temporary_.path());
+  EXPECT_GT(folder.names().size(), 15U);
+  while (folder.names().size() > 1) {
+    pollfd news{log->descriptor(), POLLIN, 0};
+    ASSERT_EQ(poll(&news, 1, 20000), 1);
+    EXPECT_FALSE(log->take_news());
+  }
+}
+
 TEST_F(ALog, ReportsTheFirstFailureAndThenNothing) {
   auto log = open();
   log->append(kAgent, "one");

@@ -45,8 +45,23 @@ void DurableLog::sync(std::uint64_t number) {
 }
 
 void DurableLog::go_on() {
-  if (failed_) return;
-  if (auto work = commit_.next_work()) worker_.begin(std::move(*work));
+  if (failed_ || activity_ != Activity::Idle) return;
+  std::optional<store::Work> work = commit_.next_work();
+  if (!work && removals_.empty()) return;
+  activity_ = work ? Activity::Committing : Activity::Removing;
+  if (!work) work = store::Plan();
+  if (auto* plan = std::get_if<store::Plan>(&*work)) spread_removals(*plan);
+  worker_.begin(std::move(*work));
+}
+
+/// A large checkpoint frees hundreds of segments, and removing them all at once would stall the
+/// next commit. Recovery removes those that are left.
+void DurableLog::spread_removals(store::Plan& plan) {
+  for (; !plan.empty() && std::holds_alternative<store::RemoveFile>(plan.back()); plan.pop_back())
+    removals_.push_back(std::move(plan.back()));
+  if (removals_.empty()) return;
+  plan.push_back(std::move(removals_.back()));
+  removals_.pop_back();
 }
 
 std::optional<DurableLog::News> DurableLog::take_news() {
@@ -54,13 +69,14 @@ std::optional<DurableLog::News> DurableLog::take_news() {
   if (!outcome) return std::nullopt;
   std::optional<News> news;
   if (std::holds_alternative<Worker::PlanDone>(*outcome)) {
-    news = commit_.plan_done();
+    if (activity_ == Activity::Committing) news = commit_.plan_done();
   } else if (const auto* file = std::get_if<FileBytes>(&*outcome)) {
     if (const auto refusal = commit_.file_read({file->name, file->view()}))
       news = Failed{text_of(folder_, *refusal)};
   } else {
     news = std::get<Failed>(std::move(*outcome));
   }
+  activity_ = Activity::Idle;
   failed_ = news && std::holds_alternative<Failed>(*news);
   go_on();
   return news;

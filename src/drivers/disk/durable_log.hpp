@@ -53,6 +53,7 @@ class DurableLog {
   int descriptor() const { return worker_.descriptor(); }
 
  private:
+  enum class Activity { Idle, Committing, Removing };
   struct Recovered {
     std::vector<FileBytes> files;
     store::Contents contents;  // views into the files
@@ -60,11 +61,14 @@ class DurableLog {
   store::Log open(const store::Identity& identity, std::uint64_t salt,
                   const store::Settings& settings);
   void go_on();
+  void spread_removals(store::Plan& plan);
 
   Folder folder_;
   Recovered recovered_;
   store::GroupCommit commit_;
   Worker worker_;
+  Activity activity_ = Activity::Idle;
+  store::Plan removals_;  // postponed
   bool failed_ = false;
 };
 
