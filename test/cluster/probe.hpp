@@ -8,6 +8,8 @@
 
 namespace ovid::test {
 
+inline constexpr const char* kStore = "kvs_replica";
+
 /// What it stores depends on its volatile state. `box` says where it runs, which no agent may know.
 class Probe : public agent::Agent {
  public:

@@ -1,380 +1,26 @@
 #pragma once
 
-// Scripted runs for the rules of docs/replication.md. Each throws if its rule is broken. At first
-// the leader of "x" is on box a.
+// Scripted runs, by name. Each throws if its rule is broken. At first the leader of "x" is on box
+// a.
 
-#include "probe.hpp"
+#include "change_scenarios.hpp"
+#include "replication_scenarios.hpp"
 
 namespace ovid::test::scenarios {
 
-constexpr const char* kStore = "kvs_replica";
-
-inline void same(const std::string& got, const std::string& wanted, int line = __builtin_LINE()) {
-  require(got == wanted, "got \"" + got + "\" instead of \"" + wanted + "\"", line);
-}
-inline void contains(const std::string& text, const std::string& part,
-                     int line = __builtin_LINE()) {
-  require(text.find(part) != std::string::npos, "\"" + text + "\" lacks \"" + part + "\"", line);
-}
-inline std::string error_of(const std::function<void()>& action) try {
-  action();
-  return "no error";
-} catch (const std::exception& error) {
-  return error.what();
-}
-
-inline void founding_needs_every_box() {
-  ProbeGrid grid("probe", false, "ab");
-  contains(grid['a'].log, "waiting for box c");
-  contains(grid.call('a', "count"), "not executed: box a has not joined");
-  grid.start("c");
-  same(grid.call('a', "count"), "1");
-  grid.wipe("ab");
-  grid.kill("c");
-  grid.start("ab");
-  contains(grid.call('a', "count"), "not executed");
-}
-
-inline void an_edited_file_opens_no_empty_agent() {
-  ProbeGrid grid;
-  grid.call('a', "count");
-  grid.kill("abc");
-  grid.place("abc", 1);
-  grid.start("abc");
-  same(grid.call('b', "total"), "1");
-  contains(grid['b'].log, "ovid apply");
-}
-
-inline void a_lost_majority_stops_until_a_restore() {
-  ProbeGrid grid(kStore);
-  grid.call('a', "put k v");
-  grid.run(500);
-  const cluster::GroupId lost = grid.group('a');
-  grid.wipe("ab");
-  grid.start("ab");
-  contains(grid.call('a', "get k"), "ovid restore");
-  const auto images =
-      cluster::salvage([&](agent::StreamId id) { return grid['c'].recover(id); }, "x", grid.kinds);
-  grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.restore("x", images, token);
-  });
-  grid.settle();
-  require(grid.group('a') != lost, "the group has kept its id");
-  grid.kill("a");
-  same(grid.call('b', "get k"), "v");
-}
-
-inline void the_first_write_is_reported_at_once() {
-  ProbeGrid grid(kStore);
-  grid.run(120);  // to just after a periodic report
-  grid.call('b', "put k v");
-  require(most_advanced(grid['c'].supervisor->reports(), grid.group('c'))->deliveries > 0,
-          "a restore would take the agent for unused");
-}
-
-inline void every_disk_can_be_replaced_in_turn() {
-  ProbeGrid grid(kStore);
-  grid.call('a', "put k v");
-  for (const char* box : {"a", "b", "c"}) {
-    grid.wipe(box);
-    grid.start(box);
-    grid.run(2000);
-  }
-  same(grid.call('c', "get k"), "v");
-}
-
-inline void an_older_copy_of_a_disk_is_refused() {
-  ProbeGrid grid;
-  const TestBox::Disk copy = grid['c'].disk;
-  grid.call('a', "count");
-  grid.run(2000);
-  grid.kill("c");
-  grid['c'].disk = copy;
-  grid.start("c");
-  contains(error_of([&] { grid.run(1000); }), "older copy");
-}
-
-inline void a_write_needs_one_sync_on_a_majority() {
-  ProbeGrid grid;
-  grid.call('a', "total");
-  const std::uint64_t before = grid['a'].syncs;
-  for (int i = 0; i < 40; ++i) grid.call('a', "count");
-  require(grid['a'].syncs - before < 70, "a commit takes two syncs");
-  grid['b'].disk_hangs = grid['c'].disk_hangs = true;
-  contains(grid.call('a', "count"), "unknown");
-}
-
-inline void a_hung_disk_neither_stops_the_group_nor_fills_memory() {
-  ProbeGrid grid(kStore, false, "");
-  grid.tuning = {};
-  grid.start("abc");
-  grid.run(1000);
-  grid['a'].disk_hangs = true;
-  for (int i = 0; i < 50; ++i) same(grid.call('b', "put k " + std::string(1'000'000, 'v')), "ok");
-  std::size_t bytes = 0;
-  for (const auto& [stream, replaces, value] : grid['a'].unsynced) bytes += value.size();
-  require(bytes < 40'000'000, "writes pile up");
-}
-
-inline void slow_votes_cause_no_flood_of_retransmissions() {
-  ProbeGrid grid(kStore);
-  grid.call('a', "put k v");
-  grid['b'].disk_hangs = grid['c'].disk_hangs = true;
-  grid['a'].sent_bytes = 0;
-  grid.begin('a', "put k " + std::string(10'000, 'v'));
-  grid.run(800);
-  require(grid['a'].sent_bytes < 30'000, std::to_string(grid['a'].sent_bytes) + " bytes were sent");
-}
-
-inline void snapshots_bound_the_log_and_restart_nobody() {
-  ProbeGrid grid;
-  grid.kill("c");
-  for (int i = 1; i < 200; ++i) grid.call('b', "count");
-  same(grid.call('b', "count"), "20100");
-  require(grid['a'].disk_bytes() < 16'000 && grid.status('a').retained > 150, "the log grows");
-  grid.kill("ab");  // nobody has the volatile state that the last steps depended on
-  grid.start("bc");
-  same(grid.call('c', "count"), "20101");
-}
-
-inline void a_crash_during_a_snapshot_loses_nothing() {
-  ProbeGrid grid(kStore, false, "");
-  grid.place("a", 1);
-  grid.tuning = {.chunk_bytes = 256, .snapshot_bytes = 256};
-  for (int i = 0; i < 30; ++i) {
-    grid.start("a");
-    if (i > 0) same(grid.call('a', "get k"), std::to_string(i - 1));
-    grid.call('a', "put k " + std::to_string(i));
-    grid.run(i % 6 * 10);
-    grid.kill("a");
-  }
-}
-
-inline void a_failover_keeps_volatile_state_timers_and_calls() {
-  ProbeGrid grid;
-  grid.call('c', "count timer");
-  const auto open = grid.begin('c', "hold");
-  grid.run(1000);
-  grid.kill("a");
-  same(grid.call('c', "count release"), "3");
-  same(grid.await(open), "late");
-  grid.run(1000);
-  same(grid.call('c', "seen"), "timer;");
-}
-
-inline void an_agent_without_volatile_state_is_not_restarted() {
-  ProbeGrid grid("durable probe");
-  grid.call('a', "timer");
-  grid.kill("abc");
-  grid.start("abc");
-  grid.run(3000);
-  same(grid.call('a', "seen"), "timer;");
-}
-
-inline void a_failed_step_is_discarded_by_a_restart() {
-  ProbeGrid grid("probe", true);
-  same(grid.call('a', "seen", "y"), "reach 1;");
-  for (const std::string failure : {"throw", "breach", "crash"}) {
-    const auto open = grid.begin('a', "timer hold");
-    contains(grid.call('a', "count tell " + failure), "unknown");
-    contains(grid.await(open), failure == "throw"   ? "x threw"
-                               : failure == "crash" ? "x crashed"
-                                                    : "x sends");
-    grid.run(3000);
-    same(grid.call('a', "total"), "0");
-    same(grid.call('a', "seen"), "reach 1;");
-    same(grid.call('a', "seen", "y"), "reach 0;reach 1;");
-  }
-  same(grid.call('a', "count tell crash when sent"), "1");
-  same(grid.call('a', "count"), "2");
-  grid.run(1000);
-  same(grid.call('a', "seen", "y"), "hello;reach 0;reach 1;");
-}
-
-inline void a_failing_start_stops_only_that_agent() {
-  ProbeGrid grid("probe", true);
-  grid.call('a', "poison crash when sent");
-  contains(grid.call('a', "count"), "not executed: x cannot start");
-  grid.run(6000);
-  same(grid.call('a', "seen", "y"), "reach 1;reach 0;");
-}
-
-inline void an_overflow_ends_the_channel() {
-  ProbeGrid grid("snapshotting", true);
-  grid.call('a', "flood");
-  grid.run(1000);
-  same(grid.call('a', "seen"), "reach 1;reach 0;reach 1;");
-}
-
-inline void a_late_reply_reaches_no_other_caller() {
-  ProbeGrid grid;
-  contains(grid.call('c', "hold"), "unknown: x got the request");
-  grid.kill("c");
-  grid.start("c");
-  same(grid.call('c', "release"), "0");
-}
-
-inline void running_out_of_ports_is_a_passing_error() {
-  ProbeGrid grid("snapshotting");
-  for (int i = 0; i < 32768; ++i) grid.begin('a', "hold");
-  contains(grid.call('a', "total"), "too many unanswered calls");
-  grid.run(6000);
-  grid.call('a', "total");
-  same(grid.call('a', "total"), "0");
-}
-
-inline void nondeterminism_is_named_and_contained() {
-  for (const char* type : {"probe", "snapshotting"}) {
-    ProbeGrid grid(type);
-    grid.call('a', "skew");
-    grid.run(2000);
-    contains(grid['c'].log, "x: is not deterministic");
-    contains(grid.status('c').problem, "not deterministic");
-    grid.place("c", 1);
-    grid.apply();
-    grid.settle();
-    same(grid.call('c', "total"), "0");
-  }
-}
-
-inline void reads_need_a_majority_but_no_disk() {
-  ProbeGrid grid(kStore);
-  grid.call('a', "put k old");
-  grid.mute('a');
-  same(grid.call('b', "put k new"), "ok");
-  contains(grid.call('a', "get k"), "not executed");
-  grid['b'].disk_hangs = grid['c'].disk_hangs = true;
-  same(grid.call('c', "get k"), "new");
-}
-
-inline void a_newcomer_votes_only_with_durable_data() {
-  ProbeGrid grid(kStore);
-  grid.call('a', "put k v");
-  grid.place("abcd", 1);
-  grid.spec.agents["x"].boxes = {"d"};
-  grid.start("d");
-  grid.run(500);
-  grid['d'].disk_hangs = true;
-  grid.apply();
-  grid.run(3000);
-  grid.kill("d");
-  same(grid.call('a', "get k"), "v");
-  contains(error_of([&] { grid.apply(); }), "another change is running");
-  grid['a'].supervisor->abort();
-  grid.settle();
-  require(grid.layout().spec.boxes.size() == 3, "the abort has left the new box");
-  same(grid.call('a', "get k"), "v");
-}
-
-inline void harmful_changes_are_refused() {
-  ProbeGrid grid(kStore);
-  grid.kill("c");
-  grid.place("de", 1);
-  contains(error_of([&] { grid.apply(); }), "keeps no box");
-  grid.place("bc", 2);
-  contains(error_of([&] { grid.apply(); }), "no majority");
-  grid.place("abc", 3);
-  grid.spec.agents["x"].type = "probe";
-  contains(error_of([&] { grid.apply(); }), "--delete-data");
-}
-
-inline void a_dead_box_is_replaced_and_leaders_spread() {
-  ProbeGrid grid(kStore);
-  for (const std::string key : {"a", "b", "c"}) grid.call('a', "put " + key + " v");
-  grid.kill("c");
-  grid.place("abd", 3, 3);
-  grid.start("d");
-  grid.apply();
-  grid.settle();
-  grid.kill("a");
-  same(grid.call('d', "list"), "a b c");
-  grid.start("a");
-  grid.run(4000);
-  std::set<cluster::BoxNumber> leaders;
-  for (const auto& [id, plan] : grid.layout().groups)
-    if (plan.agent == "x") leaders.insert(leader_of(grid['a'].supervisor->reports(), id).value());
-  require(leaders.size() == 3, "shards share a leader");
-}
-
-inline void calls_survive_the_restart_of_an_agent_without_a_log() {
-  ProbeGrid grid("probe", false, "");
-  grid.spec.agents["x"] = {.type = "probe", .boxes = {"a"}, .logging = cluster::Logging::None};
-  grid.start("abc");
-  grid.call('c', "total");
-  const auto open = grid.begin('b', "hold");
-  grid.run(200);
-  grid.kill("a");
-  grid.start("a");
-  contains(grid.await(open), "unknown: the session");
-  same(grid.call('b', "total"), "0");
-}
-
-inline void agents_lost_during_a_change_can_be_restored() {
-  ProbeGrid grid("probe", true);
-  grid.place("abd", 3);
-  grid.start("d");
-  grid.run(500);
-  grid['d'].disk_hangs = true;
-  grid.apply();
-  grid.run(1000);
-  grid.wipe("abd");
-  grid.start("abd");
-  grid.run(1000);
-  const auto restore = [&](const char* agent, const char* checkpoint) {
-    const cluster::Image image{cluster::SlotSet(1), true, {base::Bytes::of(checkpoint)}};
-    grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-      return box.restore(agent, {image}, token);
-    });
-    grid.settle();
-    return grid.call('a', "total", agent);
-  };
-  same(restore("x", "7"), "7");
-  same(restore("y", "8"), "8");
-  same(restore("x", "a checkpoint that Start rejects"), "7");
-  require(grid.layout().earlier_files.size() == 1, "the file that names box c is gone");
-
-  grid.kill("d");
-  contains(error_of([&] { restore("x", "1"); }), "box d is down");
-  grid.start("d");
-  grid.run(500);
-  grid['d'].disk_hangs = true;
-  grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.restore("x", {{cluster::SlotSet(1)}}, token);
-  });
-  same(grid.call('a', "count"), "not executed: x is being restored");
-}
-
-inline void a_box_without_a_new_type_delays_only_the_change() {
-  ProbeGrid grid(kStore);
-  grid.kill("b");
-  grid.kinds = app::kind_finder({app::kind_of_ovid("kvs")});
-  grid.start("b");
-  grid.spec.agents["y"] = {.type = "probe", .boxes = {"a"}};
-  grid.apply();
-  grid.run(500);
-  grid.kill("a");
-  same(grid.call('c', "put k v"), "ok");
-  require(grid.layout('b').change.has_value(), "the change has not waited");
-}
-
 inline const std::map<std::string, void (*)()> kAll{
-    {"the_first_write_is_reported_at_once", the_first_write_is_reported_at_once},
-    {"slow_votes_cause_no_flood_of_retransmissions", slow_votes_cause_no_flood_of_retransmissions},
-    {"a_hung_disk_neither_stops_the_group_nor_fills_memory",
-     a_hung_disk_neither_stops_the_group_nor_fills_memory},
-    {"a_crash_during_a_snapshot_loses_nothing", a_crash_during_a_snapshot_loses_nothing},
-    {"calls_survive_the_restart_of_an_agent_without_a_log",
-     calls_survive_the_restart_of_an_agent_without_a_log},
-    {"agents_lost_during_a_change_can_be_restored", agents_lost_during_a_change_can_be_restored},
-    {"a_box_without_a_new_type_delays_only_the_change",
-     a_box_without_a_new_type_delays_only_the_change},
     {"founding_needs_every_box", founding_needs_every_box},
     {"an_edited_file_opens_no_empty_agent", an_edited_file_opens_no_empty_agent},
     {"a_lost_majority_stops_until_a_restore", a_lost_majority_stops_until_a_restore},
+    {"the_first_write_is_reported_at_once", the_first_write_is_reported_at_once},
     {"every_disk_can_be_replaced_in_turn", every_disk_can_be_replaced_in_turn},
     {"an_older_copy_of_a_disk_is_refused", an_older_copy_of_a_disk_is_refused},
     {"a_write_needs_one_sync_on_a_majority", a_write_needs_one_sync_on_a_majority},
+    {"a_hung_disk_neither_stops_the_group_nor_fills_memory",
+     a_hung_disk_neither_stops_the_group_nor_fills_memory},
+    {"slow_votes_cause_no_flood_of_retransmissions", slow_votes_cause_no_flood_of_retransmissions},
     {"snapshots_bound_the_log_and_restart_nobody", snapshots_bound_the_log_and_restart_nobody},
+    {"a_crash_during_a_snapshot_loses_nothing", a_crash_during_a_snapshot_loses_nothing},
     {"a_failover_keeps_volatile_state_timers_and_calls",
      a_failover_keeps_volatile_state_timers_and_calls},
     {"an_agent_without_volatile_state_is_not_restarted",
@@ -386,9 +32,19 @@ inline const std::map<std::string, void (*)()> kAll{
     {"running_out_of_ports_is_a_passing_error", running_out_of_ports_is_a_passing_error},
     {"nondeterminism_is_named_and_contained", nondeterminism_is_named_and_contained},
     {"reads_need_a_majority_but_no_disk", reads_need_a_majority_but_no_disk},
+    {"calls_survive_the_restart_of_an_agent_without_a_log",
+     calls_survive_the_restart_of_an_agent_without_a_log},
+    {"a_candidate_that_catches_up_campaigns_again", a_candidate_that_catches_up_campaigns_again},
+    {"calls_wait_for_the_routes_of_a_restarted_agent",
+     calls_wait_for_the_routes_of_a_restarted_agent},
+    {"a_long_pipeline_times_out_only_once", a_long_pipeline_times_out_only_once},
     {"a_newcomer_votes_only_with_durable_data", a_newcomer_votes_only_with_durable_data},
     {"harmful_changes_are_refused", harmful_changes_are_refused},
     {"a_dead_box_is_replaced_and_leaders_spread", a_dead_box_is_replaced_and_leaders_spread},
+    {"agents_lost_during_a_change_can_be_restored", agents_lost_during_a_change_can_be_restored},
+    {"a_box_without_a_new_type_delays_only_the_change",
+     a_box_without_a_new_type_delays_only_the_change},
+    {"a_late_founder_replays_the_whole_log", a_late_founder_replays_the_whole_log},
 };
 
 }  // namespace ovid::test::scenarios

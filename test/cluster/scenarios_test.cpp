@@ -7,7 +7,7 @@ namespace ovid::test {
 class Scenario : public testing::TestWithParam<decltype(scenarios::kAll)::value_type> {};
 
 TEST_P(Scenario, Holds) {
-  EXPECT_EQ(scenarios::error_of(GetParam().second), "no error");
+  EXPECT_EQ(error_of(GetParam().second), "no error");
 }
 
 INSTANTIATE_TEST_SUITE_P(Cluster, Scenario, testing::ValuesIn(scenarios::kAll),

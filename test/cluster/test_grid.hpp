@@ -20,6 +20,20 @@ inline void require(bool holds, const std::string& what, int line = __builtin_LI
   if (!holds) throw std::runtime_error("line " + std::to_string(line) + ": " + what);
 }
 
+inline void same(const std::string& got, const std::string& wanted, int line = __builtin_LINE()) {
+  require(got == wanted, "got \"" + got + "\" instead of \"" + wanted + "\"", line);
+}
+inline void contains(const std::string& text, const std::string& part,
+                     int line = __builtin_LINE()) {
+  require(text.find(part) != std::string::npos, "\"" + text + "\" lacks \"" + part + "\"", line);
+}
+inline std::string error_of(const std::function<void()>& action) try {
+  action();
+  return "no error";
+} catch (const std::exception& error) {
+  return error.what();
+}
+
 struct TestBox final : agent::Platform, agent::AsValues {
   struct Stream {
     std::optional<std::string> checkpoint;

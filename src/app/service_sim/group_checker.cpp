@@ -105,6 +105,11 @@ void GroupChecker::stepped(const cluster::Machine& machine, const cluster::Input
   if (step.end == cluster::Step::End::Failure)
     return broken(
         fmt::format("agent {} at \"{}\": {}", name, cluster::text_of(input), step.failure));
+  if (machine.state().steps == 1 && !is_read && wiring.plan.logging != cluster::Logging::None) {
+    if (group.first_layout != 0 && group.first_layout != wiring.layout.version)
+      broken("replicas of " + name + " started from different layouts");
+    group.first_layout = wiring.layout.version;
+  }
   std::uint64_t& seen = group.steps[machine.state().life];
   if (!is_read && machine.state().steps <= seen) return;
   if (!is_read) seen = machine.state().steps;

@@ -50,6 +50,7 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
     std::map<std::uint64_t, std::uint64_t> steps;     // seen, by life
     std::uint64_t disk = 0;                           // the hash of what the agent has stored
     std::map<std::uint16_t, std::string> open_calls;  // by port
+    cluster::Version first_layout = 0;
     std::uint64_t settled_epoch = 0;
     std::vector<cluster::Voters> memberships;  // the settled one, and those that may follow
   };

@@ -180,7 +180,7 @@ void Box::end_turn() {
   if (now() >= tick_at_) tick();
   int rounds = 0;
   while (rounds < kRoundsPerTurn && work(*stamp)) ++rounds;
-  base::Time next = rounds == kRoundsPerTurn ? now() : tick_at_;
+  base::Time next = rounds == kRoundsPerTurn ? now() : std::min(tick_at_, router_.deadline());
   for (const auto& [group, replica] : replicas_.all()) next = std::min(next, replica.deadline());
   if (next >= wake_at_) return;
   wake_at_ = std::max(next, now());

@@ -8,6 +8,10 @@ namespace {
 constexpr std::size_t kCallBatchBytes = std::size_t{64} << 10;
 constexpr std::size_t kCallFlightBytes = std::size_t{1} << 20;
 constexpr std::size_t kCallOverheadBytes = 32;
+/// Fewer calls than this wait for the batch in flight, as in Nagle's algorithm: a commit costs far
+/// more than a call. The wait is bounded, so that a long path adds no round trip.
+constexpr std::uint64_t kSmallBatchCalls = 128;
+constexpr base::Duration kBatchDelayMax = std::chrono::milliseconds(10);
 constexpr base::Duration kProbeInterval = 2 * kTick;
 
 }  // namespace
@@ -91,6 +95,7 @@ void Forwarder::tick() {
 }
 
 void Forwarder::flush() {
+  deadline_ = base::kNever;
   if (!leader_) return;
   if (!writes_.empty()) flush_writes();
   if (!reads_.empty() && (read_batch_ == 0 || reads_.begin()->first > last_read_)) flush_reads();
@@ -103,6 +108,11 @@ void Forwarder::flush_writes() {
     in_flight_.pop_front();
   auto next = writes_.upper_bound(sent_);
   if (next == writes_.end() && !probes_) return;
+  if (!probes_ && !in_flight_.empty() && last_number_ - sent_ < kSmallBatchCalls &&
+      box_.now() < sent_at_ + kBatchDelayMax) {
+    deadline_ = sent_at_ + kBatchDelayMax;
+    return;
+  }
   std::size_t flying = 0;
   for (const auto& [last, bytes] : in_flight_) flying += bytes;
   const auto can_send = [&] {

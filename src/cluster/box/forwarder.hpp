@@ -42,6 +42,8 @@ class Forwarder {
   void review();
   void tick();
   void flush();
+  /// When flush() has to be called again.
+  base::Time deadline() const { return deadline_; }
 
  private:
   struct Open {
@@ -74,6 +76,7 @@ class Forwarder {
   std::deque<std::pair<std::uint64_t, std::size_t>> in_flight_;  // batches: last number and bytes
   bool probes_ = true;                                           // send Requests even without calls
   base::Time sent_at_{};
+  base::Time deadline_ = base::kNever;
 
   OpenCalls reads_;
   std::uint64_t read_batch_ = 0;  // at most one is under way; 0: none

@@ -75,6 +75,12 @@ void Router::review() {
     if (!client.calls.empty()) changed_.insert(id);
 }
 
+base::Time Router::deadline() const {
+  base::Time next = base::kNever;
+  for (const auto& [group, each] : forwarders_) next = std::min(next, each.deadline());
+  return next;
+}
+
 bool Router::drained() const {
   return std::ranges::all_of(clients_, [&](const auto& each) {
     return each.second.writes == 0 || each.second.routed == box_.latest.version;
@@ -132,6 +138,12 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
   const Assignment owner = box_.latest.owner(client.agent, scope.slots);
   if (owner.slots != scope.slots && scope.split == agent::Split::Never) {
     finish(call, {Outcome::CrossShard, "the request spans several shards of " + client.agent});
+    return true;
+  }
+  // Otherwise each window of a long pipeline would wait for its own timeout.
+  if (box_.now() < client.failing_until && !leader_of(box_.up, owner.group)) {
+    if (client.calls.size() > 1) client.failing_until = box_.now() + kTick;
+    finish(call, {Outcome::NotExecuted, unavailability(box_, owner.group, client.agent)});
     return true;
   }
   // A read behind open writes goes through the log, and a write waits for open reads.
@@ -194,6 +206,7 @@ void Router::expire(Forwarder::Ticket ticket, Client& client) {
       box_.now() >
       std::max(call.started, via ? via->heard_at() : client.progress_at) + kProgressTimeout;
   if (!is_stuck && box_.now() <= call.started + client.timeout) return;
+  if (is_stuck && client.calls.size() > 1) client.failing_until = box_.now() + kTick;
   const std::string why = is_stuck
                               ? unavailability(box_, call.group, client.agent)
                               : client.agent + (via && via->is_executed(call.number)

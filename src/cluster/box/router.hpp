@@ -31,6 +31,7 @@ class Router final : public Calls {
   void tick();
   /// Delivers results, and sends what may be sent.
   void flush();
+  base::Time deadline() const;
   bool has_work() const { return !changed_.empty(); }
   /// Whether all open calls were routed by the latest layout.
   bool drained() const;
@@ -61,6 +62,7 @@ class Router final : public Calls {
     int writes = 0;
     Version routed = 0;  // of all those
     base::Time progress_at{};
+    base::Time failing_until{};  // until then, calls do not wait for an election
   };
 
   const Kind* kind_of(const Client& client) const;

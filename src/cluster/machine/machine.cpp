@@ -36,6 +36,7 @@ Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image
 void Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
   run_ = &run;
   out_ = out;
+  const base::Incarnation before = state_.incarnation;
   std::visit([this](const auto& each) { this->on(each); }, entry);
   tell_reach();
   if (state_.channels.route(*wiring_) > 0)
@@ -44,6 +45,8 @@ void Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
     exit_if_interactive();
     restart("crashed");
   }
+  if (out_ && state_.incarnation != before && !std::holds_alternative<Packet>(entry))
+    for (const auto& [peer, name] : wiring_->peers) out_->packets.insert(peer);
 }
 
 std::optional<Result> Machine::refusal(const Request& call) const {
@@ -137,9 +140,17 @@ void Machine::on(const Import& import) {
 }
 
 void Machine::on(const Configure& configure) {
-  if (configure.layout.version <= wiring_->layout.version) return;
+  // Founders may have built their first snapshots from different layouts, so a new group forgets
+  // all that depends on them.
+  const bool is_first = state_.phase == Phase::New && wiring_->plan.agent != kController;
+  if (!is_first && configure.layout.version <= wiring_->layout.version) return;
   const auto before = wiring_;
   wiring_ = std::make_shared<const Wiring>(configure.layout, before->group, before->find_kind);
+  if (is_first) {
+    state_.held = wiring_->plan.slots;
+    state_.channels = {};
+    return state_.channels.rewire(nullptr, *wiring_, state_.life);
+  }
   state_.channels.rewire(before.get(), *wiring_, state_.life);
   if (needs_restart(before->agent, wiring_->agent)) restart("was reconfigured");
 

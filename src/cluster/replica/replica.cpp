@@ -271,6 +271,15 @@ void Replica::greet_voters() {
   }
 }
 
+/// Acceptors ignore a campaign for slots that they have truncated. A candidate that has learned
+/// those slots meanwhile has to begin again.
+bool Replica::is_campaign_stale() const {
+  return std::ranges::any_of(applier_->position().voters, [&](const auto& voter) {
+    const ReplicaStatus* status = status_of(box_.up, voter.first, group_);
+    return status && campaign_first_ < std::min(status->retained, applier_->position().next);
+  });
+}
+
 void Replica::update_status() {
   const LogPosition& at = applier_->position();
   const MachineState& state = applier_->machine().state();
@@ -317,6 +326,7 @@ void Replica::review() {
     leader_ = leader;
   }
   greet_voters();
+  if (member_.leader().phase() == LeaderPhase::Preparing && is_campaign_stale()) member_.resign();
   for (auto action = Election::Action::Campaign; action != Election::Action::None;) {
     update_term();
     update_status();
@@ -324,7 +334,10 @@ void Replica::review() {
         election_.review(status_, {member_.leader().phase() != LeaderPhase::Passive,
                                    leader_ && leader_->box == box_.self, applier_->warm(),
                                    !download_ && incoming_.empty() && !store_.is_backlogged()});
-    if (action == Election::Action::Campaign) member_.campaign(*this);
+    if (action == Election::Action::Campaign) {
+      campaign_first_ = member_.learner().next();
+      member_.campaign(*this);
+    }
     if (action == Election::Action::Resign) member_.resign();
   }
   if (term_) term_->review();

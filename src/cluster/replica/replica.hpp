@@ -71,6 +71,7 @@ class Replica final : private paxos::Outside {
   void end_term();
   void catch_up();
   void greet_voters();
+  bool is_campaign_stale() const;
   void update_status();
   bool has_durable_state() const {
     return applier_ && box_.platform->durable() >= first_snapshot_mark_;
@@ -96,6 +97,7 @@ class Replica final : private paxos::Outside {
   bool recovering_ = false;
   bool asked_ = false;  // for decisions, since the last tick
   paxos::Slot beat_at_ = 0;
+  paxos::Slot campaign_first_ = 0;    // the first slot of the latest phase 1
   std::optional<Leadership> leader_;  // the last one
   std::string divergence_;
   ReplicaStatus status_;

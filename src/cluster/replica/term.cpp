@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t kCaughtUpTicks = 4;
 /// Between attempts to start a stopped agent, or to repeat a failed import.
 constexpr int kRetryTicks = 25;
+/// How long calls wait for the routes of an agent that has just started.
+constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
 constexpr std::size_t kPendingBytesMax = std::size_t{32} << 20;
 
 }  // namespace
@@ -23,14 +25,18 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
       group_(identity.group),
       reads_(box, applier, identity),
       transmitter_(box, applier.machine()),
+      incarnation_(applier.machine().state().incarnation),
       last_part_(applier.position().part),
       configured_(applier.machine().wiring().layout.version),
       recent_{applier.position().next} {
   applier.prepare_to_lead();
   if (applier.plan().logging == Logging::Effects) ahead_.emplace(applier.machine());
   const Phase phase = applier.machine().state().phase;
-  if (applier.plan().agent != kController && (phase == Phase::New || phase == Phase::Stopped))
+  if (applier.plan().agent != kController && (phase == Phase::New || phase == Phase::Stopped)) {
+    if (phase == Phase::New) configured_ = 0;  // a log begins with a layout
+    configure(box.latest);
     propose(tagged(Restart{{box.next()}}));
+  }
   review();
 }
 
@@ -171,12 +177,25 @@ void Term::add(base::FieldWriter& batch, std::string_view entry) {
   batch.string(entry).string(transcript.take());
 }
 
+/// Whether calls should wait, because the messages that they cause would be dropped.
+bool Term::is_connecting() {
+  const MachineState& state = latest().state();
+  if (std::exchange(incarnation_, state.incarnation) != state.incarnation)
+    connect_deadline_ = box_.now() + kConnectTimeout;
+  return box_.now() < connect_deadline_ && state.phase == Phase::Running &&
+         std::ranges::any_of(latest().wiring().peers, [&](const auto& peer) {
+           return !state.channels.session(peer.first).up && most_advanced(box_.up, peer.first);
+         });
+}
+
 std::vector<std::string> Term::take_proposals() {
   const Tuning& tuning = box_.settings.tuning;
   while (const auto fire = applier_.take_due_timer()) propose(tagged(*fire));
   if (!reads_.serve() || closed_ ||
       proposed_.size() >= (applier_.plan().logging == Logging::None ? 1 : tuning.pipeline_slots))
     return {};
+  for (; !delayed_.empty() && !is_connecting(); delayed_.pop_back())
+    pending_.push_front(std::move(delayed_.back()));
   if (!applier_.warm() && latest().state().phase == Phase::Running) {
     box_.count_state("agent restarted by a leader without its volatile state");
     pending_bytes_ += pending_.emplace_front(tagged(Restart{{box_.next()}})).size();
@@ -186,6 +205,10 @@ std::vector<std::string> Term::take_proposals() {
   base::FieldWriter batch;
   for (std::size_t bytes = 0; !pending_.empty() && bytes < Tuning().chunk_bytes / 2;
        pending_.pop_front()) {
+    if (pending_.front().starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
+      delayed_.push_back(std::move(pending_.front()));
+      continue;
+    }
     bytes += pending_.front().size();
     pending_bytes_ -= pending_.front().size();
     add(batch, pending_.front());

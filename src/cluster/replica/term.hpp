@@ -52,6 +52,7 @@ class Term {
   const Machine& latest() const { return ahead_ ? *ahead_ : applier_.machine(); }
   void add(base::FieldWriter& batch, std::string_view entry);
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
+  bool is_connecting();
   void review_voters();
   void review_move();
 
@@ -66,7 +67,10 @@ class Term {
   bool has_outputs_ = true;
   std::deque<std::string> pending_;
   std::size_t pending_bytes_ = 0;
-  std::deque<Proposed> proposed_;  // batches that are not applied
+  std::deque<Proposed> proposed_;     // batches that are not applied
+  std::vector<std::string> delayed_;  // calls; part of pending_bytes_
+  base::Incarnation incarnation_;     // of the agent
+  base::Time connect_deadline_{};
   std::uint64_t last_part_;
   Version configured_;
   std::optional<Voters> next_voters_;  // the last entry of the term

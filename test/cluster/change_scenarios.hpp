@@ -1,0 +1,124 @@
+#pragma once
+
+// Scenarios for changes to a running grid.
+
+#include "probe.hpp"
+
+namespace ovid::test::scenarios {
+
+inline void a_newcomer_votes_only_with_durable_data() {
+  ProbeGrid grid(kStore);
+  grid.call('a', "put k v");
+  grid.place("abcd", 1);
+  grid.spec.agents["x"].boxes = {"d"};
+  grid.start("d");
+  grid.run(500);
+  grid['d'].disk_hangs = true;
+  grid.apply();
+  grid.run(3000);
+  grid.kill("d");
+  same(grid.call('a', "get k"), "v");
+  contains(error_of([&] { grid.apply(); }), "another change is running");
+  grid['a'].supervisor->abort();
+  grid.settle();
+  require(grid.layout().spec.boxes.size() == 3, "the abort has left the new box");
+  same(grid.call('a', "get k"), "v");
+}
+
+inline void harmful_changes_are_refused() {
+  ProbeGrid grid(kStore);
+  grid.kill("c");
+  grid.place("de", 1);
+  contains(error_of([&] { grid.apply(); }), "keeps no box");
+  grid.place("bc", 2);
+  contains(error_of([&] { grid.apply(); }), "no majority");
+  grid.place("abc", 3);
+  grid.spec.agents["x"].type = "probe";
+  contains(error_of([&] { grid.apply(); }), "--delete-data");
+}
+
+inline void a_dead_box_is_replaced_and_leaders_spread() {
+  ProbeGrid grid(kStore);
+  for (const std::string key : {"a", "b", "c"}) grid.call('a', "put " + key + " v");
+  grid.kill("c");
+  grid.place("abd", 3, 3);
+  grid.start("d");
+  grid.apply();
+  grid.settle();
+  grid.kill("a");
+  same(grid.call('d', "list"), "a b c");
+  grid.start("a");
+  grid.run(4000);
+  std::set<cluster::BoxNumber> leaders;
+  for (const auto& [id, plan] : grid.layout().groups)
+    if (plan.agent == "x") leaders.insert(leader_of(grid['a'].supervisor->reports(), id).value());
+  require(leaders.size() == 3, "shards share a leader");
+}
+
+inline void agents_lost_during_a_change_can_be_restored() {
+  ProbeGrid grid("probe", true);
+  grid.place("abd", 3);
+  grid.start("d");
+  grid.run(500);
+  grid['d'].disk_hangs = true;
+  grid.apply();
+  grid.run(1000);
+  grid.wipe("abd");
+  grid.start("abd");
+  grid.run(1000);
+  const auto restore = [&](const char* agent, const char* checkpoint) {
+    const cluster::Image image{cluster::SlotSet(1), true, {base::Bytes::of(checkpoint)}};
+    grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+      return box.restore(agent, {image}, token);
+    });
+    grid.settle();
+    return grid.call('a', "total", agent);
+  };
+  same(restore("x", "7"), "7");
+  same(restore("y", "8"), "8");
+  same(restore("x", "a checkpoint that Start rejects"), "7");
+  require(grid.layout().earlier_files.size() == 1, "the file that names box c is gone");
+
+  grid.kill("d");
+  contains(error_of([&] { restore("x", "1"); }), "box d is down");
+  grid.start("d");
+  grid.run(500);
+  grid['d'].disk_hangs = true;
+  grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.restore("x", {{cluster::SlotSet(1)}}, token);
+  });
+  same(grid.call('a', "count"), "not executed: x is being restored");
+}
+
+inline void a_box_without_a_new_type_delays_only_the_change() {
+  ProbeGrid grid(kStore);
+  grid.kill("b");
+  grid.kinds = app::kind_finder({app::kind_of_ovid("kvs")});
+  grid.start("b");
+  grid.spec.agents["y"] = {.type = "probe", .boxes = {"a"}};
+  grid.apply();
+  grid.run(500);
+  grid.kill("a");
+  same(grid.call('c', "put k v"), "ok");
+  require(grid.layout('b').change.has_value(), "the change has not waited");
+}
+
+inline void a_late_founder_replays_the_whole_log() {
+  ProbeGrid grid(kStore, false, "");
+  grid.tuning = {};
+  grid.start("abc");
+  for (const std::string key : {"a", "b", "c"}) grid.call('a', "put " + key + " v");
+  grid.place("abc", 3, 2);
+  grid.apply();
+  grid.until([&] { return grid.layout().groups.size() == 3; });
+  grid.kill("c");  // before it has stored the layout with the new shard
+  grid.settle();
+  grid.start("c");
+  grid.run(1000);
+  grid.place("c", 1, 2);
+  grid.apply();
+  grid.settle();
+  same(grid.call('c', "list"), "a b c");
+}
+
+}  // namespace ovid::test::scenarios
