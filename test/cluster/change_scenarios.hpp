@@ -2,6 +2,7 @@
 
 // Scenarios for changes to a running grid.
 
+#include "cluster/layout/controller.hpp"
 #include "probe.hpp"
 
 namespace ovid::test::scenarios {
@@ -119,6 +120,54 @@ inline void a_late_founder_replays_the_whole_log() {
   grid.apply();
   grid.settle();
   same(grid.call('c', "list"), "a b c");
+}
+
+inline void a_timer_changes_no_key_that_has_been_copied() {
+  ProbeGrid grid("sharded probe");
+  grid.call('a', "start");
+  grid.place("abc", 3, 2);
+  grid.apply();
+  grid.settle();
+  const std::string log = grid['a'].log;
+  require(grid.layout().owner("x", ShardedProbe::kKey).group != grid.group('a'),
+          "the key has not moved");
+  contains(log.substr(log.rfind("counted")), "counted " + grid.call('a', "get") + ";");
+}
+
+inline void a_failing_move_is_reported() {
+  for (const std::string hook : {"export_slots", "import_piece", "drop_slots"}) {
+    ProbeGrid grid("sharded probe");
+    const auto problems = [&] {
+      std::string all;
+      for (const auto& [box, report] : grid['a'].supervisor->reports())
+        for (const auto& [group, status] : report.replicas) all += status.problem;
+      return all;
+    };
+    grid.failing_hook = hook;
+    grid.place("abc", 3, 2);
+    grid.apply();
+    grid.run(3000);
+    contains(problems(), hook + " threw: boom");
+    if (hook != "drop_slots")
+      contains(progress_of(grid.layout(), grid['a'].supervisor->reports()), hook);
+    grid.failing_hook.clear();
+    grid.settle();
+    grid.until([&] { return problems().empty(); });
+  }
+}
+
+inline void routes_can_be_removed_and_added() {
+  ProbeGrid grid("probe", true);
+  const auto routes = std::exchange(grid.spec.agents["x"].routes, {});
+  grid.apply();
+  grid.settle();
+  same(grid.call('a', "count tell"), "1");
+  grid.spec.agents["x"].routes = routes;
+  grid.apply();
+  grid.settle();
+  same(grid.call('a', "count tell"), "3");  // an added route causes no restart
+  grid.run(500);
+  same(grid.call('a', "seen", "y"), "reach 1;reach 0;reach 1;hello;");
 }
 
 }  // namespace ovid::test::scenarios

@@ -11,16 +11,20 @@ foreach name : ['single', 'five', 'sharded', 'moved']
 endforeach
 campaigns = {
   'store': ['examples/store.toml'],
+  'tickets': ['examples/tickets/tickets.toml'],
   'lease': ['examples/lease.toml'],
   'shop': ['examples/shop.toml'],
   'store changes': ['examples/store.toml', '--apply', ','.join(store_changes)],
   'shop changes': ['examples/shop.toml', '--apply',
     'examples/shop_sharded.toml,test/cluster/shop_single.toml'],
 }
+tickets = executable('tickets', meson.project_source_root() / 'examples/tickets/main.cpp',
+  link_args: test_linker, link_whole: libraries, dependencies: app_dep)
 foreach name, args : campaigns
-  test('campaign ' + name, ovid, args: ['sim', args, '--seeds', '1..40'],
+  simulator = name == 'tickets' ? tickets : ovid
+  test('campaign ' + name, simulator, args: ['sim', args, '--seeds', '1..40'],
     workdir: meson.project_source_root(), suite: 'sim', timeout: 600)
-  test('campaign @0@ long'.format(name), ovid, args: ['sim', args, '--seeds', '1..10000'],
+  test('campaign @0@ long'.format(name), simulator, args: ['sim', args, '--seeds', '1..10000'],
     workdir: meson.project_source_root(), kwargs: long_test)
 endforeach
 

@@ -64,8 +64,49 @@ class SnapshottingProbe final : public Probe, public agent::Snapshotting {
   std::size_t state_bytes() const override { return 1; }
 };
 
+/// Counts timers under one key in the last slot.
+class ShardedProbe final : public agent::Agent, public agent::Shardable {
+ public:
+  static constexpr agent::SlotRange kKey{agent::kHashSlots - 1, agent::kHashSlots};
+
+  explicit ShardedProbe(const std::string& failing_hook) : failing_hook_(failing_hook) {}
+  bool needs_store() const override { return true; }
+
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    if (const auto* call = std::get_if<agent::Delivery>(&event)) {
+      if (call->contents == "start") count_ = 0;
+      effects.send(agent::Route{{call->port.value}}, std::to_string(count_.value_or(0)));
+    }
+    if (count_ && std::holds_alternative<agent::Timer>(event))
+      effects.note(base::Severity::Info, "counted " + std::to_string(++*count_) + ";");
+    if (count_) effects.timer({1}, std::chrono::milliseconds(1), std::chrono::milliseconds(1));
+  }
+  base::Rope export_slots(agent::SlotRange slots) const override {
+    enter("export_slots");
+    return {base::Bytes::of(count_ && slots.contains(kKey.first) ? std::to_string(*count_) : "")};
+  }
+  void import_piece(std::string_view piece, agent::Effects& /*effects*/) override {
+    enter("import_piece");
+    if (!piece.empty()) count_ = std::stoi(std::string(piece));
+  }
+  void drop_slots(agent::SlotRange slots, agent::Effects& /*effects*/) override {
+    enter("drop_slots");
+    if (slots.contains(kKey.first)) count_.reset();
+  }
+
+ private:
+  void enter(std::string_view hook) const {
+    if (hook == failing_hook_) throw std::runtime_error("boom");
+  }
+
+  const std::string& failing_hook_;
+  std::optional<int> count_;
+};
+
 class ProbeGrid : public TestGrid {
  public:
+  std::string failing_hook;  // of a sharded probe
+
   /// With `partner`, "x" is wired to a second probe "y".
   explicit ProbeGrid(const std::string& type = "probe", bool partner = false,
                      std::string_view started = "abc") {
@@ -75,6 +116,9 @@ class ProbeGrid : public TestGrid {
          {.type = {"durable probe"}, .make = make, .traits = {.volatile_state = false}},
          {{"snapshotting"},
           [this](const auto&) { return std::make_unique<SnapshottingProbe>(stepping); }},
+         {.type = {"sharded probe"},
+          .make = [this](const auto&) { return std::make_unique<ShardedProbe>(failing_hook); },
+          .traits = {.scope = [](std::string_view) { return agent::Scope{ShardedProbe::kKey}; }}},
          app::kind_of_ovid("kvs")});
     spec.agents["x"] = {
         .type = type,

@@ -45,6 +45,9 @@ inline const std::map<std::string, void (*)()> kAll{
     {"a_box_without_a_new_type_delays_only_the_change",
      a_box_without_a_new_type_delays_only_the_change},
     {"a_late_founder_replays_the_whole_log", a_late_founder_replays_the_whole_log},
+    {"a_timer_changes_no_key_that_has_been_copied", a_timer_changes_no_key_that_has_been_copied},
+    {"a_failing_move_is_reported", a_failing_move_is_reported},
+    {"routes_can_be_removed_and_added", routes_can_be_removed_and_added},
 };
 
 }  // namespace ovid::test::scenarios

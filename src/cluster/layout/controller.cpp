@@ -54,6 +54,12 @@ std::string awaited_slots(const Layout& layout, const Reports& reports) {
   if (!layout.move) return {};
   const ReplicaStatus* target = most_advanced(reports, layout.move->to);
   if (target && target->imported == layout.move->id) return {};
+  for (const GroupId group : {layout.move->from, layout.move->to}) {
+    const ReplicaStatus* leader = settled_leader(layout, reports, group);
+    if (leader && !leader->problem.empty())
+      return fmt::format("{} {}; `ovid apply --abort` ends the change", layout.group_name(group),
+                         leader->problem);
+  }
   std::size_t left = 0;
   for (const auto& [id, goal] : layout.change->goals)
     left += count_of(without(goal.slots, layout.groups.at(id).slots));

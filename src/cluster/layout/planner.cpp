@@ -217,8 +217,10 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
     if (plan.logging == Logging::None) continue;
     if (is_dropped(layout, change, plan.agent)) {
       if (!delete_data)
-        found.push_back("the data of " + layout.group_name(id) +
-                        " would be deleted; confirm with --delete-data");
+        found.push_back(
+            "the data of " + layout.group_name(id) + " would be deleted" +
+            (change.target.agents.contains(plan.agent) ? " because its type changes" : "") +
+            "; confirm with --delete-data");
     } else if (!leader_of(reports, id) && plan.agent != kController &&
                (change.placing.contains(id) || !change.goals.contains(id) ||
                 change.goals.at(id).slots != plan.slots)) {

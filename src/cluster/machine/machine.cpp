@@ -128,8 +128,8 @@ void Machine::on(const Restart& restart) {
 
 void Machine::on(const Import& import) {
   const std::optional<SlotMove>& move = wiring_->layout.move;
-  if (!move || move->id != import.move || state_.imported == import.move) return;
   drop_obsolete();
+  if (!move || move->id != import.move || state_.imported == import.move) return;
   if (state_.obsolete.empty() && step(&import)) {
     state_.held = with(state_.held, move->slots);
     state_.imported = move->id;

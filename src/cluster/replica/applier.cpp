@@ -87,6 +87,9 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
     Step step = plan().logging == Logging::Effects ? follow(input, transcript, runs_agent)
                                                    : instance_->run(input);
     track_timers(input, step);
+    if (step.end == Step::End::Failure &&
+        (std::holds_alternative<const Import*>(input) || std::holds_alternative<Drop>(input)))
+      record_move_failure(text_of(input) + " " + step.failure);
     if (box_.settings.observer) box_.settings.observer->stepped(*machine_, input, step, false);
     return step;
   };
@@ -155,6 +158,18 @@ void Applier::prepare_to_lead() {
   if (!warm() && machine_->state().phase == Phase::Running &&
       !box_.settings.find_kind(machine_->wiring().agent.type)->traits.volatile_state)
     resume();
+}
+
+void Applier::record_move_failure(std::string failure) {
+  move_failure_ = std::move(failure);
+  move_failed_in_ = machine_->wiring().layout.version;
+}
+
+std::string Applier::move_problem() const {
+  const Layout& layout = machine_->wiring().layout;
+  const bool lasts =
+      !machine_->state().obsolete.empty() || (layout.move && layout.version == move_failed_in_);
+  return lasts && !move_failure_.empty() ? "cannot move slots: " + move_failure_ : "";
 }
 
 Image Applier::image() const {

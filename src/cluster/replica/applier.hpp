@@ -84,6 +84,9 @@ class Applier {
   void note(base::Severity severity, const std::string& text) const;
   /// The first step in which this copy differed from the leader's; empty if there was none.
   const std::string& divergence() const { return divergence_; }
+  void record_move_failure(std::string failure);
+  /// Why the agent fails to export, import or drop slots; empty unless it still does.
+  std::string move_problem() const;
 
   // For the leader.
   /// The agent has already taken the steps of the batch that ends with this part.
@@ -108,6 +111,8 @@ class Applier {
   base::Timers<agent::TimerId> timers_;  // kept by followers too, so a failover does not delay them
   std::set<agent::TimerId> firing_;      // proposed, but not applied
   std::string divergence_;
+  std::string move_failure_;
+  Version move_failed_in_ = 0;
 };
 
 }  // namespace ovid::cluster

@@ -301,6 +301,7 @@ void Replica::update_status() {
              .digest = state.digest,
              .confirmed = tail_.confirmed(at.voters),
              .problem = state.problem.empty() ? divergence_ : state.problem};
+  if (status_.problem.empty()) status_.problem = applier_->move_problem();
 }
 
 const ReplicaStatus& Replica::report() {
@@ -376,7 +377,7 @@ bool Replica::turn() {
 
 base::Time Replica::deadline() const {
   if (!has_durable_state()) return base::kNever;
-  return std::min(alarms_.next(), term_ ? applier_->next_timer() : base::kNever);
+  return std::min(alarms_.next(), term_ ? term_->next_timer() : base::kNever);
 }
 
 }  // namespace ovid::cluster

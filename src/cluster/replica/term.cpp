@@ -16,6 +16,10 @@ constexpr int kRetryTicks = 25;
 constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
 constexpr std::size_t kPendingBytesMax = std::size_t{32} << 20;
 
+bool takes_part_in_move(const Layout& layout, GroupId group) {
+  return layout.move && (layout.move->from == group || layout.move->to == group);
+}
+
 }  // namespace
 
 Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics& metrics)
@@ -28,6 +32,7 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
       incarnation_(applier.machine().state().incarnation),
       last_part_(applier.position().part),
       configured_(applier.machine().wiring().layout.version),
+      moving_(takes_part_in_move(applier.machine().wiring().layout, group_)),
       recent_{applier.position().next} {
   applier.prepare_to_lead();
   if (applier.plan().logging == Logging::Effects) ahead_.emplace(applier.machine());
@@ -52,7 +57,15 @@ bool Term::configure(const Layout& layout) {
   if (layout.version <= configured_) return false;
   configured_ = layout.version;
   propose(tagged(Configure{layout_for(layout, group_)}));
+  moving_ = takes_part_in_move(layout, group_);
+  if (moving_) fire_timers();
   return true;
+}
+
+/// A timer could change a key that has been copied, so during a move timers fire only in the batch
+/// of a new layout: after one range has switched, and before the next is exported.
+void Term::fire_timers() {
+  while (const auto fire = applier_.take_due_timer()) propose(tagged(*fire));
 }
 
 void Term::receive(const Packet& packet, std::string_view message) {
@@ -75,7 +88,9 @@ std::optional<base::Rope> Term::export_move(Version move) try {
     return std::nullopt;
   return applier_.instance().export_slots(fenced->slots);
 } catch (const std::exception& error) {
-  applier_.note(base::Severity::Error, std::string("export_slots threw: ") + error.what());
+  const std::string failure = std::string("export_slots threw: ") + error.what();
+  applier_.note(base::Severity::Error, failure);
+  applier_.record_move_failure(failure);
   return std::nullopt;
 }
 
@@ -163,7 +178,9 @@ void Term::tick() {
   if (applier_.machine().state().phase == Phase::Stopped &&
       latest().state().phase == Phase::Stopped)
     propose(tagged(Restart{{box_.next()}}));
-  if (!applier_.machine().state().obsolete.empty()) imported_ = 0;
+  if (applier_.machine().state().obsolete.empty()) return;
+  imported_ = 0;
+  if (!moving_) propose(tagged(Import{}));  // only repeats the drop
 }
 
 void Term::add(base::FieldWriter& batch, std::string_view entry) {
@@ -190,7 +207,7 @@ bool Term::is_connecting() {
 
 std::vector<std::string> Term::take_proposals() {
   const Tuning& tuning = box_.settings.tuning;
-  while (const auto fire = applier_.take_due_timer()) propose(tagged(*fire));
+  if (!moving_) fire_timers();
   if (!reads_.serve() || closed_ ||
       proposed_.size() >= (applier_.plan().logging == Logging::None ? 1 : tuning.pipeline_slots))
     return {};
@@ -203,8 +220,8 @@ std::vector<std::string> Term::take_proposals() {
   if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty())) return {};
 
   base::FieldWriter batch;
-  for (std::size_t bytes = 0; !pending_.empty() && bytes < Tuning().chunk_bytes / 2;
-       pending_.pop_front()) {
+  for (std::size_t bytes = 0; !pending_.empty(); pending_.pop_front()) {
+    if (bytes >= Tuning().chunk_bytes / 2 && !pending_.front().starts_with(Fire::kName)) break;
     if (pending_.front().starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
       delayed_.push_back(std::move(pending_.front()));
       continue;

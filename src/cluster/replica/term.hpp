@@ -42,6 +42,7 @@ class Term {
   void release();
   /// The next commands for Paxos.
   std::vector<std::string> take_proposals();
+  base::Time next_timer() const { return moving_ ? base::kNever : applier_.next_timer(); }
 
  private:
   struct Proposed {
@@ -52,6 +53,7 @@ class Term {
   const Machine& latest() const { return ahead_ ? *ahead_ : applier_.machine(); }
   void add(base::FieldWriter& batch, std::string_view entry);
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
+  void fire_timers();
   bool is_connecting();
   void review_voters();
   void review_move();
@@ -73,6 +75,7 @@ class Term {
   base::Time connect_deadline_{};
   std::uint64_t last_part_;
   Version configured_;
+  bool moving_;                        // in that layout, slots move from or to this group
   std::optional<Voters> next_voters_;  // the last entry of the term
   bool closed_ = false;                // it has been proposed
   std::deque<paxos::Slot> recent_;     // the applied slot at the last few ticks
