@@ -32,6 +32,11 @@ class Files(unittest.TestCase):
                                   [f"box-{box}.key_secret", "redis.password"])
         self.assertEqual([path for path in output.rglob("*") if path.stat().st_mode & 0o77], [])
 
+    def test_loopback_addresses_cause_a_warning(self):
+        result = self.service.run("deploy", ROOT / "examples/store.toml", "--to", "systemd")
+        self.assertEqual(result.returncode, 0, result)
+        self.assertIn("box a has a loopback address", result.stderr)
+
     def test_a_service_without_keys_is_refused(self):
         self.refused("ovid keys", "kubernetes", file=ROOT / "examples/store.toml")
         self.service.configure(STORE)

@@ -18,8 +18,11 @@ class Startup(ServiceCase):
             systemd.bind("\0notify")
             systemd.settimeout(TIMEOUT)
             service.environment["NOTIFY_SOCKET"] = "@notify"
+            service.environment["WATCHDOG_USEC"] = "60000000"
             service.start("a")
             self.assertEqual(systemd.recv(100), b"READY=1")
+            self.assertEqual(systemd.recv(100), b"WATCHDOG=1")
+            systemd.close()
             service.check("status", service.file, "--box", "a", "--probe", "live")
             self.assert_fails(service, "not ready.*waiting for b, c", "status", "--box", "a")
             self.assertFalse(service.status()["founded"])

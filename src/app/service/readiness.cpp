@@ -11,8 +11,7 @@
 
 namespace ovid::app {
 
-void notify_ready() {
-  constexpr std::string_view kMessage = "READY=1";
+void notify_systemd(std::string_view message) {
   const char* variable = std::getenv("NOTIFY_SOCKET");
   const std::string_view path = variable ? variable : "";
   sockaddr_un address{AF_UNIX, {}};
@@ -20,7 +19,9 @@ void notify_ready() {
   path.copy(address.sun_path, path.size());
   if (path.front() == '@') address.sun_path[0] = '\0';  // the abstract namespace
   const disk::Descriptor sender(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  sendto(sender.number(), kMessage.data(), kMessage.size(), MSG_NOSIGNAL,
+  // A lost watchdog message is harmless, unlike a blocked loop.
+  const int flags = MSG_NOSIGNAL | (message.starts_with("WATCHDOG") ? MSG_DONTWAIT : 0);
+  sendto(sender.number(), message.data(), message.size(), flags,
          reinterpret_cast<const sockaddr*>(&address),
          static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size()));
 }

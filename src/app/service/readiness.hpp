@@ -1,10 +1,12 @@
 #pragma once
 
-// The readiness notification of systemd's Type=notify services (sd_notify(3)).
+// Readiness and watchdog notifications for systemd's Type=notify services (sd_notify(3)).
+
+#include <string_view>
 
 namespace ovid::app {
 
 /// Does nothing unless $NOTIFY_SOCKET is set.
-void notify_ready();
+void notify_systemd(std::string_view message);
 
 }  // namespace ovid::app

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -78,7 +79,7 @@ ServiceBox::ServiceBox(const Parts& parts)
     throw base::CannotStart(fmt::format("{}", fmt::join(gateway_errors_, "\n")));
   parts_.loop.on_request(std::bind_front(&OperatorServer::handle, &operators_));
   parts_.loop.add(*this);
-  notify_ready();
+  notify_systemd("READY=1");
 }
 
 ServiceBox::~ServiceBox() {
@@ -89,6 +90,7 @@ void ServiceBox::flush(base::Time now) {
   if (parts_.supervisor.layout().version != followed_) follow_layout();
   if (now < next_tick_) return;
   next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);
+  if (std::getenv("WATCHDOG_USEC")) notify_systemd("WATCHDOG=1");
   publish_group_figures(parts_.supervisor, parts_.options.mesh.self.value, parts_.stream);
   if (now >= departures_due_) {
     if (state_ == State::Removed) return parts_.loop.stop();

@@ -19,6 +19,7 @@
 #include "app/security/credentials.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "drivers/net/resolver.hpp"
 
 namespace ovid::app {
 namespace {
@@ -123,6 +124,10 @@ void print_caveats(const config::Configuration& service, bool kubernetes) {
           fmt::format("warning: agent {} needs the `ovid` of the Python wheel, and its "
                       "module next to the deployed service file\n",
                       agent.name));
+  for (const config::Box& box : service.boxes)
+    if (!kubernetes && service.boxes.size() > 1 && net::is_loopback_host(box.host))
+      print_error(fmt::format(
+          "warning: box {} has a loopback address, which other hosts cannot reach\n", box.name));
   for (const config::Gateway& gateway : service.gateways)
     if (kubernetes && !is_exposed(gateway))
       print_error(fmt::format("warning: gateway {} listens on loopback, so it gets no Service\n",
