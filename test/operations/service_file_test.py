@@ -99,6 +99,19 @@ class ServiceFileTest(unittest.TestCase):
         self.assertRegex(self.ovid("check", remote).stderr, "warning: .*ovid keys")
         self.assertEqual(self.ovid("check", 'security = "none"\n' + remote).stderr, "")
 
+    def test_a_scenario_names_boxes(self):
+        (self.service.directory / "faults").write_text("t=1 partition a,1 | c for_ms=1500\n")
+        trace = self.service.check("sim", cluster.ROOT / "examples/store.toml", "--script",
+                                   "faults", "--seconds", "10")
+        self.assertIn("box a peer c down", trace)
+        self.assertNotIn("box a peer b down", trace)
+
+    def test_a_simulation_without_replies_causes_a_warning(self):
+        self.service.configure('name = "x"\nboxes.a = "127.0.0.1:5101"\nagents.echo.type = "echo"'
+                               + TTY + 'routes.1 = "echo:7"\n')
+        result = self.service.run("sim", self.service.file, "--seeds", "1..2")
+        self.assertIn("no request got a reply", result.stderr)
+
     def test_plan_shows_every_part(self):
         table = self.ovid("plan", STORE.replace(KV, KV + '\nshards = 2\nroutes.4 = "kv:5"')).stdout
         self.assertRegex(table, "kv/shard2 .* 8192-16383 +4 -> kv:5")

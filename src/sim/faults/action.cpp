@@ -86,8 +86,17 @@ std::string ids(const std::vector<base::NodeId>& nodes, const observe::Names& na
   return fmt::format("{}", fmt::join(values, ","));
 }
 
-std::optional<std::vector<base::NodeId>> parse_ids(std::string_view text, int nodes) {
-  const auto numbers = base::read_integers(text, 0, nodes - 1);
+std::optional<std::vector<base::NodeId>> parse_ids(std::string_view text, int nodes,
+                                                   const observe::Names& names) {
+  std::vector<std::string> items(1);
+  for (const char c : text) c == ',' ? void(items.emplace_back()) : items.back().push_back(c);
+  for (std::string& item : items)
+    for (const auto& [id, name] : names.all())
+      if (item == name) {
+        item = std::to_string(id.value);
+        break;
+      }
+  const auto numbers = base::read_integers(fmt::to_string(fmt::join(items, ",")), 0, nodes - 1);
   if (!numbers) return std::nullopt;
   std::vector<base::NodeId> found;
   for (const int id : *numbers) found.push_back({static_cast<std::uint16_t>(id)});
@@ -219,7 +228,8 @@ std::string text_of(const Action& action, const observe::Names& names) {
 }
 
 std::variant<Action, std::string> parse_action(std::string_view line, int nodes,
-                                               std::optional<base::Duration> before) {
+                                               std::optional<base::Duration> before,
+                                               const observe::Names& names) {
   std::vector<std::string> words = words_of(line);
   const bool timed = !words.empty() && words[0].starts_with("t=");
   std::size_t next = timed ? 1 : 0;
@@ -235,7 +245,7 @@ std::variant<Action, std::string> parse_action(std::string_view line, int nodes,
   action.follows = !timed;
   action.verb = *verb;
   if (grammar.form != Form::Nothing) {
-    auto left = words.size() > next ? parse_ids(words[next++], nodes) : std::nullopt;
+    auto left = words.size() > next ? parse_ids(words[next++], nodes, names) : std::nullopt;
     if (!left || (grammar.form != Form::Groups && left->size() != 1))
       return fmt::format("{} needs a node, 0..{}", grammar.word, nodes - 1);
     action.left = *left;
@@ -243,7 +253,7 @@ std::variant<Action, std::string> parse_action(std::string_view line, int nodes,
   if (const std::string_view separator = separator_of(grammar.form); !separator.empty()) {
     if (words.size() < next + 2 || words[next] != separator)
       return fmt::format("{} needs: <node> {} <node>", grammar.word, separator);
-    auto right = parse_ids(words[next + 1], nodes);
+    auto right = parse_ids(words[next + 1], nodes, names);
     if (!right || (grammar.form != Form::Groups && right->size() != 1))
       return fmt::format("{} needs nodes, 0..{}", grammar.word, nodes - 1);
     action.right = *right;

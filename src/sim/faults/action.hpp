@@ -128,6 +128,7 @@ std::string settings_of(Verb verb);
 /// Reads one line of a script for a grid of `nodes` nodes. Returns the action, or a text that says
 /// what is wrong. A line without a time gets `before`, the time of the line before it.
 std::variant<Action, std::string> parse_action(std::string_view line, int nodes,
-                                               std::optional<base::Duration> before = {});
+                                               std::optional<base::Duration> before = {},
+                                               const observe::Names& names = {});
 
 }  // namespace ovid::sim

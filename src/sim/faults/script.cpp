@@ -56,7 +56,8 @@ std::string hint(std::string_view what) {
 }  // namespace
 
 std::variant<std::vector<Action>, std::string> parse_script(std::string_view text, int nodes,
-                                                            base::Duration length) {
+                                                            base::Duration length,
+                                                            const observe::Names& names) {
   if (std::string what = foreign_encoding(text); !what.empty()) return what;
   if (text.starts_with(kUtf8Mark)) text.remove_prefix(kUtf8Mark.size());
   const char end_byte = text.find('\n') == std::string_view::npos ? '\r' : '\n';
@@ -66,7 +67,7 @@ std::variant<std::vector<Action>, std::string> parse_script(std::string_view tex
     line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
     if (line.empty() || line.starts_with('#')) continue;
     const auto before = actions.empty() ? std::nullopt : std::optional(actions.back().at);
-    auto action = parse_action(line, nodes, before);
+    auto action = parse_action(line, nodes, before, names);
     if (const auto* what = std::get_if<std::string>(&action))
       return fmt::format("line {}: {}{}, in: {}", number, *what, hint(*what), base::shown(line));
     actions.push_back(std::get<Action>(std::move(action)));

@@ -17,6 +17,7 @@ namespace ovid::sim {
 /// The actions of a run of n nodes and this length, in the order of their times and then of the
 /// lines; or what is wrong and in which line.
 std::variant<std::vector<Action>, std::string> parse_script(std::string_view text, int nodes,
-                                                            base::Duration length);
+                                                            base::Duration length,
+                                                            const observe::Names& names = {});
 
 }  // namespace ovid::sim

@@ -191,6 +191,8 @@ int run_range(const SimOptions& options) {
   if (options.campaign.service)
     print_result(
         fmt::format("{} operations completed\n{}", runs.coverage.operations, options.checks));
+  if (options.campaign.service && runs.coverage.operations == 0)
+    print_error("warning: no request got a reply; check the return routes and the workload\n");
   if (options.coverage) {
     print_result(runs.coverage.states.empty() ? "rare states: none declared\n" : "rare states:\n");
     for (const auto& [name, count] : runs.coverage.states)
@@ -248,6 +250,7 @@ int run_script(const SimOptions& options) {
   SimRecording recording(options.record, seed,
                          {sim::repeated(options.command, options.campaign, seed), text});
   world_options.record = recording.output();
+  world_options.names = options.campaign.names;
   sim::World world(world_options, std::move(actions), print_line);
   world.run(options.campaign.length);
   if (options.campaign.healthy) world.check_convergence();

@@ -37,7 +37,7 @@ std::variant<SimOptions, std::string> options_in(const record::Inputs& inputs,
 std::variant<sim::Setting, std::string> setting_of(const SimOptions& options,
                                                    const std::string& scenario) {
   const sim::CampaignOptions& campaign = options.campaign;
-  auto actions = sim::parse_script(scenario, campaign.nodes, campaign.length);
+  auto actions = sim::parse_script(scenario, campaign.nodes, campaign.length, campaign.names);
   if (auto* what = std::get_if<std::string>(&actions)) return std::move(*what);
   sim::WorldOptions world{.nodes = campaign.nodes,
                           .seed = options.seeds.first,
