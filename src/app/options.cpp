@@ -79,18 +79,19 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
               declare_new, new_options_of),
       command("grid",
               {"FILE [options] [-- options of run]", "run all local boxes of a configuration",
-               "--terminal --restart", "examples/kvs.json -- --data kvs-data"},
+               "--terminal --restart", "examples/store.toml"},
               declare_grid_command, with_kinds<GridOptions>(surroundings)),
       command("run",
               {"FILE BOX [options]", "run one box of a configuration",
-               "--data --log --log-level --record --no-input", "examples/kvs.json 127.0.0.1:5001"},
+               "--data --log --log-level --record --no-input", "examples/store.toml a"},
               declare_run, box_options),
-      command("check",
-              {"FILE [options]", "validate a configuration", "--master-ports", "examples/kvs.json"},
-              declare_check, with_kinds<CheckOptions>(surroundings)),
+      command(
+          "check",
+          {"FILE [options]", "validate a configuration", "--master-ports", "examples/store.toml"},
+          declare_check, with_kinds<CheckOptions>(surroundings)),
       command("plan",
               {"FILE [options]", "show a configuration as a table and a diagram", "--output",
-               "examples/kvs.json -o kvs.svg"},
+               "examples/store.toml -o store.svg"},
               declare_plan, with_kinds<PlanOptions>(surroundings)),
       command("deploy",
               {"FILE --to systemd|kubernetes [options]", "write the files that deploy a service",
@@ -188,7 +189,7 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
       command("sim",
               {"[FILE] [options]", "run grids in the deterministic simulator",
                "--seeds --seconds --nodes --faults --record --trace --coverage",
-               "examples/kvs.json --seeds 1..20"},
+               "examples/store.toml --seeds 1..20"},
               declare_sim, sim_options),
       command("replay",
               {"FILE [options]", "replay one simulated node, for debugging", "--node --at",
@@ -259,7 +260,7 @@ std::vector<std::pair<std::string, std::vector<Command>>> command_groups(
 
 constexpr Help kProgramHelp{"COMMAND [options]",
                             "Ovid: build, simulate and run distributed services on ZeroMQ",
-                            "--help --version", "grid examples/kvs.json"};
+                            "--help --version", "grid examples/store.toml"};
 
 /// In the order in which the parser takes them: the last one first.
 std::vector<std::string> arguments_of(int argc, const char* const* argv) {

@@ -171,12 +171,24 @@ int run(NodeOptions options) {
   }
 }
 
+int fail_program(const char* why) {
+  Signals::give_back();
+  std::fprintf(stderr, "ovid: %s\n", base::printable_lines(why).c_str());
+  return 1;
+}
+
 /// Does what the command line asks for; returns the exit status.
 struct Serve {
   const Surroundings& around;
 
   int operator()(const Answer& answer) const { return give(answer); }
-  int operator()(const NodeOptions& options) const { return run(with_node_keys(options)); }
+  int operator()(const NodeOptions& options) const try {
+    return run(with_node_keys(options));
+  } catch (const net::UnusableHost& error) {
+    if (!options.box.file.empty()) throw;
+    fail_program(error.what());
+    return 2;  // a usage error, because the name is from the command line
+  }
   int operator()(const BenchOptions& options) const { run_bench(options); }
   int operator()(const OperatorOptions& options) const { return ended(options.run(options)); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
@@ -201,12 +213,6 @@ struct Serve {
 
   static int ended(int status) { return with_results_written(status); }
 };
-
-int fail_program(const char* why) {
-  Signals::give_back();
-  std::fprintf(stderr, "ovid: %s\n", base::printable_lines(why).c_str());
-  return 1;
-}
 
 }  // namespace
 

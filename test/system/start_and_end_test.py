@@ -239,6 +239,7 @@ class StartAndEnd(grid.SystemTest):
                                 ([], "usage")):
             with self.subTest(arguments=arguments):
                 self.assert_refused(self.node(*arguments), 2, part, "usage")
+        self.assert_refused(self.node("node", "0", "3", "10000", "--host", "nowhere"), 2, "nowhere")
 
     def test_help_and_version_are_asked_for(self) -> None:
         for arguments in (["--help"], ["--version"], ["node", "--help"], ["node", "--version"]):

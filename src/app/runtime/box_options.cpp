@@ -17,7 +17,6 @@
 #include "app/runtime/box_directory.hpp"
 #include "app/runtime/configuration_file.hpp"
 #include "app/runtime/stored_agents.hpp"
-#include "app/security/node_keys.hpp"
 #include "core/base/numbers.hpp"
 #include "drivers/net/now.hpp"
 #include "drivers/net/resolver.hpp"
@@ -101,8 +100,6 @@ void adapt_to_service(NodeOptions& options, const RawBox& raw) {
   options.store.grid = service + "/" + box.name;
   // Subscribers use the mesh port.
   if (!options.feed.chosen && !raw.node.feed.none) options.feed.endpoint = "inproc://feed";
-  options.box.file = raw.file;
-  options.box.key = raw.node.key;
   options.box.trust_local_keys = raw.trust_local_keys;
 }
 
@@ -199,7 +196,6 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   NodeOptions options = options_of(raw.node);
   place(options, grid);
   options.links.grid = box::grid_name(grid);
-  options.key_directory = find_key_directory(raw.node.key, raw.file);
   options.data = raw.data;
   // A box keeps what it has when other boxes get more agents.
   options.store = {.grid = grid.boxes[*box].name, .nodes = 1, .node = 0, .agents = {}};
@@ -221,6 +217,8 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   options.box = {
       std::move(grid),   *box, {raw.loss, delay->first, delay->second}, seed, !raw.input_for_none,
       surroundings.kinds};
+  options.box.file = raw.file;
+  options.box.key = raw.node.key;
   if (options.box.grid.is_service()) adapt_to_service(options, raw);
   return options;
 }

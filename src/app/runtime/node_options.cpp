@@ -324,7 +324,7 @@ NodeOptions options_of(const RawNode& raw) {
                   .base_port = raw.base_port,
                   .elsewhere = {},
                   .bind = raw.bind};
-  options.key_directory = raw.key;
+  options.box.key = raw.key;
   for (const std::string& peer : raw.peers) options.mesh.elsewhere.insert(*read_peer(peer, raw));
   link::Config& links = options.links;
   links = link::Config::for_grid(self, raw.nodes, raw.sharing());

@@ -87,7 +87,6 @@ struct NodeOptions {
   bool chat = false;      ///< with a person at the terminal
   NodeRecording::Options recording;
   FeedOptions feed;
-  std::string key_directory;  ///< of `ovid node` or a JSON configuration; empty: no keys
   /// Warnings about the options, for the log.
   std::vector<std::string> remarks;
 };

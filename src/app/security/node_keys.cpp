@@ -54,7 +54,7 @@ NodeOptions with_node_keys(NodeOptions options) {
                       options.box.name(), listener.host, options.box.file));
     return options;
   }
-  const std::string& directory = options.key_directory;
+  const std::string directory = find_key_directory(options.box.key, options.box.file);
   if (directory.empty()) {
     if (exposed)
       options.remarks.push_back(fmt::format(

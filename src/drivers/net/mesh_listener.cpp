@@ -104,8 +104,7 @@ Address MeshListener::choose_address(const MeshConfig& config) {
           : fmt::format("{} resolves to {}, which is {}", wanted.host, hosts.front(),
                         is_loopback_host(hosts.front()) ? "a loopback address"
                                                         : "not an address of this machine");
-  if (!may_widen)
-    throw base::CannotStart(problem + "; use --bind to choose the address to listen on");
+  if (!may_widen) throw UnusableHost(problem + "; use --bind to choose the address to listen on");
   authenticator_.warn(problem + "; listening on all interfaces (use --bind to choose one)");
   return {can_listen_on("::") ? "::" : "0.0.0.0", wanted.port};
 }

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/base/cannot_start.hpp"
 #include "core/link/receiver.hpp"
 #include "core/observe/drops.hpp"
 #include "drivers/net/curve.hpp"
@@ -19,6 +20,11 @@
 #include "drivers/net/socket_teller.hpp"
 
 namespace ovid::net {
+
+/// The node's own host name leads to no address that it can listen on.
+struct UnusableHost : base::CannotStart {
+  using CannotStart::CannotStart;
+};
 
 using RequestHandler = std::function<void(OperatorRequest)>;
 
