@@ -24,12 +24,12 @@ def test_code_that_would_never_run_is_rejected(service, body, error):
 
 def test_helpers_may_resemble_handlers(service):
     names = ["on_read", "on_restart", "on_timeout", "on_message", "on_messages"]
-    file = define(service, "\n ".join(f"def {name}(self, event): pass" for name in names))
+    file = define(service, "\n ".join(f"def {name}(self, m): m.reply(1)" for name in names))
     assert "all invariants held" in ovid.simulate(file, seeds=1, faults="none", seconds=7)
 
 
 def test_options_may_set_the_duration(service):
-    file = define(service, "pass")
+    file = service.define("Dice")
     assert "7 s each" in ovid.simulate(file, seeds=1, faults="none", options=["--seconds", 7])
 
 
@@ -50,3 +50,17 @@ def test_a_failed_step_is_explained(service, statement, error):
     file = define(service, f"def on_start(self, saved): {statement}")
     with pytest.raises(ovid.SimulationFailure, match=error):
         ovid.simulate(file, seeds=1, faults="none")
+
+
+def test_a_campaign_without_a_reply_fails(service):
+    file = define(service, "def on_message(self, message): return 1")
+    with pytest.raises(AssertionError, match=r"message\.reply"):
+        ovid.simulate(file, seeds=1, faults="none")
+
+
+def test_a_campaign_without_a_call_fails_unless_that_is_intended(service):
+    peer = {"type": "python:subjects.Dice", "routes": {1: "it"}}
+    file = service.define("Dice", {"peer": peer}, routes={1: "peer"})
+    with pytest.raises(AssertionError, match="pass workloads="):
+        ovid.simulate(file, seeds=1, faults="none")
+    ovid.simulate(file, seeds=1, faults="none", expect_replies=False)

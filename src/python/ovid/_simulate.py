@@ -12,6 +12,11 @@ from pathlib import Path
 from ._launch import COMMAND, TEST_VARIABLE, TestCode, environment
 from ._world import Check, T, Workload, invariant
 
+_NO_REPLIES = """no call was answered in any run, so the simulation may have tested nothing
+  Answer with message.reply(value); the return value of a handler is ignored.
+  An agent with an incoming route gets no calls by default; pass workloads={"NAME": function}.
+  If the service is not meant to answer calls, pass expect_replies=False."""
+
 
 class SimulationFailure(AssertionError):
     """A seed has failed. The message has its reduced faults and the traceback."""
@@ -27,7 +32,7 @@ class SimulationFailure(AssertionError):
 def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
              faults: str | Iterable[str] = "all", invariants: Iterable[Check] = (),
              workloads: Mapping[str, Workload] | None = None, seconds: float | None = None,
-             options: Iterable[str] = ()) -> str:
+             options: Iterable[str] = (), expect_replies: bool = True) -> str:
     """Simulates a service on all cores, and returns the summary.
 
     Args:
@@ -38,11 +43,13 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         workloads: By agent name, functions that yield the requests of a `Caller`.
         seconds: The virtual duration of each run; 30 by default.
         options: Further arguments of ``ovid sim``, such as ["--apply", "new.toml"].
+        expect_replies: False if the service answers no calls, such as one driven by timers.
 
     Invariants and workloads run in other processes, on copies of the variables that they use.
 
     Raises:
         SimulationFailure: An invariant failed, or an agent raised or is not deterministic.
+        AssertionError: No call was answered in any run, despite `expect_replies`.
         ValueError: The file or an argument is invalid.
         TypeError: An argument has the wrong type.
     """
@@ -73,6 +80,8 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
             ["sim", os.path.abspath(file), "--seeds", seeds, "--faults", faults, *options],
             {TEST_VARIABLE: test_file, "TMPDIR": directory})
         if status == 0:
+            if expect_replies and "0 operations completed" in report.splitlines():
+                raise AssertionError(_NO_REPLIES)
             return report
         if not (seed := re.match(r"seed (\d+)", report)):
             raise (ValueError if status == 2 else RuntimeError)(
