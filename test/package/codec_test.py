@@ -1,6 +1,7 @@
 import enum
-from dataclasses import dataclass
-from typing import Literal
+from collections import Counter, defaultdict
+from dataclasses import InitVar, dataclass, field, make_dataclass
+from typing import Any, Literal, NamedTuple, NewType, Sequence
 
 import ovid
 import pytest
@@ -18,14 +19,48 @@ class Tree:
     weight: float | None = None
 
 
+class Point(NamedTuple):
+    x: int
+    label: bytes = b""
+
+
 @pytest.mark.parametrize("value, hint", [
     (b"\xff\0", bytes), ("é\n\udcff", str), (-2**70, int), (True, bool), (None, int | None),
     (Colour.RED, Colour), ({(1, "a"): {2, 3}}, dict[tuple[int, str], set[int]]),
     ({}, dict[int, int]), ({"Tree": 1}, dict[str, int]), (("a",), tuple[Literal["a"], ...]),
     (Tree(b"\xff", [Tree(b"", [], 0.1)]), Tree | int), (2**60 + 1, float | int),
+    (Point(1, b"a"), Point), (Counter("aab"), Counter[str]), ([1], Sequence[int]), ({1: 2}, dict),
+    (1, NewType("Id", int)), ("a", NewType("Name", str)), ({(1, 2)}, set), ("a", Literal["a"]),
 ])
 def test_values_survive_a_round_trip(value, hint):
-    assert ovid.Payload(encode(value)).decode(hint) == value
+    copy = ovid.Payload(encode(value)).decode(hint)
+    assert copy == value and type(copy) is type(value)
+    state = make_dataclass("State", [("value", hint)])
+    assert ovid.Payload(encode(state(value))).decode(state) == state(value)
+
+
+def test_a_field_outside_init_keeps_its_value():
+    state = make_dataclass("State", [("count", int, field(init=False, default=0))])()
+    state.count = 5
+    assert ovid.Payload(encode(state)).decode(type(state)).count == 5
+    assert ovid.Payload(b'{"State":{}}').decode(type(state)).count == 0
+
+
+@pytest.mark.parametrize("value, hint", [
+    (b"hi", str | bytes), (Colour.RED, str | Colour), (None, int), ([b"a"], list[str]),
+    ({1: 2}, Any), ({"a": (1,)}, dict), ({1: 2}, dict[str, int]), ((1,), Sequence[int]),
+    (defaultdict(int), defaultdict[str, int]), (1, InitVar[int]),
+])
+def test_a_field_that_would_not_survive_is_rejected_when_written(value, hint):
+    with pytest.raises(TypeError, match="State.*value"):
+        encode(make_dataclass("State", [("value", hint)])(value))
+
+
+@pytest.mark.parametrize("text, hint", [("hi", str | None), ("null", str | None), ("1", str | int)])
+def test_a_union_with_text_needs_a_container(text, hint):
+    with pytest.raises(TypeError, match="ambiguous"):
+        ovid.Payload(encode(text)).decode(hint)
+    assert ovid.Payload(encode([text])).decode(list[hint]) == [text]
 
 
 def test_the_stored_format_is_stable_and_allows_new_fields():

@@ -3,15 +3,19 @@ import base64
 import dataclasses
 import enum
 import functools
+import inspect
 import json
 import types
 import typing
-from collections.abc import Callable
+from collections import Counter, OrderedDict
+from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any, TypeVar, overload
 
 T = TypeVar("T")
 Reader = Callable[[Any], Any]
 _SCALARS = {str, int, float, bool, type(None)}
+_UNIONS = (typing.Union, types.UnionType)
+_CONCRETE: dict[Any, Any] = {Sequence: list, Mapping: dict, Set: set}
 _to_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 
 
@@ -42,11 +46,9 @@ class Payload:
 
         Raises `DecodeError` for anything else, and constructs no classes but the expected ones.
         """
-        if expected in (str, bytes):
-            return self.text if expected is str else self.data
-        read = _reader(expected)
+        read = _payload_reader(expected)
         try:
-            return read(json.loads(self.data.decode()))
+            return read(self)
         except (ValueError, OverflowError, RecursionError) as error:
             raise DecodeError(f"cannot decode {self.data[:80]!r}: {error}") from None
 
@@ -71,8 +73,66 @@ def encode(value: object) -> bytes:
 
 
 @functools.cache
-def _field_names(cls: Any) -> list[str]:
-    return [field.name for field in dataclasses.fields(cls) if field.init]
+def _parts(hint: Any) -> tuple[Any, tuple[Any, ...]]:
+    """Returns the class or construct that an annotation stands for, and its arguments."""
+    if hasattr(hint, "__supertype__"):  # a NewType
+        return _parts(hint.__supertype__)
+    origin = typing.get_origin(hint) or hint
+    return _CONCRETE.get(origin, origin), typing.get_args(hint)
+
+
+@functools.cache
+def _fields(cls: Any) -> dict[str, Any]:
+    """Returns the annotations of a dataclass or named tuple, if its fields can construct it."""
+    hints = typing.get_type_hints(cls)
+    if issubclass(cls, tuple):
+        return {name: hints.get(name, Any) for name in getattr(cls, "_fields")}
+    fields = dataclasses.fields(cls)
+    try:
+        inspect.signature(cls).bind(**{each.name: None for each in fields if each.init})
+    except TypeError as error:
+        raise TypeError(f"cannot construct a {cls.__name__} from its fields: {error}") from None
+    return {each.name: hints[each.name] for each in fields}
+
+
+def _plain_fields(record: Any) -> dict[str, Any]:
+    plain = {}
+    for name, hint in _fields(record.__class__).items():
+        value = getattr(record, name)
+        try:
+            plain[name] = value if type(value) is hint in _SCALARS else _writer(hint)(value)
+        except (TypeError, ValueError) as error:
+            raise TypeError(f"cannot encode {type(record).__name__}.{name}: {error}") from None
+    return plain
+
+
+@functools.cache
+def _writer(hint: Any) -> Callable[[Any], Any]:
+    """Like `_plain`, but reads the result back unless the value's class proves that it fits."""
+    read, (origin, arguments) = _reader(hint), _parts(hint)
+    exact = {each for each in (arguments if origin in _UNIONS else [origin])
+             if each in _SCALARS or dataclasses.is_dataclass(each) or origin is bytes}
+    items = list(map(_writer, arguments)) if origin in (list, dict) else []
+
+    def write(value: Any) -> Any:
+        if type(value) in exact:
+            return _plain(value)
+        if items and type(value) is origin:
+            return list(map(items[0], value)) if origin is list else _plain_dict(value, *items)
+        copy = read(plain := _plain(value))
+        if copy != value and repr(copy) != repr(value):  # NaN and eq=False never compare equal
+            raise ValueError(f"{value!r:.40} would be decoded as {copy!r:.40}; "
+                             "annotate its exact type")
+        return plain
+
+    return write
+
+
+def _plain_dict(value: dict[Any, Any], key: Callable[[Any], Any],
+                item: Callable[[Any], Any]) -> Any:
+    if all(type(each) is str for each in value):
+        return {key(k): item(v) for k, v in value.items()}
+    return [[key(k), item(v)] for k, v in value.items()]
 
 
 def _plain(value: Any) -> Any:
@@ -80,19 +140,21 @@ def _plain(value: Any) -> Any:
     if cls in _SCALARS:
         return value
     if hasattr(cls, "__dataclass_fields__"):
-        return {cls.__name__: {name: _plain(getattr(value, name)) for name in _field_names(cls)}}
+        return {cls.__name__: _plain_fields(value)}
+    if isinstance(value, tuple) and hasattr(value, "_fields"):
+        return list(_plain_fields(value).values())
     if isinstance(value, (list, tuple)):
         return [_plain(item) for item in value]
     if isinstance(value, dict):
-        if all(type(key) is str for key in value):
-            return {key: _plain(item) for key, item in value.items()}
-        return _plain(list(value.items()))
+        return _plain_dict(value, _plain, _plain)
     if isinstance(value, (set, frozenset)):
         return sorted(map(_plain, value), key=_to_json)
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
     if isinstance(value, enum.Enum):
-        return _plain(value.value)
+        if type(value.value) not in _SCALARS:
+            raise TypeError(f"cannot encode {value!r}; give it a string or a number as its value")
+        return value.value
     raise TypeError(f"cannot encode a {cls.__name__}; use bytes, text, numbers, dataclasses, "
                     "or lists, tuples, sets and dicts of them")
 
@@ -103,35 +165,61 @@ def _expect(cls: type, value: Any) -> Any:
     return value
 
 
+def _hashable(value: Any) -> Any:
+    if type(value) is dict:
+        raise ValueError(f"{value!r:.40} needs a type annotation")
+    return tuple(map(_hashable, value)) if type(value) is list else value
+
+
+@functools.cache
+def _payload_reader(hint: Any) -> Callable[[Payload], Any]:
+    origin, arguments = _parts(hint)
+    if origin is bytes:
+        return lambda payload: payload.data
+    if origin in _UNIONS and any(_parts(each)[0] in (str, bytes) for each in arguments):
+        raise TypeError(f"{hint} is ambiguous, because text and bytes are stored unchanged; "
+                        "use .text or .data, or put the value in a dataclass")
+    read = _reader(hint)
+    if origin is str or arguments and all(type(each) is str for each in arguments):  # a Literal
+        return lambda payload: read(payload.text)
+    return lambda payload: read(json.loads(payload.data.decode()))
+
+
 @functools.cache
 def _reader(hint: Any) -> Reader:
     """Returns a function from parsed JSON to this type, which raises ValueError on a mismatch."""
-    origin, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
-    if hint in (Any, object):
+    origin, arguments = _parts(hint)
+    if origin in (Any, object):
         return lambda value: value
-    if hint is float:
+    if origin is float:
         return lambda value: float(value) if type(value) is int else _expect(float, value)
-    if hint in _SCALARS:
-        return functools.partial(_expect, hint)
-    if hint is bytes:
+    if origin in _SCALARS:
+        return functools.partial(_expect, origin)
+    if origin is bytes:
         return lambda value: base64.b64decode(_expect(str, value), validate=True)
     if origin is typing.Literal:
         return lambda value: arguments[arguments.index(value)]
-    if isinstance(hint, enum.EnumMeta):
-        return hint
-    if origin in (typing.Union, types.UnionType):
+    if isinstance(origin, enum.EnumMeta):
+        return origin
+    if origin in _UNIONS:
         return _union_reader(arguments)
-    if dataclasses.is_dataclass(hint):
-        return _union_reader((hint,))
-    if origin is dict:
-        key, item = map(_reader, arguments or (str, Any))
+    if dataclasses.is_dataclass(origin):
+        return _union_reader((origin,))
+    if hasattr(origin, "_fields"):
+        return lambda value: _construct(origin, dict(zip(
+            origin._fields[:len(_expect(list, value))], value, strict=True)))
+    if origin in (dict, Counter, OrderedDict):
+        key = _reader(arguments[0]) if arguments else _hashable
+        item = _reader(arguments[1] if arguments[1:] else Any)
         pairs = _reader(list[tuple[Any, Any]])
-        return lambda value: {key(k): item(v) for k, v in (
-            value.items() if type(value) is dict else pairs(value))}
+        return lambda value: origin({key(k): item(v) for k, v in (
+            value.items() if type(value) is dict else pairs(value))})
     if origin is tuple and arguments and ... not in arguments:
         readers = list(map(_reader, arguments))
         return lambda value: tuple(
             read(each) for read, each in zip(readers, _expect(list, value), strict=True))
+    if origin in (set, frozenset) and not arguments:
+        return lambda value: origin(_hashable(_expect(list, value)))
     if origin in (list, tuple, set, frozenset):
         element = _reader(arguments[0] if arguments else Any)
         return lambda value: origin(map(element, _expect(list, value)))
@@ -139,6 +227,8 @@ def _reader(hint: Any) -> Reader:
 
 
 def _union_reader(choices: tuple[Any, ...]) -> Reader:
+    if str in choices and bytes in choices:
+        raise TypeError("str | bytes is ambiguous, because both are JSON strings; use one of them")
     classes = {each.__name__: each for each in choices if dataclasses.is_dataclass(each)}
     others = [_reader(each) for each in choices if not dataclasses.is_dataclass(each)]
 
@@ -161,14 +251,24 @@ def _union_reader(choices: tuple[Any, ...]) -> Reader:
 
 @functools.cache
 def _field_readers(cls: Any) -> dict[str, Reader]:
-    hints = typing.get_type_hints(cls)
-    return {name: _reader(hints[name]) for name in _field_names(cls)}
+    return {name: _reader(hint) for name, hint in _fields(cls).items()}
+
+
+@functools.cache
+def _set_after_init(cls: Any) -> list[str]:
+    return [name for name, each in getattr(cls, "__dataclass_fields__", {}).items()
+            if not each.init]
 
 
 def _construct(cls: Any, fields: dict[str, Any]) -> Any:
     readers = _field_readers(cls)
     try:
-        return cls(**{name: readers[name](value) for name, value in fields.items()})
+        values = {name: readers[name](value) for name, value in fields.items()}
+        late = [(name, values.pop(name)) for name in _set_after_init(cls) if name in values]
+        record = cls(**values)
+        for name, value in late:
+            object.__setattr__(record, name, value)  # the class may be frozen
+        return record
     except KeyError as error:
         raise ValueError(f"{cls.__name__} has no field {error}") from None
     except TypeError as error:
