@@ -64,3 +64,26 @@ def test_a_campaign_without_a_call_fails_unless_that_is_intended(service):
     with pytest.raises(AssertionError, match="pass workloads="):
         ovid.simulate(file, seeds=1, faults="none")
     ovid.simulate(file, seeds=1, faults="none", expect_replies=False)
+
+
+def simulate_reads(service, expression):
+    file = define(service, f"""is_read_only = staticmethod(lambda request: True)
+ def on_start(self, saved): self.seen, self.cache = [], dict()
+ def on_message(self, message): message.reply(str({expression}))
+import time
+from datetime import UTC, date, datetime""")
+    ovid.simulate(file, seeds=1, faults="none", seconds=8)
+
+
+@pytest.mark.parametrize("expression", [
+    "time.strftime('%F')", "time.gmtime().tm_hour", "date.today().year", "datetime.now(UTC).month",
+    "datetime.utcnow().weekday()", "self.seen.append(1) or len(self.seen)",
+])
+def test_a_coarse_clock_or_a_read_that_changes_state_is_detected(service, expression):
+    with pytest.raises(ovid.SimulationFailure, match="not deterministic"):
+        simulate_reads(service, expression)
+
+
+def test_fixed_dates_logged_times_and_caches_are_deterministic(service):
+    simulate_reads(service, "[time.ctime(0), datetime.fromtimestamp(0).strftime('%c'), "
+                            "self.log(datetime.now()), self.cache.setdefault(message.text, 1)]")

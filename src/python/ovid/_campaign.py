@@ -14,7 +14,8 @@ from ._errors import exit_now, write
 from ._launch import COMMAND, WORKER_VARIABLE
 
 Verdict = tuple[Any, ...]  # the violation or None, and then counters (loader.cpp)
-RunSeed = Callable[[int, list[Step] | None], Verdict]  # records the steps in the list
+# Takes the seed, a list in which to record the steps, and whether this is a rerun.
+RunSeed = Callable[[int, list[Step] | None, bool], Verdict]
 _RERUN_EVERY = 32
 
 
@@ -27,9 +28,9 @@ class Result(NamedTuple):
 def _checked(run: RunSeed, seed: int, sampled: bool) -> Result:
     first: list[Step] = []
     second: list[Step] = []
-    verdict = run(seed, first if sampled else None)
+    verdict = run(seed, first if sampled else None, False)
     if sampled or verdict[0]:
-        run(seed, second)
+        run(seed, second, True)
     return Result(verdict, first_difference(first, second), second if verdict[0] else [])
 
 
@@ -118,7 +119,7 @@ class Pool:
         verdict, problem, their_steps = self._failures[failed]
         if not problem:
             steps: list[Step] = []
-            repeats = self._run_here(failed, steps)[0]
+            repeats = self._run_here(failed, steps, False)[0]
             problem = first_difference(their_steps, steps)
             if not problem and not repeats:
                 problem = (f"a failure does not repeat: {verdict[0]}\n"

@@ -1,8 +1,11 @@
 """Compares two runs of a seed step by step."""
+import ctypes
 import functools
+import gc
 import os
 import time
 from collections.abc import Callable
+from datetime import datetime, timezone, tzinfo
 from typing import Any
 
 from ._step import COUNT, FAIL, LOG, Effect
@@ -10,23 +13,45 @@ from ._step import COUNT, FAIL, LOG, Effect
 # The agent, the number of the step since its start, the handler, its arguments, and the effects.
 Step = tuple[str, int, str, tuple[Any, ...], list[Effect]]
 _EFFECTS = ("send", "set_timer", "cancel_timer", "append", "checkpoint", "log", "count", "raise")
+_SHIFT_SECONDS = 400 * 86400 + 3600 + 60 + 1  # changes every field of a date and time
 
 
 class Clocks:
-    """Shifts the clocks of the `time` module, so that even a coarse reading differs in a rerun."""
+    """Shifts `time` and `datetime`, so that even a coarse reading differs in a rerun.
+
+    The replacements are partials, which like built-in functions do not become methods in a class.
+    """
 
     def __init__(self) -> None:
-        self._seconds = 0
+        self.shifted = False
         for name in ("time", "monotonic"):
-            setattr(time, name, self._shifted(getattr(time, name), 1))
-            setattr(time, name + "_ns", self._shifted(getattr(time, name + "_ns"), 10**9))
+            self._shift(name, _SHIFT_SECONDS)
+            self._shift(name + "_ns", _SHIFT_SECONDS * 10**9)
+        for name in ("localtime", "gmtime", "ctime"):
+            _default_to(time.time, name, position=0)
+        _default_to(time.localtime, "asctime", position=0)
+        _default_to(time.localtime, "strftime", position=1)
+        # The class refuses setattr, and a subclass in its place would break isinstance().
+        methods = gc.get_referents(vars(datetime))[0]
+        self._originals = dict(methods)  # the interpreter's caches borrow them
+        methods["now"] = classmethod(_now)
+        methods["utcnow"] = classmethod(lambda cls: _now(cls, timezone.utc).replace(tzinfo=None))
+        ctypes.pythonapi.PyType_Modified(ctypes.py_object(datetime))
 
-    def advance(self) -> None:
-        self._seconds += 86400 + 3600 + 60 + 1
+    def _shift(self, name: str, amount: int) -> None:
+        clock = getattr(time, name)
+        setattr(time, name, functools.partial(lambda: clock() + self.shifted * amount))
 
-    def _shifted(self, clock: Callable[[], float], per_second: int) -> Callable[[], float]:
-        # Like a built-in function, a partial does not become a method in a class attribute.
-        return functools.partial(lambda: clock() + self._seconds * per_second)
+
+def _now(cls: type[datetime], tz: tzinfo | None = None) -> datetime:
+    return cls.fromtimestamp(time.time(), tz)
+
+
+def _default_to(now: Callable[[], object], name: str, position: int) -> None:
+    """Makes a function of `time` use `now` where its last argument is omitted."""
+    function = getattr(time, name)
+    setattr(time, name, functools.partial(
+        lambda *given: function(*given, now()) if len(given) == position else function(*given)))
 
 
 def _text(step: Step) -> str:
@@ -47,5 +72,6 @@ def first_difference(first: list[Step], second: list[Step]) -> str | None:
         return (f"agent {one[0]} is not deterministic: its step {one[1]} ({one[2]}) differs\n"
                 f"  first run:  {texts[0]:.240}\n  second run: {texts[1]:.240}\n"
                 "  Use timers instead of the clock, self.random instead of random, and attributes "
-                "of self\n  instead of variables of a module or class.")
+                "of self\n  instead of variables of a module or class. Do not change self in a "
+                "read-only call.")
     return None

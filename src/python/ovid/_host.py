@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 class Host:
     """Only C++ holds a strong reference to it, so it is gone as soon as its box crashes."""
 
-    def __init__(self, kind: Kind, attributes: dict[str, Any], run: "Run | None") -> None:
+    def __init__(self, kind: Kind, attributes: dict[str, Any], run: "Run | None",
+                 repeat_reads: bool) -> None:
         self.kind = kind
         self.name: str = attributes.get("ovid.agent", attributes.get("ovid.id", ""))
         self.shard: int = attributes.get("ovid.shard", 1)
@@ -28,6 +29,7 @@ class Host:
         self._attributes = attributes
         self._context = Context(self.name)
         self._run = run
+        self._repeat_reads = repeat_reads
 
     def step(self, handler: str, *arguments: Any) -> list[Effect]:
         effects: list[Effect] = []
@@ -64,6 +66,9 @@ class Host:
     def on_message(self, port: int, data: bytes) -> None:
         if self.kind.has_reads and port >= FIRST_CALL_PORT:
             self._context.read_only = self.kind.scope(data)[1]
+            if self._repeat_reads and self._context.read_only:  # invisible unless it changes state
+                self.agent.on_message(Message(data, port, self._context))
+                self._context.current(changes_state=False).clear()
         self.agent.on_message(Message(data, port, self._context))
 
     def on_timer(self, number: int) -> None:

@@ -30,6 +30,7 @@ class Runtime:
         self._kinds: dict[str, Kind] = {}
         self._logged: set[str] = set()
         self._steps: list[Step] | None = None
+        self._rerun = False
 
     def search_beside(self, file: bytes) -> None:
         self._directory = os.path.dirname(os.path.abspath(os.fsdecode(file)))
@@ -54,7 +55,7 @@ class Runtime:
         return f"cannot load {name}: {summary}"
 
     def make(self, kind: Kind, attributes: dict[str, Any]) -> Host:
-        return Host(kind, attributes, self.run)
+        return Host(kind, attributes, self.run, repeat_reads=self._rerun)
 
     def run_for(self, type_name: str, agents: dict[int, str]) -> Run:
         """The simulator asks once for each type and run, so a repeated type begins a new run."""
@@ -77,10 +78,10 @@ class Runtime:
 
     def campaign(self, run_seed: Callable[[int], Verdict], first: int, last: int,
                  jobs: int) -> Pool | None:
-        def run(seed: int, steps: list[Step] | None) -> Verdict:
-            self._steps = steps
-            if self._clocks and steps is not None:
-                self._clocks.advance()
+        def run(seed: int, steps: list[Step] | None, rerun: bool) -> Verdict:
+            self._steps, self._rerun = steps, rerun
+            if self._clocks:
+                self._clocks.shifted = rerun
             verdict = run_seed(seed)
             self._steps = None
             return verdict
