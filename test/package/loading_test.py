@@ -46,3 +46,8 @@ def test_new_uses_the_name_and_overwrites_nothing(service):
     assert "already exists" in service.run("new", "my_tickets", "--cpp").stderr
     for arguments in (["x"], ["../x", "--cpp"], ["queue", "--python"], ["test", "--cpp"]):
         assert service.run("new", *arguments).returncode == 2
+
+
+@pytest.mark.parametrize("name", ["py", "pluggy", "iniconfig"])
+def test_new_refuses_a_name_that_would_break_pytest(service, name):
+    assert "is reserved" in service.run("new", name, "--python").stderr

@@ -4,7 +4,10 @@ import sys
 from pathlib import Path
 
 output, *files = map(Path, sys.argv[1:])
-reserved = [*getattr(sys, "stdlib_module_names", ()), *keyword.kwlist, "ovid", "pytest"]
+# A project's module would shadow these, which pytest or the interpreter imports at startup.
+imported = ("attr attrs colorama iniconfig packaging pluggy py pygments pytest sitecustomize "
+            "usercustomize").split()
+reserved = [*getattr(sys, "stdlib_module_names", ()), *keyword.kwlist, "ovid", *imported]
 rows = "".join(f'{{{str(file.parents[1].name == "python").lower()}, "{file.name}", '
                f'R"template({file.read_text(encoding="utf-8")})template"}},\n' for file in files)
 output.write_text(f"""#include "app/commands/new/new_command.hpp"
