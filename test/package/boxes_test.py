@@ -93,3 +93,15 @@ def test_apply_backup_and_restore(service):
     assert [client.call("it", f"add {name}").text for name in "abcdef"] == ["2"] * 6
     service.check("restore", service.file, "it", "backup", "--delete-data")
     assert [client.call("it", f"get {name}").text for name in "abcdef"] == ["1"] * 6
+
+
+def test_an_alias_keeps_the_data_of_a_renamed_class_and_module(service):
+    start(service, "counters.Counters").call("it", "add x")
+    service.stop(*"abc")
+    old = service.directory / "counters.py"
+    old.with_name("tally.py").write_text(old.read_text().replace("Counters", "Tally"))
+    old.write_text("from tally import *\nCounters = Tally\n")
+    service.start_all()
+    assert service.call("it", "add x") == "2"
+    assert "each_add_counts_once" in ovid.simulate(service.directory / service.file, seeds=1)
+    assert "--delete-data" in service.run("apply", service.define("tally.Tally"), "--yes").stderr
