@@ -67,7 +67,7 @@ class Names(Case):
         self.grid.check("keys", "--nodes", "2", "--dir", "keys")
         self.meet(self.node(0, "--key", "keys"),
                   self.node(1, "--host", "b.test", *TO_FIRST, "--key", "keys"))
-        self.fails("--bind", "node", "0", "1", "10005", "--host", "missing.test")
+        self.fails("--bind", "node", "0", "1", "10005", "--host", "missing.test", status=2)
 
     def test_a_box_keeps_its_data_when_its_address_changes(self):
         hosts = self.private_hosts()
