@@ -125,7 +125,8 @@ std::vector<Action> schedule_of(const CampaignOptions& options, std::uint64_t se
                         .faults = options.faults,
                         .count = options.fault_count,
                         .permanent = drawn.permanent,
-                        .swarm = options.service && options.draw},
+                        .swarm = options.service && options.draw,
+                        .service = options.service},
                        seed);
 }
 

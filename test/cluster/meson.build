@@ -11,6 +11,7 @@ foreach name : ['single', 'five', 'sharded', 'moved']
 endforeach
 campaigns = {
   'store': ['examples/store.toml'],
+  'single box': ['test/cluster/store_single.toml'],
   'tickets': ['examples/tickets/tickets.toml'],
   'lease': ['examples/lease.toml'],
   'shop': ['examples/shop.toml'],

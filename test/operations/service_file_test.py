@@ -107,8 +107,8 @@ class ServiceFileTest(unittest.TestCase):
         self.assertNotIn("box a peer b down", trace)
 
     def test_a_simulation_without_replies_causes_a_warning(self):
-        self.service.configure('name = "x"\nboxes.a = "127.0.0.1:5101"\nagents.lock.type = "lease"'
-                               + TTY + 'routes.1 = "lock:7"\n')
+        self.service.configure('name = "x"\nboxes.a = "127.0.0.1:5101"\nagents.mute.type = "dummy"'
+                               + TTY + 'routes.1 = "mute:7"\n')
         result = self.service.run("sim", self.service.file, "--seeds", "1..2")
         self.assertIn("no request got a reply", result.stderr)
 

@@ -122,6 +122,13 @@ void join(Action& fault, const Action& other, base::Duration length, SeededRando
     fault.lasting = std::min(whole_ms(quiet - fault.at), fault.lasting);
 }
 
+bool needs_peer(Verb verb) {
+  constexpr std::array kNetworkFaults{Verb::Partition, Verb::Block,   Verb::Cut,
+                                      Verb::Refuse,    Verb::Poor,    Verb::Slow,
+                                      Verb::Duplicate, Verb::Corrupt, Verb::Forge};
+  return std::ranges::count(kNetworkFaults, verb) > 0;
+}
+
 /// A non-empty random subset in which each fault is repeated according to a random weight.
 Faults swarm_of(const Faults& faults, SeededRandom& random) {
   Faults enabled;
@@ -175,8 +182,8 @@ base::Duration quiet_from(base::Duration length) {
   return std::max<base::Duration>(length - kRecovery, kFirstFault + kFaultyMin);
 }
 
-bool room_for_faults(int nodes, base::Duration length) {
-  return nodes >= kNodesMin && length >= kFirstFault + kFaultyMin + kRecovery;
+bool room_for_faults(int nodes, base::Duration length, bool service) {
+  return (nodes >= kNodesMin || service) && length >= kFirstFault + kFaultyMin + kRecovery;
 }
 
 std::variant<Faults, std::string> parse_faults(std::string_view text) {
@@ -208,9 +215,12 @@ std::variant<Faults, std::string> parse_faults(std::string_view text) {
 std::vector<Action> make_schedule(const ScheduleOptions& options, std::uint64_t seed) {
   SeededRandom random(seed ^ 0x6f766964);  // not the numbers that the run itself will see
   std::vector<Action> schedule;
-  if (options.faults.empty() || !room_for_faults(options.nodes, options.length)) return schedule;
+  Faults faults = options.faults;
+  if (options.nodes == 1) std::erase_if(faults, needs_peer);
+  if (faults.empty() || !room_for_faults(options.nodes, options.length, options.service))
+    return schedule;
   const int count = options.count > 0 ? options.count : 1 + static_cast<int>(random.below(12));
-  const Faults faults = options.swarm ? swarm_of(options.faults, random) : options.faults;
+  if (options.swarm) faults = swarm_of(faults, random);
   for (int i = 0; i < count; ++i) {
     Action fault = make_fault(faults[random.below(faults.size())], options, random);
     // Faults at the same time reveal more errors than single ones.

@@ -28,6 +28,7 @@ struct ScheduleOptions {
   /// Swarm testing (Groce et al., ISSTA 2012): the seed enables a subset of the faults, with random
   /// weights. If crashes are allowed, it may add late starts and long outages of several nodes.
   bool swarm = false;
+  bool service = false;  ///< it has clients, who notice the faults of a single node too
 };
 
 /// From the end of the last fault to the end of a run: a second until the slowest attempt to
@@ -39,7 +40,7 @@ inline constexpr base::Duration kRecovery = std::chrono::seconds(6);
 std::vector<Action> make_schedule(const ScheduleOptions& options, std::uint64_t seed);
 
 /// Whether a run of this length, in a grid of `nodes` nodes, has room for any fault.
-bool room_for_faults(int nodes, base::Duration length);
+bool room_for_faults(int nodes, base::Duration length, bool service = false);
 
 /// When the last fault of a run of this length is over.
 base::Duration quiet_from(base::Duration length);

@@ -361,10 +361,10 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   choose(raw.agents, campaign);
   choose_lab(raw.lab, campaign);
   if (raw.script.empty() && faults_wanted(campaign) &&
-      !sim::room_for_faults(campaign.nodes == 0 ? base::kNodesMax : campaign.nodes,
-                            campaign.length))
+      !sim::room_for_faults(campaign.nodes == 0 ? base::kNodesMax : campaign.nodes, campaign.length,
+                            campaign.service))
     return fmt::format("--faults {}: no fault fits into {} s of {} nodes; use --faults none",
-                       raw.faults, raw.seconds, raw.nodes);
+                       raw.faults, raw.seconds, campaign.nodes);
   options.kinds = raw.kinds;
   options.jobs = raw.jobs;
   options.script = raw.script;
