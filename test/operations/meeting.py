@@ -20,7 +20,10 @@ def seconds_to_meet(count, curve):
         if curve:
             service.check("keys", service.file)
         began = time.monotonic()
-        service.start_all()
+        for name in names:  # on one machine, the default heartbeats alone would use two CPUs
+            service.spawn(name, "run", service.file, name, "--nodes-here", str(count),
+                          "--silence-ms", "3000")
+        service.wait_healthy()
         return time.monotonic() - began
 
 

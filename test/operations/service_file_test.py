@@ -1,5 +1,6 @@
 """`ovid check` and `ovid plan` on service files, and host names in both formats."""
 import re
+import signal
 import unittest
 from xml.etree import ElementTree
 
@@ -111,6 +112,17 @@ class ServiceFileTest(unittest.TestCase):
                                + TTY + 'routes.1 = "mute:7"\n')
         result = self.service.run("sim", self.service.file, "--seeds", "1..2")
         self.assertIn("no request got a reply", result.stderr)
+
+    def test_timeouts_scale_with_the_given_number_of_local_boxes(self):
+        boxes = "".join(f'\nx{i} = "127.0.2.{i}:5101"' for i in range(1, 98))
+        self.service.configure(STORE.replace(A, A + boxes))
+        for box in "ab":
+            self.service.spawn(box, "run", self.service.file, box, "--nodes-here", "100")
+        cluster.wait_until(lambda: "peer b info: up" in self.service.log("a"), "a session")
+        self.service.processes["b"].send_signal(signal.SIGSTOP)
+        silence = re.compile(r"silent for (\d+)")
+        cluster.wait_until(lambda: silence.search(self.service.log("a")), "the failure timeout")
+        self.assertGreaterEqual(int(silence.search(self.service.log("a"))[1]), 1400)
 
     def test_plan_shows_every_part(self):
         table = self.ovid("plan", STORE.replace(KV, KV + '\nshards = 2\nroutes.4 = "kv:5"')).stdout

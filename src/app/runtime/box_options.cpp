@@ -189,9 +189,11 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   const std::string& host = grid.boxes[*box].host;
   raw.node.id = static_cast<int>(*box);
   raw.node.nodes = static_cast<int>(grid.boxes.size());
-  raw.node.nodes_here = static_cast<int>(
-      std::count_if(grid.boxes.begin(), grid.boxes.end(),
-                    [&host](const config::Box& each) { return each.host == host; }));
+  raw.node.nodes_here = std::min(raw.node.nodes_here, raw.node.nodes);
+  if (raw.node.nodes_here == 0)
+    raw.node.nodes_here = static_cast<int>(
+        std::count_if(grid.boxes.begin(), grid.boxes.end(),
+                      [&host](const config::Box& each) { return each.host == host; }));
   complete_node(run, surroundings.variable, raw.node);
   NodeOptions options = options_of(raw.node);
   place(options, grid);
