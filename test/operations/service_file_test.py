@@ -124,6 +124,12 @@ class ServiceFileTest(unittest.TestCase):
         cluster.wait_until(lambda: silence.search(self.service.log("a")), "the failure timeout")
         self.assertGreaterEqual(int(silence.search(self.service.log("a"))[1]), 1400)
 
+    def test_a_single_box_cannot_be_partitioned(self):
+        result = self.service.run("sim", cluster.ROOT / "test/cluster/store_single.toml",
+                                  "--seeds", "1", "--faults", "partition")
+        self.assertEqual(result.returncode, 2)
+        self.assertIn("at least two boxes", result.stderr)
+
     def test_plan_shows_every_part(self):
         table = self.ovid("plan", STORE.replace(KV, KV + '\nshards = 2\nroutes.4 = "kv:5"')).stdout
         self.assertRegex(table, "kv/shard2 .* 8192-16383 +4 -> kv:5")

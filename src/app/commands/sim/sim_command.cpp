@@ -149,6 +149,10 @@ base::Duration silence_max_of(const RawSim& raw, const sim::CampaignOptions& cam
 
 /// Reports that a run which was to have faults has none.
 int no_fault(const SimOptions& options) {
+  if (!options.campaign.only_faults) {
+    print_error("ovid: --faults: network faults need at least two boxes\n");
+    return 2;
+  }
   const SeedRange& seeds = options.seeds;
   print_error(fmt::format(
       "ovid: --only-faults {}: {} no such fault; they are numbered from 0\n", options.only_faults,
