@@ -86,21 +86,26 @@ std::string ids(const std::vector<base::NodeId>& nodes, const observe::Names& na
   return fmt::format("{}", fmt::join(values, ","));
 }
 
+std::optional<base::NodeId> parse_id(std::string_view text, int nodes,
+                                     const observe::Names& names) {
+  for (const auto& [id, name] : names.all())
+    if (text == name) return id;
+  const auto number = base::read_integer(text, 0, nodes - 1);
+  if (!number) return std::nullopt;
+  return base::NodeId{static_cast<std::uint16_t>(*number)};
+}
+
 std::optional<std::vector<base::NodeId>> parse_ids(std::string_view text, int nodes,
                                                    const observe::Names& names) {
-  std::vector<std::string> items(1);
-  for (const char c : text) c == ',' ? void(items.emplace_back()) : items.back().push_back(c);
-  for (std::string& item : items)
-    for (const auto& [id, name] : names.all())
-      if (item == name) {
-        item = std::to_string(id.value);
-        break;
-      }
-  const auto numbers = base::read_integers(fmt::to_string(fmt::join(items, ",")), 0, nodes - 1);
-  if (!numbers) return std::nullopt;
   std::vector<base::NodeId> found;
-  for (const int id : *numbers) found.push_back({static_cast<std::uint16_t>(id)});
-  return found;
+  for (;;) {
+    const std::size_t comma = text.find(',');
+    const auto id = parse_id(text.substr(0, comma), nodes, names);
+    if (!id) return std::nullopt;
+    found.push_back(*id);
+    if (comma == std::string_view::npos) return found;
+    text.remove_prefix(comma + 1);
+  }
 }
 
 /// The time in a text such as "t=1.5"; nullopt if it is not valid.

@@ -254,7 +254,6 @@ int run_script(const SimOptions& options) {
   SimRecording recording(options.record, seed,
                          {sim::repeated(options.command, options.campaign, seed), text});
   world_options.record = recording.output();
-  world_options.names = options.campaign.names;
   sim::World world(world_options, std::move(actions), print_line);
   world.run(options.campaign.length);
   if (options.campaign.healthy) world.check_convergence();

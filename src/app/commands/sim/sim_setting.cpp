@@ -45,6 +45,7 @@ std::variant<sim::Setting, std::string> setting_of(const SimOptions& options,
                           .links = campaign.links,
                           .network = campaign.network,
                           .healthy = campaign.healthy};
+  world.names = campaign.names;
   if (campaign.service) world.make_agents = campaign.cast(world.seed).make_agents;
   world.links.unacked_bytes_max = sim::unacked_bytes_max(campaign);
   return sim::Setting{std::move(world), std::get<std::vector<sim::Action>>(std::move(actions))};
