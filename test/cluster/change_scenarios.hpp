@@ -105,9 +105,7 @@ inline void a_box_without_a_new_type_delays_only_the_change() {
 }
 
 inline void a_late_founder_replays_the_whole_log() {
-  ProbeGrid grid(kStore, false, "");
-  grid.tuning = {};
-  grid.start("abc");
+  DefaultStoreGrid grid;
   for (const std::string key : {"a", "b", "c"}) grid.call('a', "put " + key + " v");
   grid.place("abc", 3, 2);
   grid.apply();

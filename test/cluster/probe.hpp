@@ -152,4 +152,12 @@ class ProbeGrid : public TestGrid {
   }
 };
 
+/// A store with the default thresholds, so that a short log is not truncated. It has just started.
+struct DefaultStoreGrid : ProbeGrid {
+  DefaultStoreGrid() : ProbeGrid(kStore, false, "") {
+    tuning = {};
+    start("abc");
+  }
+};
+
 }  // namespace ovid::test

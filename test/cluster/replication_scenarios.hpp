@@ -88,9 +88,7 @@ inline void a_write_needs_one_sync_on_a_majority() {
 }
 
 inline void a_hung_disk_neither_stops_the_group_nor_fills_memory() {
-  ProbeGrid grid(kStore, false, "");
-  grid.tuning = {};
-  grid.start("abc");
+  DefaultStoreGrid grid;
   grid.run(1000);
   grid['a'].disk_hangs = true;
   for (int i = 0; i < 50; ++i) same(grid.call('b', "put k " + std::string(1'000'000, 'v')), "ok");
@@ -244,9 +242,7 @@ inline void calls_survive_the_restart_of_an_agent_without_a_log() {
 }
 
 inline void a_candidate_that_catches_up_campaigns_again() {
-  ProbeGrid grid(kStore, false, "");
-  grid.tuning = {};
-  grid.start("abc");
+  DefaultStoreGrid grid;
   grid.run(1000);
   grid.kill("a");
   grid.run(500);
