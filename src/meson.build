@@ -3,29 +3,31 @@ subdir('analysis/feed')
 subdir('analysis/history')
 subdir('analysis/view')
 subdir('app')
-subdir('app/cli')
 subdir('app/commands/chat')
 subdir('app/commands/config')
 subdir('app/commands/deploy')
 subdir('app/commands/doctor')
 subdir('app/commands/grid')
 subdir('app/commands/inspect')
+subdir('app/commands/keys')
 subdir('app/commands/labs')
 subdir('app/commands/monitor')
 subdir('app/commands/new')
 subdir('app/commands/operate')
 subdir('app/commands/sim')
-subdir('app/os')
-subdir('app/runtime')
-subdir('app/security')
-subdir('app/service')
-subdir('app/service_sim')
 subdir('bench')
+subdir('cli')
 subdir('cluster/box')
 subdir('cluster/layout')
 subdir('cluster/machine')
 subdir('cluster/replica')
+subdir('compat/json/box')
+subdir('compat/json/kvs')
+subdir('compat/json/replication')
+subdir('config')
+subdir('config/service')
 subdir('core/agent')
+subdir('core/config')
 subdir('core/link')
 subdir('core/node')
 subdir('core/observe')
@@ -36,21 +38,26 @@ subdir('drivers/disk')
 subdir('drivers/net')
 subdir('gateways')
 subdir('gateways/protocol')
+subdir('harness')
+subdir('kinds')
+subdir('kinds/agents')
+subdir('kinds/examples')
+subdir('kvs')
 subdir('labs/chatroom')
 subdir('labs/paxos')
 subdir('labs/three_phase_commit')
-subdir('services/agents')
-subdir('services/examples')
-subdir('services/kvs')
-subdir('services/paxos')
-subdir('services/replication')
+subdir('os')
+subdir('paxos')
+subdir('server/log')
+subdir('server/node')
+subdir('server/options')
+subdir('server/security')
+subdir('server/service')
+subdir('server/terminal')
 subdir('sim')
 subdir('sim/checkers')
 subdir('sim/faults')
 subdir('sim/network')
-subdir('wiring/box')
-subdir('wiring/config')
-subdir('wiring/service')
 
 threads = dependency('threads')
 nlohmann_json = dependency('nlohmann_json', include_type: 'system')
@@ -65,6 +72,7 @@ cold = get_option('optimization') == '2' ? ['optimization=1'] : []
 
 core_sources = [
   core_agent_files,
+  core_config_files,
   core_link_files,
   core_node_files,
   core_observe_files,
@@ -124,14 +132,14 @@ sim = static_library('ovid_sim', sim_files, sim_checkers_files, sim_faults_files
   dependencies: core_dep)
 sim_dep = declare_dependency(link_with: sim, dependencies: core_dep)
 
-config = static_library('ovid_config', wiring_config_files,
+config = static_library('ovid_config', config_files,
   override_options: cold, dependencies: [core_dep, nlohmann_json])
 
 tomlplusplus = dependency('tomlplusplus', include_type: 'system')
-service_file = static_library('ovid_service_file', wiring_service_files,
+service_file = static_library('ovid_service_file', config_service_files,
   override_options: cold, dependencies: [core_dep, tomlplusplus])
 
-paxos_sources = [services_paxos_files, labs_paxos_files, services_replication_files]
+paxos_sources = [paxos_files, labs_paxos_files, compat_json_replication_files]
 paxos = static_library('ovid_paxos', paxos_sources, dependencies: core_dep)
 
 cluster_sources = [cluster_layout_files, cluster_machine_files, cluster_replica_files,
@@ -142,8 +150,10 @@ three_phase_commit_sources = [labs_three_phase_commit_files]
 three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commit_sources,
   dependencies: core_dep)
 
-services_sources = [services_agents_files, services_kvs_files, wiring_box_files]
-services = static_library('ovid_services', services_sources, dependencies: [core_dep, xxhash])
+kvs = static_library('ovid_kvs', kvs_files, dependencies: [core_dep, xxhash])
+
+kinds = static_library('ovid_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
+  compat_json_kvs_files, override_options: cold, dependencies: core_dep)
 
 gateways = static_library('ovid_gateways', gateways_files, gateways_protocol_files,
   dependencies: net_dep)
@@ -169,20 +179,21 @@ app_settings = {
   ],
   'dependencies': [net_dep, cli11, libedit, ncurses, nlohmann_json, prometheus, zlib],
 }
-runtime = static_library('ovid_runtime', app_os_files, app_runtime_files, kwargs: app_settings)
-security = static_library('ovid_security', app_security_files,
+server = static_library('ovid_server', os_files, server_log_files, server_node_files,
+  server_options_files, server_terminal_files, compat_json_box_files, kwargs: app_settings)
+security = static_library('ovid_security', server_security_files, app_commands_keys_files,
   override_options: cold, cpp_args: version_args, dependencies: [net_dep, tomlplusplus])
-service = static_library('ovid_service', app_service_files,
+service = static_library('ovid_service', server_service_files,
   override_options: cold, dependencies: net_dep)
 operate = static_library('ovid_operate', app_commands_operate_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json])
-service_sim = static_library('ovid_service_sim', app_service_sim_files, services_examples_files,
+harness = static_library('ovid_harness', harness_files,
   override_options: cold, dependencies: core_dep)
 deploy = static_library('ovid_deploy', app_commands_deploy_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json, tomlplusplus])
 commands = static_library('ovid_commands',
   app_files,
-  app_cli_files,
+  cli_files,
   app_commands_chat_files,
   app_commands_config_files,
   app_commands_doctor_files,
@@ -195,8 +206,9 @@ commands = static_library('ovid_commands',
   override_options: cold, kwargs: app_settings)
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
-libraries = [core, drivers, paxos, cluster, services, sim, history, three_phase_commit, runtime,
-  gateways, analysis, config, service_file, security, deploy, service, operate, service_sim, commands]
+libraries = [core, drivers, paxos, cluster, kvs, sim, history, three_phase_commit, server,
+  gateways, kinds, analysis, config, service_file, security, deploy, service, operate, harness,
+  commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

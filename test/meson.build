@@ -102,21 +102,24 @@ unit_tests = {
     'window_test.cpp',
     'words.cpp',
   ],
-  'agents': [
+  'chatroom': [
     'chat_command_test.cpp',
     'chat_log_test.cpp',
-    'chat_test.cpp',
-    'chatroom_test.cpp',
     'chatroom_promises_test.cpp',
+    'chatroom_test.cpp',
+  ],
+  'kinds': [
+    'chat_test.cpp',
     'counter_test.cpp',
     'echo_promises_test.cpp',
     'echo_test.cpp',
-    'key_value_store_test.cpp',
     'mutex_test.cpp',
-    'service_store_test.cpp',
-    'store_client_test.cpp',
-    'store_request_test.cpp',
     'terminal_test.cpp',
+  ],
+  'kvs': [
+    'key_value_store_test.cpp',
+    'service_store_test.cpp',
+    'store_request_test.cpp',
   ],
   'three_phase_commit': [
     'limits_test.cpp',
@@ -137,32 +140,41 @@ unit_tests = {
     'message_test.cpp',
     'order_test.cpp',
     'safety_test.cpp',
-    'service_test.cpp',
   ],
-  'box': [
+  'json': [
     'disturbed_test.cpp',
     'placement_test.cpp',
-    'scripted_test.cpp',
+    'service_test.cpp',
+    'store_client_test.cpp',
     'wired_test.cpp',
   ],
-  'app': [
-    'arguments_test.cpp',
+  'harness': [
     'box_simulation_test.cpp',
+    'scripted_test.cpp',
+  ],
+  'app': [
     'chat_view_test.cpp',
     'conversation_test.cpp',
     'diagnosis_test.cpp',
     'doctor_command_test.cpp',
     'ephemeral_ports_test.cpp',
+    'options_test.cpp',
+    'seed_runs_test.cpp',
+    'sim_command_test.cpp',
+  ],
+  'cli': [
+    'arguments_test.cpp',
+    'surroundings_test.cpp',
+  ],
+  'os': [
     'growing_memory_test.cpp',
+    'resources_test.cpp',
+    'tcp_table_test.cpp',
+  ],
+  'server': [
     'log_line_test.cpp',
     'log_writer_test.cpp',
     'node_options_test.cpp',
-    'options_test.cpp',
-    'resources_test.cpp',
-    'seed_runs_test.cpp',
-    'sim_command_test.cpp',
-    'surroundings_test.cpp',
-    'tcp_table_test.cpp',
   ],
   'bench': [
     'frames_test.cpp',
@@ -210,8 +222,9 @@ unit_tests = {
 # Directories that share a program, and thus a translation unit. Any other gets its own.
 unit_program_of = {
   'base': 'core', 'link': 'core', 'node': 'core', 'store': 'core', 'wire': 'core',
-  'agents': 'services', 'box': 'services', 'config': 'services', 'paxos': 'services',
-  'three_phase_commit': 'services',
+  'chatroom': 'services', 'config': 'services', 'json': 'services', 'kinds': 'services',
+  'kvs': 'services', 'paxos': 'services', 'three_phase_commit': 'services',
+  'cli': 'app', 'harness': 'app', 'os': 'app', 'server': 'app',
   'feed': 'analysis', 'history': 'analysis', 'observe': 'analysis', 'record': 'analysis',
   'view': 'analysis',
 }

@@ -12,10 +12,10 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/help.hpp"
 #include "app/commands/labs/paxos_compare.hpp"
 #include "app/commands/labs/paxos_config.hpp"
+#include "cli/arguments.hpp"
+#include "cli/help.hpp"
 
 namespace ovid::app {
 namespace {

@@ -4,8 +4,6 @@
 #include <variant>
 
 #include "app/bench_command.hpp"
-#include "app/cli/answer.hpp"
-#include "app/cli/surroundings.hpp"
 #include "app/commands/config/check_command.hpp"
 #include "app/commands/config/plan_command.hpp"
 #include "app/commands/deploy/deploy_command.hpp"
@@ -16,6 +14,7 @@
 #include "app/commands/inspect/linearizable_command.hpp"
 #include "app/commands/inspect/record_command.hpp"
 #include "app/commands/inspect/show_command.hpp"
+#include "app/commands/keys/keys_command.hpp"
 #include "app/commands/monitor/metrics_command.hpp"
 #include "app/commands/monitor/top_command.hpp"
 #include "app/commands/monitor/watch_command.hpp"
@@ -23,9 +22,10 @@
 #include "app/commands/operate/operator_commands.hpp"
 #include "app/commands/sim/replay_command.hpp"
 #include "app/commands/sim/sim_command.hpp"
-#include "app/runtime/box_options.hpp"
-#include "app/runtime/node_options.hpp"
-#include "app/security/keys_command.hpp"
+#include "cli/answer.hpp"
+#include "cli/surroundings.hpp"
+#include "server/options/box_options.hpp"
+#include "server/options/node_options.hpp"
 
 namespace ovid::app {
 

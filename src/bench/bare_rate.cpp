@@ -5,12 +5,12 @@
 #include <string>
 #include <vector>
 
-#include "app/os/growing_memory.hpp"
 #include "bench/bare_socket.hpp"
 #include "bench/team.hpp"
 #include "core/base/check.hpp"
 #include "drivers/net/zmq.hpp"
 #include "labs/chatroom/chat_log.hpp"
+#include "os/growing_memory.hpp"
 
 namespace ovid::bench {
 namespace {

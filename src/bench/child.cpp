@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "app/os/files.hpp"
+#include "os/files.hpp"
 
 namespace ovid::bench {
 namespace {

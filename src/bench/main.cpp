@@ -4,10 +4,10 @@
 #include <cstdlib>
 #include <exception>
 
-#include "app/cli/results.hpp"
-#include "app/runtime/node_options.hpp"
 #include "bench/child.hpp"
 #include "bench/options.hpp"
+#include "cli/results.hpp"
+#include "server/options/node_options.hpp"
 
 namespace {
 

@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/cli/help.hpp"
+#include "cli/help.hpp"
 #include "ovid/base/ids.hpp"
 
 namespace ovid::bench {

@@ -3,8 +3,8 @@
 
 #include <variant>
 
-#include "app/cli/answer.hpp"
 #include "bench/measure.hpp"
+#include "cli/answer.hpp"
 
 namespace ovid::bench {
 

@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "app/os/files.hpp"
 #include "bench/boxes.hpp"
 #include "bench/loopback.hpp"
+#include "os/files.hpp"
 
 namespace ovid::bench {
 namespace {

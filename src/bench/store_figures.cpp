@@ -7,10 +7,10 @@
 
 #include <fmt/format.h>
 
-#include "app/os/resources.hpp"
 #include "bench/folder.hpp"
 #include "bench/keepers.hpp"
 #include "drivers/disk/durable_log.hpp"
+#include "os/resources.hpp"
 
 namespace ovid::bench {
 namespace {

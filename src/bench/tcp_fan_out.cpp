@@ -9,12 +9,12 @@
 
 #include <poll.h>
 
-#include "app/os/growing_memory.hpp"
 #include "bench/batches.hpp"
 #include "bench/frames.hpp"
 #include "bench/loopback.hpp"
 #include "bench/team.hpp"
 #include "labs/chatroom/chat_log.hpp"
+#include "os/growing_memory.hpp"
 
 namespace ovid::bench {
 namespace {

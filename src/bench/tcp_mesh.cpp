@@ -17,11 +17,11 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include "app/os/growing_memory.hpp"
 #include "bench/frames.hpp"
 #include "bench/inbox.hpp"
 #include "bench/loopback.hpp"
 #include "labs/chatroom/chat_log.hpp"
+#include "os/growing_memory.hpp"
 
 namespace ovid::bench {
 namespace {

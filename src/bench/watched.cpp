@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "analysis/feed/topics.hpp"
-#include "app/runtime/feed_places.hpp"
 #include "bench/grid_rate.hpp"
 #include "core/observe/event.hpp"
 #include "drivers/net/feed_listener.hpp"
+#include "server/options/feed_places.hpp"
 
 namespace ovid::bench {
 namespace {

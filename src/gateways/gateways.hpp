@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "cluster/layout/calls.hpp"
-
 #include "drivers/net/loop.hpp"
 #include "drivers/net/resolver.hpp"
 #include "ovid/config/configuration.hpp"

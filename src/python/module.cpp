@@ -13,8 +13,8 @@
 #include <sys/prctl.h>
 
 #include "analysis/history/drawing.hpp"
-#include "app/service/call_client.hpp"
 #include "ovid/app/program.hpp"
+#include "server/service/call_client.hpp"
 
 namespace ovid::python {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/results.hpp"
+#include "cli/results.hpp"
 
 namespace ovid::python {
 namespace {

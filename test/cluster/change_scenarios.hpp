@@ -2,8 +2,9 @@
 
 // Scenarios for changes to a running grid.
 
-#include "cluster/layout/controller.hpp"
 #include "probe.hpp"
+
+#include "cluster/layout/controller.hpp"
 
 namespace ovid::test::scenarios {
 

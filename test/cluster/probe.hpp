@@ -4,7 +4,7 @@
 
 #include "test_grid.hpp"
 
-#include "app/runtime/service_spec.hpp"
+#include "kinds/service_spec.hpp"
 
 namespace ovid::test {
 

@@ -1,12 +1,12 @@
 // Counts the traffic of the busiest of 48 simulated boxes, each of which forwards uniform writes.
 
-#include "cluster/box/supervisor.hpp"
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "app/runtime/service_spec.hpp"
+#include "cluster/box/supervisor.hpp"
+#include "compat/json/box/own_sending.hpp"
+#include "kinds/service_spec.hpp"
 #include "sim/world.hpp"
-#include "wiring/box/own_sending.hpp"
 
 namespace ovid::test {
 namespace {

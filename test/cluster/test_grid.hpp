@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "cluster/box/supervisor.hpp"
-
 #include "ovid/agent/effect.hpp"
 
 namespace ovid::test {

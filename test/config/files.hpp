@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "wiring/config/reader.hpp"
+#include "config/reader.hpp"
 
 namespace ovid::config {
 

@@ -1,4 +1,4 @@
-#include "wiring/config/json.hpp"
+#include "config/json.hpp"
 
 #include <string>
 #include <variant>

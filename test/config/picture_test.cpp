@@ -1,4 +1,4 @@
-#include "wiring/config/picture.hpp"
+#include "config/picture.hpp"
 
 #include <regex>
 #include <string>
@@ -7,7 +7,7 @@
 #include "files.hpp"
 #include <gtest/gtest.h>
 
-#include "wiring/config/table.hpp"
+#include "config/table.hpp"
 
 namespace ovid::config {
 namespace {

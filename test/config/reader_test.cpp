@@ -1,4 +1,4 @@
-#include "wiring/config/reader.hpp"
+#include "config/reader.hpp"
 
 #include <string>
 #include <vector>

@@ -15,10 +15,10 @@
 #include "input.hpp"
 #include <nlohmann/json.hpp>
 
-#include "wiring/config/json.hpp"
-#include "wiring/config/picture.hpp"
-#include "wiring/config/reader.hpp"
-#include "wiring/config/table.hpp"
+#include "config/json.hpp"
+#include "config/picture.hpp"
+#include "config/reader.hpp"
+#include "config/table.hpp"
 
 namespace ovid::fuzz {
 namespace {

@@ -12,7 +12,7 @@ fuzz_targets = {
 foreach target, sources : fuzz_targets
   test('fuzz corpus ' + target,
     executable('replay_' + target, sources, 'replay.cpp', link_args: test_linker,
-      override_options: test_options, link_with: [config, gateways, services, paxos, history],
+      override_options: test_options, link_with: [config, gateways, kvs],
       dependencies: [sim_dep, nlohmann_json]),
     args: meson.current_source_dir() / 'corpus' / target, suite: 'fuzz', timeout: 120)
 endforeach
@@ -26,10 +26,10 @@ endif
 
 if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_args = ['-fsanitize=fuzzer-no-link', '-fno-sanitize-recover=all']
-  fuzz_core = static_library('fuzz_core', core_sources, wiring_config_files, cpp_args: fuzz_args,
+  fuzz_core = static_library('fuzz_core', core_sources, config_files, cpp_args: fuzz_args,
     include_directories: includes, dependencies: [fmt, xxhash, nlohmann_json],
     build_by_default: false)
-  fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, services_kvs_redis_files,
+  fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, kvs_redis_files,
     cpp_args: fuzz_args, include_directories: includes, dependencies: fmt, build_by_default: false)
   # The simulated network is compiled without coverage instrumentation: the fuzzer explores the
   # links, not the network around them.

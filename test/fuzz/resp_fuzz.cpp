@@ -8,7 +8,7 @@
 #include "input.hpp"
 
 #include "gateways/protocol/resp_session.hpp"
-#include "services/kvs/redis_commands.hpp"
+#include "kvs/redis_commands.hpp"
 
 namespace ovid::fuzz {
 namespace {

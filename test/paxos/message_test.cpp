@@ -1,6 +1,6 @@
 // What members say to each other is read as it was written, and nothing else is read.
 
-#include "services/paxos/message.hpp"
+#include "paxos/message.hpp"
 
 #include <string>
 #include <vector>

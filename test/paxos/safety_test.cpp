@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "compat/json/replication/replica.hpp"
 #include "ovid/agent/recorder.hpp"
-#include "services/replication/replica.hpp"
 
 namespace ovid::paxos::safety_test {
 namespace {

@@ -27,7 +27,7 @@ TIDY = {
     "src/core/wire/line.cpp": '#include "core/wire/line.hpp"\n\n// No system_clock, sleep() here.\n',
     "src/core/link/link.hpp": '#pragma once\n#include "core/wire/line.hpp"\n',
     "include/ovid/agent/agent.hpp": '#pragma once\n#include "ovid/base/ids.hpp"\n',
-    "src/services/agents/chat.hpp": '#pragma once\n#include "ovid/agent/agent.hpp"\n',
+    "src/kinds/agents/chat.hpp": '#pragma once\n#include "ovid/agent/agent.hpp"\n',
     "src/core/node/node.hpp":
         '#pragma once\n#include <chrono>\n#include "core/link/link.hpp"\n'
         '#include "ovid/agent/agent.hpp"\n',
@@ -36,7 +36,7 @@ TIDY = {
     "src/drivers/net/loop.cpp":
         '#include "drivers/net/loop.hpp"\nauto now() { return std::chrono::steady_clock::now(); }\n',
     "src/app/main.cpp":
-        '#include <fstream>\n#include "drivers/net/loop.hpp"\n#include "services/agents/chat.hpp"\n',
+        '#include <fstream>\n#include "drivers/net/loop.hpp"\n#include "kinds/agents/chat.hpp"\n',
     "README.md": "# Tidy\n\n[source](src/app/main.cpp#L1), [web](https://a.b/c), "
                  "`[no](link)`\n\n```\n[no](link/either)\n```\n",
     "python/tool.py": "print(1)\n",
@@ -85,7 +85,7 @@ class LayersTest(RuleTest):
                                      [] if allowed else [f"{header}:3"])
 
     def test_drivers_may_not_use_the_agents_that_app_wires(self) -> None:
-        planted = {"src/drivers/net/loop.cpp": '#include "services/agents/chat.hpp"\n'}
+        planted = {"src/drivers/net/loop.cpp": '#include "kinds/agents/chat.hpp"\n'}
         self.assertEqual(self.found_with(layers.check, planted), ["src/drivers/net/loop.cpp:1"])
 
     def test_zmq_is_found_outside_net(self) -> None:
@@ -113,7 +113,7 @@ class LayersTest(RuleTest):
                   "void f() { std::this_thread::sleep_for(second); }", "int a = rand();",
                   "long a = getrandom(&b, 1, 0);", "auto* f = fopen(name, mode);",
                   "thread_local int a;", "std::mutex m;"]
-        for layer in ("core/base", "core/wire", "core/link", "core/agent", "services/agents", "core/node"):
+        for layer in ("core/base", "core/wire", "core/link", "core/agent", "kinds/agents", "core/node"):
             for line in impure:
                 header = f"src/{layer}/planted.hpp"
                 with self.subTest(layer=layer, line=line):

@@ -7,7 +7,7 @@
 #include "scripted_world.hpp"
 #include <gtest/gtest.h>
 
-#include "services/agents/echo.hpp"
+#include "kinds/agents/echo.hpp"
 
 namespace ovid::sim {
 namespace {

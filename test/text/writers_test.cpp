@@ -20,15 +20,15 @@
 #include "analysis/view/figure.hpp"
 #include "analysis/view/page.hpp"
 #include "analysis/view/page_data.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/chat/chat_view.hpp"
 #include "app/commands/doctor/doctor_command.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
-#include "app/runtime/log_line.hpp"
+#include "cli/results.hpp"
+#include "config/picture.hpp"
 #include "core/base/shown.hpp"
 #include "core/observe/text.hpp"
 #include "ovid/agent/effect.hpp"
-#include "wiring/config/picture.hpp"
+#include "server/log/log_line.hpp"
 
 namespace ovid {
 namespace {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include <fmt/format.h>
+
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/planner.hpp"
-#include <fmt/format.h>
-
 #include "core/base/match.hpp"
 
 namespace ovid::cluster {

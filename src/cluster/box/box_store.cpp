@@ -1,7 +1,8 @@
 #include "cluster/box/box_store.hpp"
 
-#include "cluster/layout/codec.hpp"
 #include <fmt/format.h>
+
+#include "cluster/layout/codec.hpp"
 
 namespace ovid::cluster {
 namespace {

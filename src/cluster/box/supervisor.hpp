@@ -14,7 +14,6 @@
 #include "cluster/layout/calls.hpp"
 #include "cluster/layout/report.hpp"
 #include "cluster/layout/settings.hpp"
-
 #include "core/agent/platform.hpp"
 
 namespace ovid::cluster {

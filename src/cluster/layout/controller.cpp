@@ -4,8 +4,9 @@
 #include <set>
 #include <utility>
 
-#include "cluster/layout/planner.hpp"
 #include <fmt/format.h>
+
+#include "cluster/layout/planner.hpp"
 
 namespace ovid::cluster {
 namespace {

@@ -6,9 +6,9 @@
 #include <set>
 #include <utility>
 
-#include "cluster/layout/codec.hpp"
 #include <fmt/format.h>
 
+#include "cluster/layout/codec.hpp"
 #include "core/base/text_hash.hpp"
 
 namespace ovid::cluster {

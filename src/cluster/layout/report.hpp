@@ -11,8 +11,7 @@
 #include <tuple>
 
 #include "cluster/layout/layout.hpp"
-
-#include "services/paxos/values.hpp"
+#include "paxos/values.hpp"
 
 namespace ovid::cluster {
 

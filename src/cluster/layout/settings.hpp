@@ -10,7 +10,6 @@
 #include <string>
 
 #include "cluster/layout/layout.hpp"
-
 #include "ovid/agent/agent.hpp"
 
 namespace ovid::cluster {

@@ -17,7 +17,6 @@
 
 #include "cluster/layout/settings.hpp"
 #include "cluster/machine/entry.hpp"
-
 #include "ovid/agent/effect.hpp"
 
 namespace ovid::cluster {

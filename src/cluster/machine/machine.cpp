@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/layout/report.hpp"
 #include <fmt/format.h>
 
+#include "cluster/layout/report.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 

@@ -5,8 +5,9 @@
 #include <stdexcept>
 #include <utility>
 
-#include "cluster/layout/codec.hpp"
 #include <fmt/format.h>
+
+#include "cluster/layout/codec.hpp"
 
 namespace ovid::cluster {
 namespace {

@@ -16,7 +16,6 @@
 #include <tuple>
 
 #include "cluster/replica/context.hpp"
-
 #include "core/base/timers.hpp"
 
 namespace ovid::cluster {

@@ -10,7 +10,6 @@
 
 #include "cluster/machine/machine.hpp"
 #include "cluster/replica/message.hpp"
-
 #include "core/agent/platform.hpp"
 #include "core/base/random.hpp"
 #include "core/base/text_hash.hpp"

@@ -4,9 +4,9 @@
 #include <set>
 #include <utility>
 
-#include "cluster/layout/codec.hpp"
 #include <fmt/format.h>
 
+#include "cluster/layout/codec.hpp"
 #include "core/base/match.hpp"
 
 namespace ovid::cluster {

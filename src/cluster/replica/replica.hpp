@@ -17,8 +17,7 @@
 #include "cluster/replica/log_tail.hpp"
 #include "cluster/replica/replica_store.hpp"
 #include "cluster/replica/term.hpp"
-
-#include "services/paxos/member.hpp"
+#include "paxos/member.hpp"
 
 namespace ovid::cluster {
 

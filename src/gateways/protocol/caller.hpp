@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "cluster/layout/calls.hpp"
-
 #include "core/base/fifo.hpp"
 
 namespace ovid::gateways {

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "services/kvs/glob.hpp"
+#include "kvs/glob.hpp"
 
 namespace ovid::gateways {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/kvs/resp.hpp"
+#include "kvs/resp.hpp"
 
 namespace ovid::gateways {
 

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "core/wire/foreign.hpp"
-#include "services/kvs/resp.hpp"
+#include "kvs/resp.hpp"
 
 namespace ovid::gateways {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "services/kvs/redis_commands.hpp"
+#include "kvs/redis_commands.hpp"
 
 namespace ovid::gateways {
 namespace {

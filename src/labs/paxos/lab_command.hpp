@@ -8,8 +8,8 @@
 #include <variant>
 #include <vector>
 
-#include "services/paxos/message.hpp"
-#include "services/paxos/values.hpp"
+#include "paxos/message.hpp"
+#include "paxos/values.hpp"
 
 namespace ovid::paxos {
 

@@ -5,10 +5,10 @@
 
 #include "app/commands/chat/chat_news.hpp"
 #include "app/commands/chat/conversation.hpp"
-#include "app/runtime/node_options.hpp"
-#include "app/runtime/person_thread.hpp"
 #include "core/observe/stream.hpp"
 #include "ovid/agent/agent.hpp"
+#include "server/options/node_options.hpp"
+#include "server/terminal/person_thread.hpp"
 
 namespace ovid::app {
 

@@ -6,9 +6,9 @@
 #include <variant>
 #include <vector>
 
-#include "app/runtime/mailbox.hpp"
 #include "ovid/base/end_cause.hpp"
 #include "ovid/base/ids.hpp"
+#include "server/terminal/mailbox.hpp"
 
 namespace ovid::app {
 

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "app/cli/editing_console.hpp"
+#include "cli/editing_console.hpp"
 
 namespace ovid::app {
 namespace {

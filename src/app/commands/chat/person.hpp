@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "app/cli/console.hpp"
 #include "app/commands/chat/chat_news.hpp"
 #include "app/commands/chat/chat_view.hpp"
+#include "cli/console.hpp"
 #include "drivers/net/connection.hpp"
 
 namespace ovid::app {

@@ -4,12 +4,12 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/security/credentials.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "server/options/configuration_file.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 

@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 
-#include "app/os/child_process.hpp"
 #include "drivers/disk/folder.hpp"
+#include "os/child_process.hpp"
 
 namespace ovid::app {
 

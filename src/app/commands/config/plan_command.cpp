@@ -2,19 +2,19 @@
 
 #include <variant>
 
-#include "cluster/layout/planner.hpp"
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/config/graphviz.hpp"
-#include "app/os/files.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/runtime/service_spec.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
+#include "cluster/layout/planner.hpp"
+#include "config/picture.hpp"
+#include "config/service/plan.hpp"
+#include "config/table.hpp"
 #include "core/base/shown.hpp"
-#include "wiring/config/picture.hpp"
-#include "wiring/config/table.hpp"
-#include "wiring/service/plan.hpp"
+#include "kinds/service_spec.hpp"
+#include "os/files.hpp"
+#include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
 

@@ -9,17 +9,17 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/deploy/kubernetes.hpp"
 #include "app/commands/deploy/systemd.hpp"
-#include "app/os/files.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/security/certificate.hpp"
-#include "app/security/credentials.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/resolver.hpp"
+#include "os/files.hpp"
+#include "server/options/configuration_file.hpp"
+#include "server/security/certificate.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

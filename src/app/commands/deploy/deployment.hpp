@@ -4,9 +4,9 @@
 #include <map>
 #include <string>
 
-#include "app/security/certificate.hpp"
-#include "app/security/credentials.hpp"
 #include "ovid/config/configuration.hpp"
+#include "server/security/certificate.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 

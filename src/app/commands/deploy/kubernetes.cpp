@@ -9,10 +9,10 @@
 #include <nlohmann/json.hpp>
 #include <toml++/toml.h>
 
-#include "app/security/credentials.hpp"
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/resolver.hpp"
 #include "ovid/agent/state.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

@@ -12,13 +12,13 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "app/cli/results.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/security/credentials.hpp"
-#include "app/security/node_keys.hpp"
+#include "cli/results.hpp"
+#include "compat/json/box/placement.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "wiring/box/placement.hpp"
+#include "server/options/configuration_file.hpp"
+#include "server/security/credentials.hpp"
+#include "server/security/node_keys.hpp"
 
 namespace ovid::app {
 namespace {

@@ -19,11 +19,11 @@
 
 #include "app/commands/doctor/running_box.hpp"
 #include "app/options.hpp"
-#include "app/os/host_address.hpp"
-#include "app/os/tcp_table.hpp"
 #include "core/base/numbers.hpp"
 #include "core/wire/envelope.hpp"
 #include "drivers/net/question.hpp"
+#include "os/host_address.hpp"
+#include "os/tcp_table.hpp"
 
 namespace ovid::app {
 namespace {

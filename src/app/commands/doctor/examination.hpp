@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "app/cli/surroundings.hpp"
-#include "app/os/processes.hpp"
+#include "cli/surroundings.hpp"
 #include "drivers/net/greeting.hpp"
 #include "drivers/net/mesh.hpp"
+#include "os/processes.hpp"
 
 namespace ovid::app {
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "app/os/resources.hpp"
+#include "os/resources.hpp"
 
 namespace ovid::app {
 namespace {

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "app/security/credentials.hpp"
 #include "core/wire/envelope.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 
 #include "analysis/feed/told.hpp"
-#include "app/runtime/configuration_file.hpp"
+#include "compat/json/box/placement.hpp"
 #include "drivers/net/feed_listener.hpp"
-#include "wiring/box/placement.hpp"
+#include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {

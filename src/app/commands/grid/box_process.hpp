@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "app/os/child_process.hpp"
 #include "drivers/disk/descriptor.hpp"
+#include "os/child_process.hpp"
 
 namespace ovid::app {
 

@@ -9,8 +9,8 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "app/cli/editing_console.hpp"
-#include "app/cli/results.hpp"
+#include "cli/editing_console.hpp"
+#include "cli/results.hpp"
 #include "core/base/words.hpp"
 #include "drivers/disk/folder.hpp"
 

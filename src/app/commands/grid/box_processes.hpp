@@ -12,11 +12,11 @@
 #include <string_view>
 #include <vector>
 
-#include "app/cli/console.hpp"
 #include "app/commands/grid/box_process.hpp"
-#include "app/os/signals.hpp"
+#include "cli/console.hpp"
 #include "core/observe/stream.hpp"
 #include "drivers/net/epoll.hpp"
+#include "os/signals.hpp"
 
 namespace ovid::app {
 

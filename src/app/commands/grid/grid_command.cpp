@@ -9,15 +9,15 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/grid/box_processes.hpp"
 #include "app/commands/grid/launch_plan.hpp"
-#include "app/os/signals.hpp"
-#include "app/runtime/box_options.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/security/credentials.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
+#include "os/signals.hpp"
+#include "server/options/box_options.hpp"
+#include "server/options/configuration_file.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

@@ -5,16 +5,16 @@
 #include <set>
 #include <utility>
 
-#include "cluster/layout/planner.hpp"
 #include <fmt/format.h>
 
-#include "app/cli/results.hpp"
-#include "app/os/files.hpp"
-#include "app/runtime/box_agents.hpp"
-#include "app/runtime/box_directory.hpp"
-#include "app/runtime/box_options.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/runtime/service_spec.hpp"
+#include "cli/results.hpp"
+#include "cluster/layout/planner.hpp"
+#include "kinds/box_agents.hpp"
+#include "kinds/service_spec.hpp"
+#include "os/files.hpp"
+#include "server/node/box_directory.hpp"
+#include "server/options/box_options.hpp"
+#include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 #include <poll.h>
 
-#include "app/cli/results.hpp"
-#include "app/os/local_addresses.hpp"
+#include "cli/results.hpp"
 #include "drivers/net/now.hpp"
 #include "drivers/net/resolver.hpp"
+#include "os/local_addresses.hpp"
 
 namespace ovid::app {
 namespace {

@@ -8,14 +8,12 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/box/supervisor.hpp"
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
-#include "app/runtime/box_directory.hpp"
-#include "app/runtime/stored_agents.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
+#include "cluster/box/supervisor.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
@@ -25,6 +23,8 @@
 #include "drivers/disk/folder.hpp"
 #include "drivers/disk/writer.hpp"
 #include "drivers/net/loop.hpp"
+#include "server/node/box_directory.hpp"
+#include "server/node/stored_agents.hpp"
 
 namespace ovid::app {
 namespace {

@@ -11,15 +11,15 @@
 #include "analysis/view/figure.hpp"
 #include "analysis/view/page.hpp"
 #include "analysis/view/page_data.hpp"
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/inspect/deflated.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
-#include "app/os/files.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
+#include "os/files.hpp"
 
 namespace ovid::app {
 namespace {

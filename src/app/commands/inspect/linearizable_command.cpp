@@ -17,15 +17,15 @@
 #include "analysis/history/checker.hpp"
 #include "analysis/history/drawing.hpp"
 #include "analysis/history/json_lines.hpp"
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/inspect/recorded_history.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
-#include "app/os/files.hpp"
-#include "app/runtime/configuration_file.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "os/files.hpp"
+#include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {

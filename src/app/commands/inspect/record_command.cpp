@@ -11,9 +11,9 @@
 
 #include "analysis/feed/told.hpp"
 #include "analysis/feed/topics.hpp"
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/monitor/feed_news.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/writer.hpp"

@@ -13,11 +13,11 @@
 #include <fmt/format.h>
 
 #include "app/commands/inspect/recorded_run.hpp"
+#include "compat/json/kvs/store_history.hpp"
+#include "compat/json/kvs/store_notes.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
 #include "core/record/codec.hpp"
-#include "services/kvs/store_history.hpp"
-#include "services/kvs/store_notes.hpp"
 
 namespace ovid::app {
 namespace {

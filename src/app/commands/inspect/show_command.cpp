@@ -8,9 +8,9 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/reader.hpp"
 

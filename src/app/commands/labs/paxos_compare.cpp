@@ -5,10 +5,10 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/os/files.hpp"
+#include "cli/arguments.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/words.hpp"
+#include "os/files.hpp"
 
 namespace ovid::app {
 namespace {

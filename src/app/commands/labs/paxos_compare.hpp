@@ -5,7 +5,7 @@
 #include <variant>
 #include <vector>
 
-#include "app/cli/answer.hpp"
+#include "cli/answer.hpp"
 
 namespace CLI {
 class App;

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/cli/arguments.hpp"
+#include "cli/arguments.hpp"
 #include "labs/paxos/controller.hpp"
 
 namespace ovid::app {

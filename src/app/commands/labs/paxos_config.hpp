@@ -4,7 +4,7 @@
 #include <string>
 #include <variant>
 
-#include "app/cli/answer.hpp"
+#include "cli/answer.hpp"
 
 namespace CLI {
 class App;

@@ -6,12 +6,12 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/runtime/box_options.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/security/credentials.hpp"
+#include "cli/arguments.hpp"
+#include "compat/json/box/placement.hpp"
 #include "core/base/numbers.hpp"
-#include "wiring/box/placement.hpp"
+#include "server/options/box_options.hpp"
+#include "server/options/configuration_file.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "app/cli/surroundings.hpp"
-#include "app/runtime/feed_places.hpp"
+#include "cli/surroundings.hpp"
 #include "ovid/base/ids.hpp"
+#include "server/options/feed_places.hpp"
 
 namespace CLI {
 class App;

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/results.hpp"
-#include "app/security/credentials.hpp"
+#include "cli/results.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 

@@ -1,6 +1,6 @@
 #include "app/commands/monitor/metrics_command.hpp"
 
-#include "app/cli/arguments.hpp"
+#include "cli/arguments.hpp"
 #include "core/base/cannot_start.hpp"
 
 #ifdef OVID_HAS_PROMETHEUS
@@ -17,8 +17,8 @@
 #include <prometheus/metric_family.h>
 
 #include "analysis/feed/metrics.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/monitor/feed_news.hpp"
+#include "cli/results.hpp"
 #include "drivers/net/feed_listener.hpp"
 #endif
 

@@ -8,10 +8,10 @@
 #include <fmt/format.h>
 
 #include "analysis/feed/overview.hpp"
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/monitor/feed_news.hpp"
 #include "app/commands/monitor/top_screen.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/feed_listener.hpp"
 

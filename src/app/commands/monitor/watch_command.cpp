@@ -12,9 +12,9 @@
 
 #include "analysis/feed/gaps.hpp"
 #include "analysis/feed/topics.hpp"
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/monitor/feed_news.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/numbers.hpp"
 #include "core/observe/budget.hpp"
 #include "core/observe/text.hpp"

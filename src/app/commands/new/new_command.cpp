@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
-#include "app/os/files.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
+#include "os/files.hpp"
 
 namespace ovid::app {
 namespace {

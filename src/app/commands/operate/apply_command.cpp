@@ -8,22 +8,22 @@
 #include <thread>
 #include <utility>
 
-#include "cluster/layout/planner.hpp"
 #include <fmt/format.h>
 
-#include "app/cli/results.hpp"
 #include "app/commands/operate/changes.hpp"
 #include "app/commands/operate/file_differences.hpp"
 #include "app/commands/operate/progress.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/runtime/service_spec.hpp"
-#include "app/security/credentials.hpp"
-#include "app/service/service_files.hpp"
+#include "cli/results.hpp"
+#include "cluster/layout/planner.hpp"
+#include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
-#include "services/kvs/key_value_store.hpp"
-#include "wiring/config/topology.hpp"
+#include "kinds/service_spec.hpp"
+#include "kvs/key_value_store.hpp"
+#include "server/options/configuration_file.hpp"
+#include "server/security/credentials.hpp"
+#include "server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,16 +7,16 @@
 #include <fstream>
 #include <utility>
 
-#include "cluster/layout/codec.hpp"
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
 
 #include "app/commands/operate/progress.hpp"
-#include "app/service/image_chunks.hpp"
+#include "cluster/layout/codec.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/store/codec.hpp"
 #include "drivers/disk/folder.hpp"
+#include "server/service/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "cluster/layout/settings.hpp"
-
 #include "drivers/disk/descriptor.hpp"
 
 namespace ovid::app {

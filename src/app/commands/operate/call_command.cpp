@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "app/cli/results.hpp"
 #include "app/commands/operate/progress.hpp"
-#include "app/service/call_client.hpp"
+#include "cli/results.hpp"
 #include "core/base/shown.hpp"
+#include "server/service/call_client.hpp"
 
 namespace ovid::app {
 

@@ -4,10 +4,10 @@
 #include <chrono>
 #include <thread>
 
-#include "cluster/layout/controller.hpp"
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
+#include "cluster/layout/controller.hpp"
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/loop.hpp"
 #include "drivers/net/now.hpp"

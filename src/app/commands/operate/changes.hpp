@@ -7,7 +7,7 @@
 #include <functional>
 #include <string>
 
-#include "app/service/grid_client.hpp"
+#include "server/service/grid_client.hpp"
 
 namespace ovid::app {
 

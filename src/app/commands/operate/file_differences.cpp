@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "app/service/service_files.hpp"
-#include "wiring/config/box_reader.hpp"
+#include "config/box_reader.hpp"
+#include "server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {

@@ -5,7 +5,7 @@
 #include "app/commands/operate/call_command.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/status_command.hpp"
-#include "app/security/credentials.hpp"
+#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "app/cli/arguments.hpp"
+#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::app {

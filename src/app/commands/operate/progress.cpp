@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/results.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"

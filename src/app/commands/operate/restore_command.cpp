@@ -5,13 +5,13 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/results.hpp"
 #include "app/commands/operate/changes.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "app/commands/operate/restore_source.hpp"
-#include "app/service/image_chunks.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
+#include "server/service/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

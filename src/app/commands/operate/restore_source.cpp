@@ -6,16 +6,16 @@
 #include <tuple>
 #include <utility>
 
-#include "cluster/box/supervisor.hpp"
 #include <fmt/format.h>
 
-#include "app/cli/results.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/runtime/service_spec.hpp"
-#include "app/runtime/stored_agents.hpp"
-#include "app/service/health.hpp"
+#include "cli/results.hpp"
+#include "cluster/box/supervisor.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "kinds/service_spec.hpp"
+#include "server/node/stored_agents.hpp"
+#include "server/options/configuration_file.hpp"
+#include "server/service/health.hpp"
 
 namespace ovid::app {
 namespace {

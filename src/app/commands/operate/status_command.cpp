@@ -4,16 +4,16 @@
 #include <set>
 #include <thread>
 
-#include "cluster/layout/controller.hpp"
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "app/cli/results.hpp"
 #include "app/commands/operate/progress.hpp"
-#include "app/service/grid_client.hpp"
+#include "cli/results.hpp"
+#include "cluster/layout/controller.hpp"
+#include "config/box_reader.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
-#include "wiring/config/box_reader.hpp"
+#include "server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {

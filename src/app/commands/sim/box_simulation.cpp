@@ -10,18 +10,18 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/runtime/box_agents.hpp"
-#include "app/runtime/configuration_file.hpp"
-#include "app/service_sim/checkers.hpp"
-#include "app/service_sim/service_campaign.hpp"
+#include "compat/json/box/placement.hpp"
+#include "core/agent/forwarding.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
+#include "harness/checkers.hpp"
+#include "harness/judged.hpp"
+#include "harness/scripted.hpp"
+#include "harness/service_campaign.hpp"
+#include "kinds/box_agents.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
-#include "wiring/box/forwarding.hpp"
-#include "wiring/box/judged.hpp"
-#include "wiring/box/placement.hpp"
-#include "wiring/box/scripted.hpp"
+#include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {

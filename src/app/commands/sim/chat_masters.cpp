@@ -8,11 +8,11 @@
 
 #include <fmt/format.h>
 
+#include "harness/judged.hpp"
+#include "harness/scripted.hpp"
 #include "labs/paxos/chat_history.hpp"
 #include "labs/paxos/lab_node.hpp"
 #include "sim/network/seeded_random.hpp"
-#include "wiring/box/judged.hpp"
-#include "wiring/box/scripted.hpp"
 
 namespace ovid::app {
 namespace {

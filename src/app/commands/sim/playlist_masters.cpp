@@ -7,11 +7,11 @@
 
 #include <fmt/format.h>
 
+#include "harness/judged.hpp"
+#include "harness/scripted.hpp"
 #include "labs/three_phase_commit/agreement.hpp"
 #include "labs/three_phase_commit/process.hpp"
 #include "sim/network/seeded_random.hpp"
-#include "wiring/box/judged.hpp"
-#include "wiring/box/scripted.hpp"
 
 namespace ovid::app {
 namespace {

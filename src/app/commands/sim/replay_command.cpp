@@ -9,10 +9,10 @@
 
 #include <fmt/format.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
 #include "app/commands/sim/sim_setting.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/node/replay.hpp"
 #include "core/record/codec.hpp"

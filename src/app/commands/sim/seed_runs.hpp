@@ -6,7 +6,7 @@
 #include <functional>
 #include <optional>
 
-#include "app/runtime/kind_loader.hpp"
+#include "config/kind_loader.hpp"
 #include "sim/campaign.hpp"
 
 namespace ovid::app {

@@ -11,20 +11,20 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "app/cli/arguments.hpp"
-#include "app/cli/results.hpp"
 #include "app/commands/sim/box_simulation.hpp"
 #include "app/commands/sim/seed_runs.hpp"
 #include "app/commands/sim/sim_recording.hpp"
 #include "app/commands/sim/sim_setting.hpp"
-#include "app/os/files.hpp"
-#include "app/os/resources.hpp"
+#include "cli/arguments.hpp"
+#include "cli/results.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
+#include "kinds/agents/echo.hpp"
+#include "kinds/agents/echo_promises.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
-#include "services/agents/echo.hpp"
-#include "services/agents/echo_promises.hpp"
+#include "os/files.hpp"
+#include "os/resources.hpp"
 
 namespace ovid::app {
 namespace {

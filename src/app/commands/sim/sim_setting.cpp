@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "app/cli/arguments.hpp"
+#include "cli/arguments.hpp"
 #include "sim/faults/script.hpp"
 
 namespace ovid::app {

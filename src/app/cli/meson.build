@@ -1,9 +1,0 @@
-app_cli_files = files(
-  'answer.cpp',
-  'arguments.cpp',
-  'console.cpp',
-  'editing_console.cpp',
-  'help.cpp',
-  'results.cpp',
-  'surroundings.cpp',
-)

@@ -1,0 +1,307 @@
+#include "app/commands/keys/keys_command.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "app/commands/keys/toml_editor.hpp"
+#include "cli/results.hpp"
+#include "core/base/shown.hpp"
+#include "core/wire/hello.hpp"
+#include "drivers/net/curve.hpp"
+#include "drivers/net/loop.hpp"
+#include "server/options/configuration_file.hpp"
+#include "server/security/certificate.hpp"
+#include "server/security/credentials.hpp"
+
+namespace ovid::app {
+namespace {
+
+namespace fs = std::filesystem;
+
+/// Secrets are written before the service file names them and deleted afterwards, so an interrupted
+/// run loses no key.
+class KeyGenerator {
+ public:
+  KeyGenerator(const KeysOptions& options, config::Configuration grid)
+      : options_(options),
+        grid_(std::move(grid)),
+        text_(grid_.text),
+        directory_(options.directory.empty() ? key_directory(grid_, options.file)
+                                             : options.directory) {}
+
+  void run() {
+    check_names();
+    const disk::Descriptor lock = lock_directory();
+    for (const config::Box& box : grid_.boxes) update_box(box);
+    if (grid_.operator_keys.empty() || !options_.operator_name.empty())
+      authorize({"name"}, "operators", grid_.operator_keys,
+                "operator" + (options_.operator_name.empty() ? "" : "-" + options_.operator_name),
+                !options_.operator_name.empty());
+    for (const config::Gateway& gateway : grid_.gateways) update_gateway(gateway);
+    if (grid_.is_service()) save();
+    if (!options_.retire.empty()) delete_previous(box_stem(directory_, options_.retire));
+    if (report_absent_secrets() == 0 && !changed_) print_result("no keys are missing\n");
+    if (!options_.rotate.empty())
+      print_result(fmt::format("next: {}, restart box {} with its new key, then use --retire {}\n",
+                               grid_.is_service()
+                                   ? "apply the file"
+                                   : "restart the other boxes with the new *.key files",
+                               options_.rotate, options_.rotate));
+  }
+
+ private:
+  void report(const char* action, const std::string& path) {
+    changed_ = true;
+    print_result(fmt::format("{} {}\n", action, base::on_one_line(path)));
+  }
+
+  static void warn(const std::string& text) {
+    print_error(fmt::format("warning: {}\n", base::on_one_line(text)));
+  }
+
+  /// Not an error: a secret may have been moved to the host that uses it.
+  int report_absent_secrets() const {
+    int count = 0;
+    const auto absent = [&](const std::string& what, const std::string& options) {
+      ++count;
+      warn(fmt::format(
+          "{}; if it is lost, replace it with `ovid keys {}{} {}`", what,
+          options_.file.empty() ? fmt::format("--nodes {}", options_.nodes) : options_.file,
+          options_.directory.empty() ? "" : " --dir " + directory_, options));
+    };
+    for (const config::Box& box : grid_.boxes)
+      if (const std::string path = box_stem(directory_, box.name) + kSecretSuffix; !may_exist(path))
+        absent(path + " is absent", "--rotate " + box.name);
+    const std::set<std::string> present = keys_with_secrets();
+    const auto check = [&](const std::vector<std::string>& keys, const char* role,
+                           const std::string& options) {
+      for (const std::string& key : keys)
+        if (!present.contains(key))
+          absent(fmt::format("the secret of {} key {} is not in {}", role, key, directory_),
+                 options);
+    };
+    check(grid_.operator_keys, "operator", "--operator NAME");
+    for (const config::Gateway& gateway : grid_.gateways) {
+      check(gateway.keys, "client", fmt::format("--gateway {} --client NAME", gateway.name));
+      if (!gateway.password_file.empty() && !may_exist(password_path(gateway)))
+        absent(password_path(gateway) + " is absent", "--gateway " + gateway.name);
+    }
+    return count;
+  }
+
+  std::set<std::string> keys_with_secrets() const {
+    std::set<std::string> keys;
+    for (const auto& entry : fs::directory_iterator(directory_)) {
+      if (entry.path().extension() != kSecretSuffix) continue;
+      try {
+        keys.insert(read_key_pair(entry.path()).public_key);
+      } catch (const base::CannotStart& error) {
+        warn(error.what());
+      }
+    }
+    return keys;
+  }
+
+  std::string password_path(const config::Gateway& gateway) const {
+    if (gateway.password_file.empty())
+      return fmt::format("{}/{}.password", directory_, gateway.name);
+    return fs::path(options_.file).parent_path() / gateway.password_file;
+  }
+
+  void check_names() const {
+    for (const std::string& box : {options_.rotate, options_.retire})
+      if (!box.empty() && std::ranges::count(grid_.boxes, box, &config::Box::name) == 0)
+        throw base::CannotStart("unknown box " + box);
+    if (options_.gateway.empty()) return;
+    const auto gateway =
+        std::ranges::find(grid_.gateways, options_.gateway, &config::Gateway::name);
+    if (gateway == grid_.gateways.end())
+      throw base::CannotStart("unknown gateway " + options_.gateway);
+    if (gateway->protocol == "resp" && !options_.client.empty())
+      throw base::CannotStart("--client needs a zmq gateway; a resp gateway has one password");
+  }
+
+  disk::Descriptor lock_directory() const {
+    const bool created = mkdir(directory_.c_str(), S_IRWXU) == 0;
+    disk::Descriptor lock(
+        created || errno == EEXIST ? open(directory_.c_str(), O_DIRECTORY | O_CLOEXEC) : -1);
+    if (!lock)
+      throw base::CannotStart(
+          fmt::format("cannot use the directory {}: {}", directory_, std::strerror(errno)));
+    if (flock(lock.number(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+      throw base::CannotStart("another `ovid keys` is using " + directory_);
+    if (created) replace_with_mode(directory_ + "/.gitignore", "*\n", kOwnerOnly);
+    return lock;
+  }
+
+  /// Empty if there is no certificate. The secret one may have been moved to its host.
+  static std::string stored_key(const std::string& stem) {
+    if (may_exist(stem + kSecretSuffix)) return read_key_pair(stem + kSecretSuffix).public_key;
+    return may_exist(stem + kPublicSuffix) ? read_public_key(stem + kPublicSuffix) : "";
+  }
+
+  std::string ensure_key(const std::string& stem) {
+    if (stored_key(stem).empty()) {
+      write_certificates(stem, net::generate_key_pair());
+      report("created", stem + kSecretSuffix);
+    } else if (!may_exist(stem + kPublicSuffix)) {
+      write_certificates(stem, read_key_pair(stem + kSecretSuffix));
+      report("created", stem + kPublicSuffix);
+    } else if (grid_.is_service()) {
+      report("reused", stem + kPublicSuffix);
+    }
+    return stored_key(stem);
+  }
+
+  void update_box(const config::Box& box) {
+    const std::string stem = box_stem(directory_, box.name);
+    std::vector<std::string> keys = box.keys;
+    if (keys.empty()) keys = {ensure_key(stem)};
+    const bool rotating =
+        grid_.is_service() ? keys.size() > 1 : !stored_key(stem + kPreviousSuffix).empty();
+    if (box.name == options_.rotate) {
+      if (rotating)
+        throw base::CannotStart(
+            fmt::format("box {0} already has two keys; use --retire {0} first", box.name));
+      if (stored_key(stem) == keys.front())
+        for (const char* suffix : {kPublicSuffix, kSecretSuffix})
+          if (may_exist(stem + suffix)) fs::rename(stem + suffix, stem + kPreviousSuffix + suffix);
+      keys.push_back(ensure_key(stem));
+    } else if (box.name == options_.retire) {
+      if (!rotating) throw base::CannotStart(fmt::format("box {} has only one key", box.name));
+      keys = {stored_key(stem) == keys.front() ? keys.front() : keys.back()};
+    }
+    if (grid_.is_service() && keys != box.keys)
+      set_toml_value(text_, {"boxes", box.name, "address"}, "key",
+                     keys.size() == 1 ? toml_string(keys.front()) : toml_array(keys));
+  }
+
+  void delete_previous(const std::string& stem) {
+    for (const char* suffix : {kSecretSuffix, kPublicSuffix})
+      if (const std::string path = stem + kPreviousSuffix + suffix; fs::remove(path))
+        report("deleted", path);
+  }
+
+  void authorize(const TomlPath& sibling, const std::string& list, std::vector<std::string> keys,
+                 const std::string& name, bool named_by_user) {
+    const std::string stem = directory_ + "/" + name;
+    const std::string stored = stored_key(stem);
+    const bool had_keys =
+        std::ranges::any_of(grid_.boxes, [](const config::Box& box) { return !box.keys.empty(); });
+    if (had_keys && !stored.empty() && std::ranges::count(keys, stored) == 0) {
+      const std::string problem =
+          fmt::format("{}.key is not listed in `{}` and may have been revoked", stem, list);
+      if (!named_by_user)
+        throw base::CannotStart(
+            problem + "; delete it and its .key_secret to get a new key, or list it again");
+      warn(problem + "; authorizing it again");
+    }
+    keys.push_back(ensure_key(stem));
+    if (grid_.is_service() && std::ranges::count(keys, keys.back()) == 1)
+      append_toml_item(text_, sibling, list, keys);
+  }
+
+  void update_gateway(const config::Gateway& gateway) {
+    const TomlPath sibling{"gateways", gateway.name, "to"};
+    const bool chosen = gateway.name == options_.gateway;
+    const bool needed = chosen || is_exposed(gateway);
+    if (gateway.protocol != "resp") {
+      if (chosen || (needed && gateway.keys.empty()))
+        authorize(sibling, "keys", gateway.keys,
+                  "client-" + gateway.name +
+                      (chosen && !options_.client.empty() ? "." + options_.client : ""),
+                  chosen && !options_.client.empty());
+      return;
+    }
+    const std::string path = password_path(gateway);
+    const bool exists = may_exist(path);
+    const bool configured = !gateway.password_file.empty();
+    if (configured ? exists || !chosen : !needed) return;
+    if (net::SystemRandom random; !exists)
+      replace_with_mode(path, fmt::format("{:016x}{:016x}\n", random.next(), random.next()),
+                        kOwnerOnly);
+    report(exists ? "reused" : "created", path);
+    if (configured) return;
+    const fs::path relative = fs::relative(path, fs::absolute(options_.file).parent_path());
+    set_toml_value(text_, sibling, "password_file", toml_string(relative));
+    if (*relative.begin() == "..")
+      warn(path +
+           " is outside the directory of the service file; for `ovid deploy`, move or link it "
+           "there and update password_file");
+  }
+
+  void save() {
+    if (grid_.security != "curve") set_toml_value(text_, {"name"}, "security", "\"curve\"");
+    if (text_ == grid_.text) return;
+    const ParsedFile edited = parse_service(text_);
+    if (const auto* errors = std::get_if<std::vector<config::Mistake>>(&edited))
+      throw base::CannotStart("the file is unchanged, because it would become invalid: " +
+                              config::text_of(errors->front(), options_.file));
+    const fs::path target = fs::canonical(options_.file);
+    replace_with_mode(target, text_, fs::status(target).permissions());
+    report("updated", options_.file);
+    if (grid_.security == "none")
+      warn(R"(changed security = "none" to "curve"; restart all running boxes with this file)");
+  }
+
+  const KeysOptions& options_;
+  const config::Configuration grid_;
+  std::string text_;  // of a service file, as edited so far
+  const std::string directory_;
+  bool changed_ = false;
+};
+
+}  // namespace
+
+void declare_keys(CLI::App& command, KeysOptions& options) {
+  add_text(command, "file", "FILE", options.file,
+           "service file, which gets the public keys, or JSON configuration");
+  add(command, "--nodes", "N", take_integer(options.nodes, 1, base::kNodesMax),
+      "instead of FILE: create keys for N nodes of `ovid node --key DIR`");
+  add_text(command, "--dir", "DIR", options.directory,
+           "key directory; default: NAME.keys next to FILE");
+  add_text(command, "--rotate", "BOX", options.rotate, "give a box a second key");
+  add_text(command, "--retire", "BOX", options.retire, "remove the older key of a box");
+  add_text(command, "--operator", "NAME", options.operator_name, "add an operator key");
+  add_text(command, "--gateway", "NAME", options.gateway, "protect this gateway even on loopback");
+  add_text(command, "--client", "NAME", options.client, "add a client key to that zmq gateway");
+}
+
+std::variant<KeysOptions, std::string> keys_options_of(const KeysOptions& options) {
+  if (options.file.empty() == (options.nodes == 0)) return "either FILE or --nodes is required";
+  if (options.file.empty() && options.directory.empty()) return "--nodes needs --dir";
+  if (!options.client.empty() && options.gateway.empty()) return "--client needs --gateway";
+  if (!options.rotate.empty() && !options.retire.empty())
+    return "--rotate and --retire are mutually exclusive";
+  for (const std::string& name : {options.operator_name, options.client})
+    if (!wire::is_grid_name(name))
+      return fmt::format("name {} is not 1 to {} characters from A-Z a-z 0-9 . _ -", name,
+                         wire::kGridNameBytesMax);
+  return options;
+}
+
+int run_keys(const KeysOptions& options) {
+  config::Configuration grid;
+  for (int id = 0; id < options.nodes; ++id) grid.boxes.push_back({std::to_string(id), ""});
+  if (!options.file.empty()) {
+    auto file = read_addresses(options.file, options.kinds);
+    if (const auto* unusable = std::get_if<Unusable>(&file)) return unusable->exit_status;
+    if (!fs::is_regular_file(options.file))
+      throw base::CannotStart(options.file + " is not a regular file");
+    grid = std::get<config::Configuration>(std::move(file));
+  }
+  KeyGenerator(options, std::move(grid)).run();
+  return 0;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,31 @@
+#pragma once
+
+// `ovid keys`: creates the keys and passwords that a grid lacks, and rotates the key of a box.
+
+#include <string>
+#include <variant>
+
+#include "cli/arguments.hpp"
+#include "ovid/app/agent_kinds.hpp"
+
+namespace ovid::app {
+
+struct KeysOptions {
+  std::string file;
+  int nodes = 0;  ///< instead of a file
+  std::string directory;
+  std::string rotate;  ///< a box
+  std::string retire;  ///< a box
+  std::string operator_name;
+  std::string gateway;
+  std::string client;  ///< of that gateway
+  AgentKinds kinds;
+};
+
+void declare_keys(CLI::App& command, KeysOptions& options);
+/// The options, or a usage error.
+std::variant<KeysOptions, std::string> keys_options_of(const KeysOptions& options);
+/// Returns the exit status. Throws base::CannotStart.
+int run_keys(const KeysOptions& options);
+
+}  // namespace ovid::app

@@ -1,0 +1,9 @@
+cli_files = files(
+  'answer.cpp',
+  'arguments.cpp',
+  'console.cpp',
+  'editing_console.cpp',
+  'help.cpp',
+  'results.cpp',
+  'surroundings.cpp',
+)

@@ -1,0 +1,7 @@
+compat_json_box_files = files(
+  'box_data.cpp',
+  'disturbed.cpp',
+  'into_file.cpp',
+  'placement.cpp',
+  'wired.cpp',
+)

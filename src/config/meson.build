@@ -1,0 +1,15 @@
+config_files = files(
+  'attribute_reader.cpp',
+  'box_reader.cpp',
+  'complaints.cpp',
+  'json.cpp',
+  'json_mistake.cpp',
+  'mistake.cpp',
+  'picture.cpp',
+  'reader.cpp',
+  'route_reader.cpp',
+  'table.cpp',
+  'topology.cpp',
+  'type_reader.cpp',
+  'wiring_checks.cpp',
+)

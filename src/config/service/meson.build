@@ -1,0 +1,8 @@
+config_service_files = files(
+  'agent_section.cpp',
+  'matrix.cpp',
+  'plan.cpp',
+  'section.cpp',
+  'service_reader.cpp',
+  'toml.cpp',
+)

@@ -1,0 +1,247 @@
+#include "config/service/service_reader.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cluster/layout/layout.hpp"
+#include "config/box_reader.hpp"
+#include "config/service/agent_section.hpp"
+#include "config/service/section.hpp"
+#include "config/service/toml.hpp"
+#include "config/topology.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::config {
+namespace {
+
+constexpr const char* kKeySyntax = "a public key of 40 Z85 characters, as `ovid keys` writes it";
+
+/// 32 bytes in Z85 (https://rfc.zeromq.org/spec/32/).
+bool is_public_key(std::string_view key) {
+  constexpr std::string_view kDigits =
+      "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#";
+  if (key.size() != 40 || key.find_first_not_of(kDigits) != std::string_view::npos) return false;
+  for (; !key.empty(); key.remove_prefix(5)) {
+    std::uint64_t word = 0;
+    for (const char digit : key.substr(0, 5)) word = word * kDigits.size() + kDigits.find(digit);
+    if (word > UINT32_MAX) return false;
+  }
+  return true;
+}
+
+/// With `bind`, equal hosts may be forwarded ports of different machines.
+bool share_a_machine(const Box& x, const Box& y) {
+  const auto is_local = [](const Box& box) {
+    return box.host.starts_with("127.") || box.host == "::1";
+  };
+  return x.name == y.name ||
+         (!x.bind && !y.bind && (x.host == y.host || (is_local(x) && is_local(y))));
+}
+
+class ServiceReader {
+ public:
+  ServiceReader(const ServiceTypes* types, const Resolve& resolve,
+                std::span<const Listener> masters)
+      : types_(types), resolve_(resolve), masters_(masters) {}
+
+  std::variant<Configuration, std::vector<Mistake>> read(const Json& root, std::string_view text) {
+    const Section file(root, "", {"name", "security", "operators", "boxes", "agents", "gateways"},
+                       complaints_);
+    service_.text = text.substr(text.starts_with("\xef\xbb\xbf") ? 3 : 0);  // byte order mark
+    if (const Json* name = file.require("name", R"(name = "<service>" before the first table)")) {
+      service_.name = name->text;
+      if (name->kind == Json::Kind::Text)
+        check_name(name->text, name->line, "name", complaints_);
+      else
+        complaints_.add_unfit(*name, "name", "a string");
+    }
+    if (file.find("security")) service_.security = file.choice("security", {"curve", "none"});
+    service_.operator_keys = read_keys(file.find("operators"), "operators", key_owners_);
+    if (const Json* boxes = file.table("boxes")) {
+      if (boxes->items.empty() || boxes->items.size() > cluster::kBoxesMax)
+        file.reject("boxes", fmt::format("there are {} boxes", boxes->items.size()),
+                    fmt::format(R"(1 to {}, such as a = "127.0.0.1:5101" under [boxes])",
+                                cluster::kBoxesMax));
+      for (const Json& box : boxes->items) read_box(box);
+    }
+    if (const Json* agents = file.table("agents")) {
+      if (agents->items.empty())
+        file.reject("agents", "there are no agents", "at least one table [agents.NAME]");
+      read_agents(*agents, types_, box_names_, service_, mistakes_);
+    }
+    if (const Json* gateways = file.table("gateways"))
+      for (const Json& gateway : gateways->items) read_gateway(gateway);
+    if (mistakes_.empty()) return std::move(service_);
+    std::ranges::stable_sort(mistakes_, {}, &Mistake::line);
+    return std::move(mistakes_);
+  }
+
+ private:
+  /// Where each public key first occurs.
+  using KeyOwners = std::map<std::string, std::string>;
+
+  struct Socket {
+    std::size_t box = 0;
+    Endpoint endpoint;
+    std::string key;
+    int line = 0;
+  };
+
+  /// An invalid key is not quoted, in case it is a mistyped secret.
+  std::vector<std::string> read_keys(const Json* value, const std::string& key, KeyOwners& owners) {
+    std::vector<std::string> keys;
+    if (!value) return keys;
+    for (const Json* each : strings_in(*value, key, kKeySyntax, complaints_)) {
+      if (!is_public_key(each->text))
+        complaints_.add(each->line, key, "invalid key", kKeySyntax);
+      else if (const auto [first, is_new] = owners.emplace(each->text, key); !is_new)
+        complaints_.add(each->line, key, "the key is already in " + base::shown(first->second),
+                        "each key once");
+      keys.push_back(each->text);
+    }
+    return keys;
+  }
+
+  void read_box(const Json& value) {
+    const std::string key = "boxes." + value.key;
+    check_name(value.key, value.line, "boxes", complaints_);
+    Box box{.name = box_names_.emplace_back(value.key), .host = {}};
+    if (value.kind == Json::Kind::Object) {
+      const Section section(value, key + ".", {"address", "bind", "key"}, complaints_);
+      if (const Json* address = section.require("address", R"("host:port")"))
+        read_address(*address, key + ".address", box);
+      if (const Json* bind = section.find("bind"))
+        box.bind = read_endpoint(with_port(*bind, box.port), key + ".bind", resolve_, complaints_);
+      box.keys = read_keys(section.find("key"), key + ".key", key_owners_);
+      if (box.keys.size() > 2)
+        section.reject("key", "too many keys", "one, or two while one is being replaced");
+    } else {
+      read_address(value, key, box);
+    }
+    service_.boxes.push_back(box);
+    if (box.port != 0)
+      listen({service_.boxes.size() - 1, box.bind.value_or(Endpoint{box.host, box.port}), key,
+              value.line});
+  }
+
+  static Json with_port(Json bind, std::uint16_t port) {
+    const bool has_port = bind.text.find(':') != std::string::npos && !bind.text.ends_with(']');
+    if (bind.kind == Json::Kind::Text && !has_port)
+      bind.text += fmt::format(":{}", std::max<int>(port, 1));
+    return bind;
+  }
+
+  /// Leaves the port 0 after an error.
+  void read_address(const Json& value, const std::string& key, Box& box) {
+    const auto address = read_endpoint(value, key, resolve_, complaints_);
+    if (!address) return;
+    if (address->host == "0.0.0.0" || address->host == "::")
+      return complaints_.add(value.line, key, "peers cannot connect to " + address_text(*address),
+                             R"({ address = "<host>:<port>", bind = "0.0.0.0" })");
+    for (const Box& other : service_.boxes)
+      if (Endpoint{other.host, other.port} == *address)
+        return complaints_.add(value.line, key,
+                               fmt::format("box {} has the same address", base::shown(other.name)),
+                               "another host or port");
+    box.host = address->host;
+    box.port = address->port;
+  }
+
+  void listen(const Socket& socket) {
+    const auto collides = [&](const auto& other) {
+      return other.port == socket.endpoint.port && overlap(other.host, socket.endpoint.host);
+    };
+    const auto conflict = [&](const std::string& other) {
+      complaints_.add(socket.line, socket.key,
+                      address_text(socket.endpoint) + " conflicts with " + other, "another port");
+    };
+    for (const Socket& other : sockets_)
+      if (collides(other.endpoint) &&
+          share_a_machine(service_.boxes[other.box], service_.boxes[socket.box]))
+        return conflict(fmt::format("{} of line {}", base::shown(other.key), other.line));
+    for (const Listener& master : masters_)
+      if (collides(master)) conflict("master port " + address_text({master.host, master.port}));
+    sockets_.push_back(socket);
+  }
+
+  void read_gateway(const Json& table) {
+    const std::string key = "gateways." + table.key;
+    check_name(table.key, table.line, "gateways", complaints_);
+    if (table.kind != Json::Kind::Object)
+      return complaints_.add_unfit(table, key, "a table: [gateways.NAME]");
+    const Section section(table, key + ".", {"protocol", "to", "listen", "keys", "password_file"},
+                          complaints_);
+    Gateway& gateway = service_.gateways.emplace_back();
+    gateway.name = table.key;
+    gateway.protocol = section.choice("protocol", {"resp", "zmq"});
+    read_destination(section, gateway);
+    if (const Json* addresses = section.table("listen")) {
+      if (addresses->items.empty())
+        section.reject("listen", "no addresses", R"({ <box> = "host:port" })");
+      for (const Json& each : addresses->items)
+        read_listener(each, fmt::format("{}.listen.{}", key, each.key), gateway);
+    }
+    KeyOwners clients;
+    gateway.keys = read_keys(section.find("keys"), key + ".keys", clients);
+    if (section.find("keys") && gateway.protocol == "resp")
+      section.reject("keys", "a resp gateway has no keys", "password_file");
+    if (const Json* file = section.find("password_file")) {
+      gateway.password_file = file->text;
+      if (gateway.protocol == "zmq")
+        section.reject("password_file", "a zmq gateway has no password", "keys");
+      else if (file->kind != Json::Kind::Text || file->text.empty() ||
+               file->text.find('\0') != std::string::npos)
+        complaints_.add_unfit(*file, key + ".password_file", "a path");
+    }
+  }
+
+  void read_destination(const Section& section, Gateway& gateway) const {
+    std::vector<std::string> names;
+    for (const auto& [id, plan] : service_.agents) names.push_back(plan.name);
+    gateway.to = section.choice("to", names);
+    if (!types_ || gateway.protocol != "resp") return;
+    for (const auto& [id, plan] : service_.agents)
+      if (plan.name == gateway.to && !plan.type.empty() && plan.protocol != kStoreProtocol)
+        section.reject("to", fmt::format("agent {} has type {}", base::shown(plan.name), plan.type),
+                       R"(an agent of type kvs, or protocol = "zmq")");
+  }
+
+  void read_listener(const Json& address, const std::string& key, Gateway& gateway) {
+    const auto box = std::ranges::find(box_names_, address.key);
+    const auto endpoint = read_endpoint(address, key, resolve_, complaints_);
+    if (box == box_names_.end())
+      return complaints_.add(address.line, key, "unknown box", some_of(box_names_));
+    if (!endpoint) return;
+    gateway.listen.emplace(address.key, *endpoint);
+    listen({static_cast<std::size_t>(box - box_names_.begin()), *endpoint, key, address.line});
+  }
+
+  const ServiceTypes* types_;
+  const Resolve& resolve_;
+  std::span<const Listener> masters_;
+  Configuration service_;
+  std::vector<Mistake> mistakes_;
+  Complaints complaints_{mistakes_, {}};
+  std::vector<std::string> box_names_;
+  KeyOwners key_owners_;
+  std::vector<Socket> sockets_;
+};
+
+}  // namespace
+
+std::variant<Configuration, std::vector<Mistake>> read_service(std::string_view toml,
+                                                               const ServiceTypes* types,
+                                                               const Resolve& resolve,
+                                                               std::span<const Listener> masters) {
+  const auto root = read_toml(toml);
+  if (const auto* mistake = std::get_if<Mistake>(&root)) return std::vector{*mistake};
+  return ServiceReader(types, resolve, masters).read(std::get<Json>(root), toml);
+}
+
+}  // namespace ovid::config

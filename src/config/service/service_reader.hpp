@@ -1,0 +1,27 @@
+#pragma once
+// Reads a service file (docs/service-file.md), and reports all of its errors at once.
+
+#include <functional>
+#include <span>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "config/reader.hpp"
+
+namespace ovid::config {
+
+/// The agents that a program can run.
+struct ServiceTypes {
+  std::span<const AgentType> types;
+  /// Why an agent with valid attributes cannot have its replicas or shards. May be empty.
+  std::function<std::vector<WiringError>(const AgentPlan&)> check_transformations{};
+};
+
+/// Accepts any bytes; mistakes are sorted by line. If `types` is null, each agent's type is kept as
+/// written, and its attributes and named routes are left out.
+std::variant<Configuration, std::vector<Mistake>> read_service(
+    std::string_view toml, const ServiceTypes* types, const Resolve& resolve,
+    std::span<const Listener> masters = {});
+
+}  // namespace ovid::config

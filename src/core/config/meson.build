@@ -1,0 +1,3 @@
+core_config_files = files(
+  'attributes.cpp',
+)

@@ -1,0 +1,5 @@
+kinds_examples_files = files(
+  'lease.cpp',
+  'orders.cpp',
+  'stock.cpp',
+)

@@ -1,0 +1,63 @@
+#include "kinds/service_spec.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "config/kind_loader.hpp"
+#include "core/base/cannot_start.hpp"
+#include "kinds/box_agents.hpp"
+
+namespace ovid::app {
+
+cluster::Spec spec_of(const config::Configuration& service, const AgentKinds& kinds) {
+  cluster::Spec spec{.name = service.name, .file = service.text};
+  for (const config::Box& box : service.boxes)
+    spec.boxes.emplace(box.name, static_cast<cluster::BoxNumber>(spec.boxes.size()));
+  for (const auto& [id, plan] : service.agents) {
+    cluster::AgentSpec& agent = spec.agents[plan.name];
+    agent = {.type = plan.type,
+             .attributes = plan.attributes,
+             .replicas = static_cast<std::uint16_t>(plan.replicas),
+             .shards = static_cast<std::uint16_t>(plan.shards)};
+    for (const std::size_t box : plan.boxes) agent.boxes.push_back(service.boxes[box].name);
+    for (const auto& [route, targets] : plan.routes)
+      for (const config::Target& target : targets)
+        agent.routes[route.value].push_back({service.agents.at(target.agent).name, target.port});
+    const auto sample = cluster_kind(kind_of(kinds, plan)).make(plan.name, plan.attributes);
+    if (dynamic_cast<const agent::Snapshotting*>(sample.get()))
+      agent.logging = cluster::Logging::Inputs;
+    else if (!sample->needs_store() && plan.replicas == 1 && plan.shards == 1)
+      agent.logging = cluster::Logging::None;
+  }
+  return spec;
+}
+
+cluster::Kind cluster_kind(const AgentKind& kind) {
+  return {[make = kind.make](const std::string& name, config::Attributes attributes) {
+            attributes.set(kServiceAgentAttribute, name);
+            return make(attributes);
+          },
+          kind.traits, kind.talks_to_person};
+}
+
+cluster::FindKind kind_finder(const AgentKinds& kinds) {
+  const auto known = std::make_shared<std::map<std::string, cluster::Kind>>();
+  for (const AgentKind& kind : kinds)
+    if (kind.make) known->emplace(kind.type.name, cluster_kind(kind));
+  return [known, kinds](const std::string& type) -> const cluster::Kind* {
+    const auto found = known->find(type);
+    if (found != known->end()) return &found->second;
+    KindLoader* const loader = loader_of(kinds, type);
+    if (!loader) return nullptr;
+    try {
+      return &known->emplace(type, cluster_kind(loader->load(type))).first->second;
+    } catch (const base::CannotStart&) {
+      return nullptr;  // the loader has logged the reason
+    }
+  };
+}
+
+}  // namespace ovid::app

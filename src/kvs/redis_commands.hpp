@@ -1,0 +1,24 @@
+#pragma once
+
+// The Redis commands of the store (docs/redis.md). A message is one command as a RESP array, or a
+// transaction from MULTI to EXEC. Replies are in RESP2. Any bytes are accepted as a message.
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvs/redis_transaction.hpp"
+#include "kvs/resp.hpp"
+
+namespace ovid::agents {
+
+/// The error reply for an unknown command or a wrong number of arguments.
+std::optional<std::string> check_redis_command(const resp::Arguments& arguments);
+
+agent::Scope redis_scope(std::string_view message);
+std::string execute_redis(std::string_view message, RedisTransaction transaction);
+/// Combines the shards' replies to DBSIZE, KEYS or FLUSHALL.
+std::string merge_redis(const std::vector<std::string>& replies);
+
+}  // namespace ovid::agents

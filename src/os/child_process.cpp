@@ -1,0 +1,115 @@
+#include "os/child_process.hpp"
+
+#include <array>
+#include <csignal>
+#include <cstring>
+#include <filesystem>
+#include <sstream>
+#include <thread>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include "drivers/disk/folder.hpp"
+
+namespace ovid::app {
+namespace {
+
+void redirect_standard_streams(std::array<int, 3> sources) {
+  disk::Descriptor null(open("/dev/null", O_RDWR));
+  // If the parent's standard streams are closed, a source may itself be 0, 1 or 2.
+  for (int& source : sources) source = fcntl(source < 0 ? null.number() : source, F_DUPFD, 3);
+  null = {};
+  int stream = 0;
+  for (const int source : sources) dup2(disk::Descriptor(source).number(), stream++);
+}
+
+/// si_pid is 0 if the child is running.
+siginfo_t child_state(pid_t pid, int flags) {
+  siginfo_t state{};
+  while (waitid(P_PID, static_cast<id_t>(pid), &state, WEXITED | flags) != 0 && errno == EINTR) {
+  }
+  return state;
+}
+
+}  // namespace
+
+ChildProcess::ChildProcess(const Setup& setup, const std::function<void()>& body) {
+  std::signal(SIGCHLD, SIG_DFL);  // an inherited SIG_IGN would discard the exit status
+  const pid_t parent = getpid();
+  pid_ = fork();
+  if (pid_ < 0) disk::fail("start a process");
+  if (pid_ > 0) return;
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (getppid() != parent) _exit(1);
+  if (setup.own_session) setsid();
+  redirect_standard_streams({setup.input, setup.output, setup.error});
+  try {
+    body();
+  } catch (const std::exception& error) {
+    dprintf(STDERR_FILENO, "%s\n", error.what());
+    _exit(1);
+  }
+  _exit(0);
+}
+
+ChildProcess::~ChildProcess() {
+  send_signal(SIGKILL);
+  if (pid_ > 0) child_state(pid_, 0);
+}
+
+void ChildProcess::send_signal(int signal) const {
+  if (pid_ > 0) kill(pid_, signal);
+}
+
+ChildProcess::Exit ChildProcess::wait() const {
+  const siginfo_t state = child_state(pid_, WNOWAIT);
+  const int status = state.si_status;
+  if (state.si_code == CLD_EXITED) return {status, fmt::format("exit status {}", status)};
+  return {std::nullopt, fmt::format("killed by signal {} ({})", status, strsignal(status))};
+}
+
+std::optional<ChildProcess::Exit> ChildProcess::wait_for(std::chrono::nanoseconds timeout) const {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (child_state(pid_, WNOWAIT | WNOHANG).si_pid == 0) {
+    if (std::chrono::steady_clock::now() >= deadline) return std::nullopt;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return wait();
+}
+
+void exec_program(const std::string& path, std::vector<std::string> arguments) {
+  std::vector<char*> argv(arguments.size() + 1, nullptr);
+  for (std::size_t i = 0; i < arguments.size(); ++i) argv[i] = arguments[i].data();
+  execv(path.c_str(), argv.data());
+  dprintf(STDERR_FILENO, "%s cannot be run: %s\n", path.c_str(), std::strerror(errno));
+  _exit(127);
+}
+
+void exec_self(std::vector<std::string> arguments) {
+  const char* const python = std::getenv("OVID_PYTHON");
+  std::error_code error;
+  if (!python || !std::filesystem::equivalent(python, "/proc/self/exe", error))
+    exec_program("/proc/self/exe", arguments);
+  arguments.front() = "ovid";
+  arguments.insert(arguments.begin(), {python, "-P", "-m"});
+  exec_program(python, arguments);
+}
+
+std::string program_beside(const std::string& name) {
+  return std::filesystem::read_symlink("/proc/self/exe").replace_filename(name).string();
+}
+
+std::string program_in_path(const std::string& name) {
+  const char* const path = std::getenv("PATH");
+  std::istringstream folders(path ? path : "");
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    std::string program = std::filesystem::path(folder) / name;
+    if (!folder.empty() && access(program.c_str(), X_OK) == 0) return program;
+  }
+  return "";
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,12 @@
+os_files = files(
+  'child_process.cpp',
+  'clocks.cpp',
+  'files.cpp',
+  'growing_memory.cpp',
+  'host_address.cpp',
+  'local_addresses.cpp',
+  'processes.cpp',
+  'resources.cpp',
+  'signals.cpp',
+  'tcp_table.cpp',
+)

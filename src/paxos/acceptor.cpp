@@ -1,0 +1,48 @@
+#include "paxos/acceptor.hpp"
+
+#include <utility>
+
+namespace ovid::paxos {
+
+bool Acceptor::promise(const Ballot& ballot) {
+  if (ballot <= promised_) return false;
+  promised_ = ballot;
+  return true;
+}
+
+bool Acceptor::accept(const PValue& proposal) {
+  if (proposal.ballot < promised_) return false;
+  promised_ = proposal.ballot;
+  PValue& last = accepted_[proposal.slot];
+  if (last.ballot == proposal.ballot) return false;  // a leader proposes one command in a ballot
+  last = proposal;
+  return true;
+}
+
+void Acceptor::restore(PValue accepted) {
+  promise(accepted.ballot);
+  const Slot slot = accepted.slot;
+  accepted_.insert_or_assign(slot, std::move(accepted));
+}
+
+P1b Acceptor::answer(const P1a& question, std::size_t page_bytes) const {
+  P1b answer{question.ballot, promised_};
+  if (promised_ != question.ballot) return answer;
+  std::size_t bytes = 0;
+  for (auto each = accepted_.lower_bound(question.first); each != accepted_.end(); ++each) {
+    if (bytes > 0 && bytes + each->second.command.size() > page_bytes) {
+      answer.next = each->first;
+      break;
+    }
+    bytes += each->second.command.size() + sizeof(PValue);
+    answer.accepted.push_back(each->second);
+  }
+  return answer;
+}
+
+bool Acceptor::has(Slot slot, const Command& command) const {
+  const auto found = accepted_.find(slot);
+  return found != accepted_.end() && found->second.command == command;
+}
+
+}  // namespace ovid::paxos

@@ -1,0 +1,46 @@
+#include "paxos/learner.hpp"
+
+#include <algorithm>
+
+namespace ovid::paxos {
+
+bool Learner::learn(const Decision& decision) {
+  if (decision.slot < first_ || !decided_.emplace(decision.slot, decision.command).second)
+    return false;
+  while (decided_.contains(next_)) ++next_;
+  return true;
+}
+
+void Learner::forget(Slot before) {
+  first_ = std::clamp(before, first_, next_);
+  decided_.erase(decided_.begin(), decided_.lower_bound(first_));
+}
+
+void Learner::begin_at(Slot first) {
+  next_ = std::max(next_, first);
+  forget(first);
+  while (decided_.contains(next_)) ++next_;
+}
+
+void Learner::discard_from(Slot slot) {
+  decided_.erase(decided_.lower_bound(slot), decided_.end());
+  next_ = std::clamp(slot, first_, next_);
+}
+
+const Command* Learner::decision(Slot slot) const {
+  const auto found = decided_.find(slot);
+  return found == decided_.end() ? nullptr : &found->second;
+}
+
+Told Learner::answer(const Ask& question, std::size_t page_bytes) const {
+  Told answer{question.round, end()};
+  std::size_t bytes = 0;
+  for (auto each = decided_.lower_bound(question.first); each != decided_.end(); ++each) {
+    if (bytes > 0 && bytes + each->second.size() > page_bytes) break;
+    bytes += each->second.size() + sizeof(Decision);
+    answer.decisions.push_back({each->first, each->second});
+  }
+  return answer;
+}
+
+}  // namespace ovid::paxos

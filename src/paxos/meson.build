@@ -1,0 +1,9 @@
+paxos_files = files(
+  'acceptor.cpp',
+  'journal.cpp',
+  'leader.cpp',
+  'learner.cpp',
+  'member.cpp',
+  'message.cpp',
+  'scout.cpp',
+)

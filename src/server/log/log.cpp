@@ -1,0 +1,21 @@
+#include "server/log/log.hpp"
+
+#include <unistd.h>
+
+namespace ovid::app {
+
+Log::Log(base::NodeId self, const Options& options)
+    : self_(self), options_(options), writer_(STDERR_FILENO, options.format, self) {}
+
+void Log::read(const observe::Event& event) {
+  if (observe::severity_of(event) < options_.severity || !observe::is_worth_a_line(event)) return;
+  write(event);
+}
+
+void Log::write(const observe::Event& event) {
+  LineBuffer line;
+  append_line(line, options_.format, self_, event, names_);
+  writer_.push({line.data(), line.size()});
+}
+
+}  // namespace ovid::app

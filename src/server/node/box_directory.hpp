@@ -1,0 +1,28 @@
+#pragma once
+
+// The directory of a service's box, ROOT/<service>/<box>. Besides the store it contains
+// applied.toml, a copy of the service file in force, through which `ovid grid` and `ovid run` find
+// boxes that were added later.
+
+#include <cstdint>
+#include <string>
+
+#include "server/options/node_options.hpp"
+
+namespace ovid::app {
+
+/// Also if the store in it is damaged.
+bool is_box_directory(const std::string& path);
+
+/// Best effort, and without a sync: the store has the authoritative copy.
+void publish_applied_file(const NodeOptions& options, std::uint64_t version,
+                          const std::string& text);
+
+/// The path of the applied.toml with the highest version in ROOT/<service>; empty if there is none.
+std::string newest_applied_file(const std::string& service_directory);
+
+/// Renames the directory of a box that was removed from its grid, so that its name can be admitted
+/// again as a new box. Returns the new path, or throws std::system_error.
+std::string retire_box_directory(const NodeOptions& options);
+
+}  // namespace ovid::app

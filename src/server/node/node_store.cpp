@@ -1,0 +1,102 @@
+#include "server/node/node_store.hpp"
+
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "core/base/cannot_start.hpp"
+#include "drivers/net/connection.hpp"
+#include "server/node/stored_agents.hpp"
+
+namespace ovid::app {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::chrono::milliseconds kWaitMax = 5s;
+constexpr std::chrono::milliseconds kGlanceEvery = 10ms;
+
+/// The first port of the node that is taken.
+std::string taken_port(const NodeOptions& options) {
+  const net::Address mesh = net::address_of(options.mesh, options.mesh.self);
+  if (net::is_port_taken(mesh))
+    return fmt::format("mesh port {} on {} is taken", mesh.port, mesh.host);
+  if (options.door.port != 0 && net::is_port_taken({options.door.host, options.door.port}))
+    return fmt::format("master port {} on {} is taken", options.door.port, options.door.host);
+  return {};
+}
+
+/// The stores of a service's boxes differ only in `grid`, which is SERVICE/BOX.
+void require_own_store(const std::string& path, const store::Identity& owner) {
+  const store::Identity found = peek_identity(path);
+  if (is_service_store(found) && found.grid != owner.grid)
+    throw base::CannotStart(
+        fmt::format("{} belongs to another box: it has the data of box {}, not of box {}; check "
+                    "the box name and --data",
+                    path, found.grid, owner.grid));
+}
+
+}  // namespace
+
+bool Predecessor::gives_way(const std::function<std::string()>& obstacle) {
+  for (bool told = false;; told = true) {
+    const std::string what = obstacle();
+    if (what.empty()) return true;
+    if (waited_ >= kWaitMax) throw base::CannotStart(what);
+    if (!told)
+      stream_.tell(observe::OptionRemark{
+          fmt::format("{}; waiting up to {} s", what,
+                      std::chrono::ceil<std::chrono::seconds>(kWaitMax - waited_).count())});
+    pollfd signal{signals_.descriptor(), POLLIN, 0};
+    if (poll(&signal, 1, static_cast<int>(kGlanceEvery.count())) > 0 && signals_.end_node(stream_))
+      return false;
+    waited_ += kGlanceEvery;
+  }
+}
+
+NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
+                     Predecessor predecessor, BoxData::Warn warn)
+    : options_(options),
+      predecessor_(predecessor),
+      owner_(options.store),
+      path_(options.data + "/" + options.box.name()) {
+  for (const node::Hosted& each : agents) {
+    owner_.agents += (owner_.agents.empty() ? "" : ",") + each.name;
+    needed_ = needed_ || each.agent->needs_store();
+    if (needed_ && options.data.empty())
+      throw base::CannotStart(fmt::format("agent {} needs a store; specify --data DIR", each.name));
+  }
+  if (options.box.grid.agents.empty() || options.box.grid.is_service() || options.data.empty())
+    return;
+  path_ = box_.emplace(options, agents, std::move(warn)).path();
+  if (!needed_) box_->warn_of_unused_data();
+}
+
+bool NodeStore::lock() {
+  if (options_.box.grid.is_service()) disk::Folder::make(options_.data);  // one level deeper
+  disk::Folder& folder = folder_.emplace(disk::Folder::make(path_));
+  return predecessor_.gives_way([&folder] {
+    const auto process = folder.lock(disk::Access::Write);
+    return process ? disk::in_use(folder.path(), *process) : "";
+  });
+}
+
+bool NodeStore::reserve() {
+  if (!needed_) return true;
+  if (access(path_.c_str(), F_OK) == 0 && !lock()) return false;  // creating it would sync
+  return predecessor_.gives_way([this] { return taken_port(options_); });
+}
+
+bool NodeStore::open(base::RandomSource& random) {
+  if (!needed_ || log_) return true;
+  if (!folder_ && !lock()) return false;
+  if (is_service_store(owner_)) require_own_store(path_, owner_);
+  if (box_) box_->adapt(*folder_, owner_, random.next());
+  driver_.attach(log_.emplace(std::move(*folder_), owner_, random.next()));
+  return true;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,197 @@
+#include "server/security/credentials.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <set>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "config/service/toml.hpp"
+#include "core/base/text_hash.hpp"
+#include "drivers/net/resolver.hpp"
+#include "server/security/certificate.hpp"
+
+namespace ovid::app {
+namespace {
+
+bool has_key(const std::vector<std::string>& keys, const std::string& key) {
+  return std::ranges::count(keys, key) > 0;
+}
+
+void merge_keys(std::vector<std::string>& into, const std::vector<std::string>& keys) {
+  for (const std::string& key : keys)
+    if (!has_key(into, key)) into.push_back(key);
+}
+
+std::string key_path(const config::Configuration& service, const KeyLocation& location) {
+  if (!location.key.empty()) return location.key;
+  const char* variable = std::getenv("OVID_KEY");
+  return variable != nullptr && *variable != '\0' ? variable
+                                                  : key_directory(service, location.file);
+}
+
+bool is_key_file(const std::string& path) {
+  std::error_code ignored;
+  return may_exist(path) && !std::filesystem::is_directory(path, ignored);
+}
+
+std::uint64_t hash_of_tree(const config::Json& node, std::uint64_t hash) {
+  hash = base::text_hash(node.text, base::text_hash(node.key, hash + node.items.size()));
+  for (const config::Json& item : node.items) hash = hash_of_tree(item, hash);
+  return hash;
+}
+
+}  // namespace
+
+std::string key_directory(const config::Configuration& grid, const std::string& file) {
+  const std::filesystem::path path(file);
+  return path.parent_path() / ((grid.is_service() ? grid.name : path.stem().string()) + ".keys");
+}
+
+bool uses_keys(const config::Configuration& service) {
+  if (!service.security.empty()) return service.security == "curve";
+  return !service.operator_keys.empty() ||
+         std::ranges::any_of(service.boxes,
+                             [](const config::Box& box) { return !box.keys.empty(); });
+}
+
+bool is_exposed(const config::Gateway& gateway) {
+  return std::ranges::any_of(
+      gateway.listen, [](const auto& each) { return !net::is_loopback_host(each.second.host); });
+}
+
+std::vector<std::string> security_objections(const config::Configuration& service,
+                                             const std::string& file) {
+  std::vector<std::string> objections;
+  const auto object = [&](const std::string& problem, bool may_opt_out) {
+    objections.push_back(
+        fmt::format("{}; run `ovid keys {}`{}", problem, file,
+                    may_opt_out ? ", or set security = \"none\" on a trusted network" : ""));
+  };
+  const bool keyed = uses_keys(service);
+  const bool opted_out = service.security == "none" || !service.is_service();
+  for (const config::Box& box : service.boxes) {
+    const bool local =
+        net::is_loopback_host(box.host) && (!box.bind || net::is_loopback_host(box.bind->host));
+    if (keyed && box.keys.empty()) object(fmt::format("box {} has no key", box.name), false);
+    if (!keyed && !opted_out && !local && objections.empty())
+      object(fmt::format("box {} has a non-loopback address but no key", box.name), true);
+  }
+  if (keyed && !opted_out && service.operator_keys.empty())
+    object("there is no operator key", false);
+  for (const config::Gateway& gateway : service.gateways) {
+    if (!keyed && !gateway.keys.empty())
+      object(fmt::format("gateway {} has client keys, but the boxes use no keys", gateway.name),
+             false);
+    if (!opted_out && is_exposed(gateway) && gateway.keys.empty() && gateway.password_file.empty())
+      object(fmt::format("gateway {} has a non-loopback address but no {}", gateway.name,
+                         gateway.protocol == "resp" ? "password" : "client keys"),
+             !keyed);
+  }
+  return objections;
+}
+
+std::optional<net::KeyPair> box_key(const config::Configuration& service, const std::string& box,
+                                    const KeyLocation& location) {
+  if (const auto objections = security_objections(service, location.file); !objections.empty())
+    throw base::CannotStart(objections.front());
+  if (!uses_keys(service)) return std::nullopt;
+  const std::string path = key_path(service, location);
+  const std::string current = is_key_file(path) ? path : box_stem(path, box) + kSecretSuffix;
+  if (!may_exist(current))
+    throw base::CannotStart(
+        fmt::format("the secret key of box {} is not in {}; copy box-{}{} from where `ovid keys` "
+                    "was run, or use --key",
+                    box, path, box, kSecretSuffix));
+  const auto entry = std::ranges::find(service.boxes, box, &config::Box::name);
+  for (const std::string& file : {current, box_stem(path, box) + kPreviousSuffix + kSecretSuffix}) {
+    if (!may_exist(file)) continue;
+    const net::KeyPair keys = read_key_pair(file);
+    if (entry != service.boxes.end() && has_key(entry->keys, keys.public_key)) return keys;
+  }
+  throw base::CannotStart(
+      fmt::format("{} does not match the key of box {} in {}", current, box, location.file));
+}
+
+std::optional<net::KeyPair> operator_key(const config::Configuration& service,
+                                         const KeyLocation& location) {
+  if (!uses_keys(service)) return std::nullopt;
+  const std::string path = key_path(service, location);
+  if (is_key_file(path)) return read_key_pair(path);
+  std::set<std::string, std::greater<>> files;  // "operator." before "operator-"
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(path, error))
+    if (entry.path().filename().string().starts_with("operator") &&
+        entry.path().extension() == kSecretSuffix)
+      files.insert(entry.path());
+  if (files.empty())
+    throw base::CannotStart(fmt::format(
+        "no operator key in {}{}; copy operator{} from where `ovid keys` was run, or use --key",
+        path, error ? ": " + error.message() : "", kSecretSuffix));
+  for (const std::string& file : files)
+    if (auto keys = read_key_pair(file); has_key(service.operator_keys, keys.public_key))
+      return keys;
+  return read_key_pair(*files.begin());  // the grid may know it although this file does not
+}
+
+net::Member member_of(const config::Box& box) {
+  return {box.name, {box.host, box.port}, box.keys};
+}
+
+std::vector<net::Member> members_of(const config::Configuration& service) {
+  std::vector<net::Member> members;
+  for (const config::Box& box : service.boxes) members.push_back(member_of(box));
+  return members;
+}
+
+std::string file_fingerprint(const config::Configuration& service) {
+  std::uint64_t hash = 0;
+  const auto mix = [&hash](const std::string& name, const std::vector<std::string>& values) {
+    hash = base::text_hash(name, hash);
+    for (const std::string& value : values) hash = base::text_hash(value, hash);
+  };
+  mix(service.name, service.operator_keys);
+  for (const config::Box& box : service.boxes) mix(box.name, box.keys);
+  for (const config::Gateway& gateway : service.gateways) {
+    mix(fmt::format("{} {} {}", gateway.name, gateway.protocol, gateway.to), gateway.keys);
+    for (const auto& [box, address] : gateway.listen) mix(box, {});
+  }
+  // From the text, because the parsed agents depend on the kinds that a program knows.
+  const auto tree = config::read_toml(service.text);
+  if (const auto* root = std::get_if<config::Json>(&tree))
+    for (const config::Json& section : root->items)
+      if (section.key == "agents") hash = hash_of_tree(section, hash);
+  return fmt::format("{:016x}", hash);
+}
+
+net::Membership membership_of(const config::Configuration& local,
+                              const std::vector<config::Configuration>& applied,
+                              const std::map<std::string, std::uint16_t>& numbers,
+                              bool trust_local_keys) {
+  net::Membership membership{
+      .release = OVID_VERSION,
+      .fingerprint = file_fingerprint(applied.empty() ? local : applied.back())};
+  std::map<std::string, net::Member> boxes;
+  const auto take = [&](const config::Configuration& file, bool with_keys) {
+    if (with_keys) merge_keys(membership.operator_keys, file.operator_keys);
+    for (const config::Box& box : file.boxes) {
+      net::Member& member = boxes[box.name];
+      member.name = box.name;
+      member.address = {box.host, box.port};
+      if (with_keys) merge_keys(member.keys, box.keys);
+    }
+  };
+  for (const config::Configuration& file : applied) take(file, uses_keys(file));
+  take(local, trust_local_keys || std::ranges::none_of(applied, uses_keys));
+  for (const auto& [name, member] : boxes) {
+    if (numbers.contains(name))
+      membership.members[{numbers.at(name)}] = member;
+    else
+      merge_keys(membership.joining_keys, member.keys);
+  }
+  return membership;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,5 @@
+server_security_files = files(
+  'certificate.cpp',
+  'credentials.cpp',
+  'node_keys.cpp',
+)

@@ -1,0 +1,22 @@
+#pragma once
+
+// Keys for `ovid node` and JSON configurations. They have no place for public keys, so the
+// certificates in a directory define the members.
+
+#include <string>
+
+#include "server/options/node_options.hpp"
+
+namespace ovid::app {
+
+/// The grid with the public keys of this directory, or next to this file. Throws base::CannotStart.
+config::Configuration with_public_keys(config::Configuration grid, const std::string& location);
+
+/// `chosen`, or else the key directory of the JSON file if it exists; empty if there is neither.
+std::string find_key_directory(const std::string& chosen, const std::string& file);
+
+/// Loads the node's keys, or adds a warning if it listens beyond loopback without any. A box of a
+/// service file keeps its options. Throws base::CannotStart.
+NodeOptions with_node_keys(NodeOptions options);
+
+}  // namespace ovid::app

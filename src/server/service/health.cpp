@@ -1,0 +1,113 @@
+#include "server/service/health.hpp"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "config/topology.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::app {
+
+bool GridHealth::votes(cluster::GroupId group, cluster::BoxNumber box) const {
+  const auto* replica = cluster::status_of(reports, box, group);
+  const auto* latest = cluster::most_advanced(reports, group);
+  return replica && latest && replica->epoch != 0 && replica->votes(box) &&
+         latest->voters.contains(box) && latest->voters.at(box) == replica->id;
+}
+
+std::optional<cluster::BoxNumber> GridHealth::coordinator() const {
+  if (layout.grid == 0 || reports.empty()) return std::nullopt;
+  if (cluster::is_lost(layout, reports, layout.controller())) return reports.begin()->first;
+  return cluster::leader_of(reports, layout.controller());
+}
+
+std::string GridHealth::founding_obstacle() const {
+  if (layout.grid != 0) return {};
+  std::set<std::string> absent;
+  for (const auto& [name, number] : layout.spec.boxes) absent.insert(name);
+  for (const auto& [number, report] : reports) {
+    const cluster::Report& first = reports.begin()->second;
+    if (report.grid != 0) return "the box is joining the grid";
+    if (report.fingerprint != first.fingerprint)
+      return fmt::format("the grid is not founded: boxes {} and {} run different service files",
+                         first.box, report.box);
+    absent.erase(report.box);
+  }
+  if (absent.empty()) return "the grid is being founded";
+  return fmt::format("the grid is not founded: waiting for {}", fmt::join(absent, ", "));
+}
+
+std::string GridHealth::unknown_agent(const std::string& agent) const {
+  if (layout.spec.agents.contains(agent)) return {};
+  std::vector<std::string> names;
+  for (const auto& [name, spec] : layout.spec.agents) names.push_back(name);
+  return fmt::format("unknown agent {}; the grid runs {}", base::shown(agent),
+                     fmt::join(names, ", "));
+}
+
+std::string GridHealth::group_outage(cluster::GroupId group) const {
+  const std::string name = layout.group_name(group);
+  if (cluster::is_lost(layout, reports, group))
+    return fmt::format("{} has lost the data of a majority of its replicas; {}", name,
+                       group == layout.controller() ? "`ovid apply` or `ovid restore` rebuilds it"
+                                                    : "recover it with `ovid restore`");
+  if (cluster::leader_of(reports, group)) return {};
+  const auto* latest = cluster::most_advanced(reports, group);
+  if (latest && !latest->problem.empty())
+    return fmt::format("{} has no leader: {}", name, latest->problem);
+  return name + " has no leader; a majority of its replicas must be up and connected" +
+         (group == layout.controller() ? ". Start the missing boxes; if their hosts are gone, "
+                                         "start them under their old names with empty directories"
+                                       : "");
+}
+
+std::string GridHealth::agent_outage(const std::string& agent) const {
+  std::string outage = agent + " has not started yet";
+  for (const auto& [group, plan] : layout.groups)
+    if (plan.agent == agent && !outage.empty()) outage = group_outage(group);
+  return outage;
+}
+
+std::string GridHealth::readiness_obstacle(cluster::BoxNumber box) const {
+  for (const auto& [group, plan] : layout.groups) {
+    if (std::ranges::count(plan.boxes, box) == 0) continue;
+    if (std::string outage = group_outage(group); !outage.empty()) return outage;
+    const auto* replica = cluster::status_of(reports, box, group);
+    const auto* latest = cluster::most_advanced(reports, group);
+    if (!votes(group, box) || replica->applied < latest->retained)
+      return fmt::format("its replica of {} is catching up", layout.group_name(group));
+  }
+  return {};
+}
+
+std::string GridHealth::restore_objection(const rpc::Restore& restore) const {
+  if (std::string unknown = unknown_agent(restore.agent); !unknown.empty()) return unknown;
+  const std::string& type = layout.spec.agents.at(restore.agent).type;
+  if (type != restore.type) return type_mismatch(restore.type, restore.agent, type);
+  if (restore.delete_data) return {};
+  for (const auto& [group, plan] : layout.groups) {
+    if (plan.agent != restore.agent || cluster::is_lost(layout, reports, group)) continue;
+    const auto* latest = cluster::most_advanced(reports, group);
+    const bool was_restored = plan.restored || plan.founders.empty();
+    const bool used = was_restored || (latest && (latest->deliveries > 0 || latest->imported > 0));
+    if (used || !cluster::leader_of(reports, group))
+      return fmt::format("{} {} data that the restore would replace; pass --delete-data to do so",
+                         layout.group_name(group), used ? "has" : "is unavailable and may have");
+  }
+  return {};
+}
+
+std::string type_mismatch(const std::string& data_type, const std::string& agent,
+                          const std::string& agent_type) {
+  if (data_type == agent_type) return {};
+  const auto as_written = [](const std::string& type) {
+    return type == config::kStoreProtocol ? "kvs" : type;
+  };
+  return fmt::format("the data is of type {}, but agent {} is of type {}", as_written(data_type),
+                     agent, as_written(agent_type));
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,177 @@
+#pragma once
+
+// The requests that a box of a service answers on its operator channel, and their replies. All are
+// encoded with cluster/layout/codec.hpp.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <variant>
+#include <vector>
+
+#include "cluster/layout/calls.hpp"
+#include "cluster/layout/codec.hpp"
+#include "cluster/layout/report.hpp"
+#include "drivers/net/operator_client.hpp"
+
+namespace ovid::app::rpc {
+
+/// Empty on success.
+using Errors = std::vector<std::string>;
+
+/// The part of a layout that a box needs in order to connect to its peers.
+struct Members {
+  std::uint64_t grid = 0;  ///< 0: not founded
+  cluster::Version version = 0;
+  std::map<std::string, cluster::BoxNumber> boxes{};
+  std::vector<std::string> files{};  ///< the applied files that are in force, oldest first
+
+  static Members of(const cluster::Layout& layout);
+  static auto fields(auto& self) {
+    return std::tie(self.grid, self.version, self.boxes, self.files);
+  }
+};
+
+struct Join {
+  static constexpr std::string_view kName = "join";
+  using Reply = Members;
+  static auto fields(auto&) { return std::tie(); }
+};
+
+/// Whether the box can forward calls to an agent or, without one, whether its replicas are ready.
+struct Probe {
+  static constexpr std::string_view kName = "probe";
+  struct Reply {
+    std::string obstacle{};  ///< empty: ready
+    bool unknown_agent = false;
+  };
+  std::optional<std::string> agent{};
+  static auto fields(auto& self) { return std::tie(self.agent); }
+};
+
+struct Status {
+  static constexpr std::string_view kName = "status";
+  struct Reply {
+    cluster::Layout layout{};
+    cluster::Reports reports{};
+    Errors problems{};  ///< of the box itself, such as a gateway that cannot listen
+    Errors warnings{};  ///< do not make it unhealthy
+    static auto fields(auto& self) {
+      return std::tie(self.layout, self.reports, self.problems, self.warnings);
+    }
+  };
+  static auto fields(auto&) { return std::tie(); }
+};
+
+struct Call {
+  static constexpr std::string_view kName = "call";
+  static constexpr std::uint32_t kTimeoutMsMax = 86'400'000;
+  using Reply = cluster::Result;
+  std::string agent{};
+  std::string text{};
+  std::uint32_t timeout_ms = 0;
+  static auto fields(auto& self) { return std::tie(self.agent, self.text, self.timeout_ms); }
+};
+
+/// Takes an image of a group that the box leads. `transfer` is random, and names one command.
+struct BeginBackup {
+  static constexpr std::string_view kName = "begin-backup";
+  struct Reply {
+    cluster::SlotSet slots{};
+    std::uint64_t bytes = 0;
+  };
+  std::uint64_t transfer = 0;
+  cluster::GroupId group = 0;
+};
+
+/// The next chunk of that image (image_chunks.hpp). Empty after the last one, and for group 0,
+/// which only keeps the transfer from expiring.
+struct Download {
+  static constexpr std::string_view kName = "download";
+  using Reply = std::string;
+  std::uint64_t transfer = 0;
+  cluster::GroupId group = 0;
+};
+
+struct Upload {
+  static constexpr std::string_view kName = "upload";
+  using Reply = Errors;
+  std::uint64_t transfer = 0;
+  std::uint64_t index = 0;  ///< 0 begins the transfer anew
+  std::string chunk{};
+  static auto fields(auto& self) { return std::tie(self.transfer, self.index, self.chunk); }
+};
+
+// These correspond to the requests of cluster::Supervisor, and are repeated in the same way.
+
+struct Restore {
+  static constexpr std::string_view kName = "restore";
+  using Reply = Errors;
+  std::uint64_t transfer = 0;  ///< also the token of the change
+  std::string agent{};
+  std::string type{};
+  bool delete_data = false;
+  static auto fields(auto& self) {
+    return std::tie(self.transfer, self.agent, self.type, self.delete_data);
+  }
+};
+
+struct Apply {
+  static constexpr std::string_view kName = "apply";
+  using Reply = Errors;
+  cluster::Spec target{};
+  cluster::Version seen = 0;
+  bool delete_data = false;
+  std::uint64_t token = 0;
+  static auto fields(auto& self) {
+    return std::tie(self.target, self.seen, self.delete_data, self.token);
+  }
+};
+
+struct Abort {
+  static constexpr std::string_view kName = "abort";
+  using Reply = Errors;
+  std::uint64_t token = 0;  ///< of the change
+  static auto fields(auto& self) { return std::tie(self.token); }
+};
+
+using Command =
+    std::variant<Join, Probe, Status, Call, BeginBackup, Download, Upload, Restore, Apply, Abort>;
+
+/// It names its recipient, because another box may have taken over the address.
+struct Request {
+  std::string service{};
+  std::string box{};
+  Command command{};
+  static auto fields(auto& self) { return std::tie(self.service, self.box, self.command); }
+};
+std::string encode(const Request& request);
+
+/// Either the reply to a command, or the reason why there is none.
+template <typename Sent>
+struct Response {
+  std::optional<typename Sent::Reply> reply{};
+  std::string error{};
+};
+
+/// A Response without a reply, to any command. The command was not executed.
+std::string rejection(const std::string& error);
+
+template <typename Sent>
+std::string success(typename Sent::Reply reply) {
+  return cluster::encode(Response<Sent>{std::move(reply)});
+}
+
+inline constexpr const char* kMalformedReply = "malformed reply; is the box a different version?";
+
+template <typename Sent>
+Response<Sent> decode(const net::Response& response) {
+  if (!response.ok()) return {.error = net::text_of(response.error)};
+  return cluster::decode<Response<Sent>>(response.body)
+      .value_or(Response<Sent>{.error = kMalformedReply});
+}
+
+}  // namespace ovid::app::rpc

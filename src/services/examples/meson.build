@@ -1,5 +1,0 @@
-services_examples_files = files(
-  'lease.cpp',
-  'orders.cpp',
-  'stock.cpp',
-)

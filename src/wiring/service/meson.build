@@ -1,8 +1,0 @@
-wiring_service_files = files(
-  'agent_section.cpp',
-  'matrix.cpp',
-  'plan.cpp',
-  'section.cpp',
-  'service_reader.cpp',
-  'toml.cpp',
-)
