@@ -154,17 +154,11 @@ class SizesTest(RuleTest):
 
     def test_the_largest_that_is_allowed_is_no_finding(self) -> None:
         function = "void f() {\n" + self.BODY * (sizes.FUNCTION_LINES_MAX - 2) + "}\n"
-        source = function * 5 + "\n" * (sizes.FILE_LINES_MAX - 5 * sizes.FUNCTION_LINES_MAX)
+        source = function * 5
         self.assertEqual(self.found_with(sizes.check, {"src/core/wire/line.cpp": source}), [])
 
-    def test_long_files_are_found(self) -> None:
-        for name in ("src/core/wire/line.cpp", "include/ovid/base/ids.hpp", "python/tool.py",
-                     "python/shell.sh", "python/process", "test/wire/line_test.cpp",
-                     "test/wire/grid.hpp", "test/system/tool_test.py"):
-            with self.subTest(name=name):
-                self.assertEqual(
-                    self.found_with(sizes.check, {name: "\n" * (sizes.FILE_LINES_MAX + 1)}),
-                    [f"{name}:{sizes.FILE_LINES_MAX + 1}"])
+    def test_a_long_file_is_no_finding(self) -> None:
+        self.assertEqual(self.found_with(sizes.check, {"src/core/wire/line.cpp": "\n" * 999}), [])
 
     def test_long_functions_are_found_where_they_begin(self) -> None:
         long = self.BODY * sizes.FUNCTION_LINES_MAX

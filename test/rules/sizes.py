@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The maximum length of a function is 70 lines, that of a file 400."""
+"""The maximum length of a function is 70 lines."""
 import ast
 import pathlib
 from typing import Iterator, List
@@ -7,7 +7,6 @@ from typing import Iterator, List
 import cpp_text
 import findings
 
-FILE_LINES_MAX = 400
 FUNCTION_LINES_MAX = 70
 FOLDERS = ("include", "src", "python", "test")
 
@@ -19,10 +18,7 @@ def check(root: pathlib.Path) -> List[findings.Finding]:
             source = path.read_text(encoding="utf-8")
         except UnicodeDecodeError:
             continue
-        name, lines = findings.name(root, path), len(source.splitlines())
-        if lines > FILE_LINES_MAX:
-            found.append(findings.Finding(name, lines, f"the file has {lines} lines, at most "
-                                          f"{FILE_LINES_MAX} are allowed"))
+        name = findings.name(root, path)
         for function in _functions(path.suffix, source):
             if function.length > FUNCTION_LINES_MAX:
                 found.append(findings.Finding(
