@@ -79,6 +79,7 @@ struct Gateway {
   std::map<std::string, Endpoint> listen;  ///< by box
   std::vector<std::string> keys{};         ///< zmq: the public keys of its clients
   std::string password_file{};             ///< resp: as written; relative to the service file
+  std::string server_key{};                ///< zmq: its own public key; empty: that of each box
   bool operator==(const Gateway&) const = default;
 };
 
@@ -92,6 +93,8 @@ struct Configuration {
   std::string security{};  ///< "curve", "none", or empty if the file does not say
   std::vector<std::string> operator_keys{};
   std::string text{};  ///< the file itself
+  /// Their owners may read the status and the event feeds, and nothing else.
+  std::vector<std::string> observer_keys{};
 
   bool is_service() const { return !name.empty(); }
   bool operator==(const Configuration&) const = default;
