@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Run a script from standard input: start chatroom nodes, send commands and print the replies.
-For the commands of --lab threephase and --lab paxos, see docs/labs.md.
+For the commands of --lab threephase and --lab paxos, see docs/labs/grading.md.
 
   <id> start <n> <port>    run ./process <id> <n> <port>; port 10000..65535, n 1..1000
   <id> get                 print the node's reply verbatim, such as `messages m1,m2`

@@ -1,7 +1,7 @@
 # What `meson install` puts into place besides the programs and the headers.
 
-# What projects with agents of their own include (docs/library.md), and what that includes. All other
-# headers are internal: test/rules/public_headers.py.
+# What projects with agents of their own include (docs/reference/library.md), and what that
+# includes. All other headers are internal: test/rules/public_headers.py.
 public_headers = {
   'agent': ['address', 'agent', 'effect', 'effects', 'event', 'promises', 'recorder', 'state'],
   'app': ['agent_kinds', 'program'],
@@ -14,9 +14,9 @@ foreach layer, names : public_headers
   endforeach
 endforeach
 
-# The library for agents in projects of their own (docs/library.md). Debuggers know the names of its
-# functions, but not their lines: to link those would take several times as long. A library with
-# sanitizers would force them on all who use it, so there is none.
+# The library for agents in projects of their own (docs/reference/library.md). Debuggers know the
+# names of its functions, but not their lines: to link those would take several times as long. A
+# library with sanitizers would force them on all who use it, so there is none.
 if get_option('b_sanitize') == 'none'
   symbols = meson.current_source_dir() / 'libovid.map'
   version = meson.project_version().split('.')

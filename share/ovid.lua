@@ -1,5 +1,6 @@
--- Shows in Wireshark and tshark (4.0 or newer) what nodes send to each other. docs/wire.md says
--- how to install it and what the bytes mean; for ZMTP see rfc.zeromq.org/spec/23.
+-- Shows in Wireshark and tshark (4.0 or newer) what nodes send to each other.
+-- docs/internals/wire.md says how to install it and what the bytes mean; for ZMTP see
+-- rfc.zeromq.org/spec/23.
 --
 -- Wireshark reads a capture more than once, and not always in order. So whatever is shown for a
 -- packet follows from its bytes and from `stories`, which the first reading has written in order.

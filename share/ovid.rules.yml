@@ -1,5 +1,5 @@
-# Prometheus alerting rules for `ovid metrics`; see docs/monitoring.md. The scrape job is ovid.
-# A large grid exports no `peer` label, so the rules must hold with and without it.
+# Prometheus alerting rules for `ovid metrics`; see docs/operating/monitoring.md. The scrape job is
+# ovid. A large grid exports no `peer` label, so the rules must hold with and without it.
 groups:
   - name: ovid
     rules:

@@ -1,5 +1,6 @@
 #pragma once
-// The store of a service file while its replicas fail or its shape changes (docs/benchmark.md).
+// The store of a service file while its replicas fail or its shape changes
+// (docs/internals/benchmark.md).
 
 #include "bench/measure.hpp"
 

@@ -1,5 +1,6 @@
 #pragma once
-// The replicated store under Redis clients, compared with etcd and Redis (docs/benchmark.md).
+// The replicated store under Redis clients, compared with etcd and Redis
+// (docs/internals/benchmark.md).
 
 #include "bench/measure.hpp"
 

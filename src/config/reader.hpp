@@ -1,6 +1,6 @@
 #pragma once
 // Reads a configuration from JSON. All mistakes are found at once, so that a file is right after
-// one round of repairs. The format: docs/configuration.md.
+// one round of repairs. The format: docs/json/configuration.md.
 
 #include <cstdint>
 #include <functional>

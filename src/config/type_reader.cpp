@@ -49,7 +49,7 @@ const AgentType* read_type(std::span<const AgentType> types, const Json& agent, 
   else if (type->text.starts_with("python:"))
     complaints.add(type->line, "type",
                    "this program cannot run Python agents: install Ovid with pip, and use that "
-                   "package's `ovid` or `python -m ovid` (docs/python.md)",
+                   "package's `ovid` or `python -m ovid` (docs/reference/python.md)",
                    "");
   else
     complaints.add(

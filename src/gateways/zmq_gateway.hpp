@@ -1,6 +1,7 @@
 #pragma once
 
-// The ROUTER socket for REQ and DEALER clients (docs/gateways.md). Each line is one message:
+// The ROUTER socket for REQ and DEALER clients (docs/reference/gateways.md). Each line is one
+// message:
 //
 //   request  = [envelope] body
 //   reply    = [envelope] body

@@ -1,7 +1,8 @@
 #pragma once
 
-// The Redis commands of the store (docs/redis.md). A message is one command as a RESP array, or a
-// transaction from MULTI to EXEC. Replies are in RESP2. Any bytes are accepted as a message.
+// The Redis commands of the store (docs/reference/redis.md). A message is one command as a RESP
+// array, or a transaction from MULTI to EXEC. Replies are in RESP2. Any bytes are accepted as a
+// message.
 
 #include <optional>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // What each signal does to a node, independent of what its parent had blocked or ignored.
-// docs/options.md has the table.
+// docs/reference/options.md has the table.
 
 #include <csignal>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Scenarios for the rules of docs/replication.md.
+// Scenarios for the rules of docs/concepts/replication.md.
 
 #include "probe.hpp"
 

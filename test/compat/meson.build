@@ -1,4 +1,4 @@
-# Suite system: the two compatibility promises of docs/library.md.
+# Suite system: the two compatibility promises of docs/reference/library.md.
 foreach name, programs : {'fixtures': [ovid], 'service': [ovid], 'interface': [ovid, ovid_bench]}
   test('compat ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300)

@@ -1,4 +1,4 @@
-"""The sessions of a node, as its JSON log reports them (docs/log.md)."""
+"""The sessions of a node, as its JSON log reports them (docs/reference/log.md)."""
 import datetime
 import math
 import os

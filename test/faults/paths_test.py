@@ -24,7 +24,7 @@ from talk import Talker
 N = 3
 # With a maximum above the failure timeout, nodes adapt to their paths as they do by default.
 OPTIONS = either(("--silence-ms", "3000", "--silence-ms-max", "10000", "--ping-ms", "300"), ())
-LINE_BYTES_MAX = 1 << 20  # the longest line of a client (docs/guide.md)
+LINE_BYTES_MAX = 1 << 20  # the longest line of a client (docs/labs/chatroom.md)
 AHEAD_SECONDS = 2.0  # for so long the path has enough to carry, if nothing more is said
 AHEAD_BYTES_MAX = either(4, 16) << 20
 # The path carries less than its rate: headers, acknowledgements, lost packets.

@@ -1,5 +1,5 @@
-"""docs/tutorial.md is true: its files are written as they stand there, built against the installed
-library, and each command prints what the text says.
+"""docs/start/cpp-tutorial.md is true: its files are written as they stand there, built
+against the installed library, and each command prints what the text says.
 
 Blocks of the text are files (after a line that ends with their name), changes to them (diff), or commands
 with what they print (console). There, `...` stands for any lines. Commands without any output in the text
@@ -23,7 +23,7 @@ sys.path.insert(0, str(REPOSITORY / "test" / "system"))
 import grid
 
 BUILD = pathlib.Path(os.environ["OVID_BUILD"])
-TUTORIAL = REPOSITORY / "docs" / "tutorial.md"
+TUTORIAL = REPOSITORY / "docs/start/cpp-tutorial.md"
 EXAMPLE = REPOSITORY / "examples" / "tickets"
 INSTALLED: List[pathlib.Path] = []  # the folder, once there is one
 PATIENCE = 600  # seconds for a command on a busy machine

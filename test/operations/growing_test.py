@@ -1,4 +1,4 @@
-"""Runs the files and commands of docs/growing.md."""
+"""Runs the files and commands of docs/operating/growing.md."""
 import re
 import shlex
 import shutil
@@ -35,7 +35,7 @@ class Guide(unittest.TestCase):
         return len(boxes), [len(group["replicas"]) for group in groups_of(service)]
 
     def test_a_client_counts_through_every_change(self):
-        guide = (ROOT / "docs" / "growing.md").read_text(encoding="utf-8")
+        guide = (ROOT / "docs/operating/growing.md").read_text(encoding="utf-8")
         shapes = []
         with Service() as service:
             service.file = "store.toml"

@@ -139,7 +139,7 @@ class ServiceFileTest(unittest.TestCase):
                 self.assertEqual(text.count(part), 3, part)
 
     def test_the_manual_shows_real_output(self):
-        page = (cluster.ROOT / "docs" / "service-file.md").read_text()
+        page = (cluster.ROOT / "docs/reference/service-file.md").read_text()
         self.assertIn(self.ovid("plan", STORE).stdout.split("\nplan.svg")[0], page)
         for example in re.findall(r"```toml\n(name = .*?)```", page, re.DOTALL):
             self.ovid("check", example)

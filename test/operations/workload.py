@@ -16,8 +16,9 @@ Failure = collections.namedtuple("Failure", "box began ended error")
 
 
 class Workload:
-    """Every written value is unique. `history` has the format of docs/histories.md, and `counters`
-    has the operations on each counter. Both omit requests that were reported as not executed, so
+    """Every written value is unique. `history` has the format of docs/testing/linearizability.md,
+    and `counters` has the operations on each counter.
+    Both omit requests that were reported as not executed, so
     that an effect of theirs is a violation."""
 
     def __init__(self, clients, random, rate):

@@ -1,4 +1,4 @@
-"""The ZeroMQ gateway under pyzmq, with the examples of docs/gateways.md."""
+"""The ZeroMQ gateway under pyzmq, with the examples of docs/reference/gateways.md."""
 import os
 import re
 import subprocess
@@ -18,8 +18,8 @@ except ImportError:
     print("skipped: pyzmq is not installed")
     sys.exit(77)
 
-GATEWAY, EXAMPLE, KEYS = re.findall(r"```\w+\n(.*?)```", (ROOT / "docs/gateways.md").read_text(),
-                                    re.DOTALL)
+PAGE = (ROOT / "docs/reference/gateways.md").read_text()
+GATEWAY, EXAMPLE, KEYS = re.findall(r"```\w+\n(.*?)```", PAGE, re.DOTALL)
 STORE = (ROOT / "examples/store.toml").read_text()
 
 

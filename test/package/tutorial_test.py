@@ -1,4 +1,4 @@
-"""Follows docs/python-tutorial.md in one shell. In its output, `...` stands for any text."""
+"""Follows docs/start/python-tutorial.md in one shell. In its output, `...` stands for any text."""
 import os
 import re
 import signal
@@ -34,7 +34,8 @@ def test_the_tutorial_is_true(tmp_path, monkeypatch):
                           start_new_session=True) as bash:
         try:
             shell = Lines(bash.stdin, bash.stdout)
-            for name, kind, text in BLOCK.findall((ROOT / "docs/python-tutorial.md").read_text()):
+            page = (ROOT / "docs/start/python-tutorial.md").read_text()
+            for name, kind, text in BLOCK.findall(page):
                 if kind == "console":
                     for each in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
                         execute(shell, *each.split("\n", 1))

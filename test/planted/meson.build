@@ -1,4 +1,4 @@
-# Mutation testing; see docs/testing.md. A generated source must contain all sources of the
+# Mutation testing; see docs/internals/tests.md. A generated source must contain all sources of the
 # libraries that it replaces, so that the linker takes nothing from them.
 plant = files('plant.py')
 plant_command = [python, '-B', plant, '@INPUT0@', '@OUTPUT@']

@@ -8,7 +8,7 @@ import cpp_text
 from findings import Finding, run
 
 LIST = "share/meson.build"
-PAGE = "docs/library.md"
+PAGE = "docs/reference/library.md"
 _LAYER = re.compile(r"^  '([a-z]+)': \[([^\]]*)\],$", re.MULTILINE)
 _OF_CPP = re.compile(r"[a-z_]+$")
 

@@ -62,7 +62,7 @@ class Replicas(unittest.TestCase):
 
 class ThreePhaseCommit(unittest.TestCase):
     def test_processes_that_are_separated_decide_differently(self) -> None:
-        """The command of docs/three-phase-commit.md."""
+        """The command of docs/labs/three-phase-commit.md."""
         done = subprocess.run([OVID, "sim", "--lab", "threephase", "--nodes", "3", "--faults",
                                "partition", "--seeds", "60"], capture_output=True, text=True,
                               cwd=tempfile.gettempdir(), check=False)

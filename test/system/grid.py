@@ -28,7 +28,7 @@ SHORT_TIMEOUT = ("--silence-ms", str(round(SILENCE * 1000)), "--ping-ms", "300")
 DEFAULT_TIMEOUT = ("--silence-ms", "600")
 NODES_MAX = 16
 HOST = "127.0.0.1"
-Event = Dict[str, Any]  # see docs/log.md
+Event = Dict[str, Any]  # see docs/reference/log.md
 
 # Tests may run under nohup. The programs that they start must not inherit that SIGHUP is ignored.
 for _number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):

@@ -1,4 +1,5 @@
-"""What each signal does to a node, for each row of docs/options.md, whatever its parent has set."""
+"""What each signal does to a node, for each row of
+docs/reference/options.md, whatever its parent has set."""
 import os
 import pathlib
 import resource
@@ -9,7 +10,7 @@ from typing import Callable, Iterable, List, Optional
 
 import grid
 
-PAGE = pathlib.Path(__file__).resolve().parent.parent.parent / "docs/options.md"
+PAGE = pathlib.Path(__file__).resolve().parent.parent.parent / "docs/reference/options.md"
 
 ENDING = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 SILENT = (signal.SIGPIPE, signal.SIGXFSZ)
@@ -230,7 +231,7 @@ class SignalsTest(grid.SystemTest):
             self.assertEqual(self.g.alive(0), [0])
         self.assertTrue(grid.eventually(lambda: len(node.log()) == 1 + len(NOTED)), node.log())
 
-    # The page docs/options.md
+    # The page docs/reference/options.md
 
     def test_the_page_has_every_signal_there_is(self) -> None:
         page = PAGE.read_text(encoding="utf-8")

@@ -1,6 +1,6 @@
 #pragma once
 // Ovid's own format of histories, JSON Lines: one object, one operation, one line. It is described
-// in docs/histories.md. The reader also takes Jepsen's events as JSON.
+// in docs/testing/linearizability.md. The reader also takes Jepsen's events as JSON.
 
 #include <string>
 #include <string_view>

@@ -1,5 +1,5 @@
 #pragma once
-// Reads a service file (docs/service-file.md), and reports all of its errors at once.
+// Reads a service file (docs/reference/service-file.md), and reports all of its errors at once.
 
 #include <functional>
 #include <span>

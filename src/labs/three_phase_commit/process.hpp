@@ -1,7 +1,7 @@
 #pragma once
 // A replicated playlist, Lab 1 of Cornell's CS 5414: each process has all songs, and masters change
 // them by three-phase commit. The commands are those of master_command.hpp.
-// docs/three-phase-commit.md explains the protocol.
+// docs/labs/three-phase-commit.md explains the protocol.
 
 #include <concepts>
 #include <cstddef>

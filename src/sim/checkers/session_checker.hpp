@@ -1,5 +1,5 @@
 #pragma once
-// The promises of sessions, checked while a simulated grid runs (docs/promises.md):
+// The promises of sessions, checked while a simulated grid runs (docs/internals/guarantees.md):
 //
 //   FIFO, no gap, no duplicate, no creation   every record of a session, those of each agent in
 //                                             order, from its first

@@ -152,7 +152,7 @@ void Roster::report_loss(agent::Effects& effects) const {
       fmt::format(
           "replica {} has lost its data and will neither vote nor answer. Restart it with "
           "its original data directory (--data DIR). If that is gone, the group serves "
-          "while a majority is intact; copy its contents to a new group (docs/json-replication.md)",
+          "while a majority is intact; copy its contents to a new group (docs/json/replication.md)",
           self_.value));
 }
 
