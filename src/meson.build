@@ -21,7 +21,9 @@ subdir('cluster/box')
 subdir('cluster/layout')
 subdir('cluster/machine')
 subdir('cluster/replica')
+subdir('compat/json')
 subdir('compat/json/box')
+subdir('compat/json/config')
 subdir('compat/json/kvs')
 subdir('compat/json/replication')
 subdir('config')
@@ -132,7 +134,8 @@ sim = static_library('ovid_sim', sim_files, sim_checkers_files, sim_faults_files
   dependencies: core_dep)
 sim_dep = declare_dependency(link_with: sim, dependencies: core_dep)
 
-config = static_library('ovid_config', config_files,
+config_sources = [config_files, compat_json_config_files]
+config = static_library('ovid_config', config_sources,
   override_options: cold, dependencies: [core_dep, nlohmann_json])
 
 tomlplusplus = dependency('tomlplusplus', include_type: 'system')
@@ -153,7 +156,10 @@ three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commi
 kvs = static_library('ovid_kvs', kvs_files, dependencies: [core_dep, xxhash])
 
 kinds = static_library('ovid_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
-  compat_json_kvs_files, override_options: cold, dependencies: core_dep)
+  compat_json_files, override_options: cold, dependencies: net_dep)
+
+compat = static_library('ovid_compat', compat_json_box_files, compat_json_kvs_files,
+  dependencies: core_dep)
 
 gateways = static_library('ovid_gateways', gateways_files, gateways_protocol_files,
   dependencies: net_dep)
@@ -180,7 +186,7 @@ app_settings = {
   'dependencies': [net_dep, cli11, libedit, ncurses, nlohmann_json, prometheus, zlib],
 }
 server = static_library('ovid_server', os_files, server_log_files, server_node_files,
-  server_options_files, server_terminal_files, compat_json_box_files, kwargs: app_settings)
+  server_options_files, server_terminal_files, kwargs: app_settings)
 security = static_library('ovid_security', server_security_files, app_commands_keys_files,
   override_options: cold, cpp_args: version_args, dependencies: [net_dep, tomlplusplus])
 service = static_library('ovid_service', server_service_files,
@@ -207,8 +213,8 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, drivers, paxos, cluster, kvs, sim, history, three_phase_commit, server,
-  gateways, kinds, analysis, config, service_file, security, deploy, service, operate, harness,
-  commands]
+  gateways, compat, kinds, analysis, config, service_file, security, deploy, service, operate,
+  harness, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

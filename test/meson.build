@@ -40,7 +40,6 @@ unit_tests = {
   ],
   'config': [
     'json_test.cpp',
-    'picture_test.cpp',
     'reader_test.cpp',
   ],
   'feed': [
@@ -143,6 +142,7 @@ unit_tests = {
   ],
   'json': [
     'disturbed_test.cpp',
+    'picture_test.cpp',
     'placement_test.cpp',
     'service_test.cpp',
     'store_client_test.cpp',

@@ -11,12 +11,12 @@
 #include "app/commands/chat/chat.hpp"
 #include "app/options.hpp"
 #include "cli/results.hpp"
-#include "compat/json/box/into_file.hpp"
-#include "compat/json/box/placement.hpp"
+#include "compat/json/interface.hpp"
+#include "config/registry.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/loop.hpp"
-#include "kinds/box_agents.hpp"
+#include "kinds/node_kinds.hpp"
 #include "labs/chatroom/chat_log.hpp"
 #include "os/clocks.hpp"
 #include "os/growing_memory.hpp"
@@ -28,6 +28,7 @@
 #include "server/node/node_feed.hpp"
 #include "server/node/node_recording.hpp"
 #include "server/node/node_store.hpp"
+#include "server/options/box_options.hpp"
 #include "server/security/credentials.hpp"
 #include "server/security/node_keys.hpp"
 #include "server/service/service_box.hpp"
@@ -44,20 +45,9 @@ std::vector<node::Hosted> agents_of(const NodeOptions& options, GrowingMemory& c
     return node::alone(options.agent,
                        kind_of(node_kinds(chatrooms_memory), options.agent).make({}));
   const AgentKinds kinds = node_kinds(chatrooms_memory, here.grid.boxes);
-  auto agents = agents_of_box(here.kinds, here.grid, here.box,
-                              {options.agent, kind_of(kinds, options.agent).make({})});
-  const auto places = box::agents_of(here.grid, here.box);
-  for (std::size_t i = 0; i < places.size(); ++i) {
-    const config::AgentPlan& plan = here.grid.agents.at(places[i]);
-    const std::string& output = kind_of(here.kinds, plan).output;
-    if (!output.empty() && plan.attributes.has(output))
-      agents[i + 1].agent =
-          std::make_unique<IntoFile>(std::move(agents[i + 1].agent), plan.attributes.text(output));
-  }
-  if (here.disturbance.any())
-    for (auto each = agents.begin() + 1; each != agents.end(); ++each)
-      each->agent =
-          std::make_unique<box::Disturbed>(std::move(each->agent), here.disturbance, disturbing);
+  auto agents = compat::agents_of_box(here.kinds, here.grid, here.box,
+                                      {options.agent, kind_of(kinds, options.agent).make({})});
+  compat::add_run_options(agents, here.kinds, here.grid, here.box, here.disturbance, disturbing);
   return agents;
 }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -14,10 +15,19 @@
 #include "config/complaints.hpp"
 #include "config/json.hpp"
 #include "config/mistake.hpp"
-#include "config/reader.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::config {
+
+/// The canonical form of a host: "::1" for "0:0::1". Hosts with the same form are the same machine.
+/// nullopt if the host is invalid.
+using Resolve = std::function<std::optional<std::string>(const std::string& host)>;
+
+/// Where somebody else listens for TCP connections, such as a master port of this machine.
+struct Listener {
+  std::string host;  ///< numeric, in the form that Resolve gives
+  std::uint16_t port = 0;
+};
 
 /// "host:port" or "[::1]:port".
 std::string address_text(const Endpoint& endpoint);

@@ -5,11 +5,10 @@ config_files = files(
   'json.cpp',
   'json_mistake.cpp',
   'mistake.cpp',
-  'picture.cpp',
-  'reader.cpp',
+  'registry.cpp',
   'route_reader.cpp',
   'table.cpp',
   'topology.cpp',
   'type_reader.cpp',
-  'wiring_checks.cpp',
+  'wiring_report.cpp',
 )

@@ -14,6 +14,11 @@ inline constexpr const char* kStoreProtocol = "kvs_replica";
 inline constexpr const char* kStoreClientProtocol = "kvs_client";
 inline constexpr const char* kReplicaProtocol = "paxos_replica";
 
+/// Its name in a service file, or else its id.
+inline std::string agent_name(const Configuration& grid, PhysicalId id) {
+  return grid.is_service() ? grid.agents.at(id).name : std::to_string(id.value);
+}
+
 /// Where a virtual id leads; empty if it has no route.
 std::vector<Target> targets_of(const AgentPlan& plan, std::int64_t virtual_id);
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "kinds/box_agents.hpp"
+#include "config/registry.hpp"
 #include "sim/network/seeded_random.hpp"
 
 namespace ovid::app {

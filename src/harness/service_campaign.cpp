@@ -12,12 +12,12 @@
 #include <fmt/format.h>
 
 #include "cluster/box/supervisor.hpp"
+#include "config/registry.hpp"
 #include "config/topology.hpp"
 #include "core/base/shown.hpp"
 #include "harness/caller.hpp"
 #include "harness/judged.hpp"
 #include "harness/scripted.hpp"
-#include "kinds/box_agents.hpp"
 #include "kinds/service_spec.hpp"
 #include "labs/chatroom/chatroom.hpp"
 

@@ -1,6 +1,6 @@
 kinds_files = files(
   'agent_kinds.cpp',
-  'box_agents.cpp',
+  'node_kinds.cpp',
   'service_spec.cpp',
   'workloads.cpp',
 )

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "config/kind_loader.hpp"
+#include "config/registry.hpp"
 #include "core/base/cannot_start.hpp"
-#include "kinds/box_agents.hpp"
 
 namespace ovid::app {
 

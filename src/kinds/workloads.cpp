@@ -96,12 +96,6 @@ void clone_client(Configuration& grid, PhysicalId terminal, PhysicalId client) {
   grid.agents[new_client].attributes.set("myid", std::int64_t{last});
 }
 
-/// In two of three cases, sets the attribute to a power of two below 2^bits.
-void shrink_threshold(AgentPlan& plan, const char* name, std::uint64_t bits,
-                      const RandomBelow& random) {
-  if (random(3) > 0) plan.attributes.set(name, std::int64_t{1} << random(bits));
-}
-
 }  // namespace
 
 TerminalWorkload terminal_workload(const WorkloadContext& context) {
@@ -122,14 +116,6 @@ TerminalWorkload store_calls(const WorkloadContext& context) {
   return workload;
 }
 
-TerminalWorkload controller_workload(const WorkloadContext& context) {
-  return {[context]() -> std::string {
-    const auto& clients = context.grid.agents.at(context.agent).attributes.numbers("clients");
-    if (clients.empty() || context.random(4) == 0) return "dump";
-    return fmt::format("req {} {}", clients[context.random(clients.size())], context.unique());
-  }};
-}
-
 TerminalWorkload mutex_workload(const WorkloadContext& /*context*/) {
   return {[count = 0]() mutable -> std::string { return ++count % 2 == 1 ? "lock" : "unlock"; }};
 }
@@ -144,26 +130,6 @@ void randomize_terminal(Configuration& grid, PhysicalId terminal, const RandomBe
   if (clients > 1) return;
   for (std::uint64_t clones = random(3); clones > 0; --clones)
     clone_client(grid, terminal, *client);
-}
-
-void randomize_replica(Configuration& grid, PhysicalId replica, const RandomBelow& random) {
-  AgentPlan& plan = grid.agents.at(replica);
-  shrink_threshold(plan, "page_bytes", 12, random);
-  shrink_threshold(plan, "batch_bytes", 16, random);
-  shrink_threshold(plan, "checkpoint_bytes", 14, random);
-  shrink_threshold(plan, "pipeline_slots", 2, random);
-  // The log is truncated only as far as every member reports.
-  const std::int64_t slots = std::int64_t{1} << random(7);
-  plan.attributes.set("truncation_slots", slots);
-  // Snapshots only where the log is short anyway, because other bugs need a long one to replay. A
-  // store in another box may stay down, and then its replica has no snapshot to offer.
-  const auto service = service_of(plan);
-  if (slots == 2 && !service.empty() && grid.agents.at(service.front().agent).box == plan.box)
-    plan.attributes.set("retained_bytes", std::int64_t{512});
-}
-
-void randomize_store(Configuration& grid, PhysicalId store, const RandomBelow& random) {
-  shrink_threshold(grid.agents.at(store), "checkpoint_bytes", 14, random);
 }
 
 }  // namespace ovid::app

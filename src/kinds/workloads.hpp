@@ -10,17 +10,11 @@ namespace ovid::app {
 TerminalWorkload terminal_workload(const WorkloadContext& context);
 /// Text requests to a store, each of which gets a reply.
 TerminalWorkload store_calls(const WorkloadContext& context);
-TerminalWorkload controller_workload(const WorkloadContext& context);
 TerminalWorkload mutex_workload(const WorkloadContext& context);
 
 /// If the terminal drives the built-in store, some seeds use values up to the size limit, and
 /// clone a sole client so that requests overlap.
 void randomize_terminal(config::Configuration& grid, config::PhysicalId terminal,
                         const RandomBelow& random);
-/// These two make internal thresholds small, so that short runs cross them.
-void randomize_replica(config::Configuration& grid, config::PhysicalId replica,
-                       const RandomBelow& random);
-void randomize_store(config::Configuration& grid, config::PhysicalId store,
-                     const RandomBelow& random);
 
 }  // namespace ovid::app

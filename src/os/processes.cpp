@@ -12,7 +12,6 @@
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "os/tcp_table.hpp"
-#include "server/options/feed_places.hpp"
 
 namespace ovid::app {
 namespace {
@@ -104,15 +103,6 @@ std::vector<Process> processes_with_sockets() {
     all.push_back(process);
   }
   return all;
-}
-
-std::string text_of(const net::PortTaken& taken) {
-  const std::string holder = holder_of(taken.address);
-  if (holder.empty()) return taken.what();
-  const net::Address mesh{taken.address.host, taken.address.port - kFeedAbove};
-  return fmt::format(
-      "{} by {}{}", taken.what(), holder,
-      holder_of(mesh) == holder ? ", perhaps for its feed, which --no-feed disables" : "");
 }
 
 std::string holder_of(const net::Address& address) {

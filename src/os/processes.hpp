@@ -32,7 +32,5 @@ std::vector<Process> processes_with_sockets();
 /// Who listens at this address, for people: "process 4711 (nc -l 4000)". Empty if that is not
 /// known.
 std::string holder_of(const net::Address& address);
-/// Why a node cannot have the port, and what helps if another node has it for its feed.
-std::string text_of(const net::PortTaken& taken);
 
 }  // namespace ovid::app

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "config/topology.hpp"
+
 namespace ovid::python {
 namespace {
 
@@ -109,8 +111,7 @@ void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
   const std::string& type = kind.type.name;
   kind.promises = [runtime, type, own = kind.promises](const config::Configuration& grid) {
     std::map<std::uint16_t, std::string> names;
-    for (const auto& [id, plan] : grid.agents)
-      names[id.value] = grid.is_service() ? plan.name : std::to_string(id.value);
+    for (const auto& [id, plan] : grid.agents) names[id.value] = agent_name(grid, id);
     const Gil gil;
     return std::make_unique<PythonInvariants>(runtime->attr("run_for")(type, names),
                                               own ? own(grid) : nullptr);

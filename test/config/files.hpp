@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "config/reader.hpp"
+#include "compat/json/config/reader.hpp"
 
 namespace ovid::config {
 

@@ -1,4 +1,4 @@
-#include "config/reader.hpp"
+#include "compat/json/config/reader.hpp"
 
 #include <string>
 #include <vector>

@@ -15,9 +15,9 @@
 #include "input.hpp"
 #include <nlohmann/json.hpp>
 
+#include "compat/json/config/picture.hpp"
+#include "compat/json/config/reader.hpp"
 #include "config/json.hpp"
-#include "config/picture.hpp"
-#include "config/reader.hpp"
 #include "config/table.hpp"
 
 namespace ovid::fuzz {

@@ -26,7 +26,7 @@ endif
 
 if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_args = ['-fsanitize=fuzzer-no-link', '-fno-sanitize-recover=all']
-  fuzz_core = static_library('fuzz_core', core_sources, config_files, cpp_args: fuzz_args,
+  fuzz_core = static_library('fuzz_core', core_sources, config_sources, cpp_args: fuzz_args,
     include_directories: includes, dependencies: [fmt, xxhash, nlohmann_json],
     build_by_default: false)
   fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, kvs_redis_files,

@@ -14,9 +14,9 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "config/reader.hpp"
+#include "compat/json/config/reader.hpp"
+#include "config/registry.hpp"
 #include "core/base/words.hpp"
-#include "kinds/box_agents.hpp"
 #include "kvs/key_value_store.hpp"
 #include "sim/faults/schedule.hpp"
 

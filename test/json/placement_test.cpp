@@ -5,6 +5,11 @@
 namespace ovid::box {
 namespace {
 
+using compat::address_of;
+using compat::agents_of;
+using compat::grid_name;
+using compat::routing_table;
+
 config::AgentPlan in_box(std::size_t box, config::Routes routes = {}) {
   config::AgentPlan plan;
   plan.type = "dummy";

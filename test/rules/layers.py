@@ -13,12 +13,14 @@ from findings import Finding
 
 _NODE = {"core/agent", "core/link", "core/node", "core/observe", "core/store", "core/wire"}
 _AGENT = {"core/agent", "core/wire"}
-_CLUSTER = {"core/agent", "services/paxos", "wiring/config"}
+_CLUSTER = {"core/agent", "core/config", "paxos"}
+_KIND = {*_AGENT, "core/config"}
 
 # The layers that a layer may include, besides itself and core/base.
 _PURE: Dict[str, Set[str]] = {
     "core/base": set(),
     "core/agent": set(),
+    "core/config": {"core/agent"},
     "core/observe": set(),
     "core/store": set(),
     "core/wire": set(),
@@ -28,38 +30,39 @@ _PURE: Dict[str, Set[str]] = {
     "analysis/feed": {"core/observe"},
     "analysis/history": set(),
     "analysis/view": {"core/observe", "core/record"},
-    "wiring/config": set(),
-    "wiring/box": {"core/agent", "wiring/config"},
-    "wiring/service": {"cluster/layout", "core/agent", "wiring/config"},
-    "services/agents": _AGENT,
-    "services/examples": {"core/agent", "wiring/config"},
-    "services/paxos": _AGENT,
-    "services/replication": {*_AGENT, "services/paxos"},
-    "services/kvs": {*_AGENT, "analysis/history", "services/replication", "wiring/config"},
+    "paxos": _AGENT,
+    "kvs": _KIND,
     "cluster/layout": _CLUSTER,
     "cluster/machine": {*_CLUSTER, "core/node", "cluster/layout"},
     "cluster/replica": {*_CLUSTER, "cluster/layout", "cluster/machine"},
     "cluster/box": {*_CLUSTER, "cluster/layout", "cluster/machine", "cluster/replica"},
-    "gateways/protocol": {*_AGENT, "cluster/layout", "services/kvs"},
+    "config": {"core/config"},
+    "config/service": {*_KIND, "cluster/layout", "config"},
+    "gateways/protocol": {*_AGENT, "cluster/layout", "kvs"},
     "labs/chatroom": _AGENT,
-    "labs/paxos": {*_AGENT, "services/paxos"},
+    "labs/paxos": {*_AGENT, "paxos"},
     "labs/three_phase_commit": _AGENT,
+    "compat/json/config": {"core/config", "config"},
+    "compat/json/replication": {*_AGENT, "paxos"},
+    "compat/json/kvs": {*_KIND, "analysis/history", "compat/json/replication", "config", "kvs"},
+    "kinds/agents": _AGENT,
+    "kinds/examples": _KIND,
 }
-_BELOW_APP = {*_PURE, "drivers/disk", "drivers/net", "gateways"}
-_BELOW_COMMANDS = {*_BELOW_APP, "app/cli", "app/os", "app/runtime", "app/security"}
+_DRIVERS = {"drivers/disk", "drivers/net"}
 _SIM = {"sim", "sim/network"}
+_COMPAT = {layer for layer in _PURE if layer.startswith("compat/")}
+_LIBRARIES = {*_PURE, "kinds"} - _COMPAT
+_BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "cli", "gateways", "os"}
+_SERVER = {"server/log": _BELOW_SERVER, "server/terminal": _BELOW_SERVER}
+_SERVER["server"] = {*_BELOW_SERVER, *_SERVER}  # a node and its options
+_SERVER["server/security"] = {*_BELOW_SERVER, *_SERVER}
+_SERVER["server/service"] = {*_BELOW_SERVER, *_SERVER}
+_BELOW_COMMANDS = {*_BELOW_SERVER, *_SERVER}
 _COMMANDS = {
-    "app/commands/chat": _BELOW_COMMANDS,
-    "app/commands/config": _BELOW_COMMANDS,
-    "app/commands/deploy": _BELOW_COMMANDS,
-    "app/commands/doctor": _BELOW_COMMANDS,
-    "app/commands/grid": _BELOW_COMMANDS,
-    "app/commands/labs": _BELOW_COMMANDS,
-    "app/commands/monitor": _BELOW_COMMANDS,
-    "app/commands/new": _BELOW_COMMANDS,
-    "app/commands/operate": {*_BELOW_COMMANDS, "app/service"},
+    **{f"app/commands/{name}": _BELOW_COMMANDS for name in (
+        "chat", "config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new", "operate")},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
-    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "app/service_sim"},
+    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "harness"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
     **_PURE,
@@ -67,33 +70,34 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "sim": {*_NODE, "core/record", "sim/network"},  # with its checkers and faults
     "drivers/disk": {"core/record", "core/store"},
     "drivers/net": {*_NODE, "analysis/feed", "drivers/disk"},
-    "gateways": {"core/agent", "cluster/layout", "drivers/disk", "drivers/net",
-                 "gateways/protocol", "wiring/config"},
-    "app/os": {"core/observe", "drivers/disk", "drivers/net"},
-    "app/cli": {"core/wire", "app/os"},
-    "app/runtime": {*_BELOW_APP, "app/cli", "app/os"},
-    "app/security": _BELOW_COMMANDS - {"app/security"},
-    "app/service": _BELOW_COMMANDS,
-    "app/service_sim": {*_PURE, *_SIM, "app/runtime"},
+    "gateways": {*_KIND, *_DRIVERS, "cluster/layout", "gateways/protocol"},
+    "os": {"core/observe", *_DRIVERS},
+    "cli": {"core/config", "core/wire", "os"},
+    "compat/json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/config", "core/record",
+                    "config", "kvs", "labs/paxos"},
+    "kinds": _LIBRARIES - {"kinds"},
+    **_SERVER,
+    "harness": {*_LIBRARIES, *_SIM},
     **_COMMANDS,
-    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "app/service"},
-    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "app/service"},
+    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS},
+    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }
 
+# The only way into compat, open to the layers above it.
+SEAM = "compat/json/interface.hpp"
+_ABOVE_COMPAT = ("app", "harness", "kinds", "server")
+
 # Installed headers keep their paths. This is where they belong under src.
 _PUBLIC = {"ovid/agent/": "core/agent/", "ovid/base/": "core/base/",
-           "ovid/config/": "wiring/config/", "ovid/app/program": "app/program",
-           "ovid/app/agent_kinds": "app/runtime/agent_kinds"}
+           "ovid/config/": "core/config/", "ovid/app/program": "app/program",
+           "ovid/app/agent_kinds": "core/config/agent_kinds"}
 
 # Single headers that a layer may include although they are above it.
 _EXCEPTIONS = {
-    ("services/examples", "ovid/app/agent_kinds.hpp"),
-    ("app/cli", "ovid/app/agent_kinds.hpp"),
     ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
-    ("app/os", "app/runtime/feed_places.hpp"),
-    ("app/runtime", "app/commands/chat/chat.hpp"),
-    ("app/runtime", "app/security/node_keys.hpp"),
+    *((layer, SEAM) for layer in MAY_INCLUDE
+      if layer not in _PURE and layer.startswith(_ABOVE_COMPAT)),
 }
 
 # Headers of clocks, devices, threads, files and sockets, and of containers without an order.
@@ -115,6 +119,8 @@ _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 
 # The sources without a header, one for each program.
 MAINS = ("src/app/main.cpp", "src/bench/main.cpp", "src/python/module.cpp")
+# These implement the seam and an installed header.
+_NO_HEADER = re.compile(r"src/compat/json/\w+\.cpp|src/kinds/agent_kinds\.cpp")
 
 
 def check(root: pathlib.Path) -> List[Finding]:
@@ -150,7 +156,7 @@ def _layer(included_as: str) -> "str | None":
 
 def _misplaced(root: pathlib.Path, name: str) -> Iterator[Finding]:
     """A source without its header."""
-    if name.endswith(".cpp") and name not in MAINS:
+    if name.endswith(".cpp") and not _NO_HEADER.fullmatch(name) and name not in MAINS:
         header = name[:-len("cpp")] + "hpp"
         places = (header.replace(f"src/{private}", f"include/{public}")
                   for public, private in _PUBLIC.items())

@@ -1,5 +1,6 @@
 """Each rule finds planted violations, at their lines, and nothing in a correct repository."""
 import graphlib
+import graphlib
 import pathlib
 import shutil
 import subprocess
@@ -70,6 +71,25 @@ class RuleTest(unittest.TestCase):
 
 
 class LayersTest(RuleTest):
+    def test_the_folders_directly_under_src_form_no_cycle(self) -> None:
+        edges = [(layer, other) for layer, below in layers.MAY_INCLUDE.items() for other in below]
+        folders = graphlib.TopologicalSorter()
+        for edge in [*edges, *layers._EXCEPTIONS]:
+            upper, lower = (name.split("/")[0] for name in edge)
+            if upper != lower:
+                folders.add(upper, lower)
+        order = list(folders.static_order())
+        self.assertEqual((order[0], order.count("compat")), ("core", 1))
+
+    def test_compat_is_reached_only_from_above_and_through_its_seam(self) -> None:
+        for name, header, found in (("src/app/main.cpp", layers.SEAM, False),
+                                    ("src/app/main.cpp", "compat/json/box/wired.hpp", True),
+                                    ("src/kvs/table.hpp", layers.SEAM, True),
+                                    ("src/cluster/box/box.hpp", layers.SEAM, True)):
+            with self.subTest(name=name, header=header):
+                self.assertEqual(self.found_with(layers.check, {name: f'#include "{header}"\n'}),
+                                 [f"{name}:1"] if found else [])
+
     def test_nothing_is_found_in_a_tidy_repository(self) -> None:
         self.assertEqual(layers.check(self.root), [])
 

@@ -24,7 +24,7 @@
 #include "app/commands/doctor/doctor_command.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
 #include "cli/results.hpp"
-#include "config/picture.hpp"
+#include "compat/json/config/picture.hpp"
 #include "core/base/shown.hpp"
 #include "core/observe/text.hpp"
 #include "ovid/agent/effect.hpp"

@@ -7,7 +7,8 @@
 #include <variant>
 #include <vector>
 
-#include "config/reader.hpp"
+#include "config/box_reader.hpp"
+#include "ovid/config/agent_type.hpp"
 
 namespace ovid::config {
 

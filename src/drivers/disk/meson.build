@@ -1,6 +1,7 @@
 drivers_disk_files = files(
   'durable_log.cpp',
   'folder.cpp',
+  'loaded_store.cpp',
   'mapped_write.cpp',
   'recordings.cpp',
   'tape.cpp',

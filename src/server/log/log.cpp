@@ -18,4 +18,9 @@ void Log::write(const observe::Event& event) {
   writer_.push({line.data(), line.size()});
 }
 
+Log::Options log_beside_chat(Log::Options log) {
+  if (isatty(STDERR_FILENO) != 0) log.severity = base::Severity::Error;
+  return log;
+}
+
 }  // namespace ovid::app

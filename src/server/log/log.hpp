@@ -41,4 +41,7 @@ class Log final : public observe::Reader {
   LogWriter writer_;
 };
 
+/// Errors only, if the log would get between the lines of the chat.
+Log::Options log_beside_chat(Log::Options log);
+
 }  // namespace ovid::app

@@ -1,5 +1,6 @@
 #include "server/node/box_directory.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <string_view>
@@ -8,7 +9,8 @@
 
 #include <fmt/format.h>
 
-#include "server/node/stored_agents.hpp"
+#include "core/base/numbers.hpp"
+#include "drivers/disk/loaded_store.hpp"
 
 namespace ovid::app {
 namespace {
@@ -22,10 +24,36 @@ std::filesystem::path box_directory_of(const NodeOptions& options) {
 
 }  // namespace
 
+bool is_service_store(const store::Identity& identity) {
+  return identity.agents == std::string("chatroom,") + kSupervisorName;
+}
+
+std::vector<std::string> stores_in(const std::string& data) {
+  const auto rank = [](const std::string& name) {
+    return std::pair(base::read_integer(name, 0, base::kNodesMax - 1).value_or(base::kNodesMax),
+                     name);
+  };
+  std::vector<std::string> names;
+  std::error_code error;
+  for (const auto& each : std::filesystem::directory_iterator(data, error)) {
+    std::string name = each.path().filename().string();
+    if (!each.is_directory(error)) continue;
+    for (const auto& box : std::filesystem::directory_iterator(each.path(), error))
+      if (box.is_directory(error) && is_box_directory(box.path()))
+        names.push_back(name + "/" + box.path().filename().string());
+    if (rank(name).first == base::kNodesMax && name.find(':') == std::string::npos &&
+        !is_box_directory(each.path()))
+      continue;
+    if (disk::last_segment_in(each.path(), error) > 0 || error) names.push_back(std::move(name));
+  }
+  std::ranges::sort(names, {}, rank);
+  return names;
+}
+
 bool is_box_directory(const std::string& path) {
   std::error_code ignored;
   return std::filesystem::exists(std::filesystem::path(path) / kAppliedFileName, ignored) ||
-         is_service_store(peek_identity(path));
+         is_service_store(disk::peek_identity(path));
 }
 
 void publish_applied_file(const NodeOptions& options, std::uint64_t version,

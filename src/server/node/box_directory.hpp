@@ -6,10 +6,20 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "server/options/node_options.hpp"
 
 namespace ovid::app {
+
+/// The agent at place 1 in every box of a service.
+inline constexpr const char* kSupervisorName = "supervisor";
+/// Such a store holds the streams of the supervisor instead of named agents.
+bool is_service_store(const store::Identity& identity);
+
+/// The subdirectories of a data directory that contain a store, or cannot be read: those of nodes
+/// by id, then those of boxes by name, including SERVICE/BOX.
+std::vector<std::string> stores_in(const std::string& data);
 
 /// Also if the store in it is damaged.
 bool is_box_directory(const std::string& path);

@@ -3,5 +3,4 @@ server_node_files = files(
   'node_feed.cpp',
   'node_recording.cpp',
   'node_store.cpp',
-  'stored_agents.cpp',
 )

@@ -53,4 +53,13 @@ std::unique_ptr<net::Feed> open_feed(zmq::context_t& context, base::NodeId self,
   }
 }
 
+std::string text_of(const net::PortTaken& taken) {
+  const std::string holder = holder_of(taken.address);
+  if (holder.empty()) return taken.what();
+  const net::Address mesh{taken.address.host, taken.address.port - kFeedAbove};
+  return fmt::format(
+      "{} by {}{}", taken.what(), holder,
+      holder_of(mesh) == holder ? ", perhaps for its feed, which --no-feed disables" : "");
+}
+
 }  // namespace ovid::app

@@ -17,4 +17,7 @@ std::unique_ptr<net::Feed> open_feed(zmq::context_t& context, base::NodeId self,
                                      const FeedOptions& options, observe::Chronicle& chronicle,
                                      observe::Stream& stream);
 
+/// Why a node cannot have the port, and what helps if another node has it for its feed.
+std::string text_of(const net::PortTaken& taken);
+
 }  // namespace ovid::app

@@ -9,7 +9,8 @@
 
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/connection.hpp"
-#include "server/node/stored_agents.hpp"
+#include "server/node/box_directory.hpp"
+#include "server/options/box_options.hpp"
 
 namespace ovid::app {
 namespace {
@@ -31,7 +32,7 @@ std::string taken_port(const NodeOptions& options) {
 
 /// The stores of a service's boxes differ only in `grid`, which is SERVICE/BOX.
 void require_own_store(const std::string& path, const store::Identity& owner) {
-  const store::Identity found = peek_identity(path);
+  const store::Identity found = disk::peek_identity(path);
   if (is_service_store(found) && found.grid != owner.grid)
     throw base::CannotStart(
         fmt::format("{} belongs to another box: it has the data of box {}, not of box {}; check "
@@ -58,7 +59,7 @@ bool Predecessor::gives_way(const std::function<std::string()>& obstacle) {
 }
 
 NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
-                     Predecessor predecessor, BoxData::Warn warn)
+                     Predecessor predecessor, std::function<void(const std::string&)> warn)
     : options_(options),
       predecessor_(predecessor),
       owner_(options.store),
@@ -71,8 +72,13 @@ NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions&
   }
   if (options.box.grid.agents.empty() || options.box.grid.is_service() || options.data.empty())
     return;
-  path_ = box_.emplace(options, agents, std::move(warn)).path();
-  if (!needed_) box_->warn_of_unused_data();
+  const config::Configuration& grid = options.box.grid;
+  auto matched =
+      compat::match_store({grid, options.box.box, options.data, stores_in(options.data),
+                           [&grid](const std::string& address) { return find_box(grid, address); }},
+                          agents, std::move(warn));
+  path_ = std::move(matched.path);
+  adapt_ = std::move(matched.adapt);
 }
 
 bool NodeStore::lock() {
@@ -94,7 +100,7 @@ bool NodeStore::open(base::RandomSource& random) {
   if (!needed_ || log_) return true;
   if (!folder_ && !lock()) return false;
   if (is_service_store(owner_)) require_own_store(path_, owner_);
-  if (box_) box_->adapt(*folder_, owner_, random.next());
+  if (adapt_) adapt_(*folder_, owner_, random.next());
   driver_.attach(log_.emplace(std::move(*folder_), owner_, random.next()));
   return true;
 }

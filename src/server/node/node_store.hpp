@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "compat/json/box/box_data.hpp"
+#include "compat/json/interface.hpp"
 #include "core/base/random.hpp"
 #include "core/node/seat.hpp"
 #include "core/observe/stream.hpp"
@@ -42,7 +42,7 @@ class NodeStore {
  public:
   /// Borrows the options. Throws base::CannotStart if an agent needs a store and --data is missing.
   NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
-            Predecessor predecessor, BoxData::Warn warn);
+            Predecessor predecessor, std::function<void(const std::string&)> warn);
 
   /// Waits until the previous process has released the directory and the ports. Does not sync.
   [[nodiscard]] bool reserve();
@@ -58,7 +58,7 @@ class NodeStore {
   Predecessor predecessor_;
   store::Identity owner_;
   std::string path_;
-  std::optional<BoxData> box_;  // only for a box of a configuration
+  decltype(compat::MatchedStore::adapt) adapt_;  // only for a JSON configuration
   bool needed_ = false;
   std::optional<disk::Folder> folder_;  // locked; moves into the log
   std::optional<disk::DurableLog> log_;

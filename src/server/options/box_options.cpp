@@ -10,16 +10,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/commands/chat/chat.hpp"
 #include "cluster/layout/layout.hpp"
-#include "compat/json/box/placement.hpp"
+#include "compat/json/interface.hpp"
+#include "config/registry.hpp"
 #include "core/base/numbers.hpp"
 #include "drivers/net/now.hpp"
 #include "drivers/net/resolver.hpp"
-#include "kinds/box_agents.hpp"
 #include "os/files.hpp"
 #include "server/node/box_directory.hpp"
-#include "server/node/stored_agents.hpp"
 #include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
@@ -69,6 +67,18 @@ FeedOptions feed_of_box(const CLI::App& run, RawNode raw, const std::string& gri
   return feed;
 }
 
+/// The interactive agents that this box may host.
+std::vector<config::PhysicalId> interactive_agents(const AgentKinds& kinds,
+                                                   const config::Configuration& grid,
+                                                   std::size_t box) {
+  std::vector<config::PhysicalId> found;
+  for (const auto& [id, plan] : grid.agents)
+    if ((plan.box == box || std::ranges::count(plan.boxes, box) > 0) &&
+        kind_of(kinds, plan).talks_to_person)
+      found.push_back(id);
+  return found;
+}
+
 /// Takes the applied file of a neighboring box if the given one cannot lead to the grid: it lacks
 /// this box, which was added later, or it lists no peer and the box has lost its data.
 void replace_outdated_file(config::Configuration& service, const RawBox& raw,
@@ -76,7 +86,7 @@ void replace_outdated_file(config::Configuration& service, const RawBox& raw,
   const std::string directory = raw.data + "/" + service.name;
   if (find_box(service, raw.box) &&
       (service.boxes.size() > 1 ||
-       is_service_store(peek_identity(directory + "/" + service.boxes[0].name))))
+       is_service_store(disk::peek_identity(directory + "/" + service.boxes[0].name))))
     return;
   std::string text;
   if (!read_file(newest_applied_file(directory), text).empty()) return;
@@ -133,6 +143,15 @@ std::optional<std::size_t> find_box(const config::Configuration& grid, const std
   const std::string address = resolved(*host);
   return place_of(
       [&](const config::Box& each) { return each.port == port && resolved(each.host) == address; });
+}
+
+std::optional<agent::AgentId> reader_of_terminal(const AgentKinds& kinds,
+                                                 const config::Configuration& grid,
+                                                 std::size_t box) {
+  const auto readers = interactive_agents(kinds, grid, box);
+  if (readers.empty()) return std::nullopt;
+  // The supervisor forwards lines, wherever the agent is placed.
+  return grid.is_service() ? agent::AgentId{1} : compat::address_of(grid, readers.front()).agent;
 }
 
 std::string names_of_boxes(const config::Configuration& grid) {
@@ -197,7 +216,7 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   complete_node(run, surroundings.variable, raw.node);
   NodeOptions options = options_of(raw.node);
   place(options, grid);
-  options.links.grid = box::grid_name(grid);
+  options.links.grid = compat::grid_name(grid);
   options.data = raw.data;
   // A box keeps what it has when other boxes get more agents.
   options.store = {.grid = grid.boxes[*box].name, .nodes = 1, .node = 0, .agents = {}};
@@ -209,7 +228,7 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   else if (!raw.debug && is_open(run, "--log-level") &&
            (!grid.is_service() || reader_of_terminal(surroundings.kinds, grid, *box)))
     options.log = log_beside_chat(options.log);
-  const auto readers = who_talk_to_person(surroundings.kinds, grid, *box);
+  const auto readers = interactive_agents(surroundings.kinds, grid, *box);
   if (readers.size() > 1 && !raw.input_for_none && !grid.is_service())
     options.remarks.push_back(
         fmt::format("{} agents are interactive; only agent {} reads the terminal", readers.size(),

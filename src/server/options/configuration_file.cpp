@@ -3,20 +3,17 @@
 #include <cstdint>
 #include <exception>
 #include <optional>
-#include <set>
 #include <span>
 
 #include <fmt/format.h>
 #include <netdb.h>
 
 #include "cli/results.hpp"
+#include "compat/json/interface.hpp"
 #include "config/kind_loader.hpp"
-#include "config/reader.hpp"
+#include "config/registry.hpp"
 #include "config/service/service_reader.hpp"
 #include "core/base/shown.hpp"
-#include "drivers/net/now.hpp"
-#include "drivers/net/resolver.hpp"
-#include "kinds/box_agents.hpp"
 #include "kinds/service_spec.hpp"
 #include "os/files.hpp"
 #include "os/host_address.hpp"
@@ -65,26 +62,6 @@ ParsedFile parse_typed_service(std::string_view text, const AgentKinds& kinds,
   return config::read_service(text, &types, canonical_host, masters);
 }
 
-/// Names stay unresolved, unless that would make two boxes of two spellings of one address.
-ParsedFile parse_json(std::string_view text, const AgentKinds& kinds,
-                      std::span<const config::Listener> masters, bool finds_aliases) {
-  ParsedFile plain = config::read(text, types_of(kinds), canonical_host, masters);
-  const auto* grid = std::get_if<config::Configuration>(&plain);
-  std::set<std::uint16_t> ports;
-  const auto has_own_port = [&](const config::Box& box) { return ports.insert(box.port).second; };
-  if (!finds_aliases || (grid && std::ranges::all_of(grid->boxes, has_own_port))) return plain;
-
-  const auto look_up = [deadline = net::now() + std::chrono::seconds(1)](const std::string& host) {
-    const auto known = canonical_host(host);
-    if (known != host || net::now() >= deadline) return known;
-    const net::Resolution found = net::resolve(host, deadline - net::now());
-    return found.addresses.empty() ? known : found.addresses.front();
-  };
-  ParsedFile resolved = config::read(text, types_of(kinds), look_up, masters);
-  const auto* merged = std::get_if<config::Configuration>(&resolved);
-  return merged && (!grid || merged->boxes.size() < grid->boxes.size()) ? resolved : plain;
-}
-
 std::variant<config::Configuration, Unusable> read_either_format(
     const std::string& path, const AgentKinds& kinds, std::span<const config::Listener> masters,
     bool check_types, bool finds_aliases = true) {
@@ -99,7 +76,7 @@ std::variant<config::Configuration, Unusable> read_either_format(
   if (is_service_file(path, bytes))
     result = check_types ? parse_typed_service(bytes, kinds, masters) : parse_service(bytes);
   else
-    result = parse_json(bytes, kinds, masters, finds_aliases);
+    result = compat::parse(bytes, types_of(kinds), canonical_host, masters, finds_aliases);
   if (auto* configuration = std::get_if<config::Configuration>(&result))
     return std::move(*configuration);
   for (const config::Mistake& each : std::get<std::vector<config::Mistake>>(result))

@@ -12,7 +12,7 @@
 #include "core/base/numbers.hpp"
 #include "core/wire/body.hpp"
 #include "core/wire/hello.hpp"
-#include "kinds/box_agents.hpp"
+#include "kinds/node_kinds.hpp"
 #include "ovid/base/ids.hpp"
 #include "server/options/address_options.hpp"
 

@@ -11,7 +11,7 @@
 
 #include "cli/arguments.hpp"
 #include "cli/surroundings.hpp"
-#include "compat/json/box/disturbed.hpp"
+#include "compat/json/interface.hpp"
 #include "core/link/config.hpp"
 #include "core/store/identity.hpp"
 #include "drivers/net/master_door.hpp"
@@ -62,7 +62,7 @@ struct RawNode {
 struct BoxOptions {
   config::Configuration grid;
   std::size_t box = 0;  ///< its place in `grid`, which is the node's id
-  box::Disturbance disturbance;
+  compat::Disturbance disturbance;
   std::optional<std::uint64_t> seed;  ///< of the disturbance; nullopt: another one each time
   bool typed = true;                  ///< an agent that talks to a person may read standard input
   AgentKinds kinds{};                 ///< those of `grid` and others

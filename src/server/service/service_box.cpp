@@ -14,7 +14,6 @@
 #include "drivers/net/now.hpp"
 #include "kinds/service_spec.hpp"
 #include "server/node/box_directory.hpp"
-#include "server/node/stored_agents.hpp"
 #include "server/security/credentials.hpp"
 #include "server/service/group_figures.hpp"
 #include "server/service/readiness.hpp"

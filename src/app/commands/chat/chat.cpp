@@ -35,11 +35,6 @@ class Overheard final : public agent::Agent {
 
 }  // namespace
 
-Log::Options log_beside_chat(Log::Options log) {
-  if (isatty(STDERR_FILENO) != 0) log.severity = base::Severity::Error;
-  return log;
-}
-
 Chat::Chat(std::unique_ptr<agent::Agent>& room, observe::Stream& stream)
     : conversation_([this](News news) { post(news_, std::move(news)); }) {
   room = std::make_unique<Overheard>(

@@ -12,9 +12,6 @@
 
 namespace ovid::app {
 
-/// Errors only, if the log would get between the lines of the chat.
-Log::Options log_beside_chat(Log::Options log);
-
 /// Outlives the node, which does not wait for it. Except for the person's thread, everything
 /// happens on the node's.
 class Chat {

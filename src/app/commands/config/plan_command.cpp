@@ -8,9 +8,8 @@
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/planner.hpp"
-#include "config/picture.hpp"
+#include "compat/json/interface.hpp"
 #include "config/service/plan.hpp"
-#include "config/table.hpp"
 #include "core/base/shown.hpp"
 #include "kinds/service_spec.hpp"
 #include "os/files.hpp"
@@ -33,9 +32,10 @@ int run_plan(const PlanOptions& options) {
     print_result(config::table_of(configuration, layout));
     write_file(options.output, config::svg_of(configuration, layout));
   } else {
-    print_result(config::table_of(configuration));
-    picture = laid_out(config::dot_of(configuration));
-    write_file(options.output, picture ? *picture : config::svg_of(configuration));
+    const compat::Plan plan = compat::plan_of(configuration);
+    print_result(plan.table);
+    picture = laid_out(plan.dot);
+    write_file(options.output, picture.value_or(plan.svg));
   }
   print_result(fmt::format("\n{}: diagram written{}\n", base::on_one_line(options.output),
                            picture ? ", laid out by Graphviz" : ""));

@@ -13,7 +13,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/results.hpp"
-#include "compat/json/box/placement.hpp"
+#include "compat/json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "server/options/configuration_file.hpp"
@@ -129,7 +129,7 @@ std::string nobody_runs(const GridPlan& wanted) {
 GridPlan plan_of(const RawDoctor& raw, const config::Configuration& grid) {
   GridPlan plan;
   plan.mesh.nodes = static_cast<int>(grid.boxes.size());
-  plan.grid = box::grid_name(grid);
+  plan.grid = compat::grid_name(grid);
   plan.file = raw.file;
   for (const config::Box& each : grid.boxes) {
     const auto id = static_cast<std::uint16_t>(plan.boxes.size());

@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "analysis/feed/told.hpp"
-#include "compat/json/box/placement.hpp"
+#include "compat/json/interface.hpp"
 #include "drivers/net/feed_listener.hpp"
 #include "server/options/configuration_file.hpp"
 
@@ -39,7 +39,8 @@ std::string grid_in_file_of(const Process& process, const AgentKinds& kinds) {
     const auto path = std::filesystem::path(fmt::format("/proc/{}/cwd", process.id)) / word;
     if (std::error_code error; !word.ends_with(".json") || !is_regular_file(path, error)) continue;
     const auto file = read_configuration(path, kinds);
-    if (const auto* grid = std::get_if<config::Configuration>(&file)) return box::grid_name(*grid);
+    if (const auto* grid = std::get_if<config::Configuration>(&file))
+      return compat::grid_name(*grid);
   }
   return {};
 }

@@ -9,7 +9,7 @@
 
 #include "cli/results.hpp"
 #include "cluster/layout/planner.hpp"
-#include "kinds/box_agents.hpp"
+#include "config/registry.hpp"
 #include "kinds/service_spec.hpp"
 #include "os/files.hpp"
 #include "server/node/box_directory.hpp"

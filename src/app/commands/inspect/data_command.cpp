@@ -14,6 +14,7 @@
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
 #include "cluster/box/supervisor.hpp"
+#include "compat/json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
@@ -21,14 +22,15 @@
 #include "core/store/recovery.hpp"
 #include "drivers/disk/durable_log.hpp"
 #include "drivers/disk/folder.hpp"
+#include "drivers/disk/loaded_store.hpp"
 #include "drivers/disk/writer.hpp"
 #include "drivers/net/loop.hpp"
 #include "server/node/box_directory.hpp"
-#include "server/node/stored_agents.hpp"
 
 namespace ovid::app {
 namespace {
 
+using disk::LoadedStore;
 using Task = DataOptions::Task;
 
 std::size_t size_of(const std::vector<disk::FileBytes>& files) {
@@ -95,12 +97,6 @@ void dump(const LoadedStore& found) {
   }
 }
 
-disk::Folder locked(disk::Folder folder, disk::Access access = disk::Access::Write) {
-  if (const auto process = folder.lock(access))
-    throw base::CannotStart(disk::in_use(folder.path(), *process));
-  return folder;
-}
-
 /// Writes live values anew until no obsolete one is left.
 void compact(const disk::Folder& folder, const LoadedStore& found) {
   net::SystemRandom random;
@@ -137,61 +133,6 @@ void carry_out(Task task, const std::string& path) {
   }
 }
 
-/// BOX/AGENT on the command line.
-struct AgentInBox {
-  explicit AgentInBox(std::string_view text)
-      : box(base::halves_of(text, '/').first), agent(base::halves_of(text, '/').second) {}
-  bool is_valid() const {
-    return box.find(':') != std::string::npos && agent.size() <= kNameBytesMax &&
-           type_of_agent(agent) != agent && agent_names({.grid = {}, .agents = agent}).size() == 1;
-  }
-
-  static constexpr std::size_t kNameBytesMax = 1024;
-  std::string box;
-  std::string agent;
-};
-
-void remove_agent(LoadedStore& from, const std::string& agent) {
-  std::erase_if(from.agents, [&](const StoredAgent& each) { return each.name == agent; });
-}
-
-/// Never overwrites other data. The same data is there if an interrupted move is repeated.
-void assign_values(LoadedStore& in, const AgentInBox& target, const store::AgentValues& values) {
-  const store::AgentValues present = in.values_of(target.agent);
-  if (present.count() > 0 && (present.checkpoint_bytes() != values.checkpoint_bytes() ||
-                              present.appended_bytes() != values.appended_bytes()))
-    throw base::CannotStart(
-        fmt::format("{0} already holds data of {1}; set it aside first with --move {2}/{1} --to "
-                    "{2}.retired/{1}",
-                    in.path, target.agent, target.box));
-  remove_agent(in, target.agent);
-  in.agents.push_back({target.agent, values});
-}
-
-void store_agent(const std::string& data, const AgentInBox& target,
-                 const store::AgentValues& values) {
-  const disk::Folder folder = locked(disk::Folder::make(data + "/" + target.box));
-  LoadedStore loaded = load_store(folder);
-  assign_values(loaded, target, values);
-  save_store(folder, loaded, target.box, net::SystemRandom().next());
-}
-
-/// The target is durable before the source gives up the data.
-void move_agent(const std::string& data, const AgentInBox& source, const AgentInBox& target) {
-  const disk::Folder folder = locked(disk::Folder(data + "/" + source.box));
-  LoadedStore loaded = load_store(folder);
-  const store::AgentValues values = loaded.values_of(source.agent);
-  if (values.count() == 0)
-    throw base::CannotStart(fmt::format("{} holds no data of {}", loaded.path, source.agent));
-  remove_agent(loaded, source.agent);
-  if (std::error_code absent;
-      std::filesystem::equivalent(loaded.path, data + "/" + target.box, absent))
-    assign_values(loaded, target, values);
-  else
-    store_agent(data, target, values);
-  save_store(folder, loaded, source.box, net::SystemRandom().next());
-}
-
 }  // namespace
 
 void declare_data(CLI::App& data, RawData& raw) {
@@ -209,13 +150,11 @@ std::variant<DataOptions, std::string> data_options_of(const RawData& raw) {
   if (raw.verify + raw.dump + raw.compact + !raw.move.empty() + !raw.create.empty() > 1)
     return "use only one of --verify, --dump, --compact, --move and --create";
   if (raw.move.empty() != raw.to.empty()) return "--move and --to must be used together";
-  for (const std::string& each : {raw.move, raw.to, raw.create})
-    if (!each.empty() && !AgentInBox(each).is_valid())
-      return fmt::format("invalid agent {}; expected HOST:PORT/TYPE-ID", base::shown(each));
-  if (type_of_agent(AgentInBox(raw.move).agent) != type_of_agent(AgentInBox(raw.to).agent))
-    return "--move and --to must name agents of the same type";
-  if (!raw.to.empty() || !raw.create.empty())
-    return DataOptions{.folder = raw.folder, .source = raw.move, .target = raw.to + raw.create};
+  if (const std::string target = raw.to + raw.create; !target.empty()) {
+    if (std::string error = compat::reassignment_error(raw.move, target); !error.empty())
+      return error;
+    return DataOptions{.folder = raw.folder, .source = raw.move, .target = target};
+  }
   return DataOptions{raw.folder, raw.verify    ? Task::Verify
                                  : raw.dump    ? Task::Dump
                                  : raw.compact ? Task::Compact
@@ -230,10 +169,7 @@ int run_data(const DataOptions& options) {
   };
   const disk::Folder folder(options.folder);  // says what is wrong with it
   if (!options.target.empty()) {
-    if (options.source.empty())
-      store_agent(options.folder, AgentInBox(options.target), {});
-    else
-      move_agent(options.folder, AgentInBox(options.source), AgentInBox(options.target));
+    compat::reassign_data(options.folder, options.source, options.target);
     return 0;
   }
   std::vector<std::string> stores;

@@ -17,10 +17,10 @@
 #include "analysis/history/checker.hpp"
 #include "analysis/history/drawing.hpp"
 #include "analysis/history/json_lines.hpp"
-#include "app/commands/inspect/recorded_history.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
+#include "compat/json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
@@ -101,11 +101,11 @@ history::History parsed(const std::string& text, const LinearizableOptions& opti
 
 history::History recorded(const LinearizableOptions& options) {
   const RecordedRun run(options.paths);
-  if (options.configuration.empty()) return history_of(*run, nullptr);
+  if (options.configuration.empty()) return compat::history_of(*run, beginning_of(*run), nullptr);
   const auto grid = read_configuration(options.configuration, options.kinds);
   if (std::holds_alternative<Unusable>(grid))
     throw base::CannotStart("invalid configuration " + options.configuration);
-  return history_of(*run, &std::get<config::Configuration>(grid));
+  return compat::history_of(*run, beginning_of(*run), &std::get<config::Configuration>(grid));
 }
 
 history::History read(const LinearizableOptions& options) {

@@ -4,7 +4,6 @@ app_commands_inspect_files = files(
   'draw_command.cpp',
   'linearizable_command.cpp',
   'record_command.cpp',
-  'recorded_history.cpp',
   'recorded_run.cpp',
   'show_command.cpp',
 )

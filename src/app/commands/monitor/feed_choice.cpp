@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "cli/arguments.hpp"
-#include "compat/json/box/placement.hpp"
+#include "compat/json/interface.hpp"
 #include "core/base/numbers.hpp"
 #include "server/options/box_options.hpp"
 #include "server/options/configuration_file.hpp"
@@ -24,7 +24,7 @@ void read_feed_file(const std::string& option, const AgentKinds& kinds, FeedChoi
   if (std::holds_alternative<Unusable>(file)) refuse(option, choice.file, "cannot be used");
   const auto& grid = std::get<config::Configuration>(file);
   choice.nodes = static_cast<int>(grid.boxes.size());
-  choice.grid.name = box::grid_name(grid);
+  choice.grid.name = compat::grid_name(grid);
   choice.in_files = true;
   if (grid.is_service()) choice.service = grid;
 }

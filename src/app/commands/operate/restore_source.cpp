@@ -10,21 +10,24 @@
 
 #include "cli/results.hpp"
 #include "cluster/box/supervisor.hpp"
+#include "compat/json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "kinds/service_spec.hpp"
-#include "server/node/stored_agents.hpp"
+#include "server/node/box_directory.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/service/health.hpp"
 
 namespace ovid::app {
 namespace {
 
+using disk::LoadedStore;
+
 /// The box of a service may keep running, because the restore needs its grid. A read that races
 /// with it yields a prefix of its log, or fails verification and is repeated.
 LoadedStore load_survivor(const std::string& path) {
   disk::Folder folder(path);
-  const store::Identity identity = peek_identity(path);
+  const store::Identity identity = disk::peek_identity(path);
   if (identity.agents.empty())
     throw base::CannotStart(path +
                             " has no readable store; expected the directory of one box, such as "
@@ -79,20 +82,7 @@ std::string target_type(const OperatorOptions& options) {
 
 Backup salvage_json(const LoadedStore& loaded, const OperatorOptions& options) {
   const std::string type = target_type(options);
-  std::vector<std::string> names;
-  std::vector<const StoredAgent*> matches;
-  for (const StoredAgent& each : loaded.agents) {
-    if (each.values.count() == 0) continue;
-    names.push_back(each.name);
-    if (type_of_agent(each.name) == type &&
-        (options.from_agent.empty() || options.from_agent == each.name))
-      matches.push_back(&each);
-  }
-  if (matches.size() != 1)
-    throw base::CannotStart(
-        fmt::format("{} has data of [{}]; expected one agent of type {} (see --from-agent)",
-                    loaded.path, fmt::join(names, ", "), type));
-  const store::AgentValues& values = matches.front()->values;
+  const store::AgentValues values = compat::stored_values(loaded, type, options.from_agent);
   cluster::Image image{{agent::SlotRange{}}, values.checkpoint.has_value()};
   if (values.checkpoint)
     image.values.push_back(base::Bytes::of(std::string(values.checkpoint->bytes)));

@@ -10,7 +10,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "compat/json/box/placement.hpp"
+#include "compat/json/interface.hpp"
+#include "config/registry.hpp"
 #include "core/agent/forwarding.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
@@ -18,7 +19,6 @@
 #include "harness/judged.hpp"
 #include "harness/scripted.hpp"
 #include "harness/service_campaign.hpp"
-#include "kinds/box_agents.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
 #include "server/options/configuration_file.hpp"
@@ -59,15 +59,15 @@ class ServiceRun {
   const sim::Coverage& coverage() const { return coverage_; }
 
   std::vector<node::Hosted> make_box(const sim::Birth& birth) {
-    auto agents = agents_of_box(kinds_, grid_, birth.node.value,
-                                {"chatroom", std::make_unique<agents::Chatroom>(),
-                                 std::make_unique<agents::ChatroomPromises>()},
-                                [&](PhysicalId id, std::unique_ptr<agent::Agent> agent) {
-                                  return instrument(id, birth.life, std::move(agent));
-                                });
-    for (const PhysicalId id : box::agents_of(grid_, birth.node.value))
+    auto agents = compat::agents_of_box(kinds_, grid_, birth.node.value,
+                                        {"chatroom", std::make_unique<agents::Chatroom>(),
+                                         std::make_unique<agents::ChatroomPromises>()},
+                                        [&](PhysicalId id, std::unique_ptr<agent::Agent> agent) {
+                                          return instrument(id, birth.life, std::move(agent));
+                                        });
+    for (const PhysicalId id : compat::agents_of(grid_, birth.node.value))
       if (const auto checker = checkers_.of(grid_.agents.at(id).type))
-        agents[box::address_of(grid_, id).agent.value].promises =
+        agents[compat::address_of(grid_, id).agent.value].promises =
             std::make_unique<box::Judgement>(checker);
     return agents;
   }

@@ -11,37 +11,34 @@
 #include <string>
 #include <vector>
 
-#include "core/node/seat.hpp"
-#include "server/node/stored_agents.hpp"
-#include "server/options/node_options.hpp"
+#include "compat/json/box/stored_agents.hpp"
+#include "compat/json/interface.hpp"
 
 namespace ovid::app {
 
-/// Used while a box starts. Borrows the options.
+/// Used while a box starts.
 class BoxData {
  public:
   using Warn = std::function<void(const std::string&)>;
 
-  BoxData(const NodeOptions& options, const std::vector<node::Hosted>& agents, Warn warn);
+  BoxData(compat::BoxInDirectory box, const std::vector<node::Hosted>& agents, Warn warn);
 
   /// The box's directory, which may be named after another spelling of its address.
-  std::string path() const { return path_of(homes_[options_.box.box]); }
-  /// Makes the store in this locked folder the store of `owner`. If that would hide data, changes
-  /// nothing and throws base::CannotStart with the commands that resolve the conflict.
+  std::string path() const { return path_of(homes_[box_.box]); }
   void adapt(const disk::Folder& folder, const store::Identity& owner, std::uint64_t salt);
   /// Instead of adapt(), for a box that no longer needs a store.
   void warn_of_unused_data();
 
  private:
-  void find_departed(const LoadedStore& own);
+  void find_departed(const AgentStore& own);
   void find_elsewhere(const std::string& directory);
-  void find_empty_partners(const LoadedStore& own);
+  void find_empty_partners(const AgentStore& own);
   std::string take_added_like(const std::string& agent);
   bool is_at_home(const std::string& directory, const std::string& agent) const;
   std::string path_of(const std::string& directory) const;
   std::string command(const std::vector<std::string>& arguments) const;
 
-  const NodeOptions& options_;
+  const compat::BoxInDirectory box_;
   Warn warn_;
   std::vector<std::string> directories_;           // of all stores that are named after an address
   std::vector<std::string> homes_;                 // the directory of each box

@@ -10,17 +10,13 @@
 #include <string_view>
 #include <utility>
 
+#include "compat/json/interface.hpp"
 #include "core/base/random.hpp"
 #include "ovid/agent/agent.hpp"
 
 namespace ovid::box {
 
-struct Disturbance {
-  double loss = 0;  ///< probability, 0..1, for each message
-  base::Duration delay_min{};
-  base::Duration delay_max{};  ///< from delay_min; each message is delayed by itself
-  bool any() const { return loss > 0 || delay_max > base::Duration{}; }
-};
+using compat::Disturbance;
 
 /// An agent whose messages suffer from that. Its timers must be below kTimersMin. Like any message,
 /// a delayed one is never delivered in a later session than the one in which it was sent.

@@ -3,5 +3,7 @@ compat_json_box_files = files(
   'disturbed.cpp',
   'into_file.cpp',
   'placement.cpp',
+  'replica_snapshots.cpp',
+  'stored_agents.cpp',
   'wired.cpp',
 )

@@ -3,7 +3,6 @@ compat_json_replication_files = files(
   'compactor.cpp',
   'replica.cpp',
   'replica_promises.cpp',
-  'replica_snapshots.cpp',
   'roster.cpp',
   'servant.cpp',
   'snapshot_message.cpp',

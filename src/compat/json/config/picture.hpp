@@ -21,4 +21,8 @@ std::string dot_of(const Configuration& configuration);
 /// up at the left.
 std::string svg_of(const Configuration& configuration);
 
+/// A route is written "20 -> 30:100 40:100": what the agent sends to virtual id 20 goes to agents
+/// 30 and 40, each at port 100. Ends in a line feed.
+std::string table_of(const Configuration& configuration);
+
 }  // namespace ovid::config

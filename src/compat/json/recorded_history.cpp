@@ -1,5 +1,3 @@
-#include "app/commands/inspect/recorded_history.hpp"
-
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -12,16 +10,17 @@
 
 #include <fmt/format.h>
 
-#include "app/commands/inspect/recorded_run.hpp"
+#include "compat/json/interface.hpp"
 #include "compat/json/kvs/store_history.hpp"
 #include "compat/json/kvs/store_notes.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
 #include "core/record/codec.hpp"
 
-namespace ovid::app {
+namespace ovid::compat {
 namespace {
 
+using app::StoreHistory;
 using observe::AgentNote;
 
 /// An agent's id from its name in the log, "kvs_client-200".
@@ -36,7 +35,7 @@ class Notes {
  public:
   Notes(const record::Process& process, const config::Configuration* grid)
       : process_(process), grid_(grid) {
-    if (grid_) stores_ = stores_of(*grid_);
+    if (grid_) stores_ = app::stores_of(*grid_);
   }
 
   void add_to(StoreHistory& history, observe::WallTime beginning) {
@@ -94,10 +93,10 @@ class Notes {
 
 }  // namespace
 
-history::History history_of(const record::Run& run, const config::Configuration* grid) {
+history::History history_of(const record::Run& run, observe::WallTime beginning,
+                            const config::Configuration* grid) {
   StoreHistory history;
-  for (const record::Process& each : run.processes())
-    Notes(each, grid).add_to(history, beginning_of(run));
+  for (const record::Process& each : run.processes()) Notes(each, grid).add_to(history, beginning);
   history::History all = history.all();
   std::stable_sort(all.operations.begin(), all.operations.end(),
                    [](const auto& a, const auto& b) { return a.invoked < b.invoked; });
@@ -106,4 +105,4 @@ history::History history_of(const record::Run& run, const config::Configuration*
   return all;
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::compat

@@ -12,6 +12,5 @@ namespace ovid::config {
 std::vector<WiringError> check_replica(const Configuration& grid, PhysicalId id);
 std::vector<WiringError> check_paxos_client(const Configuration& grid, PhysicalId id);
 std::vector<WiringError> check_store_client(const Configuration& grid, PhysicalId id);
-std::vector<WiringError> check_terminal(const Configuration& grid, PhysicalId id);
 
 }  // namespace ovid::config

@@ -1,14 +1,12 @@
-#include "config/wiring_checks.hpp"
+#include "compat/json/config/wiring_checks.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <string>
-#include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "config/topology.hpp"
+#include "config/wiring_report.hpp"
 
 namespace ovid::config {
 namespace {
@@ -17,8 +15,6 @@ namespace {
 constexpr int kPeerPort = 1;
 constexpr int kRequestPort = 2;
 constexpr int kControlPort = 9;
-/// Of a store client; it takes replies at any other.
-constexpr int kTerminalPort = 1;
 
 std::vector<std::int64_t> sorted_replicas(const AgentPlan& plan) {
   std::vector<std::int64_t> ids = plan.attributes.numbers("replicas");
@@ -26,68 +22,13 @@ std::vector<std::int64_t> sorted_replicas(const AgentPlan& plan) {
   return ids;
 }
 
-/// The errors of one agent.
-struct WiringReport {
-  const Configuration& grid;
-  const PhysicalId id;
-  const AgentPlan& plan = grid.agents.at(id);
-  std::vector<WiringError> errors{};
-
-  std::int64_t my_id() const { return plan.attributes.number("myid"); }
-  const AgentPlan& at(const Target& target) const { return grid.agents.at(target.agent); }
-  std::string name(PhysicalId agent) const {
-    return grid.is_service() ? grid.agents.at(agent).name : std::to_string(agent.value);
-  }
-  bool is_built_in(const Target& target) const { return !at(target).protocol.empty(); }
-
-  void add(std::int64_t route, std::string problem, std::string expected) {
-    errors.push_back({fmt::format("routes.{}", route), std::move(problem), std::move(expected)});
-  }
-
-  /// Whether the target speaks the protocol. A wrong port is an error, and so is a route
-  /// that leads only to other built-in types.
-  bool expect(std::int64_t route, const Target& target, const char* protocol, int port) {
-    const bool speaks = at(target).protocol == protocol;
-    const auto may_speak = [&](const Target& each) {
-      return !is_built_in(each) || at(each).protocol == protocol;
-    };
-    if (std::ranges::none_of(targets_of(plan, route), may_speak))
-      add(route, fmt::format("agent {} has type {}", name(target.agent), at(target).type),
-          protocol);
-    if (speaks && target.port != port)
-      add(route, fmt::format("wrong port {} of agent {}", target.port, name(target.agent)),
-          std::to_string(port));
-    return speaks;
-  }
-
-  /// Replies to what is sent on `route` need the virtual id `back` of `server` to lead to `to`.
-  void expect_reply_route(std::int64_t route, const Target& server, std::int64_t back, Target to,
-                          const std::function<bool(int port)>& accepts) {
-    for (const Target& each : targets_of(at(server), back))
-      if (each.agent == to.agent ? accepts(each.port) : !is_built_in(each)) return;
-    add(route, fmt::format("agent {} has no route for its replies", name(server.agent)),
-        grid.is_service()
-            ? fmt::format(R"({} = "{}:{}" in its routes)", back, name(to.agent), to.port)
-            : fmt::format(R"("{}": {{"{}": {}}} in its routes)", back, name(to.agent), to.port));
-  }
-
-  /// Two clients with one id would take each other's replies.
-  void expect_unique_id(const Target& server) {
-    for (const Target& each : targets_of(at(server), my_id()))
-      if (each.agent != id && at(each).protocol == plan.protocol)
-        errors.push_back({"attrs.myid",
-                          fmt::format("agent {} also uses {} for agent {}", name(server.agent),
-                                      my_id(), name(each.agent)),
-                          "a different id for each client"});
-  }
-
-  /// A service replies to its replica at the port with the client's id.
-  void expect_free_port(const char* key, std::int64_t client) {
-    if (client == kPeerPort || client == kRequestPort || client == kControlPort)
-      errors.push_back({key, fmt::format("client id {} is a reserved port of the replicas", client),
-                        "an id other than 1, 2 and 9"});
-  }
-};
+/// A service replies to its replica at the port with the client's id.
+void expect_free_port(WiringReport& report, const char* key, std::int64_t client) {
+  if (client == kPeerPort || client == kRequestPort || client == kControlPort)
+    report.errors.push_back({key,
+                             fmt::format("client id {} is a reserved port of the replicas", client),
+                             "an id other than 1, 2 and 9"});
+}
 
 void check_peer(WiringReport& report, std::int64_t member) {
   for (const Target& target : targets_of(report.plan, member)) {
@@ -128,18 +69,6 @@ void check_service(WiringReport& report, PhysicalId replica) {
   }
 }
 
-/// In a service file, a store replies to the virtual id that equals the port of the request.
-void check_direct_store(WiringReport& report, const Target& store) {
-  report.expect_reply_route(1, store, store.port, {report.id, 1}, [](int) { return true; });
-  for (const auto& [other, plan] : report.grid.agents)
-    if (other < report.id && plan.protocol == report.plan.protocol &&
-        std::ranges::count(targets_of(plan, 1), store) > 0)
-      report.add(1,
-                 fmt::format("agent {} also uses port {} of agent {}", plan.name, store.port,
-                             report.name(store.agent)),
-                 "a different port for each terminal");
-}
-
 }  // namespace
 
 std::vector<WiringError> check_replica(const Configuration& grid, PhysicalId id) {
@@ -156,7 +85,7 @@ std::vector<WiringError> check_replica(const Configuration& grid, PhysicalId id)
       report.errors.push_back({"attrs.clients", fmt::format("{} is also a replica", client),
                                "different ids for clients and replicas"});
     else if (!service_of(report.plan).empty())
-      report.expect_free_port("attrs.clients", client);
+      expect_free_port(report, "attrs.clients", client);
   }
   return report.errors;
 }
@@ -202,24 +131,7 @@ std::vector<WiringError> check_store_client(const Configuration& grid, PhysicalI
     report.expect_unique_id(server);
   }
   for (const PhysicalId member : group) check_service(report, member);
-  if (!group.empty()) report.expect_free_port("attrs.myid", report.my_id());
-  return report.errors;
-}
-
-std::vector<WiringError> check_terminal(const Configuration& grid, PhysicalId id) {
-  WiringReport report{grid, id};
-  // Only the first terminal of a box gets input, so the others need no replies.
-  for (const auto& [other, plan] : grid.agents)
-    if (!grid.is_service() && other < id && plan.box == report.plan.box &&
-        plan.protocol == report.plan.protocol)
-      return {};
-  for (const Target& client : targets_of(report.plan, 1)) {
-    if (grid.is_service() && report.at(client).protocol == kStoreProtocol)
-      check_direct_store(report, client);
-    if (report.at(client).protocol != kStoreClientProtocol) continue;
-    report.expect(1, client, kStoreClientProtocol, kTerminalPort);
-    report.expect_reply_route(1, client, 1, {id, 1}, [](int) { return true; });
-  }
+  if (!group.empty()) expect_free_port(report, "attrs.myid", report.my_id());
   return report.errors;
 }
 

@@ -1,10 +1,10 @@
-#include "config/picture.hpp"
+#include "compat/json/config/picture.hpp"
 
 #include <regex>
 #include <string>
 #include <vector>
 
-#include "files.hpp"
+#include "../config/files.hpp"
 #include <gtest/gtest.h>
 
 #include "config/table.hpp"

@@ -1,4 +1,4 @@
-#include "config/picture.hpp"
+#include "compat/json/config/picture.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "config/table.hpp"
 #include "core/base/svg.hpp"
 
 namespace ovid::config {
@@ -123,6 +124,15 @@ class Layout {
   int right_ = kMargin;
 };
 
+std::string text_of(const Routes& routes) {
+  std::string text;
+  for (const auto& [id, targets] : routes) {
+    text += fmt::format("{}{} ->", text.empty() ? "" : ", ", id.value);
+    for (const Target& each : targets) text += fmt::format(" {}:{}", each.agent.value, each.port);
+  }
+  return text.empty() ? "-" : text;
+}
+
 }  // namespace
 
 Arrows arrows_of(const Configuration& configuration) {
@@ -158,6 +168,19 @@ std::string dot_of(const Configuration& configuration) {
 
 std::string svg_of(const Configuration& configuration) {
   return Layout(configuration).draw();
+}
+
+std::string table_of(const Configuration& configuration) {
+  Table agents{{"AGENT", "TYPE", "BOX", "ROUTES"}};
+  Table boxes{std::vector<std::string>{"BOX", "AGENTS"}};
+  for (const Box& each : configuration.boxes) boxes.push_back({each.name, ""});
+  for (const auto& [id, agent] : configuration.agents) {
+    const std::string& name = boxes[agent.box + 1][0];
+    std::string& in_box = boxes[agent.box + 1][1];
+    agents.push_back({std::to_string(id.value), agent.type, name, text_of(agent.routes)});
+    in_box += (in_box.empty() ? "" : ", ") + std::to_string(id.value);
+  }
+  return aligned(agents) + "\n" + aligned(boxes);
 }
 
 }  // namespace ovid::config

@@ -1,11 +1,11 @@
-#include "compat/json/replication/replica_snapshots.hpp"
+#include "compat/json/box/replica_snapshots.hpp"
 
 #include <algorithm>
 #include <optional>
 
 #include "compat/json/replication/replica.hpp"
+#include "config/registry.hpp"
 #include "config/topology.hpp"
-#include "kinds/box_agents.hpp"
 #include "kvs/key_value_store.hpp"
 
 namespace ovid::app {
