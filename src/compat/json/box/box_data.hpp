@@ -1,7 +1,6 @@
 #pragma once
 // Matches the stores in a data directory to a configuration that may have been edited since they
-// were written. Data belongs to an agent; docs/operating/durability.md lists what each edit does to
-// it.
+// were written. Data belongs to an agent; docs/json/configuration.md has the effect of each edit.
 
 #include <cstddef>
 #include <cstdint>
