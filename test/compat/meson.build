@@ -1,5 +1,7 @@
-# Suite system: the two compatibility promises of docs/reference/library.md.
-foreach name, programs : {'fixtures': [ovid], 'service': [ovid], 'interface': [ovid, ovid_bench]}
+# Suite system: the two compatibility promises of docs/reference/compatibility.md.
+foreach name, programs : {
+  'fixtures': [ovid], 'service': [ovid], 'service_data': [ovid], 'interface': [ovid, ovid_bench],
+}
   test('compat ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300)
 endforeach
@@ -10,4 +12,17 @@ if get_option('b_sanitize') == 'none'  # otherwise there is no library
   test('compat program', python, args: ['-B', files('program_test.py')],
     env: {'OVID': frozen_program.full_path(), 'OVID_BUILD': meson.project_build_root()},
     depends: frozen_program, suite: 'system', timeout: 300)
+
+  frozen_service = executable('frozen_service', '4413bac/program.cpp',
+    include_directories: '../../include', link_with: libovid, override_options: ['optimization=0'])
+  test('compat service_program cpp', python, args: ['-B', files('service_program_test.py'), 'Cpp'],
+    env: {'OVID': frozen_service.full_path()}, depends: frozen_service, suite: 'system',
+    timeout: 300)
+endif
+
+if python_package.length() > 0
+  test('compat service_program python', package_python,
+    args: ['-B', files('service_program_test.py'), 'Python'],
+    env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
+    suite: 'system', timeout: 300)
 endif

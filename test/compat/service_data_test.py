@@ -1,0 +1,117 @@
+"""What the services of release 4413bac stored opens whole, and its status fields still exist."""
+import shutil
+import unittest
+
+from fixtures import configurations, harness
+from resp import ReplyError
+from service import Service
+from services import RELEASE, status_fields, unpacked
+
+try:
+    import zmq
+    import zmq.auth
+except ImportError:
+    zmq = None
+
+
+class RefusedCommands(unittest.TestCase):
+    """The logs hold commands that the release refused, and that a later one may understand."""
+
+    def assert_entries(self, service, box, entries):
+        redis = service.redis(box)
+        self.assertEqual(sorted(redis("KEYS", "*")), sorted(entries))
+        self.assertEqual([key for key in entries if redis("GET", key) != entries[key]], [])
+
+    def check_directories(self, name):
+        with unpacked(name) as (service, entries):
+            boxes = list(service.settings()["boxes"])
+            for box in boxes:
+                service.check("data", service.data(box), "--verify")
+            service.start_all()
+            self.assert_entries(service, boxes[-1], entries)
+            self.assertEqual(service.redis("a")("SET", "{t}upgraded", "yes"), "OK")
+            entries["{t}upgraded"] = "yes"
+            service.kill(*boxes)
+            service.start_all()
+            self.assert_entries(service, "a", entries)
+            service.stop(*boxes)
+            # Reads come from leaders, so each replica's own state is checked through a restore.
+            self.check_restores([service.data(box) for box in boxes], entries)
+
+    def check_restores(self, sources, entries):
+        with Service(configurations.store_service("a")) as service:
+            service.start_all()
+            for source in sources:
+                service.check("restore", service.file, "kv", source, "--delete-data")
+                self.assert_entries(service, "a", entries)
+
+    def test_a_single_store_opens(self):
+        self.check_directories("refused-single")
+
+    def test_a_replicated_store_opens_and_its_lagging_replica_catches_up(self):
+        self.check_directories("refused-replicated")
+
+    def test_a_sharded_store_opens_and_its_lagging_replicas_catch_up(self):
+        self.check_directories("refused-sharded")
+
+    def test_backups_and_unopened_directories_restore(self):
+        for name in ("refused-single", "refused-replicated", "refused-sharded"):
+            with self.subTest(name), unpacked(name) as (old, entries):
+                self.check_restores([old.directory / "kv.backup", old.data("a")], entries)
+
+    def test_a_replica_with_an_empty_directory_is_repaired_from_old_logs(self):
+        with unpacked("refused-sharded") as (service, entries):
+            shutil.rmtree(service.data("c"))
+            service.start_all()
+            self.assert_entries(service, "c", entries)
+            service.stop(*service.processes)
+            self.check_restores([service.data("c")], entries)
+
+
+class Keys(unittest.TestCase):
+    def test_boxes_operators_and_the_password_are_accepted(self):
+        with unpacked("keys") as (service, entries):
+            service.start_all()
+            self.assertTrue(service.healthy("--key", "store.keys/operator-ann.key_secret"))
+            redis = service.redis("a")
+            self.assertRaisesRegex(ReplyError, "^NOAUTH", redis, "GET", "colour")
+            redis("AUTH", (service.directory / "store.keys/redis.password").read_text().strip())
+            self.assertEqual(redis("GET", "colour"), entries["colour"])
+            service.check("keys", service.file, "--retire", "a")
+            service.check("apply", service.file, "--yes")
+
+    @unittest.skipUnless(zmq, "needs pyzmq")
+    def test_a_zmq_client_connects_with_the_key_of_the_box_even_after_ovid_keys(self):
+        with unpacked("keys") as (service, entries), zmq.Context() as context:
+            service.check("keys", service.file)
+            service.start_all()
+            service.check("apply", service.file, "--yes")
+            keys = service.directory / "store.keys"
+            with context.socket(zmq.REQ) as client:
+                client.linger, client.rcvtimeo = 0, 1000 * harness.TIMEOUT
+                client.curve_publickey, client.curve_secretkey = zmq.auth.load_certificate(
+                    keys / "client-api.key_secret")
+                client.curve_serverkey = zmq.auth.load_certificate(keys / "box-b.key")[0]
+                client.connect("tcp://%s:%d" % service.gateway("b", "api"))
+                client.send_string("get colour")
+                self.assertEqual(client.recv_multipart(), [entries["colour"].encode()])
+
+
+class Monitoring(unittest.TestCase):
+    def test_status_keeps_its_fields_and_their_types(self):
+        promised = set((RELEASE / "status.txt").read_text().splitlines())
+        self.assertEqual(promised - status_fields(), set())
+
+    def test_recordings_keep_every_event(self):
+        with unpacked("service-recording") as (service, expected):
+            for name, lines in expected.items():
+                # The wording of an event may change; its time and node may not.
+                self.assertEqual(
+                    [line.split()[:3] for line in service.check("show", name).splitlines()],
+                    [line.split()[:3] for line in lines])
+                service.check("draw", name, "-o", "run.html")
+
+
+if __name__ == "__main__":
+    harness.isolate()
+    unittest.main()
