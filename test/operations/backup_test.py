@@ -189,7 +189,7 @@ class Restore(ServiceCase):
             self.assertIn("intact", service.check("restore", service.file, "kv", "good",
                                                   "--dry-run"))
             cases = [(b"", "not an Ovid backup"), (good + b"\n", "damaged"),
-                     (good.replace(b"backup 1", b"backup 2"), "newer"), (good[:-18], "truncated")]
+                     (good.replace(b"backup 2", b"backup 3"), "newer"), (good[:-18], "truncated")]
             for at in range(14, len(good), len(good) // 12):
                 flipped = good[:at] + bytes([good[at] ^ 1]) + good[at + 1:]
                 cases += [(good[:at], "truncated"), (flipped, "damaged|truncated")]

@@ -110,6 +110,7 @@ void Box::receive(BoxNumber from, std::string_view text) {
   if (!message)
     return perform(agent::Note{base::Severity::Warning,
                                "dropped a malformed message from box " + latest.box_name(from)});
+  if (from != self && !peers_.is_compatible(from, *message)) return;
   if (auto* report = std::get_if<Report>(&*message)) {
     if (generations_->accept(*report))
       peers_.hear(from, std::move(*report));
@@ -158,6 +159,7 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
 
 void Box::adopt(Layout next) {
   if (next.version <= latest.version) return;
+  require_level("the grid", next.level);
   if (const std::string missing = missing_type(next.spec); !missing.empty())
     throw std::runtime_error(missing);
   const Version before = std::exchange(latest, std::move(next)).version;
@@ -165,7 +167,7 @@ void Box::adopt(Layout next) {
   layout_mark_ = platform->written();
   if (before == 0) warn_of_file();
   peers_.review();
-  if (platform->durable() >= secret_mark_)
+  if (platform->durable() >= fallback_mark_)
     peers_.spread_layout();  // before any call that it routes
   replicas_.update(before, generations_->store());
   for (auto& [group, replica] : replicas_.all())
@@ -188,12 +190,12 @@ void Box::end_turn() {
 }
 
 bool Box::work(const StoreStamp& stamp) {
-  if (decreed_) {
+  if (fallback_layout_) {
     platform->replace(kLayoutStream, encode(latest));
-    secret_mark_ = platform->written();
-    adopt(*std::exchange(decreed_, std::nullopt));
+    fallback_mark_ = platform->written();
+    adopt(*std::exchange(fallback_layout_, std::nullopt));
   }
-  if (platform->durable() < secret_mark_) return false;
+  if (platform->durable() < fallback_mark_) return false;
   const auto can_release = [&] {
     return !held_.empty() && held_.front().mark <= platform->durable();
   };
@@ -212,7 +214,8 @@ bool Box::work(const StoreStamp& stamp) {
   if (!typed_.empty()) feed_terminal();
   for (auto& [group, replica] : replicas_.all()) needs_report_ |= replica.turn();
   router_.flush();
-  return needs_report_ || decreed_ || !local_.empty() || router_.has_work() || can_release();
+  return needs_report_ || fallback_layout_ || !local_.empty() || router_.has_work() ||
+         can_release();
 }
 
 void Box::tick() {
@@ -231,6 +234,7 @@ void Box::publish(const StoreStamp& stamp) {
   Report own{settings.box, latest.grid, latest.version, drained_, fingerprint_, stamp};
   for (auto& [group, replica] : replicas_.all()) own.replicas[group] = replica.report();
   if (latest.change) own.objection = missing_type(latest.change->target);
+  own.levels = kLevels;
   peers_.publish(own);
   needs_report_ = false;
   needs_review_ = true;
@@ -250,9 +254,10 @@ void Box::review() {
   if (latest.grid != 0 || latest.spec.boxes.begin()->first != settings.box ||
       !peers_.founding_obstacle(fingerprint_).empty())
     return;
-  decreed_ = initial_layout(settings.spec);
-  decreed_->grid = next_nonzero();
-  for (auto& [group, plan] : decreed_->groups) found_group(plan, decreed_->version, up);
+  fallback_layout_ = initial_layout(settings.spec);
+  fallback_layout_->grid = next_nonzero();
+  for (auto& [group, plan] : fallback_layout_->groups)
+    found_group(plan, fallback_layout_->version, up);
 }
 
 void Box::feed_terminal() {
@@ -286,7 +291,7 @@ Term* Box::controller(Refusal& refusal) {
     else if (number < self || up.at(number).version != latest.version)
       return nullptr;
   }
-  if (refusal.empty()) decreed_ = replace_controller(latest, up);
+  if (refusal.empty()) fallback_layout_ = replace_controller(latest, up);
   return nullptr;
 }
 
@@ -322,6 +327,9 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
   std::vector<SlotSet> slots(shards.size());
   std::ranges::transform(shards, slots.begin(), &Image::slots);
   refusal = objections_to_restore(latest, agent, slots);
+  if (std::ranges::any_of(shards, [&](const Image& each) { return each.level > latest.level; }))
+    refusal.push_back(
+        fmt::format("the data is of a higher level than the grid ({})", latest.level));
   if (!refusal.empty()) return refusal;
   const Layout next = begin_restore(latest, agent, slots, {{self, generations_->store()}}, token);
   for (const auto& [group, goal] : next.change->goals)

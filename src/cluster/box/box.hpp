@@ -73,12 +73,13 @@ class Box final : public Supervisor, private Context {
   std::optional<Generations> generations_;
   std::deque<std::string> local_;  // messages to this box
   std::deque<Held> held_;
-  std::deque<std::string> typed_;                    // entries for the interactive agent
-  std::optional<Layout> decreed_;                    // by this box, because there is no controller
+  std::deque<std::string> typed_;  // entries for the interactive agent
+  // Decided by this box alone, because there is no controller: at founding, or to rebuild it.
+  std::optional<Layout> fallback_layout_;
   std::map<BoxNumber, std::uint64_t> stale_stores_;  // peers to be told of their rollback
   std::uint64_t layout_mark_ = 0;
-  std::uint64_t secret_mark_ =
-      0;  // a layout that no log has decided stays here until it is durable
+  // No log has the fallback layout, so no peer may see it before the store is durable up to here.
+  std::uint64_t fallback_mark_ = 0;
   Version drained_ = 0;
   bool needs_review_ = true;
   bool needs_report_ = true;

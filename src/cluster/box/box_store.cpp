@@ -13,10 +13,12 @@ constexpr int kGenerationTicks = 5;
 
 Layout read_layout(agent::Platform& platform) {
   const auto identity = platform.recover(kIdentityStream).checkpoint;
-  if (identity && base::FieldReader(*identity).number() != BoxIdentity().format)
+  if (identity && decode_stored<BoxIdentity>(*identity).format != BoxIdentity().format)
     throw std::runtime_error("this store was written by a newer version of Ovid");
   const auto stored = platform.recover(kLayoutStream).checkpoint;
-  return stored ? decode_stored<Layout>(*stored) : Layout();
+  Layout layout = stored ? decode_stored<Layout>(*stored) : Layout();
+  require_level("the grid of this store", layout.level);
+  return layout;
 }
 
 std::vector<ReplicaStore> read_replica_stores(agent::Platform& platform) {

@@ -26,6 +26,19 @@ bool Peers::is_member(BoxNumber peer, const Report& report) const {
          (report.grid == 0 || box_.latest.grid == 0 || report.grid == box_.latest.grid);
 }
 
+bool Peers::is_compatible(BoxNumber peer, const Message& message) {
+  if (!sessions_.contains(peer)) return false;
+  Session& session = sessions_.at(peer);
+  const auto* report = std::get_if<Report>(&message);  // the first message of every session
+  if (!report || session.incompatible) return !session.incompatible;
+  const std::string why = incompatibility("it", report->levels);
+  if (why.empty()) return true;
+  session.incompatible = true;
+  box_.perform(
+      agent::Note{base::Severity::Error, "ignoring box " + base::shown(report->box) + ": " + why});
+  return false;
+}
+
 void Peers::hear(BoxNumber peer, Report report) {
   std::optional<Report>& known = sessions_.at(peer).report;
   if (report.grid != 0 && box_.latest.grid != 0 && report.grid != box_.latest.grid &&
@@ -66,7 +79,7 @@ void Peers::publish(const Report& own) {
   if (has_changed) box_.up[box_.self] = own;
   std::string text;
   for (auto& [peer, session] : sessions_) {
-    if (std::exchange(session.greeted, true) && !has_changed) continue;
+    if (std::exchange(session.greeted, true) && (!has_changed || session.incompatible)) continue;
     if (text.empty()) text = tagged(own);
     post(peer, text);
   }

@@ -22,6 +22,9 @@ class Peers {
 
   void up(BoxNumber peer) { sessions_[peer] = {}; }
   void down(BoxNumber peer);
+  /// False for all messages of a peer that shares no level with this program. Logs why, once for
+  /// each session.
+  bool is_compatible(BoxNumber peer, const Message& message);
   void hear(BoxNumber peer, Report report);
   /// The message, after its last fragment.
   std::optional<std::string> join(BoxNumber peer, const Fragment& fragment);
@@ -43,6 +46,7 @@ class Peers {
     bool greeted = false;
     Version layout_sent = 0;
     std::string fragments{};
+    bool incompatible = false;  ///< then it is sent nothing after the first report
   };
 
   bool is_member(BoxNumber peer, const Report& report) const;

@@ -1,7 +1,14 @@
 #pragma once
 
-// Encodes structures as fields (core/base/fields.hpp). A structure lists its members in `fields`,
-// and has a `kName` if it is an alternative of a variant. Stored data depends on both.
+// Encodes structures as fields (core/base/fields.hpp). Stored data depends on these conventions:
+//
+// - A record lists the members that it was first released with in `fields`, and later ones in
+//   `added`. Both lists are written in order, between braces: `{ 7 3:abc { 1 2 } }`.
+// - A reader skips the members that it does not know. Those that the writer did not know keep their
+//   defaults. So members are only ever appended to `added`.
+// - Level 1 wrote `fields` alone, without braces.
+// - A pair, or any structure of two members without `fields`, has no braces and cannot grow.
+// - An alternative of a variant is tagged with its `kName`.
 
 #include <cstddef>
 #include <cstdint>
@@ -29,13 +36,43 @@ inline constexpr bool kIs<Template<Arguments...>, Template> = true;
 
 template <typename T>
 auto members(T& value) {
-  if constexpr (requires { T::fields(value); }) {
-    return T::fields(value);
-  } else if constexpr (requires { value.value; }) {
+  if constexpr (requires { value.value; }) {
     return std::tie(value.value);
   } else {
     auto& [first, second] = value;
     return std::tie(first, second);
+  }
+}
+
+template <typename T>
+auto added_members(T& value) {
+  if constexpr (requires { T::added(value); })
+    return T::added(value);
+  else
+    return std::tuple();
+}
+
+/// Reads the next field only if it is this word.
+inline bool consume(base::FieldReader& from, std::string_view word) {
+  base::FieldReader rest = from;
+  if (rest.word() != word) return false;
+  from = rest;
+  return true;
+}
+
+/// Reads up to and including the brace that closes the current record.
+inline void skip_record(base::FieldReader& from) {
+  for (std::size_t depth = 1; depth > 0 && from.ok();) {
+    base::FieldReader before = from;
+    const std::string_view word = from.word();
+    if (word == "{") {
+      ++depth;
+    } else if (word == "}") {
+      --depth;
+    } else if (word.find(':') != std::string_view::npos) {
+      before.string();
+      from = before;
+    }
   }
 }
 
@@ -64,6 +101,11 @@ void put(base::FieldWriter& to, const T& value) {
   } else if constexpr (requires { value.begin(); }) {
     to.number(value.size());
     for (const auto& each : value) put(to, each);
+  } else if constexpr (requires { T::fields(value); }) {
+    to.word("{");
+    std::apply([&](const auto&... each) { (put(to, each), ...); }, T::fields(value));
+    std::apply([&](const auto&... each) { (put(to, each), ...); }, added_members(value));
+    to.word("}");
   } else {
     std::apply([&](const auto&... each) { (put(to, each), ...); }, members(value));
   }
@@ -97,6 +139,18 @@ void take_element(base::FieldReader& from, Container& all) {
 }
 
 template <typename T>
+void take_record(base::FieldReader& from, T& value) {
+  bool is_open = consume(from, "{");
+  std::apply([&](auto&... each) { (take(from, each), ...); }, T::fields(value));
+  [[maybe_unused]] const auto take_added = [&](auto& member) {
+    is_open = is_open && !consume(from, "}");
+    if (is_open) take(from, member);
+  };
+  std::apply([&](auto&... each) { (take_added(each), ...); }, added_members(value));
+  if (is_open) skip_record(from);
+}
+
+template <typename T>
 void take(base::FieldReader& from, T& value) {
   if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
     value = static_cast<T>(from.number());
@@ -111,8 +165,11 @@ void take(base::FieldReader& from, T& value) {
   } else if constexpr (kIs<T, std::variant>) {
     take_alternative(from, from.word(), value);
   } else if constexpr (requires { value.begin(); }) {
+    value.clear();
     for (std::uint64_t left = from.number(); left > 0 && from.ok(); --left)
       take_element(from, value);
+  } else if constexpr (requires { T::fields(value); }) {
+    take_record(from, value);
   } else {
     std::apply([&](auto&... each) { (take(from, each), ...); }, members(value));
   }

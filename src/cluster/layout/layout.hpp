@@ -13,6 +13,7 @@
 #include <tuple>
 #include <vector>
 
+#include "cluster/layout/level.hpp"
 #include "ovid/agent/state.hpp"
 #include "ovid/config/attributes.hpp"
 
@@ -160,11 +161,14 @@ struct Layout {
   std::optional<Change> change{};
   std::uint64_t token = 0;  ///< of the request that began the latest change
   bool aborted = false;     ///< the latest change
+  /// To which leaders raise their logs. A grid of level 1 reaches level 2 by restarting its boxes.
+  Level level = 2;
 
   static auto fields(auto& self) {
     return std::tie(self.grid, self.version, self.revision, self.spec, self.earlier_files,
                     self.groups, self.last_group, self.move, self.change, self.token, self.aborted);
   }
+  static auto added(auto& self) { return std::tie(self.level); }
   bool operator==(const Layout&) const = default;
 
   GroupId controller() const;

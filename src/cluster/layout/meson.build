@@ -1,6 +1,7 @@
 cluster_layout_files = files(
   'controller.cpp',
   'layout.cpp',
+  'level.cpp',
   'planner.cpp',
   'report.cpp',
 )

@@ -72,11 +72,13 @@ struct Report {
   StoreStamp stamp{};
   std::map<GroupId, ReplicaStatus> replicas{};
   std::string objection{};  ///< why its program cannot run the target of the change
+  Levels levels{};          ///< that its program supports
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
                     self.replicas, self.objection);
   }
+  static auto added(auto& self) { return std::tie(self.levels); }
   bool operator==(const Report&) const = default;
 };
 

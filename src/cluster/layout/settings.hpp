@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "cluster/layout/layout.hpp"
@@ -48,6 +49,8 @@ struct Image {
   SlotSet slots{};
   bool has_checkpoint = false;  ///< the first of `values` is the checkpoint
   base::Rope values{};
+  Level level = kFirstLevel;        ///< that the group's log had reached
+  std::set<std::uint16_t> ports{};  ///< of unanswered calls, which `values` may refer to
 };
 
 /// Of one replica, since its process started.

@@ -70,20 +70,34 @@ std::optional<std::uint16_t> CallTable::borrow(BoxNumber box, std::uint64_t numb
   return last_port_;
 }
 
+bool CallTable::is_awaited(const Borrower& call) const {
+  return call.session != 0 && sessions_.at(call.box).id == call.session;
+}
+
 bool CallTable::answer(std::uint16_t port, std::string text, Outbox out) {
   const auto found = ports_.find(port);
   if (found == ports_.end()) return false;
   const Borrower call = found->second;
   ports_.erase(found);
-  if (sessions_.at(call.box).id == call.session)
-    finish(call.box, call.number, {Outcome::Replied, std::move(text)}, out);
+  if (is_awaited(call)) finish(call.box, call.number, {Outcome::Replied, std::move(text)}, out);
   return true;
 }
 
 void CallTable::fail_open_calls(const std::string& why, Outbox out) {
-  for (auto& [port, call] : ports_)
-    if (std::exchange(call.session, 0) == sessions_.at(call.box).id)
-      finish(call.box, call.number, {Outcome::Unknown, why}, out);
+  for (auto& [port, call] : ports_) {
+    if (is_awaited(call)) finish(call.box, call.number, {Outcome::Unknown, why}, out);
+    call.session = 0;
+  }
+}
+
+std::set<std::uint16_t> CallTable::borrowed_ports() const {
+  std::set<std::uint16_t> ports;
+  for (const auto& [port, call] : ports_) ports.insert(port);
+  return ports;
+}
+
+void CallTable::inherit_ports(const std::set<std::uint16_t>& ports) {
+  for (const std::uint16_t port : ports) ports_.try_emplace(port);
 }
 
 bool CallTable::leaks_ports() const {

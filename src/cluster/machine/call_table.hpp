@@ -79,6 +79,10 @@ class CallTable {
   /// Whether most ports are held by calls that nobody waits for.
   bool leaks_ports() const;
   void free_ports() { ports_.clear(); }
+  std::set<std::uint16_t> borrowed_ports() const;
+  /// For the ports of another group's calls, which have arrived with the agent's state. They are
+  /// not lent until the agent has answered them, and those answers are dropped.
+  void inherit_ports(const std::set<std::uint16_t>& ports);
 
   static auto fields(auto& self) {
     return std::tie(self.sessions_, self.last_session_, self.ports_, self.last_port_);
@@ -86,6 +90,7 @@ class CallTable {
 
  private:
   Results& response(BoxNumber box, Outbox out) const;
+  bool is_awaited(const Borrower& call) const;
 
   std::map<BoxNumber, CallSession> sessions_;
   std::uint64_t last_session_ = 0;

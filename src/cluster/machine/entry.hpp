@@ -28,6 +28,14 @@ struct ChangeVoters {
   static auto fields(auto& self) { return std::tie(self.voters); }
 };
 
+/// The entries after this one are executed under the rules of this level.
+struct RaiseLevel {
+  static constexpr std::string_view kName = "level";
+  Level level = kFirstLevel;
+
+  static auto fields(auto& self) { return std::tie(self.level); }
+};
+
 struct Restart {
   static constexpr std::string_view kName = "restart";
   base::Incarnation incarnation;
@@ -131,6 +139,6 @@ struct Import {
 };
 
 using Entry = std::variant<Requests, Packet, Fire, TerminalInput, Expire, Restart, Import,
-                           Configure, ChangeVoters>;
+                           Configure, ChangeVoters, RaiseLevel>;
 
 }  // namespace ovid::cluster

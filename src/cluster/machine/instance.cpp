@@ -8,6 +8,14 @@ namespace ovid::cluster {
 
 using Op = Operation::Kind;
 
+namespace {
+
+void tell_level(agent::Agent& agent, Level level) {
+  if (auto* leveled = dynamic_cast<agent::Leveled*>(&agent)) leveled->set_level(level);
+}
+
+}  // namespace
+
 agent::Effect effect_of(const Operation& operation) {
   const agent::VirtualId route{static_cast<std::uint16_t>(operation.id)};
   const agent::TimerId timer{static_cast<std::uint32_t>(operation.id)};
@@ -58,6 +66,7 @@ agent::Start Boot::event(std::vector<std::string_view>& appended) const {
 std::string text_of(const Input& input) {
   if (const auto* event = std::get_if<agent::Event>(&input)) return agent::text_of(*event);
   if (std::holds_alternative<Boot>(input)) return "start";
+  if (std::holds_alternative<RaiseLevel>(input)) return "set_level";
   return std::holds_alternative<Drop>(input) ? "drop_slots" : "import_piece";
 }
 
@@ -130,6 +139,7 @@ Step Instance::run(const Input& input) {
                    [&](const Drop& drop) {
                      dynamic_cast<agent::Shardable&>(*agent_).drop_slots(drop.slots, effects);
                    },
+                   [&](const RaiseLevel& raise) { tell_level(*agent_, raise.level); },
                },
                input);
   } catch (const std::bad_alloc&) {
@@ -150,6 +160,7 @@ void Instance::boot(const Boot& boot, Recording& effects) {
   attributes.set("ovid.shard", std::int64_t{shard_});
   auto made = kind_->make(name_, attributes);
   needs_store_ = made->needs_store();
+  tell_level(*made, boot.level);
   std::vector<std::string_view> appended;
   const Image& image = logging_ == Logging::Inputs ? parked_ : boot.image;
   made->step(Boot{boot.attributes, image, boot.incarnation}.event(appended), effects);

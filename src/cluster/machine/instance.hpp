@@ -54,6 +54,7 @@ struct Boot {
   const config::Attributes& attributes;
   const Image& image;
   base::Incarnation incarnation;
+  Level level = kFirstLevel;
 
   /// The event borrows `appended`.
   agent::Start event(std::vector<std::string_view>& appended) const;
@@ -61,7 +62,7 @@ struct Boot {
 struct Drop {
   agent::SlotRange slots;
 };
-using Input = std::variant<agent::Event, Boot, const Import*, Drop>;
+using Input = std::variant<agent::Event, Boot, const Import*, Drop, RaiseLevel>;
 std::string text_of(const Input& input);
 
 class Instance {

@@ -30,6 +30,7 @@ Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image
       state_(std::move(state)),
       disk_(std::move(disk)),
       disk_bytes_(base::size_of(disk_.values)) {
+  require_level("the snapshot of " + wiring_->plan.agent, state_.level);
   state_.channels.rewire(nullptr, *wiring_, state_.life);
 }
 
@@ -161,6 +162,13 @@ void Machine::on(const Configure& configure) {
     state_.obsolete = with(state_.obsolete, slots);
   state_.held = std::move(needed);
   drop_obsolete();
+}
+
+void Machine::on(const RaiseLevel& raise) {
+  require_level("the log of " + wiring_->plan.agent, raise.level);
+  if (raise.level <= state_.level) return;
+  state_.level = raise.level;
+  step(raise);
 }
 
 void Machine::drop_obsolete() {

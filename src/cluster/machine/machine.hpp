@@ -51,12 +51,14 @@ struct MachineState {
   std::uint64_t steps = 0;
   std::uint64_t deliveries = 0;
   std::uint64_t digest = 0;
+  Level level = kFirstLevel;  ///< whose rules apply to the next entry; never decreases
 
   static auto fields(auto& self) {
     return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
                     self.channels, self.timers, self.unknown_routes, self.held, self.obsolete,
                     self.imported, self.steps, self.deliveries, self.digest);
   }
+  static auto added(auto& self) { return std::tie(self.level); }
 };
 
 /// What committed entries ask the leader to do.
@@ -80,7 +82,7 @@ class Machine {
   /// Empty unless the group logs effects.
   const Image& disk() const { return disk_; }
   std::size_t disk_bytes() const { return disk_bytes_; }
-  Boot boot() const { return {wiring_->agent.attributes, disk_, state_.incarnation}; }
+  Boot boot() const { return {wiring_->agent.attributes, disk_, state_.incarnation, state_.level}; }
   /// The result of a call that the agent must not get.
   std::optional<Result> refusal(const Request& call) const;
 
@@ -93,6 +95,7 @@ class Machine {
   void on(const Restart& restart);
   void on(const Import& import);
   void on(const Configure& configure);
+  void on(const RaiseLevel& raise);
   void on(const ChangeVoters& /*change*/) {}
 
   void deliver_call(BoxNumber box, const Request& call);

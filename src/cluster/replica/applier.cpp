@@ -30,7 +30,10 @@ Layout layout_for(Layout layout, GroupId group) {
 base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& voters,
                           const Image& image, std::uint64_t life) {
   const GroupPlan& plan = layout.groups.at(group);
-  MachineState state{.life = life, .held = plan.slots, .deliveries = image.values.size()};
+  // The level is not the grid's: a late founder replays a log that began at a lower one.
+  MachineState state{
+      .life = life, .held = plan.slots, .deliveries = image.values.size(), .level = image.level};
+  state.calls.inherit_ports(image.ports);
   if (plan.restored) state.obsolete = without(SlotSet(1), plan.slots);  // backed up during a move
   return with_header({{.voters = voters}, layout_for(layout, group), state, image.has_checkpoint},
                      image.values);
@@ -176,6 +179,8 @@ std::string Applier::move_problem() const {
 Image Applier::image() const {
   Image image = plan().logging == Logging::Inputs ? instance_->snapshot() : machine_->disk();
   image.slots = plan().slots;
+  image.level = machine_->state().level;
+  image.ports = machine_->state().calls.borrowed_ports();
   return image;
 }
 

@@ -41,6 +41,7 @@ bool ReadQueue::serve() {
     const Phase phase = machine.state().phase;
     if (phase != Phase::Stopped && (phase != Phase::Running || !applier_.warm())) break;
     if (waiting_.front().routed > machine.wiring().layout.version) break;
+    if (machine.state().level < box_.latest.level) break;
     const Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
     next.on_image ? next.on_image(applier_.image()) : answer(next);

@@ -31,11 +31,13 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
       transmitter_(box, applier.machine()),
       incarnation_(applier.machine().state().incarnation),
       last_part_(applier.position().part),
+      level_(applier.machine().state().level),
       configured_(applier.machine().wiring().layout.version),
       moving_(takes_part_in_move(applier.machine().wiring().layout, group_)),
       recent_{applier.position().next} {
   applier.prepare_to_lead();
   if (applier.plan().logging == Logging::Effects) ahead_.emplace(applier.machine());
+  raise_level();
   const Phase phase = applier.machine().state().phase;
   if (applier.plan().agent != kController && (phase == Phase::New || phase == Phase::Stopped)) {
     if (phase == Phase::New) configured_ = 0;  // a log begins with a layout
@@ -51,6 +53,12 @@ void Term::propose(std::string entry) {
 
 void Term::offer(std::string_view entry) {
   if (pending_bytes_ < kPendingBytesMax) propose(std::string(entry));
+}
+
+void Term::raise_level() {
+  if (level_ >= box_.latest.level) return;
+  level_ = box_.latest.level;
+  propose(tagged(RaiseLevel{level_}));
 }
 
 bool Term::configure(const Layout& layout) {
@@ -125,6 +133,7 @@ void Term::release() {
 
 void Term::review() {
   has_outputs_ = true;  // a peer may have a new leader
+  raise_level();
   configure(box_.latest);
   review_move();
   if (applier_.settled() && !next_voters_ &&

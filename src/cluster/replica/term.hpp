@@ -53,6 +53,7 @@ class Term {
   const Machine& latest() const { return ahead_ ? *ahead_ : applier_.machine(); }
   void add(base::FieldWriter& batch, std::string_view entry);
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
+  void raise_level();
   void fire_timers();
   bool is_connecting();
   void review_voters();
@@ -74,6 +75,7 @@ class Term {
   base::Incarnation incarnation_;     // of the agent
   base::Time connect_deadline_{};
   std::uint64_t last_part_;
+  Level level_;  // applied or proposed
   Version configured_;
   bool moving_;                        // in that layout, slots move from or to this group
   std::optional<Voters> next_voters_;  // the last entry of the term

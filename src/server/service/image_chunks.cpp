@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <tuple>
 
 #include "cluster/layout/codec.hpp"
@@ -25,10 +26,13 @@ struct ImageChunk {
   bool ends_image = false;
   cluster::SlotSet slots{};
   bool has_checkpoint = false;
+  cluster::Level level = cluster::kFirstLevel;
+  std::set<std::uint16_t> ports{};  ///< only in the last chunk
 
   static auto fields(auto& self) {
     return std::tie(self.fragments, self.ends_image, self.slots, self.has_checkpoint);
   }
+  static auto added(auto& self) { return std::tie(self.level, self.ports); }
 };
 
 struct SealedChunk {
@@ -46,7 +50,8 @@ std::optional<ImageChunk> unseal(std::string_view bytes) {
 
 std::string ImageSplitter::next() {
   if (finished_) return {};
-  ImageChunk chunk{.slots = image_.slots, .has_checkpoint = image_.has_checkpoint};
+  ImageChunk chunk{
+      .slots = image_.slots, .has_checkpoint = image_.has_checkpoint, .level = image_.level};
   base::Rope consumed;  // owns the fragments until they are encoded
   for (std::size_t used = 0; used < kImageChunkBytes && value_ < image_.values.size();) {
     base::Bytes& value = image_.values[value_];
@@ -61,6 +66,7 @@ std::string ImageSplitter::next() {
     }
   }
   chunk.ends_image = finished_ = value_ == image_.values.size();
+  if (finished_) chunk.ports = image_.ports;
   const std::string bytes = cluster::encode(chunk);
   return cluster::encode(SealedChunk{store::checksum_of(bytes), bytes});
 }
@@ -74,7 +80,8 @@ bool ImageAssembler::add(std::string_view chunk) {
   }
   if (!contents->ends_image) return true;
   if (!partial_value_.empty() || (contents->has_checkpoint && values_.empty())) return false;
-  images_.push_back({contents->slots, contents->has_checkpoint, std::exchange(values_, {})});
+  images_.push_back({contents->slots, contents->has_checkpoint, std::exchange(values_, {}),
+                     contents->level, contents->ports});
   return true;
 }
 

@@ -31,7 +31,9 @@ void OperatorServer::handle(const net::OperatorRequest& request) {
 
 std::string OperatorServer::dispatch(const net::OperatorRequest& request) {
   const auto decoded = cluster::decode<rpc::Request>(request.body);
-  if (!decoded) return rpc::rejection("malformed request; is the box a different version?");
+  if (!decoded) return rpc::rejection("malformed or unknown request; is the box an older version?");
+  if (const auto why = cluster::incompatibility("the command", decoded->levels); !why.empty())
+    return rpc::rejection(why);
   if (decoded->service != host_.service || decoded->box != host_.box)
     return rpc::rejection(
         fmt::format("the address belongs to box {} of service {}", host_.box, host_.service));

@@ -9,7 +9,8 @@ Members Members::of(const cluster::Layout& layout) {
   return members;
 }
 
-std::string encode(const Request& request) {
+std::string encode(Request request) {
+  request.levels = cluster::kLevels;
   return cluster::encode(request);
 }
 

@@ -146,9 +146,12 @@ struct Request {
   std::string service{};
   std::string box{};
   Command command{};
+  cluster::Levels levels{};  ///< that the sender supports
   static auto fields(auto& self) { return std::tie(self.service, self.box, self.command); }
+  static auto added(auto& self) { return std::tie(self.levels); }
 };
-std::string encode(const Request& request);
+/// Announces the levels of this program.
+std::string encode(Request request);
 
 /// Either the reply to a command, or the reason why there is none.
 template <typename Sent>
@@ -157,7 +160,7 @@ struct Response {
   std::string error{};
 };
 
-/// A Response without a reply, to any command. The command was not executed.
+/// A Response without a reply, to any command of any level. The command was not executed.
 std::string rejection(const std::string& error);
 
 template <typename Sent>
@@ -167,11 +170,17 @@ std::string success(typename Sent::Reply reply) {
 
 inline constexpr const char* kMalformedReply = "malformed reply; is the box a different version?";
 
+/// How a level 1 box rejects every request of a later level.
+inline constexpr const char* kFirstLevelRejection =
+    "malformed request; is the box a different version?";
+
 template <typename Sent>
 Response<Sent> decode(const net::Response& response) {
   if (!response.ok()) return {.error = net::text_of(response.error)};
-  return cluster::decode<Response<Sent>>(response.body)
-      .value_or(Response<Sent>{.error = kMalformedReply});
+  auto decoded = cluster::decode<Response<Sent>>(response.body)
+                     .value_or(Response<Sent>{.error = kMalformedReply});
+  if (decoded.error == kFirstLevelRejection) decoded.error = cluster::incompatibility("it", {});
+  return decoded;
 }
 
 }  // namespace ovid::app::rpc

@@ -22,7 +22,8 @@ namespace ovid::app {
 namespace {
 
 constexpr std::string_view kBackupMagic = "ovid-backup ";
-constexpr std::string_view kBackupVersion = "1\n";
+constexpr std::string_view kBackupVersion = "2\n";
+constexpr std::string_view kFirstBackupVersion = "1\n";
 constexpr std::size_t kBackupPrefixBytes = 18;
 constexpr std::size_t kBackupRecordBytesMax = std::size_t{8} << 20;
 
@@ -99,7 +100,8 @@ Backup read_backup(const std::string& path) {
   if (!file) disk::fail("read " + path);
   if (read_up_to(file, kBackupMagic.size()) != kBackupMagic)
     throw base::CannotStart(path + " is not an Ovid backup");
-  if (read_up_to(file, kBackupVersion.size()) != kBackupVersion && file)
+  if (const std::string version = read_up_to(file, kBackupVersion.size());
+      version != kBackupVersion && version != kFirstBackupVersion && file)
     throw base::CannotStart(path + " has a newer backup format; upgrade Ovid");
   std::uint64_t offset = kBackupMagic.size() + kBackupVersion.size();
   std::uint32_t checksum = 0;
@@ -128,6 +130,7 @@ Backup read_backup(const std::string& path) {
     if (!is_pipe) progress.show_bytes("verifying", offset + kBackupPrefixBytes, size);
   }
   require(header && partition_all_slots(assembler.images()) && file.peek() == EOF);
+  for (const cluster::Image& image : assembler.images()) cluster::require_level(path, image.level);
   return {*header, assembler.images()};
 }
 

@@ -2,11 +2,12 @@
 
 // The format of a backup:
 //
-//   file   = "ovid-backup 1" LF header *chunk end
+//   file   = "ovid-backup 2" LF header *chunk end
 //   record = length SP checksum LF bytes            two numbers of 8 hexadecimal digits
 //
 // The header record is a BackupHeader, chunks are those of image_chunks.hpp, and the end record is
 // empty. Each checksum also covers the previous one, so missing or reordered records are detected.
+// Version 1 differs only in that its records are of level 1.
 
 #include <cstdint>
 #include <string>
