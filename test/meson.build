@@ -116,7 +116,6 @@ unit_tests = {
     'terminal_test.cpp',
   ],
   'kvs': [
-    'key_value_store_test.cpp',
     'service_store_test.cpp',
     'store_request_test.cpp',
   ],
@@ -142,6 +141,7 @@ unit_tests = {
   ],
   'json': [
     'disturbed_test.cpp',
+    'numbered_store_test.cpp',
     'picture_test.cpp',
     'placement_test.cpp',
     'service_test.cpp',

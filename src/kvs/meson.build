@@ -2,8 +2,8 @@ kvs_redis_files = files(
   'glob.cpp',
   'key_table.cpp',
   'redis_commands.cpp',
-  'redis_transaction.cpp',
   'resp.cpp',
+  'transaction.cpp',
 )
 kvs_files = kvs_redis_files + files(
   'key_listing.cpp',

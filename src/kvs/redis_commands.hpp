@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kvs/redis_transaction.hpp"
+#include "kvs/transaction.hpp"
 #include "kvs/resp.hpp"
 
 namespace ovid::agents {

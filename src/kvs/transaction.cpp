@@ -1,4 +1,4 @@
-#include "kvs/redis_transaction.hpp"
+#include "kvs/transaction.hpp"
 
 #include <algorithm>
 #include <utility>
