@@ -23,7 +23,6 @@
 #include "kinds/service_spec.hpp"
 #include "kinds/workloads.hpp"
 #include "kvs/key_value_store.hpp"
-#include "kvs/store_traits.hpp"
 
 namespace ovid::app {
 namespace {
@@ -64,13 +63,11 @@ std::vector<config::WiringError> check_kvs(const config::Configuration& grid,
 }
 
 MadeAgent make_store(const Attributes& attributes) {
-  if (attributes.has(kServiceAgentAttribute)) {
-    agents::KeyValueStore::Service service;
-    if (attributes.has("capacity"))
-      service.capacity = static_cast<std::size_t>(attributes.number("capacity"));
-    return std::make_unique<agents::KeyValueStore>(service);
-  }
-  return compat::make_store(attributes);
+  if (!attributes.has(kServiceAgentAttribute)) return compat::make_store(attributes);
+  agents::KeyValueStore::Service service;
+  if (attributes.has("capacity"))
+    service.capacity = static_cast<std::size_t>(attributes.number("capacity"));
+  return compat::make_service_store(service.capacity);
 }
 
 AgentKind store_kind() {

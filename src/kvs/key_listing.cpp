@@ -22,7 +22,7 @@ void KeyListing::truncate(std::string first_omitted) {
   if (!end_ || first_omitted < *end_) end_ = std::move(first_omitted);
 }
 
-void KeyListing::add_table(const KeyTable& table, agent::SlotRange slots, std::string_view prefix) {
+KeyListing::KeyListing(const KeyTable& table, agent::SlotRange slots, std::string_view prefix) {
   table.scan(slots, 0, [&](KeyTable::Position, std::string_view key, std::string_view) {
     if (key.starts_with(prefix)) add(key);
     return true;

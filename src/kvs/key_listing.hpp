@@ -12,12 +12,13 @@
 
 namespace ovid::agents {
 
-/// Borrows the keys from the tables and parts that are added.
+/// Borrows the keys from the table, or from the parts that are added.
 class KeyListing {
  public:
   static constexpr std::size_t kBytesMax = std::size_t{1} << 20;
 
-  void add_table(const KeyTable& table, agent::SlotRange slots, std::string_view prefix);
+  KeyListing() = default;
+  KeyListing(const KeyTable& table, agent::SlotRange slots, std::string_view prefix);
   void add_part(std::string_view part);
 
   /// "keys a b", followed by " ..." if there are more.

@@ -203,13 +203,15 @@ void KeyTable::scan(agent::SlotRange slots, Position from, const Visitor& visit)
   }
 }
 
-void KeyTable::share_pages(agent::SlotRange slots, base::Rope& pages) const {
+base::Rope KeyTable::share_pages(agent::SlotRange slots) const {
+  base::Rope pages;
   for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
        at = next_slot(at + 1, slots.end))
     for (const Page& page : find_slot(at)->pages) {
       page.capacity = 0;
       pages.emplace_back(page.buffer, std::string_view(page.buffer.get(), page.size + 1));
     }
+  return pages;
 }
 
 void KeyTable::load_page(std::string_view bytes) {

@@ -50,7 +50,7 @@ class KeyTable {
   /// Visits the keys at `from` and later, in an order that depends on the keys alone.
   void scan(agent::SlotRange slots, Position from, const Visitor& visit) const;
 
-  void share_pages(agent::SlotRange slots, base::Rope& pages) const;
+  base::Rope share_pages(agent::SlotRange slots) const;
   static bool is_page(std::string_view piece) { return piece.starts_with('\0'); }
   /// Adds a page that overlaps no other. Throws std::runtime_error if it is malformed.
   void load_page(std::string_view bytes);

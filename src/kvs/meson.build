@@ -1,13 +1,10 @@
-kvs_redis_files = files(
+kvs_files = files(
   'glob.cpp',
+  'key_listing.cpp',
   'key_table.cpp',
+  'key_value_store.cpp',
   'redis_commands.cpp',
   'resp.cpp',
-  'transaction.cpp',
-)
-kvs_files = kvs_redis_files + files(
-  'key_listing.cpp',
-  'key_value_store.cpp',
   'store_request.cpp',
-  'store_traits.cpp',
+  'transaction.cpp',
 )

@@ -30,15 +30,15 @@ bool is_one_of(std::string_view text, std::string_view keywords) {
 
 /// Empty slots count too: whether the table can skip them depends on its history, which differs
 /// between replicas.
-void charge_walk(RedisTransaction& txn, agent::SlotRange slots) {
+void charge_walk(Transaction& txn, agent::SlotRange slots) {
   if (slots.first < slots.end) txn.charge(4 * static_cast<std::size_t>(slots.end - slots.first));
 }
 
-void get(const Arguments& args, RedisTransaction& txn) {
+void get(const Arguments& args, Transaction& txn) {
   txn.reply_value(txn.table().find(args[1]));
 }
 
-void set(const Arguments& args, RedisTransaction& txn) {
+void set(const Arguments& args, Transaction& txn) {
   bool if_absent = false;
   bool if_present = false;
   bool returns_old = false;
@@ -67,19 +67,19 @@ void set(const Arguments& args, RedisTransaction& txn) {
   if (applies) txn.assign(args[1], args[2]);
 }
 
-void setnx(const Arguments& args, RedisTransaction& txn) {
+void setnx(const Arguments& args, Transaction& txn) {
   const bool absent = !txn.table().find(args[1]);
   if (absent) txn.assign(args[1], args[2]);
   txn.reply(resp::header(':', absent ? 1 : 0));
 }
 
-void getdel(const Arguments& args, RedisTransaction& txn) {
+void getdel(const Arguments& args, Transaction& txn) {
   get(args, txn);
   txn.assign(args[1], std::nullopt);
 }
 
 template <bool kDeletes>
-void count_existing(const Arguments& args, RedisTransaction& txn) {
+void count_existing(const Arguments& args, Transaction& txn) {
   std::size_t found = 0;
   for (std::size_t i = 1; i < args.size(); ++i) {
     if (!txn.table().find(args[i])) continue;
@@ -90,7 +90,7 @@ void count_existing(const Arguments& args, RedisTransaction& txn) {
 }
 
 template <int kSign>
-void increment(const Arguments& args, RedisTransaction& txn) {
+void increment(const Arguments& args, Transaction& txn) {
   const auto amount = resp::parse_integer(args.size() > 2 ? args[2] : "1");
   if (kSign < 0 && amount == std::numeric_limits<std::int64_t>::min())
     return txn.reply(resp::error("ERR decrement would overflow"));
@@ -105,22 +105,22 @@ void increment(const Arguments& args, RedisTransaction& txn) {
   txn.reply(':' + text + "\r\n");
 }
 
-void append(const Arguments& args, RedisTransaction& txn) {
+void append(const Arguments& args, Transaction& txn) {
   std::string value(txn.table().find(args[1]).value_or(""));
   txn.assign(args[1], value += args[2]);
   txn.reply(resp::header(':', value.size()));
 }
 
-void length(const Arguments& args, RedisTransaction& txn) {
+void length(const Arguments& args, Transaction& txn) {
   txn.reply(resp::header(':', txn.table().find(args[1]).value_or("").size()));
 }
 
-void mget(const Arguments& args, RedisTransaction& txn) {
+void mget(const Arguments& args, Transaction& txn) {
   txn.reply(resp::header('*', args.size() - 1));
   for (std::size_t i = 1; i < args.size(); ++i) txn.reply_value(txn.table().find(args[i]));
 }
 
-void mset(const Arguments& args, RedisTransaction& txn) {
+void mset(const Arguments& args, Transaction& txn) {
   if (args.size() % 2 == 0) return txn.reply(resp::arity_error("mset"));
   txn.enable_rollback();
   for (std::size_t i = 1; i < args.size(); i += 2) txn.assign(args[i], args[i + 1]);
@@ -133,7 +133,7 @@ std::optional<Position> parse_cursor(std::string_view text) {
   return std::min(*cursor, KeyTable::start_of(agent::kHashSlots) - 1);
 }
 
-void scan(const Arguments& args, RedisTransaction& txn) {
+void scan(const Arguments& args, Transaction& txn) {
   const auto cursor = parse_cursor(args[1]);
   if (!cursor) return txn.reply(resp::error("ERR invalid cursor"));
   std::string_view pattern = "*";
@@ -172,7 +172,7 @@ void scan(const Arguments& args, RedisTransaction& txn) {
   txn.reply("*2\r\n" + resp::bulk(std::to_string(next)) + resp::header('*', count) + found);
 }
 
-void keys(const Arguments& args, RedisTransaction& txn) {
+void keys(const Arguments& args, Transaction& txn) {
   std::string found;
   std::size_t count = 0;
   txn.table().scan(txn.slots(), 0, [&](Position, std::string_view key, std::string_view) {
@@ -187,14 +187,14 @@ void keys(const Arguments& args, RedisTransaction& txn) {
   txn.reply(found);
 }
 
-void dbsize(const Arguments& /*args*/, RedisTransaction& txn) {
+void dbsize(const Arguments& /*args*/, Transaction& txn) {
   const std::size_t count = txn.table().count(txn.slots());
   charge_walk(txn, txn.slots());
   txn.charge(16 * std::min<std::size_t>(count, agent::kHashSlots));
   txn.reply(resp::header(':', count));
 }
 
-void flush(const Arguments& args, RedisTransaction& txn) {
+void flush(const Arguments& args, Transaction& txn) {
   if (args.size() > 2 || (args.size() == 2 && !is_one_of(args[1], "sync async")))
     return txn.reply(resp::kSyntaxError);
   charge_walk(txn, txn.slots());
@@ -202,7 +202,7 @@ void flush(const Arguments& args, RedisTransaction& txn) {
   txn.reply(resp::kOk);
 }
 
-void echo(const Arguments& args, RedisTransaction& txn) {
+void echo(const Arguments& args, Transaction& txn) {
   if (args.size() == 2) return txn.reply_value(args[1]);
   txn.reply(args.size() == 1 ? "+PONG\r\n" : resp::arity_error("ping"));
 }
@@ -216,7 +216,7 @@ struct Command {
   int arity;  // including the name; -n: at least n
   Keys keys;
   Access access;
-  void (*run)(const Arguments&, RedisTransaction&);
+  void (*run)(const Arguments&, Transaction&);
 
   bool accepts(const Arguments& args) const {
     return arity < 0 ? std::ssize(args) >= -arity : std::ssize(args) == arity;
@@ -327,7 +327,7 @@ agent::Scope redis_scope(std::string_view message) {
   return {slots.value_or(agent::SlotRange{0, 1}), agent::Split::Never, read_only};
 }
 
-std::string execute_redis(std::string_view message, RedisTransaction transaction) {
+std::string execute_redis(std::string_view message, Transaction transaction) {
   const bool alone = !redis::unwrap_transaction(message);
   resp::Arguments args;
   std::size_t commands = 0;

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "kvs/transaction.hpp"
 #include "kvs/resp.hpp"
+#include "kvs/transaction.hpp"
 
 namespace ovid::agents {
 
@@ -18,7 +18,7 @@ namespace ovid::agents {
 std::optional<std::string> check_redis_command(const resp::Arguments& arguments);
 
 agent::Scope redis_scope(std::string_view message);
-std::string execute_redis(std::string_view message, RedisTransaction transaction);
+std::string execute_redis(std::string_view message, Transaction transaction);
 /// Combines the shards' replies to DBSIZE, KEYS or FLUSHALL.
 std::string merge_redis(const std::vector<std::string>& replies);
 

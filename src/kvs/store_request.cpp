@@ -10,6 +10,7 @@
 
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
+#include "kvs/key_listing.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -121,6 +122,22 @@ std::string text_of(const StoreRequest& request) {
     text += escaped ? escape_field(*field, field != &request.value) : *field;
   }
   return text;
+}
+
+std::string execute_request(const StoreRequest& request, Transaction& transaction) {
+  const auto& [verb, key, expected, value, version] = request;
+  if (verb == Verb::Invalid) return "refused " + value;
+  if (verb == Verb::Begin) return "ok";
+  if (verb == Verb::List) return KeyListing(transaction.table(), transaction.slots(), key).reply();
+  const auto old = transaction.table().find(key);
+  if (!old && verb != Verb::Put) return "none";
+  if (verb == Verb::Get) return std::string("value ").append(*old);
+  if (verb == Verb::Cas && old != expected) return "differs";
+  transaction.assign(key, verb == Verb::Delete ? std::optional<std::string_view>() : value);
+  if (transaction.finish().empty()) return "ok";
+  if (value.size() > kStoredValueBytesMax)
+    return fmt::format("refused the value is longer than {} bytes", kStoredValueBytesMax);
+  return fmt::format("refused the store is full: its capacity is {} bytes", transaction.capacity());
 }
 
 std::string text_for_people(std::string_view answer) {

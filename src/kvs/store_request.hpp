@@ -15,6 +15,8 @@
 #include <string>
 #include <string_view>
 
+#include "kvs/transaction.hpp"
+
 namespace ovid::agents {
 
 /// How clients write Verb::Begin; people cannot ask for it.
@@ -45,6 +47,9 @@ StoreRequest read_typed_request(std::string_view text);
 
 /// The wire form of a request that a person can type.
 std::string text_of(const StoreRequest& request);
+
+/// Replies "ok", "none", "value <value>", "differs", "keys <keys>" or "refused <reason>".
+std::string execute_request(const StoreRequest& request, Transaction& transaction);
 
 /// A reply of the store as a terminal shows it.
 std::string text_for_people(std::string_view answer);

@@ -16,11 +16,11 @@ std::string reply_too_long_error() {
                   agent::kContentsBytesMax));
 }
 
-void RedisTransaction::assign(std::string_view key, std::optional<std::string_view> value) {
+void Transaction::assign(std::string_view key, std::optional<std::string_view> value) {
   if (value) {
-    if (value->size() > kStoredValueBytesMax)
+    if (value->size() > value_bytes_max_)
       error_ =
-          resp::error(fmt::format("ERR value exceeds the limit of {} bytes", kStoredValueBytesMax));
+          resp::error(fmt::format("ERR value exceeds the limit of {} bytes", value_bytes_max_));
     charge(value->size() / 8);
     const std::size_t entry = KeyTable::kEntryBytes + key.size();
     const std::size_t if_new = table_.bytes() + entry + value->size();
@@ -34,47 +34,47 @@ void RedisTransaction::assign(std::string_view key, std::optional<std::string_vi
   table_.assign(key, value);
 }
 
-void RedisTransaction::flush() {
+void Transaction::flush() {
   // A transaction with a flush has all slots in its scope.
   if (can_roll_back_ && !flushed_) flushed_ = std::exchange(table_, {});
   table_.drop(slots_);
 }
 
-void RedisTransaction::check_capacity(std::size_t bytes) {
+void Transaction::check_capacity(std::size_t bytes) {
   if (bytes > std::max(capacity_, bytes_before_))
     error_ = resp::error(fmt::format("OOM the store is full: its capacity is {} bytes", capacity_));
 }
 
-bool RedisTransaction::reply_fits(std::size_t added) {
+bool Transaction::reply_fits(std::size_t added) {
   if (!failed() && reply_.size() + added > agent::kContentsBytesMax)
     error_ = reply_too_long_error();
   return !failed();
 }
 
-void RedisTransaction::reply(std::string_view encoded) {
+void Transaction::reply(std::string_view encoded) {
   if (reply_fits(encoded.size())) reply_ += encoded;
 }
 
-void RedisTransaction::reply_value(std::optional<std::string_view> value) {
+void Transaction::reply_value(std::optional<std::string_view> value) {
   if (!value) return reply(resp::kNull);
   if (reply_fits(resp::header('$', value->size()).size() + value->size() + 2))
     resp::append_bulk(reply_, *value);
 }
 
-void RedisTransaction::charge(std::size_t work) {
+void Transaction::charge(std::size_t work) {
   budget_ -= static_cast<std::int64_t>(work);
   if (budget_ < 0)
     error_ = resp::error(
         "ERR request exceeds the work limit; use SCAN, a simpler pattern or a shorter transaction");
 }
 
-bool RedisTransaction::matches(std::string_view pattern, std::string_view key) {
+bool Transaction::matches(std::string_view pattern, std::string_view key) {
   const bool found = glob_matches(pattern, key, budget_);
   charge(16);
   return found;
 }
 
-std::string RedisTransaction::finish() {
+std::string Transaction::finish() {
   check_capacity(table_.bytes());
   if (!failed()) return std::move(reply_);
   if (flushed_) table_ = *std::move(flushed_);

@@ -1,8 +1,8 @@
 #pragma once
 
-// One Redis request in progress. It enforces the limits on values, replies, capacity and work: a
-// request that exceeds one has no effect. Logged requests are replayed, so the limits and the way
-// in which work is counted must be the same on all replicas.
+// One request in progress: the store's only write path, under every grammar. It enforces the limits
+// on values, replies, capacity and work: a request that exceeds one has no effect. Logged requests
+// are replayed, so the limits and the way in which work is counted must be equal on all replicas.
 
 #include <cstddef>
 #include <cstdint>
@@ -21,19 +21,23 @@ inline constexpr std::size_t kStoredValueBytesMax = std::size_t{1} << 20;
 std::string reply_too_long_error();
 
 /// Borrows the table, and the keys that it is given.
-class RedisTransaction {
+class Transaction {
  public:
   /// Commands on the whole keyspace see only `slots`.
-  RedisTransaction(KeyTable& table, std::size_t capacity, agent::SlotRange slots)
-      : table_(table), capacity_(capacity), slots_(slots), bytes_before_(table.bytes()) {}
+  Transaction(KeyTable& table, std::size_t capacity, agent::SlotRange slots,
+              std::size_t value_bytes_max = kStoredValueBytesMax)
+      : table_(table), capacity_(capacity), slots_(slots), value_bytes_max_(value_bytes_max) {}
 
   const KeyTable& table() const { return table_; }
+  std::size_t capacity() const { return capacity_; }
   agent::SlotRange slots() const { return slots_; }
 
   /// Required before the first write if the request can still fail after it.
   void enable_rollback() { can_roll_back_ = true; }
   void assign(std::string_view key, std::optional<std::string_view> value);
   void flush();
+  /// Fails the request unless this much capacity is free.
+  void reserve(std::size_t bytes) { check_capacity(table_.bytes() + bytes); }
 
   void reply(std::string_view encoded);
   void reply_value(std::optional<std::string_view> value);
@@ -43,7 +47,7 @@ class RedisTransaction {
   bool matches(std::string_view pattern, std::string_view key);
   bool failed() const { return !error_.empty(); }
 
-  /// Commits and returns the reply, or rolls back and returns the error.
+  /// Commits and returns the reply, or rolls back and returns the error in RESP.
   std::string finish();
 
  private:
@@ -53,7 +57,8 @@ class RedisTransaction {
   KeyTable& table_;
   const std::size_t capacity_;
   const agent::SlotRange slots_;
-  const std::size_t bytes_before_;
+  const std::size_t value_bytes_max_;
+  const std::size_t bytes_before_ = table_.bytes();
   std::int64_t budget_ = std::int64_t{1} << 28;
   std::string reply_;
   std::string error_;

@@ -49,9 +49,7 @@ class SmallStore final : public cluster::Calls {
 
  private:
   std::string contents(agent::SlotRange slots) const {
-    base::Rope pages;
-    table_.share_pages(slots, pages);
-    return base::flatten(pages);
+    return base::flatten(table_.share_pages(slots));
   }
 
   agents::KeyTable table_;

@@ -15,9 +15,9 @@
 #include <gtest/gtest.h>
 
 #include "compat/json/config/reader.hpp"
+#include "compat/json/kvs/numbered_store.hpp"
 #include "config/registry.hpp"
 #include "core/base/words.hpp"
-#include "kvs/key_value_store.hpp"
 #include "sim/faults/schedule.hpp"
 
 namespace ovid::app {
@@ -52,7 +52,7 @@ class Tampered : public agent::Agent {
     void done(agent::Effect effect) override { all.push_back(std::move(effect)); }
   };
 
-  agents::KeyValueStore store_;
+  agents::NumberedStore store_;
 };
 
 bool keeps(const agent::Effect& effect) {
@@ -144,7 +144,7 @@ AgentKind store() {
 constexpr const char* kVerdict = "the client history is not linearizable";
 
 TEST(BoxSimulation, TheStoreIsLinearizableUnderAllFaults) {
-  EXPECT_EQ(first_broken(store<agents::KeyValueStore>(), 300), std::nullopt);
+  EXPECT_EQ(first_broken(store<agents::NumberedStore>(), 300), std::nullopt);
 }
 
 TEST(BoxSimulation, FindsAStoreThatForgets) {

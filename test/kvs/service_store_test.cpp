@@ -5,9 +5,8 @@
 #include "../kinds/steps.hpp"
 #include <gtest/gtest.h>
 
-#include "kvs/key_value_store.hpp"
+#include "compat/json/kvs/numbered_store.hpp"
 #include "kvs/redis_commands.hpp"
-#include "kvs/store_traits.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -40,7 +39,7 @@ struct OnlyReplies final : agent::Effects {
 
 struct ServiceStore {
   explicit ServiceStore(std::size_t capacity = 1 << 30, const base::Rope& image = {})
-      : agent(KeyValueStore::Service{capacity}) {
+      : agent(NumberedStore::Service{capacity}) {
     std::vector<std::string_view> pieces;
     for (const base::Bytes& each : image) pieces.push_back(each.view());
     agent::Recovered recovered;
@@ -54,7 +53,7 @@ struct ServiceStore {
     return effects.replies.at(0);
   }
 
-  KeyValueStore agent;
+  NumberedStore agent;
 };
 
 std::vector<std::pair<std::string, std::string>> entries_of(const KeyTable& table) {
@@ -71,8 +70,7 @@ TEST(KeyTableTest, MatchesAMapAndLeavesEarlierSnapshotsUnchanged) {
   KeyTable table;
   std::map<std::string, std::string> model;
   for (int round = 0; round < 20; ++round) {
-    base::Rope pages;
-    table.share_pages({}, pages);
+    const base::Rope pages = table.share_pages({});
     KeyTable expected;
     for (const auto& [key, value] : model) expected.assign(key, value);
     for (int i = 0; i < 1000; ++i) {
@@ -134,6 +132,18 @@ TEST(ServiceStoreTest, AboveItsCapacityItStillReadsDeletesAndShrinks) {
   EXPECT_EQ(store("put a 123"), "ok");
 }
 
+TEST(ServiceStoreTest, EachGrammarReportsTheSharedLimitsInItsOwnWords) {
+  ServiceStore store(100);
+  const std::string large(kStoredValueBytesMax + 1, 'x');
+  EXPECT_EQ(store("put a " + large), "the value is longer than 1048576 bytes");
+  EXPECT_EQ(store("put a " + large.substr(1)), "the store is full: its capacity is 100 bytes");
+  EXPECT_EQ(after(store.agent, agent::Delivery{{1}, "7 1 put a " + large.substr(1)}),
+            Done{"send route 7: 1 refused the store is full: its capacity is 100 bytes"});
+  EXPECT_EQ(store(redis({"SET", "a", large.substr(1)})),
+            "-OOM the store is full: its capacity is 100 bytes\r\n");
+  EXPECT_EQ(store.agent.state_bytes(), 0U);
+}
+
 TEST(ServiceStoreTest, ATransactionBeyondALimitHasNoEffect) {
   ServiceStore store;
   const std::string large(600'000, 'x');
@@ -151,7 +161,7 @@ TEST(ServiceStoreTest, ATransactionBeyondALimitHasNoEffect) {
 TEST(ServiceStoreTest, APatternThatBacktracksRunsOutOfBudget) {
   KeyTable table;
   table.assign(std::string(100'000, 'a'), "");
-  RedisTransaction transaction(table, 0, {});
+  Transaction transaction(table, 0, {});
   transaction.charge((1 << 28) - 1'000'000);
   EXPECT_TRUE(
       execute_redis(redis({"KEYS", '*' + std::string(50'000, 'a') + 'b'}), std::move(transaction))

@@ -43,6 +43,8 @@ Plan plan_of(const config::Configuration& grid);
 /// `kvs_client`, and the replicas of the Paxos lab with their clients and controller.
 app::AgentKind store_client_kind();
 app::AgentKinds paxos_kinds();
+/// The store of a service file, adapted to `kvs_client` and to data restored from a JSON store.
+std::unique_ptr<agent::Agent> make_service_store(std::size_t capacity);
 /// The store of a JSON configuration, and its AgentKind::randomize.
 std::unique_ptr<agent::Agent> make_store(const config::Attributes& attributes);
 void randomize_store(config::Configuration& grid, config::PhysicalId store,

@@ -7,12 +7,12 @@
 #include "compat/json/box/replica_snapshots.hpp"
 #include "compat/json/config/wiring_checks.hpp"
 #include "compat/json/interface.hpp"
+#include "compat/json/kvs/numbered_store.hpp"
 #include "compat/json/kvs/store_client.hpp"
 #include "compat/json/kvs/store_history.hpp"
 #include "compat/json/replication/replica.hpp"
 #include "compat/json/replication/replica_promises.hpp"
 #include "config/topology.hpp"
-#include "kvs/key_value_store.hpp"
 #include "labs/paxos/client.hpp"
 #include "labs/paxos/controller.hpp"
 
@@ -132,13 +132,17 @@ app::TerminalWorkload controller_workload(const app::WorkloadContext& context) {
 
 }  // namespace
 
+MadeAgent make_service_store(std::size_t capacity) {
+  return std::make_unique<agents::NumberedStore>(agents::KeyValueStore::Service{capacity});
+}
+
 MadeAgent make_store(const Attributes& attributes) {
-  std::size_t checkpoint_bytes = agents::KeyValueStore::kCheckpointBytes;
+  std::size_t checkpoint_bytes = agents::NumberedStore::kCheckpointBytes;
   override_threshold(attributes, "checkpoint_bytes", checkpoint_bytes);
   std::optional<agent::VirtualId> replica;
   if (attributes.has(kSnapshotRouteAttribute))
     replica = {static_cast<std::uint16_t>(attributes.number(kSnapshotRouteAttribute))};
-  return std::make_unique<agents::KeyValueStore>(checkpoint_bytes, replica);
+  return std::make_unique<agents::NumberedStore>(checkpoint_bytes, replica);
 }
 
 void randomize_store(config::Configuration& grid, config::PhysicalId store,

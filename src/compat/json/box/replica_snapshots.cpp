@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "compat/json/kvs/numbered_store.hpp"
 #include "compat/json/replication/replica.hpp"
 #include "config/registry.hpp"
 #include "config/topology.hpp"
-#include "kvs/key_value_store.hpp"
 
 namespace ovid::app {
 namespace {
@@ -34,7 +34,7 @@ std::optional<config::VirtualId> snapshot_route(const AgentKinds& kinds,
   if (store.protocol != config::kStoreProtocol) return {};
   // A program may have replaced the factory of the built-in kind.
   const auto sample = kind_of(kinds, store).make(store.attributes);
-  if (!dynamic_cast<const agents::KeyValueStore*>(sample.get())) return {};
+  if (!dynamic_cast<const agents::NumberedStore*>(sample.get())) return {};
   for (const auto& [route, targets] : store.routes) {
     const agent::Port port{targets.front().port};
     if (targets.size() == 1 && targets.front().agent == replica && port != Replica::kFromReplicas &&

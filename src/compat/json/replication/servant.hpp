@@ -17,7 +17,7 @@ namespace ovid::paxos {
 
 /// The service gets "<client> <number> <text>", a line for each request, and answers each with
 /// "<number> <answer>" at the port with the client's number, as a key-value store does
-/// (agents/key_value_store.hpp). It gets what has come together in one message, and the next one
+/// (../kvs/numbered_store.hpp). It gets what has come together in one message, and the next one
 /// when it has answered all of that, so nothing is lost on the way or overtakes. It carries out
 /// each number of a client once, answers the last one again, and says nothing to earlier ones. So
 /// it does not matter that a replica begins again with old requests after a crash.
