@@ -3,8 +3,8 @@ against the installed library, and each command prints what the text says.
 
 Blocks of the text are files (after a line that ends with their name), changes to them (diff), or commands
 with what they print (console). There, `...` stands for any lines. Commands without any output in the text
-may print anything. What `sim` says about seeds follows from the simulator as a whole: its numbers may be
-others than in the text.
+may print anything. What `sim` says about seeds follows from the simulator as a whole: its numbers, and the
+customer who sees a violation, may differ from the text.
 """
 import os
 import pathlib
@@ -52,13 +52,15 @@ def commands(text: str) -> Iterator[Tuple[str, List[str]]]:
         yield command, lines
 
 
-def pattern(lines: List[str], any_numbers: bool) -> "re.Pattern[str]":
+def pattern(lines: List[str], any_run: bool) -> "re.Pattern[str]":
     """What a command may print, of which a text shows these lines."""
     texts = []
     for line in lines:
         text = re.escape(line)
-        texts.append(r"(?:.*\n)*" if line == "..." else
-                     (re.sub(r"\d+", r"\\d+", text) if any_numbers else text) + r"\n")
+        if any_run:
+            text = re.sub(r"\d+", r"\\d+", text)
+            text = re.sub(r"box\\ \w:\\ \w+:", r"box \\w: \\w+:", text)
+        texts.append(r"(?:.*\n)*" if line == "..." else text + r"\n")
     return re.compile("".join(texts))
 
 

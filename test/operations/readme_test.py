@@ -1,4 +1,5 @@
-"""Runs the README's console session, also with each box killed and then wiped."""
+"""Runs the README's console session, also with each box killed and then wiped, and its
+simulation of a faulty algorithm."""
 import contextlib
 import json
 import pathlib
@@ -50,6 +51,14 @@ class Readme(unittest.TestCase):
                 shutil.rmtree(cluster.directory / "ovid-data/store" / box)
                 terminal.send(f"/start {box}")
                 run(status)
+
+    def test_the_simulator_finds_the_bug_in_the_mutex(self):
+        readme = (ROOT / "README.md").read_text(encoding="utf-8")
+        arguments = re.search(r"^build/ovid (sim examples/mutex.*)$", readme, re.M)[1].split()
+        ended = subprocess.run([OVID, *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True,
+                               timeout=10 * TIMEOUT, check=False)
+        self.assertEqual(ended.returncode, 1, ended.stdout)
+        self.assertRegex(ended.stdout, r"seed \d+ violates an invariant: .* have the lock")
 
 
 class JsonGrid(unittest.TestCase):

@@ -7,7 +7,6 @@ foreach name : [
   'tickets/dispenser_test.cpp',
   'tickets/main.cpp',
   'tickets/meson.build',
-  'tickets/tickets.json',
   'tickets/tickets.toml',
 ]
   project_templates += files('../../../../examples' / name)
