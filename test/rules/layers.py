@@ -31,7 +31,7 @@ _PURE: Dict[str, Set[str]] = {
     "analysis/history": set(),
     "analysis/view": {"core/observe", "core/record"},
     "paxos": _AGENT,
-    "kvs": _KIND,
+    "kvs": {*_KIND, "analysis/history"},
     "cluster/layout": _CLUSTER,
     "cluster/machine": {*_CLUSTER, "core/node", "cluster/layout"},
     "cluster/replica": {*_CLUSTER, "cluster/layout", "cluster/machine"},

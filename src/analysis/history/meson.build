@@ -10,6 +10,7 @@ analysis_history_files = files(
   'operation.cpp',
   'puzzle.cpp',
   'reading.cpp',
+  'recorder.cpp',
   'search.cpp',
   'states.cpp',
   'visited.cpp',

@@ -1,79 +1,36 @@
 #include "compat/json/kvs/store_history.hpp"
 
-#include <algorithm>
-#include <cstddef>
 #include <optional>
 #include <utility>
 #include <variant>
-#include <vector>
 
 #include <fmt/format.h>
 
-#include "analysis/history/checker.hpp"
 #include "compat/json/kvs/store_notes.hpp"
 #include "config/topology.hpp"
 #include "core/base/words.hpp"
-#include "kvs/store_request.hpp"
+#include "kvs/store_operation.hpp"
 
 namespace ovid::app {
-namespace {
-
-using history::Kind;
-using history::Operation;
-
-/// A run's history is small; more than this would slow a campaign down.
-constexpr std::size_t kSearchBytesMax = std::size_t{256} << 20;
-constexpr int kSearchLooksMax = 200;  // one every few milliseconds
-
-/// nullopt for requests that are not checked. `list` concerns all keys at once.
-std::optional<Operation> operation_of(std::string_view text) {
-  const agents::StoreRequest request = agents::read_store_request(text);
-  switch (request.verb) {
-    case agents::Verb::Put:
-      return Operation{.kind = Kind::Put, .key = request.key, .value = request.value};
-    case agents::Verb::Cas:
-      return Operation{
-          .kind = Kind::Cas, .key = request.key, .value = request.value, .old = request.old};
-    case agents::Verb::Get:
-      return Operation{.kind = Kind::Get, .key = request.key};
-    case agents::Verb::Delete:
-      return Operation{.kind = Kind::Delete, .key = request.key};
-    case agents::Verb::List:
-    case agents::Verb::Begin:
-    case agents::Verb::Invalid:
-      break;
-  }
-  return std::nullopt;
-}
-
-void tell(Operation& operation, std::string_view answer, std::int64_t at) {
-  const auto [kind, value] = base::first_word(answer);
-  if (kind == "refused") {  // it had no effect, like a read without a result
-    operation.kind = Kind::Get;
-    operation.value = operation.old = std::nullopt;
-    return;
-  }
-  operation.returned = at;
-  if (operation.kind == Kind::Get && kind == "value") operation.value = std::string(value);
-  if (operation.kind == Kind::Delete || operation.kind == Kind::Cas) operation.done = kind == "ok";
-}
-
-}  // namespace
 
 void StoreHistory::add(std::int64_t client, std::string_view store, std::string_view note,
                        std::int64_t at) {
   const auto read = agents::read_store_note(note);
   if (!read) return;
   if (read->what == agents::StoreNote::What::Asks) {
-    auto operation = operation_of(read->text);
+    auto operation = operation_of(agents::read_store_request(read->text));
     if (!operation) return;
     operation->client = client;
     if (!store.empty()) operation->key += fmt::format(" of {}", store);
     operation->invoked = at;
-    asked_[client] = history_.operations.size();
-    history_.operations.push_back(*std::move(operation));
+    asked_[client] = recorder_.invoke(*std::move(operation));
   } else if (const auto asked = asked_.find(client); asked != asked_.end()) {
-    tell(history_.operations[asked->second], read->text, at);
+    const auto [kind, value] = base::first_word(read->text);
+    if (kind == "refused")
+      recorder_.fail(asked->second);
+    else
+      recorder_.complete(asked->second, at, kind == "value" ? history::Value(value) : std::nullopt,
+                         kind == "ok");
     asked_.erase(asked);
   }
 }
@@ -104,22 +61,6 @@ void StorePromises::effect(const agent::Effect& effect) {
 
 void StorePromises::finish() {
   if (auto what = history_.violation()) broken(*std::move(what));
-}
-
-std::optional<std::string> StoreHistory::violation() const {
-  int looks = 0;
-  const history::Outcome outcome = history::check(history_, [&looks](std::size_t bytes) {
-    return ++looks < kSearchLooksMax && bytes < kSearchBytesMax;
-  });
-  if (outcome.verdict == history::Verdict::Undecided)
-    return "the linearizability check exceeded its search limit";
-  if (outcome.verdict != history::Verdict::NotLinearizable) return std::nullopt;
-  std::string text = "the client history is not linearizable:";
-  for (const Operation& each : outcome.conflict.operations)
-    text += fmt::format(" client {} {}..{}: {};", each.client, each.invoked,
-                        each.returned ? std::to_string(*each.returned) : "?", text_of(each));
-  text.pop_back();
-  return text;
 }
 
 }  // namespace ovid::app

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "analysis/history/operation.hpp"
+#include "analysis/history/recorder.hpp"
 #include "ovid/agent/promises.hpp"
 #include "ovid/config/configuration.hpp"
 
@@ -25,11 +25,11 @@ class StoreHistory {
   void restarted(std::int64_t client) { asked_.erase(client); }
 
   /// Why the history is not linearizable; nullopt if it is.
-  std::optional<std::string> violation() const;
-  const history::History& all() const { return history_; }
+  std::optional<std::string> violation() const { return recorder_.violation(); }
+  const history::History& all() const { return recorder_.history(); }
 
  private:
-  history::History history_;
+  history::Recorder recorder_;
   std::map<std::int64_t, std::size_t> asked_;  // by client: the operation that has no answer yet
 };
 
