@@ -151,6 +151,7 @@ unit_tests = {
   'harness': [
     'box_simulation_test.cpp',
     'scripted_test.cpp',
+    'service_run_test.cpp',
   ],
   'app': [
     'chat_view_test.cpp',

@@ -2,111 +2,145 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
+#include <deque>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "compat/json/kvs/store_notes.hpp"
 #include "config/topology.hpp"
 #include "core/base/shown.hpp"
-#include "kvs/store_request.hpp"
+#include "kvs/store_operation.hpp"
 
-namespace ovid::app {
+namespace ovid::harness {
 namespace {
 
 constexpr base::Duration kSimulatedReplyTimeout = std::chrono::seconds(3);
 
-/// The reverse of agents::text_for_people.
-std::string store_answer(const std::string& reply) {
-  for (const char* answer : {"ok", "none", "differs"})
-    if (reply == agents::text_for_people(answer)) return answer;
-  return (reply.starts_with("the store is full") ? "refused " : "value ") + reply;
-}
-
-}  // namespace
-
-bool has_callers(const config::Configuration& service, config::PhysicalId agent,
-                 const AgentKind& kind) {
+bool has_callers(const Run& run, config::PhysicalId agent) {
+  const app::AgentKind& kind = run.kind_of(agent);
   // The history of a store is checkable only if it has all writes.
   if (kind.calls && kind.type.protocol != config::kStoreProtocol) return true;
-  for (const auto& [id, plan] : service.agents)
+  for (const auto& [id, plan] : run.grid.agents)
     for (const auto& [route, targets] : plan.routes)
       if (std::ranges::count(targets, agent, &config::Target::agent) > 0) return false;
   return !kind.talks_to_person;
 }
 
-Caller::Caller(cluster::Calls& calls, CallLog& log, const AgentKind& kind,
-               const WorkloadContext& context)
-    : calls_(calls),
-      log_(log),
-      context_(context),
-      agent_(context.grid.agents.at(context.agent).name),
-      is_store_(kind.type.protocol == config::kStoreProtocol),
-      workload_(kind.calls ? kind.calls(context) : TerminalWorkload{context.unique}),
-      client_(calls.connect(
-          agent_, [this](const cluster::Result& result) { complete(result); },
-          kSimulatedReplyTimeout)) {}
+}  // namespace
 
-void Caller::act(bool resting) {
-  if (!open_.empty()) return;
-  failed_ = false;
-  if (resting) {
-    for (std::string& read : std::exchange(log_.unread[agent_], {}))
-      workload_.final_lines.push_back(std::move(read));
-    for (const std::string& request : workload_.final_lines) call(request);
-    workload_.next = nullptr;
-  } else if (is_store_ && context_.random(6) == 0) {
-    pipeline();
-  } else if (const auto request = workload_.next ? workload_.next() : std::nullopt) {
-    call(*request);
+bool is_checked_store(const Run& run, config::PhysicalId agent) {
+  return run.kind_of(agent).type.protocol == config::kStoreProtocol && has_callers(run, agent);
+}
+
+class Callers::Caller final : public Client {
+ public:
+  Caller(Callers& all, SimulatedBox& box, config::PhysicalId id)
+      : all_(all),
+        run_(all.run_),
+        box_(box),
+        context_(run_.new_context(id)),
+        agent_(run_.grid.agents.at(id).name),
+        is_store_(is_checked_store(run_, id)),
+        workload_(run_.kind_of(id).calls ? run_.kind_of(id).calls(context_)
+                                         : app::TerminalWorkload{context_.unique}),
+        client_(box.supervisor().calls().connect(
+            agent_, [this](const cluster::Result& result) { complete(result); },
+            kSimulatedReplyTimeout)) {}
+
+  void tick() override {
+    if (!open_.empty() || !box_.serves(agent_)) return;
+    failed_ = false;
+    if (run_.world().idle()) {
+      for (std::string& read : std::exchange(all_.final_reads_[agent_], {}))
+        workload_.final_lines.push_back(std::move(read));
+      for (const std::string& request : workload_.final_lines) call(request);
+      workload_.next = nullptr;
+    } else if (is_store_ && context_.random(6) == 0) {
+      pipeline();
+    } else if (const auto request = workload_.next ? workload_.next() : std::nullopt) {
+      call(*request);
+    }
   }
+
+  std::optional<std::string> pending() const override {
+    if (workload_.final_lines.empty() || !box_.serves(agent_)) return std::nullopt;
+    return fmt::format("{} does not answer \"{}\"", agent_,
+                       base::shown(workload_.final_lines.front()));
+  }
+
+ private:
+  struct Open {
+    std::string request;
+    std::string expected;                    // if no earlier call of the pipeline has failed
+    std::optional<std::size_t> operation{};  // in the history
+  };
+
+  /// Checks a client's order on a key, and spreads data over all slots.
+  void pipeline() {
+    const std::string key = context_.unique();
+    call("get " + key, agents::text_for_people("none"));
+    call("put " + key + " first");
+    call("put " + key + " second");
+    call("get " + key, "second");
+    all_.final_reads_[agent_].push_back("get " + key);
+  }
+
+  void call(const std::string& request, std::string expected = {}) {
+    open_.push_back({request, std::move(expected)});
+    if (auto operation =
+            is_store_ ? operation_of(agents::read_typed_request(request)) : std::nullopt) {
+      operation->key += " of " + agent_;
+      operation->client = box_.number;
+      operation->invoked = ++all_.moment;
+      open_.back().operation = all_.history.invoke(*std::move(operation));
+    }
+    run_.groups.called(agent_, request);
+    box_.supervisor().calls().call(client_, request);
+  }
+
+  void complete(const cluster::Result& result) {
+    const Open done = std::move(open_.front());
+    open_.pop_front();
+    run_.groups.returned(agent_, done.request, result);
+    const bool replied = result.outcome == cluster::Outcome::Replied;
+    const bool succeeded = replied && !result.text.starts_with("the store is full");
+    if (done.operation && succeeded) {
+      const bool found = result.text != agents::text_for_people("none");
+      all_.history.complete(*done.operation, ++all_.moment,
+                            found ? history::Value(result.text) : std::nullopt,
+                            result.text == agents::text_for_people("ok"));
+    } else if (done.operation && result.outcome != cluster::Outcome::Unknown) {
+      all_.history.fail(*done.operation);
+    }
+    failed_ |= !succeeded;
+    if (!failed_ && !done.expected.empty() && result.text != done.expected)
+      run_.fail(fmt::format("{} reordered pipelined calls: \"{}\" returned \"{}\"", agent_,
+                            done.request, result.text));
+    if (replied) ++run_.coverage.operations;
+    if (!workload_.next && (replied || !workload_.awaits_replies))
+      std::erase(workload_.final_lines, done.request);
+  }
+
+  Callers& all_;
+  ServiceRun& run_;
+  SimulatedBox& box_;
+  const app::WorkloadContext context_;
+  const std::string agent_;
+  const bool is_store_;
+  app::TerminalWorkload workload_;
+  const base::ClientId client_;
+  std::deque<Open> open_;
+  bool failed_ = false;  // since the last tick
+};
+
+void Callers::started(SimulatedBox& box) {
+  for (const auto& [id, plan] : run_.grid.agents)
+    if (has_callers(run_, id)) box.add(std::make_unique<Caller>(*this, box, id));
 }
 
-/// Checks a client's order on a key, and spreads data over all slots.
-void Caller::pipeline() {
-  const std::string key = context_.unique();
-  call("get " + key, agents::text_for_people("none"));
-  call("put " + key + " first");
-  call("put " + key + " second");
-  call("get " + key, "second");
-  log_.unread[agent_].push_back("get " + key);
+void Callers::finish() {
+  if (auto what = history.violation()) run_.fail(*std::move(what));
 }
 
-void Caller::call(const std::string& request, std::string expected) {
-  const std::int64_t id = ++log_.moment;
-  if (is_store_ && agents::read_typed_request(request).verb != agents::Verb::Invalid)
-    log_.history.add(id, agent_,
-                     text_of(agents::StoreNote{agents::StoreNote::What::Asks, 0,
-                                               text_of(agents::read_typed_request(request))}),
-                     id);
-  log_.checker.called(agent_, request);
-  open_.push_back({request, id, std::move(expected)});
-  calls_.call(client_, request);
-}
-
-void Caller::complete(const cluster::Result& result) {
-  const Open done = std::move(open_.front());
-  open_.pop_front();
-  log_.checker.returned(agent_, done.request, result);
-  const bool replied = result.outcome == cluster::Outcome::Replied;
-  const std::string answer = replied ? store_answer(result.text) : "refused";
-  if (is_store_ && result.outcome != cluster::Outcome::Unknown)
-    log_.history.add(done.id, agent_,
-                     text_of(agents::StoreNote{agents::StoreNote::What::Told, 0, answer}),
-                     ++log_.moment);
-  failed_ |= answer.starts_with("refused");
-  if (!failed_ && !done.expected.empty() && result.text != done.expected)
-    log_.checker.broken(fmt::format("{} reordered pipelined calls: \"{}\" returned \"{}\"", agent_,
-                                    done.request, result.text));
-  if (replied) ++log_.coverage.operations;
-  if (!workload_.next && (replied || !workload_.awaits_replies))
-    std::erase(workload_.final_lines, done.request);
-}
-
-std::optional<std::string> Caller::unanswered() const {
-  if (workload_.final_lines.empty()) return std::nullopt;
-  return fmt::format("{} does not answer \"{}\"", agent_,
-                     base::shown(workload_.final_lines.front()));
-}
-
-}  // namespace ovid::app
+}  // namespace ovid::harness

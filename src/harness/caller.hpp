@@ -1,65 +1,37 @@
 #pragma once
 
-// A simulated client of one agent, at one box.
+// Simulated clients that call agents from outside the grid, with the requests of AgentKind::calls.
 
 #include <cstdint>
-#include <deque>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "compat/json/kvs/store_history.hpp"
-#include "harness/checkers.hpp"
-#include "harness/group_checker.hpp"
+#include "analysis/history/recorder.hpp"
+#include "harness/service_run.hpp"
 
-namespace ovid::app {
+namespace ovid::harness {
 
-/// What the callers of a run share.
-struct CallLog {
-  GroupChecker& checker;
-  sim::Coverage& coverage;
-  StoreHistory history{};  ///< of calls to key-value stores
-  std::int64_t moment = 0;
-  std::map<std::string, std::vector<std::string>> unread{};  ///< by store: reads of all other keys
-};
+/// Whether the agent is a key-value store that only simulated clients write to.
+bool is_checked_store(const Run& run, config::PhysicalId agent);
 
-/// Lives as long as the process of its box. Borrows `calls` and `log`.
-class Caller {
+/// Gives every box a client for each agent that takes calls, and checks that the calls to key-value
+/// stores are linearizable.
+class Callers final : public Plugin {
  public:
-  Caller(cluster::Calls& calls, CallLog& log, const AgentKind& kind,
-         const WorkloadContext& context);
-  Caller(const Caller&) = delete;
+  explicit Callers(ServiceRun& run) : run_(run) {}
 
-  /// Makes the next calls unless some are open; if `resting`, only the final ones.
-  void act(bool resting);
-  /// A final call that still needs a reply.
-  std::optional<std::string> unanswered() const;
+  void started(SimulatedBox& box) override;
+  void finish() override;
+
+  history::Recorder history;  ///< its keys are "KEY of AGENT"
+  std::int64_t moment = 0;    ///< the clock of the history: counts invocations and results
 
  private:
-  struct Open {
-    std::string request;
-    std::int64_t id;
-    std::string expected{};  // if no earlier call of the burst has failed
-  };
+  class Caller;
 
-  void call(const std::string& request, std::string expected = {});
-  void pipeline();
-  void complete(const cluster::Result& result);
-
-  cluster::Calls& calls_;
-  CallLog& log_;
-  const WorkloadContext context_;
-  const std::string agent_;
-  const bool is_store_;
-  TerminalWorkload workload_;
-  base::ClientId client_;
-  std::deque<Open> open_;
-  bool failed_ = false;  // since the last act()
+  ServiceRun& run_;
+  std::map<std::string, std::vector<std::string>> final_reads_;  // by store: of keys used only once
 };
 
-/// Whether the simulator calls this agent from outside.
-bool has_callers(const config::Configuration& service, config::PhysicalId agent,
-                 const AgentKind& kind);
-
-}  // namespace ovid::app
+}  // namespace ovid::harness

@@ -8,7 +8,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 
-namespace ovid::app {
+namespace ovid::harness {
 
 using cluster::BoxNumber;
 using cluster::GroupId;
@@ -178,4 +178,4 @@ std::optional<std::string> GroupChecker::unsettled() const {
   return std::nullopt;
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::harness

@@ -16,7 +16,7 @@
 #include "cluster/replica/context.hpp"
 #include "ovid/agent/promises.hpp"
 
-namespace ovid::app {
+namespace ovid::harness {
 
 /// Of one run. Its violation() is the first finding.
 class GroupChecker final : public cluster::Observer, public agent::Promises {
@@ -27,6 +27,10 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   explicit GroupChecker(OnStep on_step) : on_step_(std::move(on_step)) {}
 
   using Promises::broken;
+  void stepped(const cluster::Machine& machine, const cluster::Input& input,
+               const cluster::Step& step, bool is_read) override;
+  void decided(cluster::GroupId group, paxos::Slot slot, std::string_view command) override;
+  void proposed(cluster::GroupId group, const cluster::Voters& voters) override;
   void saw_layout(const cluster::Layout& layout);
   void saw_report(cluster::BoxNumber box, const cluster::Report& report);
   void called(const std::string& agent, const std::string& request);
@@ -61,10 +65,6 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
     std::set<std::string> replies;
   };
 
-  void stepped(const cluster::Machine& machine, const cluster::Input& input,
-               const cluster::Step& step, bool is_read) override;
-  void decided(cluster::GroupId group, paxos::Slot slot, std::string_view command) override;
-  void proposed(cluster::GroupId group, const cluster::Voters& voters) override;
   void event(const agent::Event& /*event*/) override {}
   void effect(const agent::Effect& /*effect*/) override {}
   void stepped() override {}
@@ -82,4 +82,4 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   std::map<std::pair<std::string, std::string>, Text> texts_;  // by agent and text
 };
 
-}  // namespace ovid::app
+}  // namespace ovid::harness

@@ -1,7 +1,10 @@
 harness_files = files(
   'caller.cpp',
-  'checkers.cpp',
+  'campaign.cpp',
   'group_checker.cpp',
+  'operator.cpp',
+  'run.cpp',
+  'scenario.cpp',
   'scripted.cpp',
-  'service_campaign.cpp',
+  'service_run.cpp',
 )

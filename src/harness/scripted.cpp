@@ -23,13 +23,6 @@ class Answers final : public Forwarding {
 }  // namespace
 
 void Scripted::step(const agent::Event& event, agent::Effects& effects) {
-  const auto* gone = std::get_if<agent::ClientGone>(&event);
-  if (gone && gone->client == agent::kTerminal) {
-    next_ = after_;
-    if (progress_ && std::exchange(progress_->finished, false))
-      effects.timer(kTyping, {}, pause_max_);
-    return after_ ? void() : effects.cancel(kTyping);
-  }
   const auto* timer = std::get_if<agent::Timer>(&event);
   if (timer && timer->id == kTyping) return type(effects);
   give(event, effects);
@@ -40,12 +33,19 @@ void Scripted::type(agent::Effects& effects) {
   if (pauses_left_ > 0) {
     if (!progress_ || !progress_->awaits_replies) --pauses_left_;
   } else {
-    const auto line = next_();
-    if (progress_) progress_->finished = !line;
-    if (!line) return;
-    if (progress_) progress_->last_line = *line;
-    pauses_left_ = kPausesMax;
-    give(agent::Line{agent::kTerminal, *line}, effects);
+    const bool idle = world_ && world_->idle();
+    const NextLine& source = idle ? after_ : next_;
+    const auto line = source ? source() : std::nullopt;
+    const bool finished = !line && (idle || !after_);
+    if (progress_) progress_->finished = finished;
+    if (finished) return;
+    if (line) {
+      if (progress_) progress_->last_line = *line;
+      pauses_left_ = kPausesMax;
+      give(agent::Line{agent::kTerminal, *line}, effects);
+    } else {
+      next_ = nullptr;
+    }
   }
   effects.timer(kTyping, {}, pause_max_);
 }

@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "ovid/agent/agent.hpp"
+#include "sim/control.hpp"
 
 namespace ovid::box {
 
 /// Types lines at the terminal of an agent, whose timers must be below kTyping, until the
-/// terminal's input ends. The agent does not learn of that end, so its node stays. Somebody who
-/// gets no answer waits a while, but not for ever.
+/// workload ends. Somebody who gets no answer waits a while, but not for ever.
 class Scripted final : public agent::Agent {
  public:
   static constexpr agent::TimerId kTyping{(std::uint32_t{1} << 31) - 1};
@@ -32,13 +32,14 @@ class Scripted final : public agent::Agent {
   };
 
   /// The pauses between two lines are up to `pause_max`. If there is `after`, these lines follow
-  /// when the terminal's input has ended. `progress` is borrowed, and may be null.
+  /// once `world` is idle. `world` and `progress` are borrowed, and may be null.
   Scripted(std::unique_ptr<agent::Agent> agent, NextLine next, base::Duration pause_max,
-           NextLine after = {}, Progress* progress = nullptr)
+           sim::Control* world = nullptr, NextLine after = {}, Progress* progress = nullptr)
       : agent_(std::move(agent)),
         next_(std::move(next)),
         after_(std::move(after)),
         pause_max_(pause_max),
+        world_(world),
         progress_(progress) {}
 
   bool needs_store() const override { return agent_->needs_store(); }
@@ -52,6 +53,7 @@ class Scripted final : public agent::Agent {
   NextLine next_;
   const NextLine after_;
   const base::Duration pause_max_;
+  sim::Control* const world_;
   Progress* const progress_;
   int pauses_left_ = 0;  // for an answer; 0: none is waited for
 };

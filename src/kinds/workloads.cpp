@@ -122,7 +122,8 @@ TerminalWorkload mutex_workload(const WorkloadContext& /*context*/) {
 
 void randomize_terminal(Configuration& grid, PhysicalId terminal, const RandomBelow& random) {
   const auto client = built_in_client(grid, terminal);
-  if (!client || grid.agents.at(terminal).attributes.has("script")) return;
+  // A clone would have no name under which a recording could identify its notes.
+  if (!client || grid.is_service() || grid.agents.at(terminal).attributes.has("script")) return;
   if (random(10) == 0) grid.agents.at(terminal).attributes.set(kLargePuts, std::int64_t{2});
   const auto clients = std::count_if(grid.agents.begin(), grid.agents.end(), [](const auto& each) {
     return each.second.protocol == config::kStoreClientProtocol;

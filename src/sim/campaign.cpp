@@ -178,6 +178,16 @@ std::vector<std::size_t> chosen_faults(const CampaignOptions& options, std::uint
   return chosen;
 }
 
+std::shared_ptr<const Coverage> set_cast(WorldOptions& world, Cast cast) {
+  world.make_agents = std::move(cast.make_agents);
+  world.judge = std::move(cast.judge);
+  world.restless = cast.restless;
+  world.calm = std::move(cast.calm);
+  world.permit_wipe = std::move(cast.permit_wipe);
+  world.unanswered = std::move(cast.unanswered);
+  return std::move(cast.coverage);
+}
+
 Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
   const Drawn drawn = drawn_by(options, seed);
   WorldOptions world{.nodes = drawn.nodes,
@@ -197,15 +207,8 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
     world.kills_inside_turns = SeededRandom(seed ^ 0x6b696c6c).chance(1, 2);
   std::shared_ptr<const Coverage> coverage;
   if (options.cast) {
-    Cast cast = options.cast(seed);
-    world.make_agents = std::move(cast.make_agents);
-    world.judge = std::move(cast.judge);
-    world.typists = true;
-    world.restless = cast.restless;
-    world.calm = std::move(cast.calm);
-    if (!options.wipes_any_disk) world.permit_wipe = std::move(cast.permit_wipe);
-    world.unanswered = std::move(cast.unanswered);
-    coverage = std::move(cast.coverage);
+    coverage = set_cast(world, options.cast(seed));
+    if (options.wipes_any_disk) world.permit_wipe = nullptr;
     world.calm_at = quiet_from(options.length);
   } else if (has_creatures(options, seed)) {
     world.make_agents = creatures_of(drawn.nodes, seed);

@@ -41,6 +41,9 @@ struct Cast {
   std::shared_ptr<const Coverage> coverage{};  ///< filled during the run; may be null
 };
 
+/// Returns the coverage of the cast.
+std::shared_ptr<const Coverage> set_cast(WorldOptions& world, Cast cast);
+
 struct CampaignOptions {
   int nodes = 5;  ///< 0: the seed decides, 1 to 9
   base::Duration length = std::chrono::seconds(30);

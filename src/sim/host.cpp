@@ -114,13 +114,11 @@ void Host::start() {
   disk_failed_ = false;
   client_ = 1;
   lines_.push_back({{client_}, Connects{}});
-  if (typing_ended_) lines_.push_back({agent::kTerminal, Disconnects{}});
   if (auto why = disk_.open()) {
     disk_fails(*why);
     return end_process();
   }
   std::vector<node::Hosted> agents = make_agents_({id(), life_});
-  agents_ = agents.size();
   keeps_values_ = std::any_of(agents.begin(), agents.end(),
                               [](const node::Hosted& each) { return each.agent->needs_store(); });
   for (std::size_t i = 0; i < agents.size(); ++i) {
@@ -166,13 +164,6 @@ void Host::proceed() {
 
 void Host::line(std::string text) {
   lines_.push_back({{client_}, std::move(text)});
-  wake(agenda_.now());
-}
-
-void Host::end_typing() {
-  typing_ended_ = true;
-  if (condition_ == Condition::Gone) return;
-  lines_.push_back({agent::kTerminal, Disconnects{}});
   wake(agenda_.now());
 }
 
@@ -302,9 +293,7 @@ void Host::give_lines(node::Node& to) {
       to.take(node::Came{said.client});
       continue;
     }
-    const std::size_t agents = said.client == agent::kTerminal ? agents_ : 1;
-    for (std::size_t each = 0; each < agents; ++each)
-      to.take(node::Left{said.client, {static_cast<std::uint16_t>(each)}});
+    to.take(node::Left{said.client, {0}});
   }
 }
 

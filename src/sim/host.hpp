@@ -17,6 +17,7 @@
 #include "core/link/receiver.hpp"
 #include "core/node/node.hpp"
 #include "core/node/sources.hpp"
+#include "sim/control.hpp"
 #include "sim/disk.hpp"
 #include "sim/faults/kill_point.hpp"
 #include "sim/local_clock.hpp"
@@ -40,7 +41,8 @@ struct Birth {
   operator base::NodeId() const { return node; }
 
   base::NodeId node;
-  int life;  ///< of the node's processes, from 1
+  int life;                    ///< of the node's processes, from 1
+  Control* control = nullptr;  ///< set by the world
 };
 
 class Host final : private link::Transport,
@@ -95,8 +97,6 @@ class Host final : private link::Transport,
   }
   /// Whether a report of the network waits for the node.
   bool has_report() const { return end_.has_report(); }
-  /// Tells the agents that nobody types any more, also those of later processes.
-  void end_typing();
   /// The client disconnects. Later lines come from another one.
   void change_client();
   void report(base::NodeId peer, Report what);
@@ -176,10 +176,8 @@ class Host final : private link::Transport,
   base::Time wake_at_ = base::kNever;  // earliest Wake on the agenda
   base::Time taken_at_{};              // when the last message was read
   base::Time not_read_until_{};        // until then no message is read
-  std::size_t agents_ = 0;
   bool keeps_values_ = false;
   bool disk_failed_ = false;
-  bool typing_ended_ = false;
   bool crashed_ = false;       // by one of its agents, in this turn
   bool records_sent_ = false;  // since Moment::RecordsSent was last passed
   std::optional<KillPoint> kill_point_;

@@ -2,6 +2,7 @@
 // One process of a simulated node, taken out of its run, so that node::replay() can repeat it
 // alone.
 
+#include <memory>
 #include <vector>
 
 #include "core/node/recording.hpp"
@@ -11,6 +12,7 @@ namespace ovid::sim {
 
 struct PastLife {
   link::Config config;
+  std::unique_ptr<Control> control;  ///< borrowed by the agents
   std::vector<node::Hosted> agents;  ///< fresh ones
   /// Empty if there was no such process. If it was killed inside a turn, the last ones are not
   /// true: from there on, its agents were asked nothing.

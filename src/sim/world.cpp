@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sim/checkers/limit_checker.hpp"
+#include "sim/faults/schedule.hpp"
 
 namespace ovid::sim {
 namespace {
@@ -43,20 +44,23 @@ World::World(const WorldOptions& options, std::vector<Action> actions, Trace tra
       convergence_(network_, checkers_),
       outsiders_(
           {~options.seed, options.broadcasts_per_s, options.broadcasts_until, options.creatures,
-           options.typists, options.crashes_until, options.questions, options.long_text_bytes,
-           long_bursts(options), options.broadcasts, options.kills_inside_turns},
+           options.crashes_until, options.questions, options.long_text_bytes, long_bursts(options),
+           options.broadcasts, options.kills_inside_turns},
           hosts_, agenda_, network_),
       lives_(limits_, options.crashes_until, agenda_, random_, checkers_, liveness_),
       injector_(actions_, states_, hosts_, lives_, agenda_, network_, checkers_.troubles, liveness_,
                 outsiders_, witness_),
       sequence_(actions_, agenda_, injector_, checkers_.findings) {
   checkers_.findings.set_names(options.names);
+  const auto make_agents = [this](Birth birth) {
+    birth.control = this;
+    return options_.make_agents(birth);
+  };
   for (int id = 0; id < options.nodes; ++id) {
     link::Config config = options.links;
     config.nodes = options.nodes;
     config.self = {static_cast<std::uint16_t>(id)};
-    hosts_.emplace_back(
-        new Host(config, options.make_agents, agenda_, network_, random_, witness_));
+    hosts_.emplace_back(new Host(config, make_agents, agenda_, network_, random_, witness_));
     hosts_.back()->disk().takes(options.sync);
     if (options.between)
       hosts_.back()->put_between([between = options.between, self = config.self](
@@ -70,12 +74,13 @@ World::World(const WorldOptions& options, std::vector<Action> actions, Trace tra
     checkers_.healthy.begin();
     agenda_.add(base::Time(limits_.meets_within), Kind::Meet, {});
   }
-  if (options.calm) agenda_.add(base::Time(options.calm_at), Kind::Calm, {});
+  if (options.calm && !options.scenario) agenda_.add(base::Time(options.calm_at), Kind::Calm, {});
   outsiders_.begin(actions_);
 }
 
 void World::run(base::Duration end) {
   while (!violation()) {
+    if (!injected_.empty()) begin_injected();
     const base::Time next = agenda_.next();
     if (sequence_.due() <= std::min(next, base::Time(end))) {
       sequence_.take();
@@ -88,6 +93,14 @@ void World::run(base::Duration end) {
   }
 }
 
+void World::begin_injected() {
+  const auto place = static_cast<std::ptrdiff_t>(sequence_.begun());
+  for (Action& action : injected_) action.at = now().time_since_epoch();
+  actions_.insert(actions_.begin() + place, injected_.begin(), injected_.end());
+  states_.resize(actions_.size());  // those from `place` on are still blank
+  injected_.clear();
+}
+
 void World::await_replies() {
   constexpr int kSecondsMax = 30;
   base::Duration end = agenda_.now().time_since_epoch();
@@ -95,10 +108,37 @@ void World::await_replies() {
     run(end += std::chrono::seconds(1));
   run(end + std::chrono::seconds(1));  // replies to retries are still in flight
   if (auto what = options_.unanswered(); what && !violation())
-    checkers_.findings.broken(*std::move(what));
+    checkers_.findings.broken(*std::move(what) + ", long after the faults had stopped");
 }
 
 void World::check_convergence() {
+  if (options_.scenario && !options_.healthy)
+    finish_scenario();
+  else
+    check_links();
+  if (violation() || !options_.judge) return;
+  if (auto what = options_.judge()) checkers_.findings.broken(*std::move(what));
+}
+
+void World::finish_scenario() {
+  if (!options_.judge) return;
+  const auto has_fault = [this] {
+    for (std::size_t i = 0; i < actions_.size(); ++i) {
+      // These are on until the end of the run, or of their process, but leave no fault behind.
+      const Verb verb = actions_[i].verb;
+      if (states_[i].on && !kills(verb) && verb != Verb::Line && verb != Verb::Settle &&
+          verb != Verb::Deliver && verb != Verb::Release)
+        return true;
+    }
+    return std::ranges::any_of(
+        hosts_, [](const auto& each) { return each->condition() != Condition::Running; });
+  };
+  if (options_.calm && !has_fault()) options_.calm();
+  run(options_.broadcasts_until + kRecovery);
+  if (options_.unanswered && !has_fault()) await_replies();
+}
+
+void World::check_links() {
   if (options_.unanswered) await_replies();
   if (!violation()) checkers_.healthy.check_arrived(hosts_);
   const auto changes_paths = [](const Action& each) { return each.verb == Verb::Poor; };
@@ -108,8 +148,6 @@ void World::check_convergence() {
   if (!violation()) convergence_.check(hosts_, agenda_.now(), options_.restless);
   if (!violation())
     check_limits(hosts_, states_, options_.network, agenda_.now(), checkers_.findings);
-  if (violation() || !options_.judge) return;
-  if (auto what = options_.judge()) checkers_.findings.broken(*std::move(what));
 }
 
 void World::finish_recording() {

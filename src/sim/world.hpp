@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/checkers/checkers.hpp"
@@ -36,10 +37,9 @@ struct WorldOptions {
   Traits network{};
   SyncTime sync{};                    ///< of all nodes' disks
   double broadcasts_per_s = 0;        ///< of all nodes together, bursts included
-  base::Duration broadcasts_until{};  ///< since the beginning
+  base::Duration broadcasts_until{};  ///< since the beginning; the end of all workloads
   std::size_t long_text_bytes = kLongTextBytes;
   bool creatures = false;  ///< the agents are creatures (zoo.hpp)
-  bool typists = false;    ///< agents have simulated people (outsiders.hpp)
   bool restless = false;   ///< agents send all the time, so some records are always under way
   /// Until this time since the beginning creatures may crash. If it is not 0, a node that ends by
   /// itself is started again soon; otherwise it stays away.
@@ -66,9 +66,11 @@ struct WorldOptions {
   /// fails if that takes more than 30 s. May be empty.
   std::function<std::optional<std::string>()> unanswered{};
   observe::Names names{};  ///< for the trace, findings and the recording
+  /// The actions are a user's, so faults may begin late or never end.
+  bool scenario = false;
 };
 
-class World final : private Processes {
+class World final : private Processes, private Control {
  public:
   /// The actions are in the order of their times.
   World(const WorldOptions& options, std::vector<Action> actions, Trace trace = nullptr);
@@ -79,7 +81,8 @@ class World final : private Processes {
   const Action* left() const { return sequence_.left(); }
   /// After run(): checks the promise of convergence (convergence_checker.hpp), that silence limits
   /// have returned (limit_checker.hpp) and, if asked for, that everything has arrived
-  /// (healthy_checker.hpp). Then the judge is asked.
+  /// (healthy_checker.hpp). Then the judge is asked. A scenario, unless it is `healthy`, has only
+  /// the checks of its workload and its judge, for which the run is extended.
   void check_convergence();
   /// Call last: completes the recording, if one is wanted.
   void finish_recording();
@@ -99,6 +102,14 @@ class World final : private Processes {
   void report(base::NodeId node, base::NodeId peer, Report what) override;
   void wake(base::NodeId node) override;
 
+  // Control
+  base::Time now() const override { return agenda_.now(); }
+  bool idle() override { return now() >= base::Time(options_.broadcasts_until); }
+  void inject(Action action) override { injected_.push_back(std::move(action)); }
+
+  void begin_injected();
+  void check_links();
+  void finish_scenario();
   void await_replies();
   void happen(const Event& event);
   void expect(const Event& soon);
@@ -122,6 +133,7 @@ class World final : private Processes {
   Lives lives_;
   FaultInjector injector_;
   Sequence sequence_;
+  std::vector<Action> injected_;  // not yet in actions_
 };
 
 }  // namespace ovid::sim

@@ -1,7 +1,5 @@
 // The simulator finds stores that break their word, and none in the one that comes with Ovid.
 
-#include "app/commands/sim/box_simulation.hpp"
-
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -18,6 +16,7 @@
 #include "compat/json/kvs/numbered_store.hpp"
 #include "config/registry.hpp"
 #include "core/base/words.hpp"
+#include "harness/campaign.hpp"
 #include "sim/faults/schedule.hpp"
 
 namespace ovid::app {
@@ -127,7 +126,7 @@ std::optional<std::string> first_broken(const AgentKind& changed, std::uint64_t 
   campaign.links = link::Config::for_grid({}, 4, 4);
   campaign.draw = true;
   campaign.broadcasts = false;
-  simulate_configuration(*grid, *kinds, campaign);
+  harness::simulate({*grid}, *kinds, campaign);
   for (std::uint64_t seed = 1; seed <= seeds; ++seed)
     if (auto verdict = sim::run_seed(campaign, seed); verdict.violation)
       return fmt::format("seed {}: {}", seed, *verdict.violation);
@@ -189,8 +188,8 @@ TEST(BoxSimulation, FindsReplicasThatNeverCommit) {
   const auto same = [](const std::string& host) { return std::optional(host); };
   sim::CampaignOptions campaign;
   campaign.nodes = 2;
-  simulate_configuration(
-      std::get<config::Configuration>(config::read(wrong_port, types_of(kinds), same)), kinds,
+  harness::simulate(
+      {std::get<config::Configuration>(config::read(wrong_port, types_of(kinds), same))}, kinds,
       campaign);
   EXPECT_EQ(sim::run_seed(campaign, 1).violation, "request 0 of client 7 was never answered");
 }

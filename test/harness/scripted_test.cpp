@@ -26,16 +26,24 @@ class Listener final : public agent::Agent {
   }
 };
 
-class ScriptedTest : public testing::Test {
+class ScriptedTest : public testing::Test, private sim::Control {
  protected:
   /// Somebody types these lines.
-  Scripted typed(std::vector<std::string> lines) {
+  Scripted typed(std::vector<std::string> lines, Scripted::NextLine after = {}) {
     const auto next = [lines, at = std::size_t{0}]() mutable -> std::optional<std::string> {
       if (at == lines.size()) return std::nullopt;
       return lines[at++];
     };
-    return {std::make_unique<Listener>(), next, std::chrono::milliseconds(100)};
+    return {std::make_unique<Listener>(), next, std::chrono::milliseconds(100), this,
+            std::move(after)};
   }
+
+  bool idle_ = false;
+
+ private:
+  base::Time now() const override { return {}; }
+  bool idle() override { return idle_; }
+  void inject(sim::Action) override {}
 };
 
 TEST_F(ScriptedTest, TypesLineByLineWithPauses) {
@@ -54,9 +62,17 @@ TEST_F(ScriptedTest, WaitsForAnAnswerButNotForEver) {
   EXPECT_EQ(after(agent, kPause).front(), "note info: say b");
 }
 
-TEST_F(ScriptedTest, StopsWhenTheInputEnds) {
+TEST_F(ScriptedTest, StopsWhenTheWorkloadEnds) {
   Scripted agent = typed({"say a"});
-  EXPECT_EQ(after(agent, agent::ClientGone{agent::kTerminal}), Done{"cancel 2147483647"});
+  idle_ = true;
+  EXPECT_EQ(after(agent, kPause), Done{});
+}
+
+TEST_F(ScriptedTest, TypesTheFinalLinesEvenIfTheOthersRanOutEarlier) {
+  Scripted agent = typed({}, [] { return "ask last"; });
+  EXPECT_EQ(after(agent, kPause), Done{"timer 2147483647: 0..100 ms"});
+  idle_ = true;
+  EXPECT_EQ(after(agent, kPause).front(), "note info: ask last");
 }
 
 }  // namespace

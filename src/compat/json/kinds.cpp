@@ -147,7 +147,7 @@ MadeAgent make_store(const Attributes& attributes) {
 
 void randomize_store(config::Configuration& grid, config::PhysicalId store,
                      const app::RandomBelow& random) {
-  shrink_threshold(grid.agents.at(store), "checkpoint_bytes", 14, random);
+  if (!grid.is_service()) shrink_threshold(grid.agents.at(store), "checkpoint_bytes", 14, random);
 }
 
 app::AgentKind store_client_kind() {

@@ -45,9 +45,6 @@ void Outsiders::begin(const std::vector<Action>& actions) {
         agenda_.add(base::Time(options_.crashes_until), Kind::Rest, each->id());
       agenda_.add(base::Time(options_.broadcasts_until), Kind::Rest, each->id());
     }
-  if (options_.typists)
-    for (const auto& each : hosts_)
-      agenda_.add(base::Time(options_.broadcasts_until), Kind::Rest, each->id());
   if (options_.broadcasts_per_s <= 0) return;
   for (const auto& each : hosts_) {
     const std::size_t before = each->id().value / kFirstSpeakers * kFirstSpeakers;
@@ -78,7 +75,6 @@ void Outsiders::say(Host& host, std::size_t padding) {
 }
 
 void Outsiders::let_rest(Host& host) {
-  if (options_.typists) return host.end_typing();
   const bool goes_on = agenda_.now() < base::Time(options_.broadcasts_until);
   if (host.condition() != Condition::Gone) host.line(goes_on ? kLineSpare : kLineRest);
 }

@@ -24,7 +24,6 @@ struct OutsiderOptions {
   /// Whether the agents are creatures (zoo.hpp). Then until crashes_until some are told to crash;
   /// at broadcasts_until all are told to rest.
   bool creatures = false;
-  bool typists = false;  ///< agents have simulated people, who go away at broadcasts_until
   /// Until then, nodes are killed inside a turn now and then.
   base::Duration crashes_until{};
   /// Lines that clients send at random times to get the answers; may be empty.

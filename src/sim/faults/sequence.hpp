@@ -32,6 +32,8 @@ class Sequence {
   void look() {
     if (unfinished_) look_again();
   }
+  /// How many actions have begun.
+  std::size_t begun() const { return next_; }
   /// The first action that has not begun, null: all have.
   const Action* left() const { return next_ < actions_.size() ? &actions_[next_] : nullptr; }
 

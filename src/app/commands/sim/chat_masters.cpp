@@ -62,19 +62,20 @@ class ChatMaster {
 
 sim::Cast chats(bool crashes, std::uint64_t seed) {
   const auto history = std::make_shared<paxos::ChatHistory>();
-  return {[=](const sim::Birth& birth) {
-            const auto promises = std::make_shared<paxos::ChatPromises>(history);
-            const auto master = std::make_shared<ChatMaster>(birth, crashes, seed);
-            auto node = std::make_unique<box::Judged>(
-                std::make_unique<paxos::LabNode>(), config::PhysicalId{birth.node.value}, promises);
-            return node::alone(
-                "paxos",
-                std::make_unique<box::Scripted>(
-                    std::move(node), [master] { return master->next(); }, kChatPauseMax,
-                    [] { return "get"; }),  // so that the end of all logs can be compared
-                std::make_unique<box::Judgement>(promises));
-          },
-          [history] { return history->judge(); }, true};
+  return {
+      [=](const sim::Birth& birth) {
+        const auto promises = std::make_shared<paxos::ChatPromises>(history);
+        const auto master = std::make_shared<ChatMaster>(birth, crashes, seed);
+        auto node = std::make_unique<box::Judged>(std::make_unique<paxos::LabNode>(),
+                                                  config::PhysicalId{birth.node.value}, promises);
+        return node::alone(
+            "paxos",
+            std::make_unique<box::Scripted>(
+                std::move(node), [master] { return master->next(); }, kChatPauseMax, birth.control,
+                [] { return "get"; }),  // so that the end of all logs can be compared
+            std::make_unique<box::Judgement>(promises));
+      },
+      [history] { return history->judge(); }, true};
 }
 
 }  // namespace ovid::app

@@ -1,5 +1,4 @@
 app_commands_sim_files = files(
-  'box_simulation.cpp',
   'chat_masters.cpp',
   'lab_simulation.cpp',
   'playlist_masters.cpp',

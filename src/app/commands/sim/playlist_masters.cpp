@@ -74,11 +74,11 @@ sim::Cast playlists(bool crashes, std::uint64_t seed) {
             auto process =
                 std::make_unique<box::Judged>(std::make_unique<three_phase_commit::Process>(),
                                               config::PhysicalId{birth.node.value}, promises);
-            return node::alone(
-                "three-phase-commit",
-                std::make_unique<box::Scripted>(
-                    std::move(process), [master] { return master->next(); }, kLinePauseMax),
-                std::make_unique<box::Judgement>(promises));
+            return node::alone("three-phase-commit",
+                               std::make_unique<box::Scripted>(
+                                   std::move(process), [master] { return master->next(); },
+                                   kLinePauseMax, birth.control),
+                               std::make_unique<box::Judgement>(promises));
           },
           [all] { return all->judge(); }};
 }

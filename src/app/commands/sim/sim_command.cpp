@@ -11,7 +11,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "app/commands/sim/box_simulation.hpp"
 #include "app/commands/sim/seed_runs.hpp"
 #include "app/commands/sim/sim_recording.hpp"
 #include "app/commands/sim/sim_setting.hpp"
@@ -19,12 +18,15 @@
 #include "cli/results.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/words.hpp"
+#include "harness/campaign.hpp"
 #include "kinds/agents/echo.hpp"
 #include "kinds/agents/echo_promises.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
 #include "os/files.hpp"
 #include "os/resources.hpp"
+#include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {
@@ -135,6 +137,23 @@ std::optional<std::string> choose_faults(const RawSim& raw, sim::CampaignOptions
   const auto path = sim::parse_quality(raw.path);
   if (const auto* what = std::get_if<std::string>(&path)) return fmt::format("--path: {}", *what);
   campaign.network.path = std::get<sim::PathQuality>(path);
+  return std::nullopt;
+}
+
+/// Makes the campaign run `raw.file`. Returns the error if it cannot.
+std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options) {
+  std::vector<std::string> paths{raw.file};
+  for (std::string_view left = raw.apply; !left.empty(); left = base::halves_of(left, ',').second)
+    paths.emplace_back(base::halves_of(left, ',').first);
+  std::vector<config::Configuration> files;
+  for (const std::string& path : paths) {
+    auto file = read_offline(path, raw.kinds);
+    if (std::holds_alternative<Unusable>(file)) return path + " cannot be used";
+    files.push_back(std::get<config::Configuration>(std::move(file)));
+  }
+  if (const std::string why = harness::rehearsal_obstacle(files); !why.empty())
+    return "--apply: " + why;
+  options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign);
   return std::nullopt;
 }
 
@@ -256,7 +275,7 @@ int run_script(const SimOptions& options) {
   world_options.record = recording.output();
   sim::World world(world_options, std::move(actions), print_line);
   world.run(options.campaign.length);
-  if (options.campaign.healthy) world.check_convergence();
+  if (!world.left()) world.check_convergence();
   world.finish_recording();
   if (world.violation()) {
     print_line("broken: " + *world.violation());

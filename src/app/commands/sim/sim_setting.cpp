@@ -46,7 +46,10 @@ std::variant<sim::Setting, std::string> setting_of(const SimOptions& options,
                           .network = campaign.network,
                           .healthy = campaign.healthy};
   world.names = campaign.names;
-  if (campaign.service) world.make_agents = campaign.cast(world.seed).make_agents;
+  world.scenario = true;
+  world.broadcasts_until = campaign.length;
+  if (campaign.service) sim::set_cast(world, campaign.cast(world.seed));
+  world.permit_wipe = nullptr;
   world.links.unacked_bytes_max = sim::unacked_bytes_max(campaign);
   return sim::Setting{std::move(world), std::get<std::vector<sim::Action>>(std::move(actions))};
 }

@@ -1,0 +1,56 @@
+#pragma once
+
+// How clients, operators, faults and checkers take part in the run of a service file. Each has a
+// file of its own, and is listed in the constructor of ServiceRun.
+
+#include <optional>
+#include <string>
+
+#include "cluster/replica/context.hpp"
+
+namespace ovid::harness {
+
+class SimulatedBox;
+
+/// Owned by a box's process, and destroyed before its supervisor.
+class Client {
+ public:
+  virtual ~Client() = default;
+  /// Called inside a turn of the box, on average every 0.2 s.
+  virtual void tick() = 0;
+  /// Sees each event of the box before the supervisor, which does not get it if this returns true.
+  /// Timer ids below 16 are taken.
+  virtual bool intercept(const agent::Event& /*event*/, agent::Effects& /*effects*/) {
+    return false;
+  }
+  /// A request that must still be answered before the run may end.
+  virtual std::optional<std::string> pending() const { return std::nullopt; }
+};
+
+/// Owned by the run, so it outlives all processes. Reports violations with ServiceRun::fail.
+class Plugin {
+ public:
+  virtual ~Plugin() = default;
+
+  /// Before the supervisor of a new process is made.
+  virtual void configure(cluster::Settings& /*settings*/) {}
+  /// After that, and before its first step: the time to add clients.
+  virtual void started(SimulatedBox& /*box*/) {}
+  /// Like Client::tick, for every box.
+  virtual void tick(SimulatedBox& /*box*/) {}
+  /// A replica on this box has applied a step or served a read; see cluster::Observer.
+  virtual void stepped(SimulatedBox& /*box*/, const cluster::Machine& /*machine*/,
+                       const cluster::Input& /*input*/, const cluster::Step& /*step*/,
+                       bool /*is_read*/) {}
+  /// Overrides the rule that a disk is wiped only if every group keeps a majority.
+  virtual std::optional<bool> permit_wipe(cluster::BoxNumber /*box*/) { return std::nullopt; }
+
+  /// What must still happen before the run may end. Not asked if a fault is permanent.
+  virtual std::optional<std::string> pending() const { return std::nullopt; }
+  /// Runs the final checks.
+  virtual void finish() {}
+  /// Whole lines for the summary, such as "checked: ...\n".
+  virtual std::string describe() const { return {}; }
+};
+
+}  // namespace ovid::harness

@@ -1,0 +1,36 @@
+#pragma once
+
+// The files of a campaign, and the options that concern its harness.
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/layout/layout.hpp"
+#include "ovid/app/agent_kinds.hpp"
+#include "sim/campaign.hpp"
+
+namespace ovid::harness {
+
+/// Each seed has its own copy.
+struct Scenario {
+  Scenario(std::vector<config::Configuration> all_files, const app::AgentKinds& all_kinds,
+           const sim::CampaignOptions& campaign);
+
+  /// Replaces a file by one with the same boxes.
+  void replace(std::size_t index, config::Configuration file);
+  /// The first file, and the agents and routes that the others add.
+  config::Configuration united() const;
+
+  std::vector<config::Configuration> files;
+  std::shared_ptr<const app::AgentKinds> kinds;
+  std::map<std::string, cluster::BoxNumber> boxes;  ///< of all files; the numbers are node ids
+  std::vector<cluster::Spec> specs;                 ///< by file; none for a JSON configuration
+  bool randomize;                                   ///< `--draw all`
+  sim::Faults faults;                               ///< those that the campaign may inject
+  base::Duration length;
+};
+
+}  // namespace ovid::harness

@@ -1,0 +1,187 @@
+#include "harness/service_run.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+
+#include "config/topology.hpp"
+#include "harness/caller.hpp"
+#include "harness/judged.hpp"
+#include "harness/operator.hpp"
+#include "kinds/service_spec.hpp"
+#include "labs/chatroom/chatroom.hpp"
+
+namespace ovid::harness {
+namespace {
+
+constexpr agent::TimerId kClientTick{2};
+
+constexpr std::array kGroupRareStates{
+    "batch of a former leader voided",  "batch spans several slots",
+    "call sent again after a failover", "empty replica got a snapshot",
+    "lagging replica got a snapshot",   "log replaced by a snapshot",
+    "slot recovered by a new leader",   "state transferred in chunks",
+    "wiped replica readmitted"};
+
+}  // namespace
+
+ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
+    : Run(varied.united(), varied.kinds, of),
+      scenario(std::move(varied)),
+      random(generator_of(seed ^ 0x76617279)),
+      groups([this](const auto&... step) { this->check_invariants(step...); }) {
+  for (const char* name : kGroupRareStates) coverage.states[name];
+  for (const auto& [id, plan] : grid.agents) {
+    ids_[plan.name] = id;
+    add_kind(plan.type, kind_of(id));
+  }
+  plugins_.push_back(std::make_unique<Callers>(*this));
+  plugins_.push_back(make_operator(*this));
+}
+
+void ServiceRun::add_kind(const std::string& type, const app::AgentKind& kind) {
+  if (kind.type.protocol != config::kStoreProtocol)  // whose rare states are those of JSON files
+    for (const std::string& name : kind.rare_states) coverage.states[name];
+  cluster::Kind& added = cluster_kinds_[type] = app::cluster_kind(kind);
+  if (!kind.talks_to_person) return;
+  added.make = [this, make = added.make](const std::string& name,
+                                         const config::Attributes& attributes) {
+    return instrument(make(name, attributes), id_of(name), ++incarnations_, world());
+  };
+}
+
+cluster::Settings ServiceRun::settings_of(const std::string& box, cluster::Observer& observer) {
+  cluster::Settings settings{
+      box,
+      *std::ranges::find_if(scenario.specs,
+                            [&](const cluster::Spec& spec) { return spec.boxes.contains(box); }),
+      [this](const std::string& type) { return &cluster_kinds_.at(type); }};
+  settings.observer = &observer;
+  const auto shrink = [&](std::size_t& value, std::size_t least, std::uint64_t bits) {
+    if (scenario.randomize && random(4) > 0) value = least << random(bits);
+  };
+  shrink(settings.tuning.chunk_bytes, 256, 6);
+  shrink(settings.tuning.snapshot_bytes, 512, 7);
+  shrink(settings.tuning.retained_bytes, 64, 8);
+  shrink(settings.tuning.pipeline_slots, 1, 4);
+  for (const auto& plugin : plugins_) plugin->configure(settings);
+  return settings;
+}
+
+std::vector<node::Hosted> ServiceRun::make_box(const sim::Birth& birth) {
+  world_ = birth.control;
+  auto box = std::make_unique<SimulatedBox>(*this, birth.node.value);
+  for (const auto& plugin : plugins_) plugin->started(*box);
+  const auto attach = [&supervisor = box->supervisor()](agent::Platform& platform) {
+    supervisor.attach(platform);
+  };
+  const std::shared_ptr<const agent::Promises> unowned(std::shared_ptr<void>(), &groups);
+  auto hosted = node::alone("chatroom", std::make_unique<agents::Chatroom>());
+  hosted.push_back({"supervisor", count_states(std::move(box)),
+                    std::make_unique<box::Judgement>(unowned), attach});
+  return hosted;
+}
+
+void ServiceRun::check_invariants(const std::string& name, const agent::Event& event,
+                                  const cluster::Step& step) {
+  const config::PhysicalId id = id_of(name);
+  const auto invariants = invariants_of(id);
+  if (!invariants) return;
+  if (!kind_of(id).talks_to_person) {  // those are instrumented
+    invariants->turn_of(id.value);
+    invariants->event(event);
+    for (const cluster::Operation& each : step.operations) invariants->effect(effect_of(each));
+    if (step.end != cluster::Step::End::Normal)
+      invariants->effect(agent::CrashNode{
+          step.end == cluster::Step::End::Crash ? agent::Crash::AtOnce : agent::Crash::WhenSent});
+    invariants->stepped();
+  }
+  if (invariants->violation()) fail(name + ": " + *invariants->violation());
+}
+
+bool ServiceRun::permit_wipe(base::NodeId box) {
+  for (const auto& plugin : plugins_)
+    if (const auto permitted = plugin->permit_wipe(box.value)) return *permitted;
+  // Boxes that are all empty cannot know of a grid beyond their file, and would found one.
+  const auto remembers = [&](const auto& other) {
+    return other.second != box.value && groups.has_joined(other.second);
+  };
+  return std::ranges::any_of(scenario.specs.front().boxes, remembers) &&
+         groups.permit_wipe(box.value);
+}
+
+bool ServiceRun::is_deployed(config::PhysicalId agent) const {
+  return groups.layout().spec.agents.contains(grid.agents.at(agent).name);
+}
+
+std::optional<std::string> ServiceRun::pending() const {
+  if (auto what = groups.unsettled()) return what;
+  if (auto what = Run::pending()) return what;
+  for (const auto& [box, what] : pending_requests_) return what + " at box " + box;
+  for (const auto& plugin : plugins_)
+    if (auto what = plugin->pending()) return what;
+  return std::nullopt;
+}
+
+std::optional<std::string> ServiceRun::finish() {
+  if (groups.violation()) return groups.violation();
+  if (auto what = Run::finish()) return what;
+  for (const auto& plugin : plugins_) plugin->finish();
+  return groups.violation();
+}
+
+std::string ServiceRun::builtin_check(config::PhysicalId agent) const {
+  return is_checked_store(*this, agent) ? "linearizability" : Run::builtin_check(agent);
+}
+
+std::string ServiceRun::describe() const {
+  std::string lines;
+  for (const auto& plugin : plugins_) lines += plugin->describe();
+  return lines +
+         "checked: replicas agree, messages and calls take effect at most once, every group "
+         "recovers\n" +
+         Run::describe();
+}
+
+SimulatedBox::SimulatedBox(ServiceRun& run, cluster::BoxNumber node)
+    : number(node),
+      name(std::next(run.scenario.boxes.begin(), node)->first),
+      run_(run),
+      supervisor_(cluster::make_supervisor(run.settings_of(name, *this))) {}
+
+bool SimulatedBox::serves(const std::string& agent) const {
+  const cluster::Layout& layout = supervisor_->layout();
+  return layout.grid != 0 && layout.spec.boxes.contains(name) && layout.spec.agents.contains(agent);
+}
+
+void SimulatedBox::step(const agent::Event& event, agent::Effects& effects) {
+  const auto* timer = std::get_if<agent::Timer>(&event);
+  const bool ticks = timer && timer->id == kClientTick;
+  if (ticks || std::holds_alternative<agent::Start>(event))
+    effects.timer(kClientTick, {}, run_.random(4) == 0 ? kThinkTimeMax / 50 : kThinkTimeMax * 2);
+  if (ticks) return tick();
+  for (const auto& client : clients_)
+    if (client->intercept(event, effects)) return;
+  supervisor_->step(event, effects);
+  const auto own = supervisor_->reports().find(number);
+  if (!timer || own == supervisor_->reports().end() || own->second == reported_) return;
+  if (own->second.version != reported_.version) run_.groups.saw_layout(supervisor_->layout());
+  run_.groups.saw_report(number, reported_ = own->second);
+}
+
+void SimulatedBox::tick() {
+  run_.pending_requests_.erase(name);
+  for (const auto& client : clients_) {
+    client->tick();
+    if (auto what = client->pending()) run_.pending_requests_[name] = *std::move(what);
+  }
+  for (const auto& plugin : run_.plugins_) plugin->tick(*this);
+}
+
+void SimulatedBox::stepped(const cluster::Machine& machine, const cluster::Input& input,
+                           const cluster::Step& step, bool is_read) {
+  run_.groups.stepped(machine, input, step, is_read);
+  for (const auto& plugin : run_.plugins_) plugin->stepped(*this, machine, input, step, is_read);
+}
+
+}  // namespace ovid::harness

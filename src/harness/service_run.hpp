@@ -1,0 +1,106 @@
+#pragma once
+
+// The run of a service file: every box runs the real supervisor, and plugins drive and check it.
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/box/supervisor.hpp"
+#include "harness/group_checker.hpp"
+#include "harness/plugin.hpp"
+#include "harness/run.hpp"
+#include "harness/scenario.hpp"
+
+namespace ovid::harness {
+
+/// Its `grid` is Scenario::united().
+class ServiceRun final : public Run {
+ public:
+  ServiceRun(Scenario varied, std::uint64_t of);
+
+  /// Ends the run with this violation, unless there is one already.
+  void fail(std::string what) { groups.broken(std::move(what)); }
+  /// Precondition: a box has started.
+  sim::Control& world() const { return *world_; }
+  config::PhysicalId id_of(const std::string& agent) const { return ids_.at(agent); }
+  /// For one more client of this agent.
+  app::WorkloadContext new_context(config::PhysicalId agent) {
+    return context_of(agent, ++incarnations_);
+  }
+  /// The plugin of this type; null if there is none.
+  template <typename Type>
+  Type* find() const {
+    for (const auto& each : plugins_)
+      if (auto* found = dynamic_cast<Type*>(each.get())) return found;
+    return nullptr;
+  }
+  std::string describe() const override;
+
+  const Scenario scenario;
+  const app::RandomBelow random;
+  GroupChecker groups;
+
+ private:
+  friend class SimulatedBox;
+
+  std::vector<node::Hosted> make_box(const sim::Birth& birth) override;
+  bool permit_wipe(base::NodeId box) override;
+  bool restless() const override { return true; }
+  std::optional<std::string> pending() const override;
+  std::optional<std::string> finish() override;
+  std::string builtin_check(config::PhysicalId agent) const override;
+  bool is_deployed(config::PhysicalId agent) const override;
+
+  void add_kind(const std::string& type, const app::AgentKind& kind);
+  cluster::Settings settings_of(const std::string& box, cluster::Observer& observer);
+  void check_invariants(const std::string& name, const agent::Event& event,
+                        const cluster::Step& step);
+
+  sim::Control* world_ = nullptr;
+  std::map<std::string, config::PhysicalId> ids_;
+  std::map<std::string, cluster::Kind> cluster_kinds_;  // by type
+  std::vector<std::unique_ptr<Plugin>> plugins_;
+  std::map<std::string, std::string> pending_requests_;  // by box, as of its last tick
+  int incarnations_ = 0;                                 // of clients
+};
+
+/// One process of a box: its supervisor, and the clients that are connected to it. Owned by its
+/// node.
+class SimulatedBox final : public agent::Agent, private cluster::Observer {
+ public:
+  SimulatedBox(ServiceRun& run, cluster::BoxNumber node);
+
+  cluster::Supervisor& supervisor() { return *supervisor_; }
+  /// Whether this box is a member of a grid that has the agent, as far as it knows.
+  bool serves(const std::string& agent) const;
+  void add(std::unique_ptr<Client> client) { clients_.push_back(std::move(client)); }
+
+  bool needs_store() const override { return true; }
+  void step(const agent::Event& event, agent::Effects& effects) override;
+
+  const cluster::BoxNumber number;
+  const std::string name;
+
+ private:
+  void tick();
+  void stepped(const cluster::Machine& machine, const cluster::Input& input,
+               const cluster::Step& step, bool is_read) override;
+  void decided(cluster::GroupId group, paxos::Slot slot, std::string_view command) override {
+    run_.groups.decided(group, slot, command);
+  }
+  void proposed(cluster::GroupId group, const cluster::Voters& voters) override {
+    run_.groups.proposed(group, voters);
+  }
+
+  ServiceRun& run_;
+  const std::unique_ptr<cluster::Supervisor> supervisor_;
+  std::vector<std::unique_ptr<Client>> clients_;
+  cluster::Report reported_;
+};
+
+}  // namespace ovid::harness
