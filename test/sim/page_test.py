@@ -6,8 +6,8 @@ in the same order. Commands that need ports run in a network namespace of their 
 are free and no other program is disturbed. If a row with ports fails, it is run again, at most
 twice, with longer sleeps: `sleep 1` may be too short for a node to start on a busy machine.
 
-A row that cannot run here is skipped with the reason: namespaces are not allowed, it needs root, a
-program is missing, or this directory is not a Git checkout.
+A row that cannot run here is skipped with the reason: namespaces are not allowed, it needs root,
+or a program is missing.
 """
 import os
 import pathlib
@@ -15,7 +15,6 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import unittest
 import unittest.mock
 from typing import List, NamedTuple
@@ -29,7 +28,7 @@ sys.path.insert(0, str(REPOSITORY / "python"))
 from lab import namespace
 
 OVID = "build/ovid"  # as the page has it
-PROGRAMS = ("bash", "nc", "git", "setpriv", "unshare", "prlimit")  # that may be missing here
+PROGRAMS = ("bash", "nc", "setpriv", "unshare", "prlimit")  # that may be missing here
 FOR_ROOT = ("setpriv", "unshare")
 SLEEP_FACTORS = (1, 2, 5)
 ROWS_MIN = 30  # if there are fewer, the page was not read rightly
@@ -72,8 +71,6 @@ def hindrance(row: Row, refusal: str) -> str:
             return f"no {program}"
     if os.geteuid() != 0 and any(uses(row, program) for program in FOR_ROOT):
         return "not root"
-    if uses(row, "git") and not (REPOSITORY / ".git").exists():
-        return "no checkout of Git"
     return f"no namespace: {refusal}" if needs_ports(row) and refusal else ""
 
 
@@ -92,16 +89,8 @@ def missing(fragments: List[str], output: str) -> str:
 class PageTest(unittest.TestCase):
     ovid = ""
 
-    def setUp(self) -> None:
-        """Git trusts this folder, also if it belongs to another user."""
-        folder = tempfile.TemporaryDirectory(prefix="ovid-test-")
-        self.addCleanup(folder.cleanup)
-        settings = pathlib.Path(folder.name) / "gitconfig"
-        settings.write_text("[safe]\n\tdirectory = *\n", encoding="ascii")
-        self.environment = {**os.environ, "GIT_CONFIG_GLOBAL": str(settings)}
-
     def output(self, row: Row, script: str) -> str:
-        return subprocess.run(["bash", "-c", script], cwd=REPOSITORY, env=self.environment,
+        return subprocess.run(["bash", "-c", script], cwd=REPOSITORY,
                               stdin=subprocess.DEVNULL, encoding="utf-8",
                               errors="backslashreplace", stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, timeout=100, check=False,
