@@ -168,8 +168,8 @@ version_args = '-DOVID_VERSION="@0@"'.format(meson.project_version())
 
 # Compresses the pages of `ovid draw`.
 zlib = dependency('zlib', include_type: 'system', required: false)
-# Edits the lines of `ovid chat`, whose source sees by itself whether the header is there.
-libedit = dependency('libedit', required: false).partial_dependency(links: true, link_args: true)
+# Edits the lines of `ovid chat`.
+libedit = dependency('libedit', required: false)
 # The screen of `ovid top`; without it, `ovid top --once` works.
 ncurses = dependency('ncursesw', include_type: 'system', required: false)
 # The web server of `ovid metrics`.
@@ -180,10 +180,12 @@ app_settings = {
   'cpp_args': [
     version_args,
     zlib.found() ? '-DOVID_HAS_ZLIB' : [],
+    libedit.found() ? '-DOVID_HAS_LIBEDIT' : [],
     ncurses.found() ? '-DOVID_HAS_NCURSES' : [],
     prometheus.found() ? '-DOVID_HAS_PROMETHEUS' : [],
   ],
-  'dependencies': [net_dep, cli11, libedit, ncurses, nlohmann_json, prometheus, zlib],
+  'dependencies': [net_dep, cli11, libedit.partial_dependency(links: true, link_args: true), ncurses,
+    nlohmann_json, prometheus, zlib],
 }
 server = static_library('ovid_server', os_files, server_log_files, server_node_files,
   server_options_files, server_terminal_files, kwargs: app_settings)

@@ -1,7 +1,6 @@
 gtest = dependency('gtest_main', include_type: 'system', required: get_option('tests'))
 # RapidCheck has no file for pkg-config.
-rapidcheck = meson.get_compiler('cpp').find_library('rapidcheck', has_headers: 'rapidcheck/gtest.h',
-  required: get_option('tests'))
+rapidcheck = meson.get_compiler('cpp').find_library('rapidcheck', required: get_option('tests'))
 if not gtest.found() or not rapidcheck.found()
   gtest = dependency('', required: false)  # one without the other is of no use
   if not get_option('tests').disabled()

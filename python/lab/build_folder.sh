@@ -82,14 +82,52 @@ renew() (
     [ -n "$options" ] && clear_out "$folder" && meson setup "$folder" "$@" 3>&- 9>&-
 )
 
+# installed <search path>: a checksum of the names of the headers, libraries, pkg-config modules and
+# programs that Meson can find.
+installed() (
+    set -f
+    IFS=:
+    # shellcheck disable=SC2086 # lists of directories
+    {
+        find -H /usr/include /usr/local/include ${CPATH-} ${CPLUS_INCLUDE_PATH-} -maxdepth 3
+        find -H /usr/lib /usr/lib64 /usr/local/lib /usr/local/lib64 /usr/share/pkgconfig \
+            /usr/local/share/pkgconfig ${LIBRARY_PATH-} ${PKG_CONFIG_PATH-} -maxdepth 3 \
+            \( -name '*.pc' -o -name 'lib*.so' -o -name 'lib*.a' \)
+        find -H $1 -maxdepth 1 ! -type d -perm /111
+    } 2>/dev/null | LC_ALL=C sort | cksum
+)
+
+# note_installed <folder>: records what Meson has probed, or is about to. Later runs search the
+# same PATH, so that activating a virtual environment does not count as an installation.
+note_installed() {
+    printf '%s\n' "$PATH" "$(installed "$PATH")" >"$1/meson-private/installed.txt"
+}
+
+# forget_probes <folder>: Meson never looks again for what it did not find. If anything was
+# installed or removed since, this makes the next ninja repeat all probes. Objects are kept.
+forget_probes() {
+    if { read -r search && read -r sum; } 2>/dev/null <"$1/meson-private/installed.txt"; then
+        [ "$sum" != "$(installed "$search")" ] || return 0
+    fi
+    # If Meson cannot read the folder, ninja fails next, and the folder is renewed.
+    meson configure --clearcache "$1" >/dev/null 3>&- 9>&- || return 0
+    # Older versions of Meson, such as Debian 12's, keep the compiler checks despite --clearcache.
+    meson runpython -c 'import sys
+from mesonbuild import coredata
+data = coredata.load(sys.argv[-1])
+data.compiler_check_cache.clear()
+coredata.save(data, sys.argv[-1])' "$1" >/dev/null 2>&1 3>&- 9>&-
+    note_installed "$1"
+}
+
 # set_up <folder> [<option of meson setup>...]: sets it up with these options if that was not done.
 set_up() {
     if reason_to_renew "$1"; then
-        renew "$@"
+        renew "$@" && note_installed "$1"
     elif [ ! -f "$1/build.ninja" ]; then
-        meson setup "$@" 3>&- 9>&-
+        meson setup "$@" 3>&- 9>&- && note_installed "$1"
     else
-        reconfigure "$@"
+        forget_probes "$1" && reconfigure "$@"
     fi
 }
 
@@ -148,5 +186,5 @@ build_folder() (
     ninja -C "$folder" "$@" 3>&- 9>&- && exit
     outdated "$folder" || exit 1
     # shellcheck disable=SC2086
-    renew "$folder" $options && ninja -C "$folder" "$@" 3>&- 9>&-
+    renew "$folder" $options && note_installed "$folder" && ninja -C "$folder" "$@" 3>&- 9>&-
 )

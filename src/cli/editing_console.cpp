@@ -1,6 +1,6 @@
 #include "cli/editing_console.hpp"
 
-#if __has_include(<histedit.h>)
+#ifdef OVID_HAS_LIBEDIT
 
 #include <algorithm>
 #include <cerrno>

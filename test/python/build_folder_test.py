@@ -180,5 +180,76 @@ class BuildFolderTest(commands_test.CheckoutTest):
                                                         status=1))
 
 
+PROBING = """project('ovid', 'cpp', version: '7.8.9')
+cpp = meson.get_compiler('cpp')
+found = {
+  'header': cpp.has_header('ovidprobe/header.h', required: get_option('needed')),
+  'library': cpp.find_library('ovidprobe', required: false).found(),
+  'module': dependency('ovidprobe', method: 'pkg-config', required: false).found(),
+  'program': find_program('ovidprobe', required: false).found(),
+}
+configure_file(output: 'found', configuration: found)
+executable('ovid', 'main.cpp')
+"""
+
+
+@unittest.skipUnless(all(map(shutil.which, ("meson", "ninja", "c++", "pkg-config"))), "needs meson")
+class InstalledLaterTest(commands_test.CheckoutTest):
+    def setUp(self) -> None:
+        super().setUp()
+        (self.checkout / "meson.build").write_text(PROBING)
+        (self.checkout / "meson_options.txt").write_text(
+            "option('needed', type: 'boolean', value: false)")
+        (self.checkout / "main.cpp").write_text("int main() {}")
+        self.prefix = self.folder / "prefix"
+        (self.prefix / "ovidprobe").mkdir(parents=True)
+        self.environment = {
+            **os.environ, "PATH": f"{os.environ['PATH']}:{self.prefix}/bin",
+            **dict.fromkeys(("CPATH", "LIBRARY_PATH", "PKG_CONFIG_PATH"), str(self.prefix))}
+
+    def run_here(self, *command: object, status: int = 0) -> str:
+        return self.run_command(*command, cwd=self.checkout, env=self.environment, status=status)
+
+    def install(self, name: str, text: str = "") -> None:
+        (self.prefix / name).parent.mkdir(exist_ok=True)
+        (self.prefix / name).write_text(text)
+        (self.prefix / name).chmod(0o755)
+
+    def found(self) -> List[str]:
+        self.run_here("python/build")
+        lines = (self.checkout / "build" / "found").read_text().splitlines()
+        return [line.split()[1] for line in lines if line.startswith("#define")]
+
+    def modified(self, name: str) -> int:
+        return (self.checkout / "build" / name).stat().st_mtime_ns
+
+    def test_optional_things_are_found_without_compiling_again(self) -> None:
+        self.assertEqual(self.found(), [])
+        compiled, configured = self.modified("ovid"), self.modified("build.ninja")
+        self.assertEqual(self.found(), [])
+        self.assertEqual(self.modified("build.ninja"), configured)
+        self.install("ovidprobe/header.h")
+        self.assertEqual(self.found(), ["header"])
+        self.install("libovidprobe.a", "!<arch>\n")
+        self.assertEqual(self.found(), ["header", "library"])
+        self.install("ovidprobe.pc", "Name: probe\nDescription: probe\nVersion: 1\n")
+        self.assertEqual(self.found(), ["header", "library", "module"])
+        self.install("bin/ovidprobe", "#!/bin/sh\n")
+        self.assertEqual(self.found(), ["header", "library", "module", "program"])
+        for name in ("ovidprobe/header.h", "ovidprobe.pc"):
+            (self.prefix / name).unlink()
+        self.assertEqual(self.found(), ["library", "program"])
+        self.assertEqual(self.modified("ovid"), compiled)
+
+    def test_a_folder_that_remembers_a_required_header_as_absent_recovers(self) -> None:
+        self.run_here("meson", "setup", "build")
+        self.run_here("ninja", "-C", "build")
+        compiled = self.modified("ovid")
+        self.install("ovidprobe/header.h")
+        self.run_here("meson", "configure", "build", "-Dneeded=true")
+        self.assertEqual(self.found(), ["header"])
+        self.assertEqual(self.modified("ovid"), compiled)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -15,7 +15,7 @@ sys.dont_write_bytecode = True
 
 REPOSITORY = pathlib.Path(__file__).resolve().parent.parent.parent
 REAL = ("sh", "env", "sed", "head", "tail", "awk", "readlink", "mktemp", "rm", "cat", "flock",
-        "mkdir", "cp", "date", "touch", "find", "mv", "sort", "tr")
+        "mkdir", "cp", "date", "touch", "find", "mv", "sort", "tr", "cksum")
 INSTALLED = """#!/bin/sh
 for package; do :; done
 if grep -qx "$package" "$TOOLS/installed"; then echo installed; else exit 1; fi
