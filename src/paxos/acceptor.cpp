@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/base/check.hpp"
+
 namespace ovid::paxos {
 
 bool Acceptor::promise(const Ballot& ballot) {
@@ -14,6 +16,7 @@ bool Acceptor::accept(const PValue& proposal) {
   if (proposal.ballot < promised_) return false;
   promised_ = proposal.ballot;
   PValue& last = accepted_[proposal.slot];
+  base::check(last.ballot <= proposal.ballot, "an acceptance is replaced only in a higher ballot");
   if (last.ballot == proposal.ballot) return false;  // a leader proposes one command in a ballot
   last = proposal;
   return true;
@@ -30,6 +33,7 @@ P1b Acceptor::answer(const P1a& question, std::size_t page_bytes) const {
   if (promised_ != question.ballot) return answer;
   std::size_t bytes = 0;
   for (auto each = accepted_.lower_bound(question.first); each != accepted_.end(); ++each) {
+    base::check(each->second.ballot <= promised_, "nothing is accepted above the promise");
     if (bytes > 0 && bytes + each->second.command.size() > page_bytes) {
       answer.next = each->first;
       break;

@@ -33,7 +33,7 @@ class Acceptor {
   const std::map<Slot, PValue>& accepted() const { return accepted_; }
 
  private:
-  Ballot promised_;
+  Ballot promised_;                  // never decreases
   std::map<Slot, PValue> accepted_;  // no ballot is above promised_
 };
 

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "core/base/check.hpp"
+
 namespace ovid::paxos {
 
 using Origin = Commander::Origin;
@@ -25,6 +27,8 @@ bool Leader::wants() const {
 }
 
 void Leader::prepare(const Ballot& ballot, Slot first, Outside& out) {
+  base::check(ballot > ballot_, "a ballot is used once");
+  base::check(ballot.leader == group_.self, "a leader uses only its own ballots");
   yield();
   phase_ = Phase::Preparing;
   ballot_ = ballot;
@@ -64,6 +68,7 @@ void Leader::proceed(Outside& out) {
 void Leader::hear(MemberId from, const P1b& answer, Outside& out) {
   if (phase_ != Phase::Preparing || answer.ballot != ballot_) return;
   if (answer.promised != ballot_) return yield();
+  base::check(scout_ && scout_->ballot() == ballot_, "phase 1 has a scout of its ballot");
   if (answer.next != P1b::kNoMore) out.count_state("phase 1 in pages");
   const P1a* const asked = scout_->next(from);
   // A duplicate page must not start a second chain of questions.
@@ -75,6 +80,7 @@ void Leader::hear(MemberId from, const P1b& answer, Outside& out) {
 
 /// Finds what may have been decided, and proposes it again for the same slots ([PMS] section 3).
 void Leader::lead(Outside& out) {
+  base::check(commanders_.empty() && recovered_.empty(), "phase 2 begins with nothing proposed");
   const Scout scout = *std::exchange(scout_, std::nullopt);
   phase_ = Phase::Active;
   spare_nobody();
@@ -90,6 +96,9 @@ void Leader::lead(Outside& out) {
 }
 
 void Leader::command(Slot slot, Command command, Origin origin, Outside& out) {
+  base::check(phase_ == Phase::Active, "only an active leader proposes");
+  base::check(slot == next_ && !commanders_.contains(slot), "slots are proposed once, in order");
+  base::check(slot >= recovered_end_ || !recovered_.empty(), "recovered slots come first");
   undecided_bytes_ += command.size() + kProposalOverheadBytes;
   const auto commander =
       commanders_.emplace(slot, Commander({ballot_, slot, std::move(command)}, origin, spared_))
@@ -140,6 +149,7 @@ void Leader::learn(const Decision& decision, Outside& out) {
     } else {
       undecided_bytes_ -= decision.command.size() + kProposalOverheadBytes;
       commanders_.erase(found);
+      base::check(commanders_.empty() == (undecided_bytes_ == 0), "undecided bytes add up");
     }
   }
   take_waiting(decision.command);

@@ -86,9 +86,9 @@ class Leader {
   const std::size_t slots_max_;
   const std::size_t batch_bytes_;
   Phase phase_ = Phase::Passive;
-  Ballot ballot_;
+  Ballot ballot_;                         // its own, and higher in each phase 1
   std::optional<Scout> scout_;            // while Preparing
-  std::map<Slot, Commander> commanders_;  // while Active: of slots without a decision
+  std::map<Slot, Commander> commanders_;  // while Active: of undecided slots below next_
   Slot next_ = kFirstSlot;                // while Active: no command was proposed for it or later
   std::deque<Command> recovered_;    // while Active: found in phase 1, for next_ and the following
   std::size_t undecided_bytes_ = 0;  // of the commanders

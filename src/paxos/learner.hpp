@@ -37,8 +37,11 @@ class Learner {
   const std::map<Slot, Command>& decided() const { return decided_; }
 
  private:
+  void check_invariants() const;
+
+  // Has every slot of [first_, next_), none below, and not next_.
   std::map<Slot, Command> decided_;
-  Slot first_ = kFirstSlot;
+  Slot first_ = kFirstSlot;  // never decreases
   Slot next_ = kFirstSlot;
 };
 

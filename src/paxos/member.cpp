@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <limits>
 #include <utility>
 #include <variant>
+
+#include "core/base/check.hpp"
 
 namespace ovid::paxos {
 namespace {
@@ -122,11 +125,13 @@ void Member::propose(Command command, Outside& out) {
 }
 
 void Member::campaign(Outside& out) {
+  if (highest_.round == std::numeric_limits<std::uint64_t>::max()) return;  // it was forged
   highest_ = {highest_.round + 1, group_.self};
   // Durable before anybody hears of it: after a crash this ballot must not be used again.
   acceptor_.promise(highest_);
   journal_.promise();
   journal_.write(out);
+  base::check(acceptor_.promised() == highest_, "a candidate has promised its own ballot");
   leader_.prepare(highest_, learner_.next(), out);
   watch(out);
 }
@@ -144,6 +149,7 @@ void Member::hear(MemberId from, const P1a& m, Outside& out) {
   defer_to(m.ballot, out);
   if (acceptor_.promise(m.ballot)) journal_.promise();
   journal_.write(out);
+  base::check(journal_.bytes() == 0, "a promise is written before it is sent");
   out.send({from}, acceptor_.answer(m, thresholds_.page_bytes));
 }
 
@@ -164,6 +170,8 @@ void Member::hear(MemberId from, const P2a& m, Outside& out) {
   defer_to(m.proposal.ballot, out);
   if (acceptor_.accept(m.proposal)) journal_.accept(m.proposal);
   journal_.write(out);
+  base::check(journal_.bytes() == 0, "an acceptance is written before it is sent");
+  base::check(acceptor_.promised() >= m.proposal.ballot, "an acceptance implies a promise");
   out.send({from}, P2b{m.proposal.ballot, acceptor_.promised(), m.proposal.slot});
 }
 
@@ -283,7 +291,11 @@ void Member::learn(const Decision& decision, Outside& out) {
 }
 
 void Member::apply(Outside& out) {
-  for (; applied_ < learner_.next(); ++applied_) out.apply(applied_, *learner_.decision(applied_));
+  for (; applied_ < learner_.next(); ++applied_) {
+    const Command* command = learner_.decision(applied_);
+    base::check(command != nullptr, "no slot is forgotten before it is applied");
+    out.apply(applied_, *command);
+  }
 }
 
 bool Member::behind() const {
@@ -296,6 +308,8 @@ Member::Retry Member::next_retry() const {
 }
 
 void Member::watch(Outside& out) {
+  base::check(highest_ >= acceptor_.promised() && highest_ >= leader_.ballot(),
+              "no ballot is above the highest");
   if (page_command_bytes_ > 0 && idle()) page_command_bytes_ = 0;
   if (propose_ == Propose::Leader && leader_.phase() == Phase::Passive) leader_.drop();
   if (const Retry next = next_retry(); next != retry_) {

@@ -132,7 +132,7 @@ class Member {
   Journal journal_{acceptor_, learner_, thresholds_.checkpoint_bytes};
   Leader leader_;
 
-  Ballot highest_;  // that it has heard of
+  Ballot highest_;  // that it has heard of; at least its promise and its leader's ballot
   Ballot led_by_;
   Slot end_ = kFirstSlot;      // others know no decision for it or later
   Slot applied_ = kFirstSlot;  // so are all before it

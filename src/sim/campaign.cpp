@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/base/check.hpp"
 #include "sim/checkers/limits.hpp"
 #include "sim/network/seeded_random.hpp"
 #include "sim/zoo.hpp"
@@ -235,12 +236,20 @@ Verdict run_seed(const CampaignOptions& options, std::uint64_t seed, Trace trace
   Setting setting = setting_of(options, seed);
   const std::size_t faults = setting.actions.size();
   World world(setting.world, std::move(setting.actions), std::move(trace));
-  world.run(options.length);
-  world.check_convergence();
+  const base::CheckTrap trap;
+  try {
+    world.run(options.length);
+    world.check_convergence();
+  } catch (const base::CheckFailed&) {
+    // The trap has its text.
+  }
   world.finish_recording();
-  return {world.violation(), world.trace_hash(),
-          world.delivered(), faults,
-          world.killed(),    setting.coverage ? *setting.coverage : Coverage()};
+  return {trap.failure() ? trap.failure() : world.violation(),
+          world.trace_hash(),
+          world.delivered(),
+          faults,
+          world.killed(),
+          setting.coverage ? *setting.coverage : Coverage()};
 }
 
 std::vector<std::size_t> shrink(CampaignOptions options, std::uint64_t seed) {

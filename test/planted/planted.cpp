@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "app/commands/inspect/draw_command.hpp"
+#include "core/base/check.hpp"
 #include "core/base/numbers.hpp"
 
 namespace ovid::test {
@@ -22,8 +23,10 @@ constexpr int kJobs = 2;
 constexpr std::uint64_t kQuickCleanSeeds = 20;
 
 std::optional<std::string> violation_of(std::uint64_t seed, const PlantedRun& run) {
+  const base::CheckTrap trap;  // a bug that trips an assertion is found
   try {
-    return run(seed);
+    auto violation = run(seed);
+    return trap.failure() ? trap.failure() : violation;
   } catch (const std::exception& error) {
     return error.what();
   }

@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/base/check.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "sim/faults/kill_point.hpp"
 
@@ -58,6 +59,12 @@ TEST(ARun, IsTheSameForTheSameSeed) {
 TEST(ARun, IsTheSameWhetherItIsTracedOrNot) {
   EXPECT_EQ(run_seed(options("all"), 3, [](const auto&) {}).trace_hash,
             run_seed(options("all"), 3).trace_hash);
+}
+
+TEST(ARun, ReportsAFailedCheckAsItsViolation) {
+  const Verdict verdict =
+      run_seed(options("all"), 3, [](const auto&) { base::check(false, "the impossible"); });
+  EXPECT_TRUE(verdict.violation.value_or("").ends_with(": bug: the impossible"));
 }
 
 TEST(ARun, DiffersForAnotherSeed) {

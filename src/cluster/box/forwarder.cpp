@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/check.hpp"
+
 namespace ovid::cluster {
 namespace {
 
@@ -126,6 +128,7 @@ void Forwarder::flush_writes() {
     std::size_t bytes = 0;
     for (; can_send() && bytes < kCallBatchBytes; ++next) {
       auto& [number, call] = *next;
+      base::check(number > sent_ && number > batch.after, "calls are sent in order");
       batch.calls.push_back({number, call.routed, call.text});
       call.transmitted = true;
       bytes += call.text.size() + kCallOverheadBytes;

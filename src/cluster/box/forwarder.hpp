@@ -71,8 +71,8 @@ class Forwarder {
   std::uint64_t session_ = 0;  // the latest one that the group has had for this box
   bool is_open_ = false;       // it belongs to this incarnation
   std::uint64_t attempt_ = 1;
-  std::uint64_t sent_ = 0;
-  std::uint64_t executed_ = 0;
+  std::uint64_t sent_ = 0;                                       // the last call of this attempt
+  std::uint64_t executed_ = 0;                                   // never decreases within a session
   std::deque<std::pair<std::uint64_t, std::size_t>> in_flight_;  // batches: last number and bytes
   bool probes_ = true;                                           // send Requests even without calls
   base::Time sent_at_{};

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::cluster {
@@ -161,7 +162,10 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
   Forwarder& via = forwarders_.try_emplace(owner.group, box_, owner.group, on_result).first->second;
   call.group = owner.group;
   call.number = via.add(ticket, call.part ? *call.part : call.request, call.as_read);
+  base::check(client.reads + client.writes == 0 || client.routed == box_.latest.version,
+              "the open calls of a client share one layout");
   ++(call.as_read ? client.reads : client.writes);
+  base::check(client.reads == 0 || client.writes == 0, "reads and writes do not overtake");
   client.routed = box_.latest.version;
   return true;
 }
@@ -171,6 +175,7 @@ void Router::complete(Forwarder::Ticket ticket, Result result) {
   Call& call = client.calls[ticket.second - client.first];
   changed_.insert(ticket.first);
   if (std::exchange(call.group, 0) != 0) --(call.as_read ? client.reads : client.writes);
+  base::check(!call.result && client.reads >= 0 && client.writes >= 0, "a call ends once");
   if (result.outcome == Outcome::Redirected) {
     call.redirected = client.routed;
     return box_.count_state("call redirected");

@@ -58,7 +58,7 @@ class Router final : public Calls {
     base::Duration timeout;
     std::deque<Call> calls{};
     std::uint64_t first = 0;  // the position of calls.front()
-    int reads = 0;            // that forwarders have
+    int reads = 0;            // that forwarders have; either reads or writes
     int writes = 0;
     Version routed = 0;  // of all those
     base::Time progress_at{};

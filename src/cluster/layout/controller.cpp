@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cluster/layout/planner.hpp"
+#include "core/base/check.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -137,6 +138,8 @@ void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) 
   if (const auto done = std::exchange(layout.move, std::nullopt)) {
     GroupPlan& from = layout.groups.at(done->from);
     GroupPlan& to = layout.groups.at(done->to);
+    base::check(covers(from.slots, done->slots) && without(to.slots, {done->slots}) == to.slots,
+                "moved slots have exactly one owner");
     from.slots = without(from.slots, {done->slots});
     to.slots = with(to.slots, done->slots);
   }
@@ -150,6 +153,7 @@ void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) 
         status ? move_bytes * count_of(source.slots) / (status->bytes + 1) : 1;
     next.slots.end = static_cast<std::uint16_t>(std::min<std::size_t>(
         next.slots.end, next.slots.first + std::clamp<std::size_t>(fitting, 1, kMoveSlotsMax)));
+    base::check(next.group != id && next.slots.first < next.slots.end, "a move moves slots");
     source.resharded = layout.version;
     layout.move = {layout.version, next.group, id, next.slots};
     break;
@@ -158,6 +162,7 @@ void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) 
 }
 
 void complete_change(Layout& layout) {
+  base::check(!layout.move, "a change ends with no slots in transit");
   std::erase_if(layout.groups,
                 [&](const auto& group) { return !layout.change->goals.contains(group.first); });
   layout.spec = layout.change->target;
@@ -199,6 +204,7 @@ void found_group(GroupPlan& plan, Version version, const Reports& reports) {
 }
 
 Layout begin_change(Layout layout, Change change, std::uint64_t token) {
+  base::check(!layout.change, "one change runs at a time");
   ++layout.version;
   ++layout.revision;
   layout.token = token;

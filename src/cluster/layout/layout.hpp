@@ -95,7 +95,7 @@ struct GroupPlan {
   /// Those that should vote, the preferred leader first. Empty: whichever vote now.
   std::vector<BoxNumber> boxes{};
   std::set<BoxNumber> leaving{};  ///< keep their replicas until `boxes` have taken over
-  SlotSet slots{};
+  SlotSet slots{};  ///< each slot of an agent is in exactly one group that is not `restored`
   /// When it last stopped serving some slots. Requests routed by an earlier layout are redirected.
   Version resharded = 0;
   Version created = 0;

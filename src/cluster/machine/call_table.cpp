@@ -2,6 +2,8 @@
 
 #include <cstddef>
 
+#include "core/base/check.hpp"
+
 namespace ovid::cluster {
 namespace {
 
@@ -32,6 +34,7 @@ bool CallTable::accept(const Requests& requests, Outbox out) {
     session.result_bytes -= each.second.text.size();
     return true;
   });
+  base::check(!session.results.empty() || session.result_bytes == 0, "result bytes add up");
   session.open = requests.waiting.size() + session.executed - requests.received;
   if (std::exchange(session.attempt, requests.attempt) != requests.attempt && results)
     results->results = session.results;
@@ -55,6 +58,7 @@ bool CallTable::admit(BoxNumber box, std::uint64_t number, Outbox out) {
 
 void CallTable::finish(BoxNumber box, std::uint64_t number, Result result, Outbox out) {
   CallSession& session = sessions_.at(box);
+  base::check(number <= session.executed, "only an admitted call has a result");
   if (out) response(box, out).results.emplace_back(number, result);
   session.result_bytes += result.text.size();
   session.results.emplace_back(number, std::move(result));
@@ -67,6 +71,7 @@ std::optional<std::uint16_t> CallTable::borrow(BoxNumber box, std::uint64_t numb
     last_port_ = static_cast<std::uint16_t>((last_port_ + 1) | agent::kFirstCallPort);
   } while (ports_.contains(last_port_) || reserved.contains(last_port_));
   ports_[last_port_] = {box, sessions_.at(box).id, number};
+  base::check(last_port_ >= agent::kFirstCallPort, "calls use only their range of ports");
   return last_port_;
 }
 

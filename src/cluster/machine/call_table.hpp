@@ -39,8 +39,8 @@ struct CallSession {
   std::uint64_t incarnation = 0;
   std::uint64_t id = 0;  ///< never reused, so the calls of a replaced session are never accepted
   std::uint64_t attempt = 0;
-  std::uint64_t executed = 0;
-  std::uint64_t open = 0;  ///< calls that the box was last known to wait for
+  std::uint64_t executed = 0;  ///< never decreases; only such calls have results or ports
+  std::uint64_t open = 0;      ///< calls that the box was last known to wait for
   std::vector<std::pair<std::uint64_t, Result>> results{};  ///< until the box acknowledges them
   std::uint64_t result_bytes = 0;
 

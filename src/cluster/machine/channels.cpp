@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "core/base/check.hpp"
+
 namespace ovid::cluster {
 namespace {
 
@@ -18,6 +20,8 @@ void pop_message(Outlet& outlet) {
   outlet.bytes -= cost_of(outlet.queue.front());
   outlet.queue.pop_front();
   if (outlet.window > 0) --outlet.window;
+  base::check(outlet.window <= outlet.queue.size(), "only queued messages are in flight");
+  base::check(outlet.queue.empty() == (outlet.bytes == 0), "the bytes of an outlet add up");
 }
 
 bool has_sent_to(const Outlet& outlet, GroupId peer) {
@@ -38,6 +42,7 @@ void Channels::rewire(const Wiring* before, const Wiring& wiring, std::uint64_t 
     if (!sessions_.contains(peer)) sessions_[peer].own = {life, ++last_number_};
     outlets_.try_emplace(name, std::move(former[name]));
   }
+  base::check(sessions_.size() == wiring.peers.size(), "there is one session for each peer");
 }
 
 void Channels::reset(const Wiring& wiring) {
@@ -72,6 +77,8 @@ void Channels::send(const Wiring& wiring, const RouteTarget& target, std::string
   const Kind* kind = wiring.find_kind(wiring.layout.spec.agents.at(target.agent).type);
   const agent::SlotRange slots = scope_of(kind, text).slots;
   if (!outlet.reached && !session(wiring.layout.owner(target.agent, slots).group).up) return;
+  base::check(outlet.queue.empty() || outlet.queue.back().number <= last_number_,
+              "message numbers ascend");
   outlet.queue.push_back({++last_number_, target.port, slots, std::move(text)});
   outlet.bytes += cost_of(outlet.queue.back());
   if (outlet.bytes <= kOutletBytesMax) return;

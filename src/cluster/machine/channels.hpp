@@ -40,11 +40,11 @@ struct Queued {
 /// The unacknowledged messages for one agent. Those in flight are all for one of its shards, so a
 /// redirect cannot reorder them.
 struct Outlet {
-  std::deque<Queued> queue{};
-  std::uint64_t bytes = 0;
-  std::uint64_t window = 0;  ///< so many at the front may have been sent
-  GroupId group = 0;         ///< to this shard
-  Version routed = 0;        ///< by this layout; with an empty window, the one to wait for
+  std::deque<Queued> queue{};  ///< in ascending order of their numbers
+  std::uint64_t bytes = 0;     ///< the cost of the queue
+  std::uint64_t window = 0;    ///< so many at the front may have been sent
+  GroupId group = 0;           ///< to this shard
+  Version routed = 0;          ///< by this layout; with an empty window, the one to wait for
   bool reached = false;
 
   static auto fields(auto& self) {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cluster/layout/report.hpp"
+#include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 
@@ -35,6 +36,8 @@ Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image
 }
 
 void Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
+  const Version configured = wiring_->layout.version;
+  const bool is_new = state_.phase == Phase::New;
   run_ = &run;
   out_ = out;
   const base::Incarnation before = state_.incarnation;
@@ -46,6 +49,9 @@ void Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
     exit_if_interactive();
     restart("crashed");
   }
+  base::check(is_new || wiring_->layout.version >= configured, "layouts are applied in order");
+  base::check(is_new || state_.phase != Phase::New, "a group is new only once");
+  base::check(state_.phase != Phase::Stopped || !state_.problem.empty(), "a stop has a reason");
   if (out_ && state_.incarnation != before && !std::holds_alternative<Packet>(entry))
     for (const auto& [peer, name] : wiring_->peers) out_->packets.insert(peer);
 }
@@ -73,6 +79,7 @@ void Machine::deliver_call(BoxNumber box, const Request& call) {
   if (auto result = refusal(call))
     return calls.finish(box, call.number, *std::move(result), results());
   if (const auto port = calls.borrow(box, call.number, wiring_->reserved_ports)) {
+    base::check(state_.phase == Phase::Running, "only a running agent gets calls");
     ++state_.deliveries;
     step(agent::Delivery{{*port}, call.text});
     return;

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cluster/layout/codec.hpp"
+#include "core/base/check.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -59,6 +60,7 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
 }
 
 void Applier::resume() {
+  base::check(!warm() && !is_ahead(), "only a discarded agent is resumed");
   instance_->run(machine_->boot());
   for (const auto& [route, agents] : machine_->state().channels.reach())
     if (agents > 0 && warm()) instance_->run(agent::Reach{{route}, agents});
@@ -103,6 +105,7 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
     machine_->apply(entry, run, out);
     if (const auto* change = std::get_if<ChangeVoters>(&entry)) {
       position_.voters = change->voters;
+      base::check(position_.epoch < position_.next, "an epoch has at least one slot");
       position_.epoch = position_.next;
     }
   }

@@ -35,10 +35,10 @@ struct Part {
 };
 
 struct LogPosition {
-  paxos::Slot next = paxos::kFirstSlot;
-  std::uint64_t part = 0;  ///< the last one that took effect
-  std::string partial{};   ///< the beginning of a batch
-  paxos::Slot epoch = paxos::kFirstSlot;
+  paxos::Slot next = paxos::kFirstSlot;   ///< all slots before it are applied, in order
+  std::uint64_t part = 0;                 ///< the last one that took effect
+  std::string partial{};                  ///< the beginning of a batch
+  paxos::Slot epoch = paxos::kFirstSlot;  ///< the first slot of `voters`; at most `next`
   Voters voters{};
 
   static auto fields(auto& self) {
@@ -106,7 +106,7 @@ class Applier {
   LogPosition position_;
   std::optional<Machine> machine_;
   std::optional<Instance> instance_;
-  std::deque<std::uint64_t> ahead_;
+  std::deque<std::uint64_t> ahead_;      // the last parts of batches that the agent has run early
   base::Timers<agent::TimerId> timers_;  // kept by followers too, so a failover does not delay them
   std::set<agent::TimerId> firing_;      // proposed, but not applied
   std::string divergence_;

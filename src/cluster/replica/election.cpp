@@ -68,9 +68,12 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
     if (peer.second->priority == 0) return box_.now() > eligible_since_ + kTick / 2;
     return std::pair(own.priority, peer.first) > std::pair(peer.second->priority, box_.self);
   });
+  // A working leader is deposed only for the planned one, and only while that costs no restart.
   const bool takes_over =
       candidate.warm && is_preferred() && box_.now() > steady_since_ + kElectionTimeout;
-  if (has_leader ? !takes_over : !is_best && box_.now() < latest_) return Action::None;
+  // The best candidate goes first. The others follow later, because it may not get through.
+  const bool fills_vacancy = is_best || box_.now() >= latest_;
+  if (!(has_leader ? takes_over : fills_vacancy)) return Action::None;
   earliest_ = box_.now() + box_.between({}, kTick) * ((1 << campaigns_) - 1);
   campaigns_ = std::min(campaigns_ + 1, kBackoffDoublingsMax);
   return Action::Campaign;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/check.hpp"
+
 namespace ovid::cluster {
 namespace {
 
@@ -31,6 +33,7 @@ void LogTail::trim(std::size_t spare_bytes) {
     if (const ReplicaStatus* peer = status_of(box_.up, box, group_); peer && box != box_.self)
       needed = std::min(needed, peer->applied);
   for (; bytes_ > limit + (first_ < needed ? 0 : spare_bytes); ++first_) {
+    base::check(first_ < end(), "only applied slots are trimmed");
     positions_.pop_front();
     bytes_ -= positions_.front().bytes;
   }

@@ -21,6 +21,8 @@ class LogTail {
   void reset(paxos::Slot first, std::uint64_t digest);
   void add(std::size_t bytes, std::uint64_t digest);
   paxos::Slot first() const { return first_; }
+  /// The first slot that is not applied.
+  paxos::Slot end() const { return first_ + positions_.size() - 1; }
   /// Drops slots beyond the limit, which is `spare_bytes` higher for those that a running peer
   /// needs.
   void trim(std::size_t spare_bytes);

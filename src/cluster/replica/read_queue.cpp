@@ -3,6 +3,7 @@
 #include <cstddef>
 
 #include "cluster/layout/codec.hpp"
+#include "core/base/check.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -29,6 +30,7 @@ void ReadQueue::tick() const {
 }
 
 bool ReadQueue::serve() {
+  base::check(asked_.round - confirmed_ <= 1, "at most one round is open");
   if (!waiting_.empty() && waiting_.back().round > asked_.round && confirmed_ == asked_.round) {
     ++asked_.round;
     confirming_.clear();
@@ -68,6 +70,7 @@ void ReadQueue::answer(const Waiting& batch) {
 Result ReadQueue::read(const Request& call) {
   const Machine& machine = applier_.machine();
   if (auto refusal = machine.refusal(call)) return *std::move(refusal);
+  base::check(applier_.warm() && !applier_.is_ahead(), "a read sees only committed steps");
   agent::Port port{agent::kFirstCallPort};
   while (machine.wiring().reserved_ports.contains(port.value)) ++port.value;
   const Input input = agent::Delivery{port, call.text};

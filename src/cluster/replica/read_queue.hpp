@@ -54,8 +54,8 @@ class ReadQueue {
   Applier& applier_;
   Confirm asked_;
   std::set<BoxNumber> confirming_;  // the round of asked_
-  std::uint64_t confirmed_ = 0;
-  std::deque<Waiting> waiting_;
+  std::uint64_t confirmed_ = 0;     // the round of asked_, or the one before
+  std::deque<Waiting> waiting_;     // in the order of their rounds
 };
 
 }  // namespace ovid::cluster

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cluster/layout/codec.hpp"
+#include "core/base/check.hpp"
 #include "core/base/match.hpp"
 
 namespace ovid::cluster {
@@ -226,6 +227,8 @@ void Replica::update_term() {
   if (member_.leader().phase() != LeaderPhase::Active) return end_term();
   if (term_ || applier_->position().next < member_.leader().recovered_end()) return;
   if (applier_->position().next > member_.leader().next()) return member_.resign();
+  base::check(member_.leader().ballot() <= member_.acceptor().promised(),
+              "a leader has promised its own ballot");
   term_.emplace(box_, *applier_,
                 Confirm{group_, status_.id, applier_->position().epoch, member_.leader().ballot()},
                 metrics_);
@@ -281,6 +284,7 @@ bool Replica::is_campaign_stale() const {
 }
 
 void Replica::update_status() {
+  base::check(has_durable_state(), "a replica reports only durable state");
   const LogPosition& at = applier_->position();
   const MachineState& state = applier_->machine().state();
   if (divergence_.empty()) divergence_ = applier_->divergence();
@@ -362,17 +366,28 @@ bool Replica::turn() {
     for (std::string& command : term_->take_proposals()) member_.propose(std::move(command), *this);
   }
   truncate();
-  const std::array<std::uint64_t, 9> urgent{
-      applier_->position().epoch,
-      applier_->settled() ? 1U : 0U,
-      member_.highest().round,
-      static_cast<std::uint64_t>(member_.leader().phase()) + (term_ ? 1U : 0U),
-      layout()->version,
-      applier_->machine().state().imported,
-      applier_->machine().state().deliveries > 0 ? 1U : 0U,  // guards the data against a restore
-      status_.priority,
-      status_.follows ? 1U : 0U};
+  check_invariants();
+  const UrgentStatus urgent{.epoch = applier_->position().epoch,
+                            .settled = applier_->settled(),
+                            .round = member_.highest().round,
+                            .phase = member_.leader().phase(),
+                            .leads = term_.has_value(),
+                            .configured = layout()->version,
+                            .imported = applier_->machine().state().imported,
+                            .used = applier_->machine().state().deliveries > 0,
+                            .priority = status_.priority,
+                            .follows = status_.follows};
   return std::exchange(announced_, urgent) != urgent;
+}
+
+void Replica::check_invariants() const {
+  const LogPosition& at = applier_->position();
+  base::check(at.next <= member_.learner().next(), "only decided slots are applied");
+  base::check(at.next == tail_.end(), "the log tail ends at the applied slot");
+  base::check(member_.learner().first() <= at.next, "only applied slots are truncated");
+  if (!term_) return;
+  base::check(at.voters.contains(box_.self), "the leader is a voter");
+  base::check(at.next >= member_.leader().recovered_end(), "a term begins after recovery");
 }
 
 base::Time Replica::deadline() const {

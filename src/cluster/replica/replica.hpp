@@ -3,7 +3,6 @@
 // One member of a group on one box. It connects Paxos to the box's store and peers, and keeps up
 // with the group by log or by snapshot.
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -54,6 +53,22 @@ class Replica final : private paxos::Outside {
   const Layout* layout() const { return applier_ ? &applier_->machine().wiring().layout : nullptr; }
 
  private:
+  /// What elections, routing or the controller wait for. Other changes wait for the next tick.
+  struct UrgentStatus {
+    paxos::Slot epoch = 0;
+    bool settled = false;
+    std::uint64_t round = 0;  ///< of the highest ballot
+    paxos::Leader::Phase phase = paxos::Leader::Phase::Passive;
+    bool leads = false;
+    Version configured = 0;
+    Version imported = 0;
+    bool used = false;  ///< guards the data against a restore
+    std::uint32_t priority = 0;
+    bool follows = false;
+
+    bool operator==(const UrgentStatus&) const = default;
+  };
+
   void send(const std::vector<paxos::MemberId>& to, const paxos::Message& message) override;
   void keep(std::string_view records) override;
   void keep_only(std::string_view records) override { keep(records); }
@@ -72,6 +87,7 @@ class Replica final : private paxos::Outside {
   void greet_voters();
   bool is_campaign_stale() const;
   void update_status();
+  void check_invariants() const;
   bool has_durable_state() const {
     return applier_ && box_.platform->durable() >= first_snapshot_mark_;
   }
@@ -83,15 +99,15 @@ class Replica final : private paxos::Outside {
   const bool logged_;
   paxos::Member member_;
   base::Timers<paxos::Alarm> alarms_;
-  std::optional<Applier> applier_;
-  std::optional<Term> term_;
-  LogTail tail_;
+  std::optional<Applier> applier_;  // never ahead of the learner
+  std::optional<Term> term_;        // only while its ballot is active, and in one epoch
+  LogTail tail_;                    // ends where the applier is; the learner has all its slots
   Election election_;
   Uploads uploads_;
   std::optional<Download> download_;
-  base::Rope incoming_;           // a snapshot that is loaded once it is written
-  paxos::Slot incoming_min_ = 0;  // the journal may lack the slots after an older one
-  std::uint64_t first_snapshot_mark_ = 0;
+  base::Rope incoming_;                    // a snapshot that is loaded once it is written
+  paxos::Slot incoming_min_ = 0;           // the journal may lack the slots after an older one
+  std::uint64_t first_snapshot_mark_ = 0;  // it reports no state until that is durable
   std::set<std::pair<BoxNumber, std::uint64_t>> greeted_;  // connected voters, and their epoch
   bool recovering_ = false;
   bool asked_ = false;  // for decisions, since the last tick
@@ -100,7 +116,7 @@ class Replica final : private paxos::Outside {
   std::optional<Leadership> leader_;  // the last one
   std::string divergence_;
   ReplicaStatus status_;
-  std::array<std::uint64_t, 9> announced_{};  // the urgent parts of the status
+  UrgentStatus announced_;
   GroupMetrics metrics_;
 };
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "cluster/layout/codec.hpp"
+#include "core/base/check.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -161,6 +162,7 @@ void Term::review_voters() {
   auto wanted = voters_for(applier_.plan().boxes);
   if (!wanted) wanted = voters_for(boxes_of(present));  // lost disks are replaced meanwhile
   if (!wanted || *wanted == present) return;
+  base::check(!wanted->empty() && applier_.settled(), "voters change only in a settled epoch");
   next_voters_ = wanted;
   box_.count_state(boxes_of(*wanted) == boxes_of(present) ? "wiped replica readmitted"
                                                           : "replicas moved");
@@ -193,6 +195,7 @@ void Term::tick() {
 }
 
 void Term::add(base::FieldWriter& batch, std::string_view entry) {
+  base::check(!closed_, "a change of voters is the last entry of a term");
   base::FieldWriter transcript;
   const auto run = [&](const Input& input) {
     Step step = applier_.instance().run(input);
@@ -239,8 +242,10 @@ std::vector<std::string> Term::take_proposals() {
     pending_bytes_ -= pending_.front().size();
     add(batch, pending_.front());
   }
+  base::check(!pending_.empty() || !delayed_.empty() || pending_bytes_ == 0,
+              "pending bytes add up");
+  if (next_voters_) add(batch, tagged(ChangeVoters{*next_voters_}));
   closed_ = next_voters_.has_value();
-  if (closed_) add(batch, tagged(ChangeVoters{*next_voters_}));
 
   const std::string bytes = batch.take();
   std::vector<std::string> commands;

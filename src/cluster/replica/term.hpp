@@ -69,14 +69,14 @@ class Term {
   Outputs outputs_;
   bool has_outputs_ = true;
   std::deque<std::string> pending_;
-  std::size_t pending_bytes_ = 0;
+  std::size_t pending_bytes_ = 0;     // of pending_ and delayed_
   std::deque<Proposed> proposed_;     // batches that are not applied
-  std::vector<std::string> delayed_;  // calls; part of pending_bytes_
+  std::vector<std::string> delayed_;  // calls that wait for the agent's routes
   base::Incarnation incarnation_;     // of the agent
   base::Time connect_deadline_{};
   std::uint64_t last_part_;
-  Level level_;  // applied or proposed
-  Version configured_;
+  Level level_;                        // applied or proposed
+  Version configured_;                 // the last layout proposed; at least the applied one
   bool moving_;                        // in that layout, slots move from or to this group
   std::optional<Voters> next_voters_;  // the last entry of the term
   bool closed_ = false;                // it has been proposed
