@@ -114,6 +114,9 @@ unit_tests = {
     'mutex_test.cpp',
     'terminal_test.cpp',
   ],
+  'gateways': [
+    'zmq_sessions_test.cpp',
+  ],
   'kvs': [
     'service_store_test.cpp',
     'store_request_test.cpp',
@@ -223,6 +226,7 @@ unit_tests = {
 unit_program_of = {
   'base': 'core', 'link': 'core', 'node': 'core', 'store': 'core', 'wire': 'core',
   'chatroom': 'services', 'config': 'services', 'json': 'services', 'kinds': 'services',
+  'gateways': 'services',
   'kvs': 'services', 'paxos': 'services', 'three_phase_commit': 'services',
   'cli': 'app', 'harness': 'app', 'os': 'app', 'server': 'app',
   'feed': 'analysis', 'history': 'analysis', 'observe': 'analysis', 'record': 'analysis',

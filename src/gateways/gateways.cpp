@@ -46,7 +46,7 @@ Gateways::~Gateways() {
 bool Gateways::is_current(const config::Gateway& running) const {
   const config::Gateway& wanted = wanted_.at(running.name);
   return running.protocol == wanted.protocol && running.to == wanted.to &&
-         running.keys.empty() == wanted.keys.empty() &&
+         running.requires_keys() == wanted.requires_keys() &&
          running.password_file == wanted.password_file &&
          running.listen.at(settings_.box) == wanted.listen.at(settings_.box);
 }
@@ -80,7 +80,7 @@ std::vector<std::string> Gateways::configure(const std::vector<config::Gateway>&
 }
 
 void Gateways::update(const config::Gateway& gateway) {
-  if (!gateway.keys.empty())
+  if (gateway.requires_keys())
     settings_.loop.authenticator().allow("gateway " + gateway.name, gateway.keys);
   if (running_.contains(gateway.name) && is_current(running_.at(gateway.name).gateway)) return;
   Running opened{gateway, open(gateway)};

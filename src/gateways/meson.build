@@ -1,5 +1,6 @@
 gateways_files = files(
   'gateways.cpp',
   'resp_gateway.cpp',
+  'routing_ids.cpp',
   'zmq_gateway.cpp',
 )

@@ -1,22 +1,14 @@
 #pragma once
 
-// The ROUTER socket for REQ and DEALER clients (docs/reference/gateways.md). Each line is one
-// message:
-//
-//   request  = [envelope] body
-//   reply    = [envelope] body
-//   error    = [envelope] "error" ("not-executed" / "unknown") reason
-//   envelope = *frame empty-frame
+// The ROUTER socket for REQ and DEALER clients (docs/reference/gateways.md).
 
-#include <cstddef>
-#include <map>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "drivers/net/curve.hpp"
+#include "drivers/net/epoll.hpp"
 #include "drivers/net/source.hpp"
-#include "gateways/protocol/caller.hpp"
+#include "gateways/protocol/zmq_sessions.hpp"
+#include "gateways/routing_ids.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::gateways {
@@ -33,42 +25,22 @@ class ZmqGateway final : public net::Source {
   void flush(base::Time now) override;
 
  private:
-  struct Request {
-    std::vector<std::string> envelope{};
-    std::string body{};
-    std::optional<cluster::Result> result{};  // set on arrival if it is refused
-    std::size_t bytes = 0;                    // its share of buffered_
-  };
-  /// A client with unanswered requests. Each of them passes through the three queues.
-  struct Peer {
-    explicit Peer(ZmqGateway& gateway);
-    bool can_start() const { return !waiting.empty() && done.empty() && caller.has_room(); }
-    void collect_results();
-
-    base::Fifo<Request> waiting;
-    base::Fifo<Request> started;
-    base::Fifo<Request> done;
-    std::size_t buffered = 0;
-    bool gone = false;
-    Caller caller;
-  };
-
-  bool receive_request();
-  void admit(const std::string& id, Request request);
-  void charge(Peer& peer, Request& request, std::size_t bytes);
-  void send_replies(const std::string& id, Peer& peer);
+  void read_monitor(base::Time now);
+  bool receive_request(base::Time now);
+  ZmqSessions::Sent send_reply(const std::string& id, const ZmqSessions::Frames& frames,
+                               base::Time now);
 
   const std::string domain_;
-  const std::string agent_;
-  cluster::Calls& calls_;
+  const bool requires_keys_;
   net::Authenticator& authenticator_;
   zmq::socket_t socket_;
-  std::optional<net::Monitor> handshakes_;  // only with keys
-  std::size_t buffered_ = 0;
-  base::Time retry_at_ = base::kNever;  // of replies that found no room
+  net::Monitor monitor_;
+  net::Epoll epoll_;  // of these two
+  RoutingIds routing_ids_;
+  ZmqSessions sessions_;                // by routing id
+  base::Time retry_at_ = base::kNever;  // of replies that could not be sent yet
   bool has_work_ = true;
   bool used_socket_ = false;  // in this turn, which may have consumed its edge-triggered signal
-  std::map<std::string, Peer> peers_;  // by routing id
 };
 
 }  // namespace ovid::gateways

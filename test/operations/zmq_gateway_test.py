@@ -1,6 +1,8 @@
 """The ZeroMQ gateway under pyzmq, with the examples of docs/reference/gateways.md."""
 import os
 import re
+import signal
+import socket as tcp
 import subprocess
 import sys
 import unittest
@@ -21,6 +23,24 @@ except ImportError:
 PAGE = (ROOT / "docs/reference/gateways.md").read_text()
 GATEWAY, EXAMPLE, KEYS = re.findall(r"```\w+\n(.*?)```", PAGE, re.DOTALL)
 STORE = (ROOT / "examples/store.toml").read_text()
+
+# The gateway's box stays responsive while that of the store is stopped.
+APART = {"name": "store", "boxes": {"a": "127.0.0.1:5101", "b": "127.0.0.1:5102"},
+         "agents": {"kv": {"type": "kvs", "box": "b"}},
+         "gateways": {"api": {"protocol": "zmq", "to": "kv", "listen": {"a": "127.0.0.1:7001"}}}}
+
+
+def abandoned_connection(routing_id, request):
+    """A DEALER in raw ZMTP 3.0 that sends one request, and neither reads nor reconnects."""
+    connection = tcp.create_connection(("127.0.0.1", 7001), TIMEOUT)
+    ready = b"\x05READY\x0bSocket-Type\0\0\0\x06DEALER\x08Identity\0\0\0%c%b" % (
+        len(routing_id), routing_id)
+    connection.sendall(b"\xff" + bytes(8) + b"\x7f\x03\0" + b"NULL".ljust(52, b"\0"))
+    received = b""
+    while b"READY" not in received:
+        received += connection.recv(1000)
+    connection.sendall(b"\x04%c%b\x01\0\0%c%b" % (len(ready), ready, len(request), request))
+    return connection
 
 
 class ZmqGateway(unittest.TestCase):
@@ -65,6 +85,85 @@ class ZmqGateway(unittest.TestCase):
                 other.send(b"get reached")
                 self.assertEqual(other.recv(), b"No such entry")
             self.assertEqual([len(stalled.recv()) for _ in range(401)], [100_000] * 400 + [2])
+
+    def test_a_reconnected_client_never_gets_the_reply_to_its_earlier_request(self):
+        def ask(client, *frames):
+            client.send_multipart([b"", *frames])
+            return client.recv_multipart()[1:]
+
+        with Service(APART) as service:
+            service.start_all()
+            service.call("kv", "put ann 100")
+            service.call("kv", "put bob 7")
+            other = self.connect(zmq.DEALER)
+            for kind, closes, idles in ((zmq.DEALER, True, False), (zmq.DEALER, False, False),
+                                        (zmq.DEALER, True, True), (zmq.REQ, False, True)):
+                with self.subTest(closes=closes, idles=idles):
+                    envelope = [b""] * (kind == zmq.DEALER)
+                    service.processes["b"].send_signal(signal.SIGSTOP)
+                    old = self.enterContext(abandoned_connection(b"till", b"get ann"))
+                    for _ in range(3):  # the gateway refuses these itself, after it has read `old`
+                        self.assertEqual(ask(other, b"two", b"frames")[0], b"error")
+                    if closes:
+                        old.close()
+                    new = self.connect(kind, routing_id=b"till", immediate=1)
+                    self.assertTrue(new.poll(TIMEOUT * 1000, zmq.POLLOUT))
+                    if not idles:
+                        new.send_multipart([*envelope, b"get bob"])
+                    service.processes["b"].send_signal(signal.SIGCONT)
+                    wait_until(lambda: ask(other, b"get ann") == [b"100"], "the store")
+                    if idles:
+                        self.assertFalse(new.poll(300))
+                        new.send_multipart([*envelope, b"get bob"])
+                    self.assertEqual(new.recv_multipart(), [*envelope, b"7"])
+                    self.assertFalse(new.poll(100))
+                    new.close()
+
+    def test_an_empty_key_list_admits_nobody_in_a_grid_without_keys(self):
+        with Service(APART) as service:
+            service.start_all()
+            settings = service.settings()
+            settings["gateways"]["api"]["keys"] = []
+            service.configure(settings)
+            self.assertIn("api: admit nobody", service.check("apply", service.file, "--yes"))
+            client = self.connect(zmq.DEALER)
+
+            def refused():
+                client.send(b"get k")
+                return "dropped a message without a key" in service.log("a")
+
+            wait_until(refused, "the refusal")
+            service.configure(APART)
+            self.assertIn("gateway api: open to any client on loopback",
+                          service.check("apply", service.file, "--dry-run"))
+            service.configure({"operators": [], **APART})
+            service.kill("a")
+            self.assertIn("admits no operator", service.run("run", service.file, "a").stderr)
+
+    @unittest.skipUnless(zmq.has("curve"), "libzmq lacks CURVE")
+    def test_removing_the_last_key_admits_nobody_even_if_the_local_file_lists_it(self):
+        with Service(APART) as service:
+            service.check("keys", service.file, "--gateway", "api")
+            service.start_all()
+            settings = service.settings()
+            settings["gateways"]["api"]["keys"] = []
+            service.configure(settings, "revoked.toml")
+            self.assertIn("admit nobody", service.check("apply", "revoked.toml", "--yes"))
+            keys = service.directory / "store.keys"
+            public, secret = zmq.auth.load_certificate(keys / "client-api.key_secret")
+            revoked = self.connect(zmq.DEALER, curve_publickey=public, curve_secretkey=secret,
+                                   curve_serverkey=zmq.auth.load_certificate(keys / "box-a.key")[0])
+
+            def refused():
+                if revoked.poll(0, zmq.POLLOUT):
+                    revoked.send(b"get k")
+                return public.decode() in service.log("a")
+
+            wait_until(refused, "the refusal of the removed key")
+            stranger = self.connect(zmq.DEALER)
+            stranger.send(b"put k v")
+            self.assertFalse(stranger.poll(500))
+            self.assertEqual(service.call("kv", "get k"), "No such entry")
 
     @unittest.skipUnless(zmq.has("curve"), "libzmq lacks CURVE")
     def test_only_listed_keys_are_served(self):

@@ -80,6 +80,10 @@ struct Gateway {
   std::vector<std::string> keys{};         ///< zmq: the public keys of its clients
   std::string password_file{};             ///< resp: as written; relative to the service file
   std::string server_key{};                ///< zmq: its own public key; empty: that of each box
+  bool has_key_list = false;               ///< zmq: the file has `keys`, if only an empty list
+
+  /// Only the owners of `keys` are admitted: nobody, if there are none.
+  bool requires_keys() const { return has_key_list || !keys.empty(); }
   bool operator==(const Gateway&) const = default;
 };
 
@@ -95,6 +99,7 @@ struct Configuration {
   std::string text{};  ///< the file itself
   /// Their owners may read the status and the event feeds, and nothing else.
   std::vector<std::string> observer_keys{};
+  bool has_operator_list = false;  ///< the file has `operators`, if only an empty list
 
   bool is_service() const { return !name.empty(); }
   bool operator==(const Configuration&) const = default;

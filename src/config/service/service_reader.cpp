@@ -63,6 +63,7 @@ class ServiceReader {
     }
     if (file.find("security")) service_.security = file.choice("security", {"curve", "none"});
     service_.operator_keys = read_keys(file.find("operators"), "operators", key_owners_);
+    service_.has_operator_list = file.find("operators") != nullptr;
     if (const Json* boxes = file.table("boxes")) {
       if (boxes->items.empty() || boxes->items.size() > cluster::kBoxesMax)
         file.reject("boxes", fmt::format("there are {} boxes", boxes->items.size()),
@@ -189,7 +190,8 @@ class ServiceReader {
     }
     KeyOwners clients;
     gateway.keys = read_keys(section.find("keys"), key + ".keys", clients);
-    if (section.find("keys") && gateway.protocol == "resp")
+    gateway.has_key_list = section.find("keys") != nullptr;
+    if (gateway.has_key_list && gateway.protocol == "resp")
       section.reject("keys", "a resp gateway has no keys", "password_file");
     if (const Json* file = section.find("password_file")) {
       gateway.password_file = file->text;

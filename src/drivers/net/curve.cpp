@@ -107,7 +107,9 @@ void Authenticator::allow(const std::string& domain, const std::vector<std::stri
 bool Authenticator::admits(const std::string& domain, zmq::message_t& frame) {
   const std::string_view key = sender_key(frame);
   if (!key.empty() && allowed_[domain].contains(key)) return true;
-  warn(fmt::format("{}: dropped a message: its key {} has been removed", domain, key));
+  warn(key.empty()
+           ? domain + ": dropped a message without a key"
+           : fmt::format("{}: dropped a message: its key {} has been removed", domain, key));
   return false;
 }
 

@@ -81,11 +81,14 @@ std::vector<std::string> security_objections(const config::Configuration& servic
   }
   if (keyed && !opted_out && service.operator_keys.empty())
     object("there is no operator key", false);
+  if (!keyed && !opted_out && service.has_operator_list)
+    object("`operators = []` admits no operator", true);
   for (const config::Gateway& gateway : service.gateways) {
     if (!keyed && !gateway.keys.empty())
       object(fmt::format("gateway {} has client keys, but the boxes use no keys", gateway.name),
              false);
-    if (!opted_out && is_exposed(gateway) && gateway.keys.empty() && gateway.password_file.empty())
+    if (!opted_out && is_exposed(gateway) && !gateway.requires_keys() &&
+        gateway.password_file.empty())
       object(fmt::format("gateway {} has a non-loopback address but no {}", gateway.name,
                          gateway.protocol == "resp" ? "password" : "client keys"),
              !keyed);
@@ -156,6 +159,7 @@ std::string file_fingerprint(const config::Configuration& service) {
   for (const config::Box& box : service.boxes) mix(box.name, box.keys);
   for (const config::Gateway& gateway : service.gateways) {
     mix(fmt::format("{} {} {}", gateway.name, gateway.protocol, gateway.to), gateway.keys);
+    if (gateway.has_key_list && gateway.keys.empty()) mix("no clients", {});
     for (const auto& [box, address] : gateway.listen) mix(box, {});
   }
   // From the text, because the parsed agents depend on the kinds that a program knows.

@@ -25,6 +25,7 @@ std::vector<config::Gateway> applied_gateways(const std::vector<config::Configur
       if (earlier->protocol == gateway.protocol) {
         gateway.listen.merge(earlier->listen);
         gateway.keys.insert(gateway.keys.end(), earlier->keys.begin(), earlier->keys.end());
+        gateway.has_key_list |= earlier->has_key_list;
         if (gateway.password_file.empty()) gateway.password_file = earlier->password_file;
       }
       *earlier = std::move(gateway);
@@ -60,8 +61,10 @@ std::vector<std::string> LocalGatewaySettings::overlay(std::vector<config::Gatew
                                      gateway.name, config::address_text(applied),
                                      config::address_text(own->listen.at(box_))));
     }
-    if (gateway.keys.empty() || trust_keys_)
+    if (!gateway.requires_keys() || trust_keys_) {
       gateway.keys.insert(gateway.keys.end(), own->keys.begin(), own->keys.end());
+      gateway.has_key_list |= own->has_key_list;
+    }
     if (gateway.password_file.empty() && !own->password_file.empty()) {
       gateway.password_file = own->password_file;
       warnings.push_back(fmt::format("gateway {}: only the local file requires the password in {}",

@@ -216,7 +216,9 @@ class KeyGenerator {
     const bool chosen = gateway.name == options_.gateway;
     const bool needed = chosen || is_exposed(gateway);
     if (gateway.protocol != "resp") {
-      if (chosen || (needed && gateway.keys.empty()))
+      const bool all_revoked =
+          gateway.has_key_list && !stored_key(directory_ + "/client-" + gateway.name).empty();
+      if (chosen || (needed && gateway.keys.empty() && !all_revoked))
         authorize(sibling, "keys", gateway.keys,
                   "client-" + gateway.name +
                       (chosen && !options_.client.empty() ? "." + options_.client : ""),

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "config/box_reader.hpp"
+#include "server/security/credentials.hpp"
 #include "server/service/service_files.hpp"
 
 namespace ovid::app {
@@ -18,6 +19,10 @@ void compare_keys(const std::string& owner, const std::vector<std::string>& from
   for (const std::string& key : from)
     if (std::ranges::count(to, key) == 0)
       steps.push_back(fmt::format("{}: remove key {}", owner, key));
+}
+
+bool is_open(const config::Gateway& gateway) {
+  return !gateway.listen.empty() && !gateway.requires_keys() && gateway.password_file.empty();
 }
 
 void compare_gateways(const config::Gateway& from, const config::Gateway& to,
@@ -36,6 +41,11 @@ void compare_gateways(const config::Gateway& from, const config::Gateway& to,
     steps.push_back(owner + (to.password_file.empty()
                                  ? ": stop requiring a password"
                                  : ": require the password in " + to.password_file));
+  if (to.requires_keys() && to.keys.empty() && (!from.requires_keys() || !from.keys.empty()))
+    steps.push_back(owner + ": admit nobody");
+  if (is_open(to) && (!is_open(from) || (is_exposed(to) && !is_exposed(from))))
+    steps.push_back(fmt::format("{}: open to any client on {}, without authentication", owner,
+                                is_exposed(to) ? "the network" : "loopback"));
 }
 
 }  // namespace
@@ -54,6 +64,8 @@ std::vector<std::string> file_differences(const config::Configuration& from,
     compare_keys("box " + box.name, old->keys, box.keys, steps);
   }
   compare_keys("operators", from.operator_keys, to.operator_keys, steps);
+  if (uses_keys(from) && !uses_keys(to))
+    steps.emplace_back("open the boxes to any operator and any peer, without authentication");
   for (const config::Gateway& gateway : to.gateways) {
     const config::Gateway* old = gateway_named(from, gateway.name);
     compare_gateways(old ? *old : config::Gateway{}, gateway, steps);

@@ -1,0 +1,40 @@
+#pragma once
+
+// Calls that stay open until the test completes them.
+
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "cluster/layout/calls.hpp"
+
+namespace ovid::gateways {
+
+class HeldCalls final : public cluster::Calls {
+ public:
+  base::ClientId connect(std::string, OnResult on_result, base::Duration) override {
+    const base::ClientId client{++last_};
+    clients_.emplace(client, std::move(on_result));
+    return client;
+  }
+  void call(base::ClientId client, std::string request) override {
+    open.emplace_back(client, std::move(request));
+  }
+  void disconnect(base::ClientId client) override { clients_.erase(client); }
+
+  /// Of the oldest open call.
+  void complete(cluster::Result result) {
+    const auto client = clients_.find(open.front().first);
+    open.pop_front();
+    if (client != clients_.end()) client->second(std::move(result));
+  }
+
+  std::deque<std::pair<base::ClientId, std::string>> open;
+
+ private:
+  std::map<base::ClientId, OnResult> clients_;
+  std::uint64_t last_ = 0;
+};
+
+}  // namespace ovid::gateways
