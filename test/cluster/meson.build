@@ -5,36 +5,31 @@ if gtest.found()
   test('cluster scaling', program, args: '--gtest_filter=Scaling.*', suite: 'sim', timeout: 600)
 endif
 
-store_changes = []
-foreach name : ['single', 'five', 'sharded', 'moved']
-  store_changes += 'test/cluster/store_@0@.toml'.format(name)
-endforeach
-campaigns = {
-  'store': ['examples/store.toml'],
-  'single box': ['test/cluster/store_single.toml'],
-  'tickets': ['examples/tickets/tickets.toml'],
-  'lease': ['examples/lease.toml'],
-  'shop': ['examples/shop.toml'],
-  'store changes': ['examples/store.toml', '--apply', ','.join(store_changes)],
-  'shop changes': ['examples/shop.toml', '--apply',
-    'examples/shop_sharded.toml,test/cluster/shop_single.toml'],
-}
 tickets = executable('tickets', meson.project_source_root() / 'examples/tickets/main.cpp',
   link_args: test_linker, link_whole: libraries, dependencies: app_dep)
-foreach name, args : campaigns
-  simulator = name == 'tickets' ? tickets : ovid
-  test('campaign ' + name, simulator, args: ['sim', args, '--seeds', '1..40'],
-    workdir: meson.project_source_root(), suite: 'sim', timeout: 600)
-  test('campaign @0@ long'.format(name), simulator, args: ['sim', args, '--seeds', '1..10000'],
-    workdir: meson.project_source_root(), kwargs: long_test)
+simulators = {'tickets': tickets}
+foreach line : import('fs').read('campaigns.ini').split('\n')
+  if line.startswith('[')
+    name = line.strip('[]')
+    args = ['-B', files('campaign_test.py'), simulators.get(name, ovid), name]
+    test('campaign ' + name, python, args: [args, '40'], suite: 'sim', timeout: 600)
+    test('campaign @0@ long'.format(name), python, args: [args, '10000'], kwargs: long_test)
+  endif
 endforeach
 
+# The libraries that may hold bugs of planted.txt. Only those that do are compiled again.
+plantable = [core_sources, cluster_sources, kvs_files,
+  [gateways_files, gateways_protocol_files], get_variable('operator_sources', [])]
+planted_units = ['planted_table.cpp']
+plant_arguments = ['@INPUT@', '@OUTPUT0@']
+foreach sources : plantable
+  plant_arguments += ['--', '@OUTPUT' + planted_units.length().to_string() + '@', sources]
+  planted_units += 'planted_@0@.cpp'.format(planted_units.length())
+endforeach
+planted_cluster = custom_target('planted_cluster', input: 'planted.txt', output: planted_units,
+  depend_files: plant, command: [python, '-B', plant, plant_arguments])
+cluster_planted = executable('cluster_planted', 'planted_test.cpp', planted_cluster,
+  link_with: planted_search, build_by_default: false, kwargs: planted_settings)
 if get_option('long_tests') and get_option('b_sanitize') == 'none'
-  planted_cluster = custom_target('planted_cluster.cpp',
-    input: ['planted.txt', cluster_sources], output: 'planted_cluster.cpp',
-    depend_files: plant, command: [plant_command, cluster_sources])
-  test('cluster planted',
-    executable('cluster_planted', 'planted_test.cpp', planted_cluster,
-      link_with: planted_search, kwargs: planted_settings),
-    workdir: meson.project_source_root(), kwargs: long_test)
+  test('cluster planted', cluster_planted, workdir: meson.project_source_root(), kwargs: long_test)
 endif

@@ -1,7 +1,12 @@
-// Each bug of planted.txt must be found by its scenario: a campaign of `ovid sim`, or a scripted
+// Each bug of planted.txt must be found by its scenario: a campaign of campaigns.ini, or a scripted
 // run of scenarios.hpp. Run it from the top of the repository.
 
 #include "../planted/planted.hpp"
+
+#include <fstream>
+#include <map>
+#include <sstream>
+#include <stdexcept>
 
 #include "../planted/bugs.hpp"
 #include "scenarios.hpp"
@@ -10,27 +15,39 @@
 
 namespace {
 
-ovid::sim::CampaignOptions campaign(const std::string& file, const std::string& apply = "") {
+ovid::sim::CampaignOptions campaign_of(const std::string& arguments) {
   ovid::app::RawSim raw;
-  raw.file = "examples/" + file;
-  raw.apply = apply;
   raw.kinds = ovid::app::kinds_of_ovid();
+  const std::map<std::string, std::string*> options{{"--apply", &raw.apply},
+                                                    {"--faults", &raw.faults}};
+  std::istringstream words(arguments);
+  words >> raw.file;
+  for (std::string option; words >> option;) words >> *options.at(option);
   return std::get<ovid::app::SimOptions>(sim_options_of(raw)).campaign;
+}
+
+std::map<std::string, ovid::sim::CampaignOptions> read_campaigns() {
+  std::map<std::string, ovid::sim::CampaignOptions> campaigns;
+  std::ifstream file("test/cluster/campaigns.ini");
+  std::string name;
+  for (std::string line; std::getline(file, line);) {
+    if (line.starts_with('[')) name = line.substr(1, line.size() - 2);
+    if (line.starts_with("run = ") && name != "tickets")  // which has a program of its own
+      campaigns[name] = campaign_of(line.substr(6));
+  }
+  campaigns[""] = campaigns.at("store");
+  campaigns["changes"] = campaigns.at("store changes");
+  return campaigns;
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
   using namespace ovid;
-  const std::map<std::string, sim::CampaignOptions> campaigns{
-      {"", campaign("store.toml")},
-      {"lease", campaign("lease.toml")},
-      {"shop", campaign("shop.toml")},
-      {"shop changes",
-       campaign("shop.toml", "examples/shop_sharded.toml,test/cluster/shop_single.toml")},
-      {"changes", campaign("store.toml",
-                           "test/cluster/store_single.toml,test/cluster/store_five.toml,test/"
-                           "cluster/store_sharded.toml,test/cluster/store_moved.toml")}};
+  const auto campaigns = read_campaigns();
+  for (const test::PlantedBug& bug : test::kPlanted)
+    if (!campaigns.contains(bug.scenario) && !test::scenarios::kAll.contains(bug.scenario))
+      throw std::runtime_error(bug.name + ": unknown scenario " + bug.scenario);
   const auto simulated = [&](std::uint64_t) { return campaigns.at(test::active_bug().scenario); };
   const auto run = [&](std::uint64_t seed) -> std::optional<std::string> {
     const auto scripted = test::scenarios::kAll.find(test::active_bug().scenario);
@@ -39,5 +56,5 @@ int main(int argc, char** argv) {
     if (seed == 1) scripted->second();
     return std::nullopt;
   };
-  return test::search_planted(argc, argv, {.seeds = 300, .run = run, .simulated = simulated});
+  return test::search_planted(argc, argv, {.seeds = 500, .run = run, .simulated = simulated});
 }

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""plant.py BUGS OUTPUT SOURCE...: concatenates the sources, with bugs that are chosen at run time.
+"""plant.py BUGS OUTPUT SOURCE... [-- OUTPUT SOURCE...]...
+
+Concatenates the sources, with bugs that are chosen at run time. The first output also defines the
+table of bugs. Each further one replaces a library, and is empty if no bug changes its sources.
 
 Each bug in the file BUGS has a name and one or more changes:
 
@@ -15,6 +18,7 @@ Each bug in the file BUGS has a name and one or more changes:
 Seed, scenario and description are optional; see bugs.hpp. A file name that is ambiguous needs its
 directory: store/log.cpp.
 """
+import itertools
 import json
 import pathlib
 import re
@@ -25,8 +29,7 @@ _ENTRY = re.compile(r"^== (.+)\n", re.MULTILINE)
 _FIELD = re.compile(r"^(seed|scenario): (.*)$", re.MULTILINE)
 _CHANGE = re.compile(r"([\w/]+\.cpp)\n(.+?)\n---- instead\n(.*?)\n*", re.DOTALL)
 _HEADER = pathlib.Path(__file__).resolve().with_name("bugs.hpp")
-_TABLE = """#include "{header}"
-namespace ovid::test {{
+_TABLE = """namespace ovid::test {{
 int planted = 0;
 const std::vector<PlantedBug> kPlanted = {{{bugs}}};
 }}
@@ -73,16 +76,23 @@ def plant(bugs: str, sources: Dict[str, str]) -> List[Bug]:
     return planted
 
 
-def main(bugs: str, output: str, *files: str) -> int:
-    sources = {each: pathlib.Path(each).read_text(encoding="utf-8") for each in files}
+def main(bugs: str, *arguments: str) -> int:
+    units = [list(unit) for is_separator, unit in itertools.groupby(arguments, "--".__eq__)
+             if not is_separator]
+    correct = {each: pathlib.Path(each).read_text(encoding="utf-8")
+               for _, *files in units for each in files}
+    sources = dict(correct)
     try:
         planted = plant(pathlib.Path(bugs).read_text(encoding="utf-8"), sources)
     except BadBug as bad:
         print(f"{bugs}: {bad}", file=sys.stderr)
         return 1
     rows = ",\n".join("{" + ", ".join(map(json.dumps, bug)) + "}" for bug in planted)
-    pathlib.Path(output).write_text(
-        _TABLE.format(header=_HEADER, bugs=rows) + "".join(sources.values()), encoding="utf-8")
+    for index, (output, *files) in enumerate(units):
+        text = f'#include "{_HEADER}"\n' + (_TABLE.format(bugs=rows) if index == 0 else "")
+        if index == 0 or any(sources[each] != correct[each] for each in files):
+            text += "".join(sources[each] for each in files)
+        pathlib.Path(output).write_text(text, encoding="utf-8")
     return 0
 
 

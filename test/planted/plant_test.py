@@ -1,4 +1,6 @@
 """plant.py changes exactly what a bug describes, and rejects anything ambiguous."""
+import pathlib
+import tempfile
 import unittest
 
 import plant
@@ -21,6 +23,18 @@ class PlantTest(unittest.TestCase):
                         {"one/log.cpp": "b", "two/log.cpp": "b"}):
             with self.subTest(sources), self.assertRaises(plant.BadBug):
                 plant.plant(BUG, sources)
+
+    def test_only_a_library_with_a_bug_is_replaced(self):
+        with tempfile.TemporaryDirectory() as name:
+            folder = pathlib.Path(name)
+            files = {"bugs": BUG, "log.cpp": "b", "one.cpp": "ONE", "two.cpp": "TWO"}
+            for file, text in files.items():
+                (folder / file).write_text(text)
+            words = "bugs table -- first log.cpp one.cpp -- second two.cpp".split()
+            self.assertEqual(plant.main(*(w if w == "--" else str(folder / w) for w in words)), 0)
+            self.assertIn('{"wrong", 0, ""}', (folder / "table").read_text())
+            self.assertIn("? x : bONE", (folder / "first").read_text())
+            self.assertNotIn("TWO", (folder / "second").read_text())
 
     def test_a_malformed_bug_is_rejected(self):
         for text in ("== wrong\n", BUG + "---- in log.cpp\nx\n", BUG.replace("BUG", "true"),

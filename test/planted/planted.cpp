@@ -144,7 +144,7 @@ int search_planted(int argc, char** argv, const PlantedSearch& search) {
   const auto seeds = base::numbers::whole<std::uint64_t>(argv[1]);
   if (!seeds) return record_shortest(argv[1], search) ? 0 : 1;
   const std::string part = argc > 2 ? argv[2] : "";
-  return find_planted(std::clamp<std::uint64_t>(*seeds, 1, kSeedsMax), part, search) ? 0 : 1;
+  return find_planted(std::min(*seeds, kSeedsMax), part, search) ? 0 : 1;
 }
 
 }  // namespace ovid::test

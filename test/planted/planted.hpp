@@ -30,7 +30,8 @@ struct PlantedSearch {
 /// for each bug a seed that shows it: its known seed, or else the first one. Bugs whose names end
 /// with "(rare)" are left out.
 /// SEEDS: it tries so many for each bug, and prints how many show it, and the median number of
-/// seeds until one does; with TEXT, only for bugs whose names contain it. FOLDER: the shortest
+/// seeds until one does; 0 stops at the first, as without arguments. With TEXT, it tries only bugs
+/// whose names contain it. FOLDER: the shortest
 /// simulated run of each bug goes there, as a recording and as a picture. Returns 0 if each bug was
 /// found and the protocol without any bug breaks no promise.
 int search_planted(int argc, char** argv, const PlantedSearch& search);
