@@ -59,10 +59,11 @@ bool is_box_directory(const std::string& path) {
 void publish_applied_file(const NodeOptions& options, std::uint64_t version,
                           const std::string& text) {
   const auto draft = box_directory_of(options) / ".applied.new";
+  std::error_code ignored;
+  std::filesystem::remove(draft, ignored);  // a leftover would keep its mode
   std::ofstream file(draft);
   file << kAppliedFilePrefix << version << '\n' << text;
   file.close();
-  std::error_code ignored;
   if (file) std::filesystem::rename(draft, box_directory_of(options) / kAppliedFileName, ignored);
 }
 

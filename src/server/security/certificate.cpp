@@ -1,5 +1,6 @@
 #include "server/security/certificate.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -24,8 +25,10 @@ std::string read_certificate_field(const std::string& path, std::string_view fie
   std::string text;
   if (const std::string error = read_file(path, text, kCertificateBytesMax); !error.empty())
     throw base::CannotStart(fmt::format("cannot read the key file {}: {}", path, error));
+  text = as_utf8(text);
+  std::ranges::replace(text, '\r', '\n');
   std::erase_if(
-      text, [](char c) { return std::string_view(" \t\r\"'").find(c) != std::string_view::npos; });
+      text, [](char c) { return std::string_view(" \t\"'").find(c) != std::string_view::npos; });
   const std::string prefix = fmt::format("{}=", field);
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);)
@@ -80,8 +83,7 @@ void replace_with_mode(const std::string& path, std::string_view bytes,
     if (file) unlink(draft.c_str());
     throw base::CannotStart(fmt::format("cannot write {}: {}", path, error));
   }
-  const auto parent = std::filesystem::absolute(path).parent_path();
-  fsync(disk::Descriptor(open(parent.c_str(), O_RDONLY | O_CLOEXEC)).number());
+  sync_parent(path);
 }
 
 bool may_exist(const std::string& path) {
