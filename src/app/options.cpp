@@ -99,7 +99,7 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
               declare_deploy, with_kinds<DeployOptions>(surroundings)),
       command("keys",
               {"FILE [options]", "create or rotate the keys of a grid",
-               "--rotate --retire --operator --nodes --dir", "store.toml"},
+               "--rotate --retire --operator --observer --nodes --dir", "store.toml"},
               declare_keys,
               [&surroundings](KeysOptions& options) {
                 options.kinds = surroundings.kinds;
@@ -162,8 +162,12 @@ std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
               declare_top, with_feeds),
       command("metrics",
               {"[FILE] [id...] [options]", "export metrics to Prometheus",
-               "--config --nodes --base-port --port", "--nodes 3 --port 9600"},
+               "--config --nodes --base-port --port --listen", "--nodes 3 --port 9600"},
               declare_metrics, with_feeds),
+      command("probe",
+              {"SOCKET [options]", "check the health of a box in a container", "--live",
+               "probe.socket --live"},
+              declare_probe, as_typed<ProbeOptions>),
       command("doctor",
               {"[FILE] [options]", "diagnose why nodes do not connect",
                "--config --nodes --base-port --key --json", "--nodes 3"},

@@ -16,6 +16,7 @@
 #include "app/commands/inspect/show_command.hpp"
 #include "app/commands/keys/keys_command.hpp"
 #include "app/commands/monitor/metrics_command.hpp"
+#include "app/commands/monitor/probe_command.hpp"
 #include "app/commands/monitor/top_command.hpp"
 #include "app/commands/monitor/watch_command.hpp"
 #include "app/commands/new/new_command.hpp"
@@ -29,11 +30,11 @@
 
 namespace ovid::app {
 
-using Parsed =
-    std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions, DrawOptions,
-                 ReplayOptions, DoctorOptions, WatchOptions, TopOptions, RecordOptions,
-                 MetricsOptions, CheckOptions, KeysOptions, PlanOptions, GridOptions,
-                 LinearizableOptions, OperatorOptions, BenchOptions, DeployOptions, Answer>;
+using Parsed = std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions,
+                            DrawOptions, ReplayOptions, DoctorOptions, WatchOptions, TopOptions,
+                            RecordOptions, MetricsOptions, CheckOptions, KeysOptions, PlanOptions,
+                            GridOptions, LinearizableOptions, OperatorOptions, BenchOptions,
+                            DeployOptions, ProbeOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

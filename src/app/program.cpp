@@ -191,6 +191,7 @@ struct Serve {
   int operator()(const WatchOptions& options) const { return ended(run_watch(options)); }
   int operator()(const TopOptions& options) const { return ended(run_top(options)); }
   int operator()(const MetricsOptions& options) const { return ended(run_metrics(options)); }
+  int operator()(const ProbeOptions& options) const { return ended(run_probe(options)); }
   int operator()(const GridOptions& options) const { return ended(run_grid(options)); }
   int operator()(const RecordOptions& options) const { return ended(run_record(options)); }
   int operator()(const CheckOptions& options) const { return ended(run_check(options)); }

@@ -1,12 +1,9 @@
 #include "gateways/gateways.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <cstring>
 #include <utility>
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/socket.h>
 
@@ -16,23 +13,7 @@
 namespace ovid::gateways {
 namespace {
 
-constexpr std::size_t kPasswordBytesMax = 1024;
 constexpr std::chrono::seconds kListenLookupTimeout{10};
-
-std::string read_password(const std::filesystem::path& path) {
-  const disk::Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-  std::array<char, kPasswordBytesMax + 1> bytes{};
-  const ssize_t count = file ? ::read(file.number(), bytes.data(), bytes.size()) : -1;
-  if (count < 0)
-    throw base::CannotStart(
-        fmt::format("cannot read password file {}: {}", path.string(), std::strerror(errno)));
-  const std::string_view text(bytes.data(), static_cast<std::size_t>(count));
-  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
-  if (line.empty() || line.size() > kPasswordBytesMax)
-    throw base::CannotStart(fmt::format("the first line of {} must be a password of 1 to {} bytes",
-                                        path.string(), kPasswordBytesMax));
-  return std::string(line);
-}
 
 }  // namespace
 
@@ -47,7 +28,7 @@ bool Gateways::is_current(const config::Gateway& running) const {
   const config::Gateway& wanted = wanted_.at(running.name);
   return running.protocol == wanted.protocol && running.to == wanted.to &&
          running.requires_keys() == wanted.requires_keys() &&
-         running.password_file == wanted.password_file &&
+         running.password_file == wanted.password_file && running.server_key == wanted.server_key &&
          running.listen.at(settings_.box) == wanted.listen.at(settings_.box);
 }
 
@@ -109,9 +90,9 @@ net::Address Gateways::address_of(const config::Gateway& gateway) {
 
 std::unique_ptr<net::Source> Gateways::open(const config::Gateway& gateway) {
   const net::Address address = address_of(gateway);
-  RespServer server{.box = settings_.box, .agent = gateway.to};
-  if (!gateway.password_file.empty())
-    server.password = read_password(settings_.directory / gateway.password_file);
+  const Secrets secrets = settings_.secrets(gateway);
+  RespServer server{.box = settings_.box, .agent = gateway.to, .passwords = secrets.passwords};
+  settings_.loop.authenticator().set_server_key("gateway " + gateway.name, secrets.server_key);
   // An outdated gateway gives up its port only after everything else has been checked.
   if (!disk::Descriptor(net::listen_at({address.host, 0}, 1, 0)))
     net::cannot_bind(address, "TCP", errno);
@@ -127,6 +108,7 @@ std::unique_ptr<net::Source> Gateways::open(const config::Gateway& gateway) {
   const auto warn = [&authenticator, name = gateway.name](const std::string& text) {
     authenticator.warn(fmt::format("gateway {}: {}", name, text));
   };
+  if (!secrets.warning.empty()) warn(secrets.warning);
   return std::make_unique<RespGateway>(std::move(listener), std::move(server), settings_.calls,
                                        connections_left_, warn);
 }

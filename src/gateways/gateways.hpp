@@ -2,10 +2,10 @@
 
 // The gateways of one box, opened and closed as its service file changes.
 
-#include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +16,12 @@
 
 namespace ovid::gateways {
 
+struct Secrets {
+  std::vector<std::string> passwords{};      ///< any of them is accepted
+  std::optional<net::KeyPair> server_key{};  ///< nullopt: that of the box
+  std::string warning{};                     ///< about the password, for the log
+};
+
 /// Used on the loop's thread, and destroyed before the loop.
 class Gateways {
  public:
@@ -24,8 +30,9 @@ class Gateways {
     zmq::context_t& context;
     cluster::Calls& calls;
     std::string box;
-    std::filesystem::path directory;  ///< of the service file
-    int connections_max = 10'000;     ///< of Redis clients, over all gateways
+    /// Called whenever a gateway opens. Throws base::CannotStart.
+    std::function<Secrets(const config::Gateway&)> secrets;
+    int connections_max = 10'000;  ///< of Redis clients, over all gateways
   };
 
   explicit Gateways(Settings settings);

@@ -77,6 +77,11 @@ TEST(Options, TheCommandWatchListensToOneGrid) {
   EXPECT_EQ(std::get<WatchOptions>(result).feeds.endpoints().at({1}), "tcp://127.0.0.1:4101");
   EXPECT_TRUE(accepted<TopOptions>("top --once").once);
   EXPECT_EQ(accepted<MetricsOptions>("metrics 0 --port 9000").port, 9000);
+  EXPECT_EQ(accepted<MetricsOptions>("metrics --listen ::").host, "::");
+  EXPECT_EQ(accepted<MetricsOptions>("metrics --listen [::1]:9000").host, "::1");
+  EXPECT_EQ(accepted<MetricsOptions>("metrics --listen 0.0.0.0:9000").port, 9000);
+  expect_refused("metrics --listen host:0", "--listen host:0 has no port");
+  expect_refused("metrics --listen :9000", "--listen :9000 has no host");
   expect_refused("watch x", "id x is not a node id, 0..999");
   expect_refused("watch --kind news", "--kind news is not a prefix of any of agent_note, ");
   expect_refused("watch --for ever", "--for ever is not a duration such as 10s or 500ms");

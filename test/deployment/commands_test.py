@@ -1,15 +1,18 @@
 """Runs the command lines of the unit and of the pods on hosts in namespaces. Each host has a
 directory that stands for its /etc and /var."""
 import contextlib
-import importlib.util
+import http.client
+import os
 import re
 import shutil
+import signal
 import socket
 import unittest
 
 from cluster import OPERATOR, ROOT, TIMEOUT, isolate, wait_until
 from guide import BOXES, STORE
 from hosts import Hosts, require_hosts
+from manifests import files_of, needs_yaml, objects_in
 from service import SERVICE, Service
 
 
@@ -19,6 +22,7 @@ class Commands(unittest.TestCase):
         self.service = self.enterContext(
             Service(STORE, dict(zip([*BOXES, OPERATOR], hosts.machines))))
         self.home = self.service.directory
+        self.exporter_host = hosts.addresses(len(names))[0]
         for box in BOXES:
             (self.home / box / "var/lib/ovid").mkdir(parents=True)
         self.addCleanup(lambda: print(*map(self.service.log, self.service.processes)))
@@ -52,42 +56,105 @@ class Commands(unittest.TestCase):
             wait_until(lambda: b"READY=1" in manager.recv(4096), "the notification")
         self.service.wait_healthy()
         self.check_store()
+        unit = (self.home / "out/metrics/ovid-store-metrics.service").read_text()
+        self.assertCountEqual(re.findall("LoadCredential=(.*):", unit),
+                              os.listdir(self.home / "out/metrics/etc"))
+        command = re.search("ExecStart=(.*)", unit)[1].replace("%d", "out/metrics/etc").split()
+        self.check_exporter(lambda: self.service.spawn("metrics", *command[1:]))
 
-    def pod(self, box):
-        return self.objects["StatefulSet", f"store-{box}"]["spec"]["template"]["spec"]
+    def project(self, name):
+        """Like the kubelet, fills the volume of a pod's original spec from the current objects."""
+        objects = objects_in(self.home / "out")
+        for source in self.pods[name]["volumes"][-1]["projected"]["sources"]:
+            (kind, reference), = source.items()
+            self.assertNotIn("items", reference)
+            found = objects.get((kind[0].upper() + kind[1:], reference["name"]))
+            for file, contents in files_of(found).items() if found else ():
+                draft = self.home / name / "etc/ovid/.draft"
+                draft.parent.mkdir(parents=True, exist_ok=True)
+                draft.write_bytes(contents)
+                draft.chmod(0o440)
+                draft.replace(draft.with_name(file))
 
-    def start_pod(self, box):
-        public, secret = self.pod(box)["volumes"][-1]["projected"]["sources"]
-        secrets = self.objects["Secret", secret["secret"]["name"]]["stringData"]
-        files = {**self.objects["ConfigMap", public["configMap"]["name"]]["data"],
-                 **{item["path"]: secrets[item["key"]] for item in secret["secret"]["items"]}}
-        for name, text in files.items():
-            path = self.home / box / "etc/ovid" / name
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text)
-            path.chmod(0o440)
-        self.service.spawn(box, *self.arguments(box, self.pod(box)["containers"][0]["command"]))
+    def start_pod(self, name, kind="StatefulSet"):
+        template = objects_in(self.home / "out")[kind, f"store-{name}"]["spec"]["template"]
+        self.pods[name] = template["spec"]
+        self.project(name)
+        self.service.spawn(name, *self.arguments(name, self.pods[name]["containers"][0]["command"]))
 
     def probe(self, box, kind):
-        command = self.pod(box)["containers"][0][f"{kind}Probe"]["exec"]["command"]
+        command = self.pods[box]["containers"][0][f"{kind}Probe"]["exec"]["command"]
         process = self.service.popen(box, *self.arguments(box, command))
         process.communicate(timeout=TIMEOUT)
         return process.returncode == 0
 
-    @unittest.skipUnless(importlib.util.find_spec("yaml"), "python3-yaml is not installed")
-    def test_pods_are_live_without_a_quorum_and_ready_with_one(self):
-        import yaml
+    def wait_ready(self):
+        wait_until(lambda: all(self.probe(box, "readiness") for box in BOXES), "readiness")
+
+    def deploy_pods(self):
+        self.pods = {}
         self.deploy("kubernetes", [f"store-{box}-0.store" for box in BOXES])
-        self.objects = {(each["kind"], each["metadata"]["name"]): each
-                        for file in self.home.glob("out/*.yaml")
-                        for each in yaml.safe_load_all(file.read_text())}
-        self.assertTrue(self.objects["Service", "store"]["spec"]["publishNotReadyAddresses"])
+
+    def update_manifests(self, settings, *key_options):
+        self.service.configure(settings)
+        self.service.check("keys", SERVICE, *key_options)
+        self.service.check("deploy", SERVICE, "--to", "kubernetes", "-o", "out")
+        for box in BOXES:
+            self.project(box)
+
+    def check_exporter(self, start):
+        """Scrapes it from another host."""
+        start()
+        if "built without" in wait_until(lambda: self.service.log("metrics"), "the exporter"):
+            return
+
+        def scrape():
+            with self.service.on_machine("alpha"), contextlib.closing(
+                    http.client.HTTPConnection(self.exporter_host, 9600, TIMEOUT)) as exporter:
+                exporter.request("GET", "/metrics")
+                return exporter.getresponse().read().decode()
+
+        wait_until(lambda: all(f'ovid_uptime_seconds{{node="{box}"}}' in scrape() for box in BOXES),
+                   "the metrics of all boxes")
+
+    @needs_yaml
+    def test_running_pods_follow_new_manifests_and_their_probes_ignore_them(self):
+        self.deploy_pods()
+        for box in BOXES:
+            self.start_pod(box)
+        self.wait_ready()
+        self.check_exporter(lambda: self.start_pod("metrics", "Deployment"))
+        settings = self.service.settings()
+        for name, protocol, port in (("second", "resp", 6380), ("api", "zmq", 7000)):
+            settings["gateways"][name] = {"protocol": protocol, "to": "kv",
+                                          "listen": dict.fromkeys(BOXES, f"0.0.0.0:{port}")}
+        self.update_manifests(settings, "--rotate", "beta")
+        self.assertTrue(self.probe("beta", "liveness"))
+        self.service.check("apply", "out/service.toml", "--yes", "--key", "store.keys")
+        self.wait_ready()
+        password = (self.home / "store.keys/second.password").read_text().strip()
+        self.assertEqual(self.service.redis("gamma", "second")("AUTH", password), "OK")
+
+        settings = self.service.settings()
+        settings["agents"]["kv"]["replicas"] = 2
+        del settings["boxes"]["gamma"]
+        for gateway in settings["gateways"].values():
+            del gateway["listen"]["gamma"]
+        self.update_manifests(settings)
+        self.assertTrue(self.probe("gamma", "liveness"))
+        self.wait_ready()
+
+    @needs_yaml
+    def test_pods_are_live_without_a_quorum_and_ready_with_one(self):
+        self.deploy_pods()
+        headless = objects_in(self.home / "out")["Service", "store"]
+        self.assertTrue(headless["spec"]["publishNotReadyAddresses"])
         self.start_pod("alpha")
         wait_until(lambda: self.probe("alpha", "startup"), "the startup probe")
         self.assertFalse(self.probe("alpha", "readiness"))
         self.start_pod("beta")
         self.start_pod("gamma")
-        wait_until(lambda: all(self.probe(box, "readiness") for box in BOXES), "readiness")
+        self.wait_ready()
         self.check_store()
         key = (self.home / "store.keys/operator.key_secret").read_text()
         for words in (["status", "--wait", "60"], ["apply", "--yes"]):
@@ -98,6 +165,11 @@ class Commands(unittest.TestCase):
         self.service.kill("gamma")
         wait_until(lambda: not self.probe("alpha", "readiness"), "the loss of readiness")
         self.assertTrue(self.probe("alpha", "liveness"))
+        self.assertFalse(self.probe("gamma", "liveness"))
+        self.start_pod("gamma")  # its old socket is still there
+        wait_until(lambda: self.probe("gamma", "readiness"), "readiness after a restart")
+        self.service.processes["gamma"].send_signal(signal.SIGSTOP)
+        self.assertFalse(self.probe("gamma", "liveness"))
 
 
 if __name__ == "__main__":

@@ -1,11 +1,14 @@
 """What `ovid deploy` writes and refuses, and the systemd unit."""
 import os
+import re
 import shutil
 import subprocess
+import tomllib
 import unittest
 
 from cluster import OVID, ROOT
 from guide import BOXES, STORE
+from manifests import PASSWORDS, files_of, needs_yaml, objects_in
 from service import SERVICE, Service
 
 
@@ -24,12 +27,16 @@ class Files(unittest.TestCase):
         self.assertEqual(sorted(self.home.rglob("*")), before)
 
     def test_a_box_gets_only_its_own_secrets_and_other_users_get_none(self):
-        for _ in range(2):
-            self.service.check("deploy", SERVICE, "--to", "systemd")
         output = self.home / "store-systemd"
+        self.service.check("deploy", SERVICE, "--to", "systemd")
+        for leftover in output.glob("*/etc/store.keys/*"):
+            leftover.chmod(0o666)
+        self.service.check("deploy", SERVICE, "--to", "systemd")
         for box in BOXES:
             self.assertCountEqual(os.listdir(output / box / "etc/store.keys"),
                                   [f"box-{box}.key_secret", "redis.password"])
+        self.assertCountEqual(os.listdir(output / "metrics/etc"),
+                              ["service.toml", "observer.key_secret"])
         self.assertEqual([path for path in output.rglob("*") if path.stat().st_mode & 0o77], [])
 
     def test_loopback_addresses_cause_a_warning(self):
@@ -79,6 +86,17 @@ class Files(unittest.TestCase):
             self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
             self.assertNotIn("ovid@", result.stderr)
 
+    @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd-analyze is not installed")
+    def test_systemd_accepts_the_unit_of_the_exporter(self):
+        self.service.check("deploy", SERVICE, "--to", "systemd")
+        unit = self.home / "ovid-store-metrics.service"
+        unit.write_text((self.home / "store-systemd/metrics" / unit.name).read_text()
+                        .replace("/usr/bin/ovid", f'"{OVID}"'))
+        result = subprocess.run(["systemd-analyze", "verify", "--man=no", "--recursive-errors=no",
+                                 unit], text=True, capture_output=True)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertNotIn(unit.name, result.stderr)
+
     def test_secrets_are_ignored_by_git_and_removed_boxes_are_reported(self):
         output = self.home / "out"
         output.mkdir()
@@ -90,7 +108,61 @@ class Files(unittest.TestCase):
         result = self.service.run("deploy", SERVICE, "--to", "systemd", "-o", "out")
         self.assertRegex(result.stderr, r"^warning: out/delta .*\n$")
         self.assertCountEqual((output / ".gitignore").read_text().splitlines(),
-                              ["mine", "/secrets.yaml", *(f"/{box}/etc/" for box in BOXES)])
+                              ["mine", "/secrets.yaml", "/metrics/etc/",
+                               *(f"/{box}/etc/" for box in BOXES)])
+
+    def manifests(self):
+        result = self.service.run("deploy", SERVICE, "--to", "kubernetes", "-o", "out")
+        self.assertEqual(result.returncode, 0, result)
+        return objects_in(self.home / "out"), result.stderr
+
+    @needs_yaml
+    def test_a_password_reaches_its_secret_byte_for_byte(self):
+        for password in PASSWORDS:
+            (self.home / "store.keys/redis.password").write_bytes(password)
+            objects, _ = self.manifests()
+            settings = tomllib.loads(objects["ConfigMap", "store"]["data"]["service.toml"])
+            files = files_of(objects["Secret", "store-beta"])
+            self.assertEqual(files[settings["gateways"]["redis"]["password_file"]], password)
+        (self.home / "store.keys/redis.password").write_text("\nsecret\n")
+        self.refused("first line", "kubernetes")
+
+    @needs_yaml
+    def test_the_budget_counts_boxes_and_no_selector_of_theirs_matches_the_exporter(self):
+        objects, _ = self.manifests()
+        budget = objects["PodDisruptionBudget", "store"]["spec"]
+        self.assertEqual((budget["minAvailable"], budget.get("maxUnavailable")), (2, None))
+        self.assertEqual(budget["selector"]["matchExpressions"][0]["values"], BOXES)
+        labels = objects["Deployment", "store-metrics"]["spec"]["template"]["metadata"]["labels"]
+        self.assertEqual([name for (kind, name), each in objects.items() if kind == "Service"
+                          and each["spec"]["selector"].items() <= labels.items()],
+                         ["store-metrics"])
+
+    @needs_yaml
+    def test_a_service_names_its_target_port_only_if_the_pods_differ(self):
+        for gamma, kind in (('"0.0.0.0:6379"', int), ('"0.0.0.0:6380"', str),
+                            ('"127.0.0.1:6379"', str)):
+            self.service.configure(self.text.replace('gamma = "0.0.0.0:6379"', f"gamma = {gamma}"))
+            port, = self.manifests()[0]["Service", "store-redis"]["spec"]["ports"]
+            self.assertIsInstance(port["targetPort"], kind)
+
+    @needs_yaml
+    def test_a_file_without_the_newer_keys_is_deployed_with_advice(self):
+        settings = self.service.settings()
+        settings["gateways"]["metrics"] = {
+            "protocol": "zmq", "to": "kv", "keys": settings.pop("observers"),
+            "listen": dict.fromkeys(BOXES, "0.0.0.0:7000")}
+        self.service.configure(settings)
+        objects, warnings = self.manifests()
+        self.assertNotIn("Deployment", [kind for kind, _ in objects])
+        commands = re.findall("`ovid (keys .*)`", warnings)
+        self.assertEqual(len(commands), 2, warnings)
+        for command in commands:
+            self.service.check(*command.split())
+        objects, warnings = self.manifests()
+        self.assertEqual(warnings, "")
+        self.assertIn("gateway-metrics.key_secret", files_of(objects["Secret", "store-beta"]))
+        self.assertIn(("Deployment", "store-metrics-x"), objects)
 
 
 if __name__ == "__main__":

@@ -85,6 +85,29 @@ class MonitorTest(unittest.TestCase):
             successor = wait_until(leaders, "a new leader")[0]
             self.assertGreater(scrape("ovid_leader_changes_total")[successor], changes[successor])
 
+    def test_monitors_follow_boxes_that_are_added_and_removed(self):
+        with Service(store()) as service:
+            service.check("keys", service.file)
+            service.start_all()
+            settings = service.settings()
+            service.configure(settings, "old.toml")
+            service.spawn("metrics", "metrics", "old.toml", "--listen", "localhost:9600")
+            if "built without" in wait_until(lambda: service.log("metrics"), "the exporter"):
+                self.skipTest("built without prometheus-cpp")
+            service.spawn("chosen", "watch", "old.toml", "east", "--kind", "node_failed")
+            wait_until(lambda: set(scrape("ovid_is_leader")) == set(BOXES), "the first boxes")
+            del settings["boxes"]["north"]
+            settings["boxes"]["central"] = f"127.0.0.1:{PORTS['central']}"
+            service.configure(settings)
+            service.check("keys", service.file)
+            service.start("central")
+            service.check("apply", service.file, "--yes")
+            wait_until(lambda: set(scrape("ovid_is_leader")) == set(settings["boxes"]), "new boxes")
+            wait_until(lambda: "box north: no feed: removed from the service\n"
+                       in service.log("metrics"), "the removal")
+            self.assertIn("\ncentral ", service.check("top", "old.toml", "--once"))
+            self.assertNotIn("central", service.log("chosen"))
+
     def test_with_keys_only_an_operator_gets_events(self):
         with Service(store()) as service, Service(store()) as other:
             service.check("keys", service.file)

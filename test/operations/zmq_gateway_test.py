@@ -151,8 +151,9 @@ class ZmqGateway(unittest.TestCase):
             self.assertIn("admit nobody", service.check("apply", "revoked.toml", "--yes"))
             keys = service.directory / "store.keys"
             public, secret = zmq.auth.load_certificate(keys / "client-api.key_secret")
+            server, _ = zmq.auth.load_certificate(keys / "gateway-api.key")
             revoked = self.connect(zmq.DEALER, curve_publickey=public, curve_secretkey=secret,
-                                   curve_serverkey=zmq.auth.load_certificate(keys / "box-a.key")[0])
+                                   curve_serverkey=server)
 
             def refused():
                 if revoked.poll(0, zmq.POLLOUT):
@@ -172,7 +173,7 @@ class ZmqGateway(unittest.TestCase):
             service.start_all()
             settings = service.settings()
             keys = service.directory / "store.keys"
-            server, _ = zmq.auth.load_certificate(keys / "box-a.key")
+            server, _ = zmq.auth.load_certificate(keys / "gateway-api.key")
             listed = zmq.auth.load_certificate(keys / "client-api.key_secret")
             other = zmq.curve_keypair()
             member, stranger = (self.connect(zmq.DEALER, curve_serverkey=server,

@@ -1,9 +1,11 @@
 """`ovid keys`, and the refusal to start a service that would be unprotected."""
 import re
+import shutil
+import subprocess
 import unittest
 from unittest import mock
 
-from cluster import isolate
+from cluster import OVID, isolate
 from configurations import store_service
 from fixtures import Case, needs_pyzmq, zmq
 
@@ -49,11 +51,57 @@ class Keys(Case):
             for gateway in settings.get("gateways", {}).values():
                 self.assertTrue(gateway.get("keys") or gateway.get("password_file"))
 
+    def test_comments_inside_arrays_stay_with_their_keys(self):
+        for array in ("[\n  # revoked\n]", "[ # revoked\r\n]", "[\n# revoked\n\n  ] # end"):
+            self.grid.configure(INLINE.replace("[]", array))
+            self.keys()
+            self.assertEqual(len(self.grid.settings()["operators"]), 1)
+            self.assertIn("# revoked", (self.grid.directory / self.grid.file).read_text())
+        path = self.grid.directory / self.grid.file
+        text, key = path.read_text(), self.grid.settings()["boxes"]["b"]["key"]
+        for before, after in (("", " # old\n"), ("# a\n", ", # old\n"), ("\n", " # old\n# a\n,")):
+            self.grid.configure(text.replace(f'"{key}"', f'[{before}"{key}"{after}]'))
+            self.keys("--rotate", "b")
+            old, new = self.grid.settings()["boxes"]["b"]["key"]
+            self.assertRegex(path.read_text(), re.escape(f'"{old}"') + ",? # old")
+            self.keys("--retire", "b")
+            self.assertEqual(self.grid.settings()["boxes"]["b"]["key"], [new])
+            for comment in re.findall("#.*", before + after):
+                self.assertIn(comment, path.read_text())
+
+    def test_leftover_files_get_their_modes(self):
+        self.grid.configure(STYLES)
+        directory = self.grid.directory / "store.keys"
+        directory.mkdir(0o755)
+        self.keys()
+        self.assertEqual(directory.stat().st_mode & 0o777, 0o700)
+        self.assertTrue((directory / ".gitignore").exists())
+        secrets = [*directory.glob("*.key_secret"), directory / "redis.password"]
+        for path in secrets:
+            path.chmod(0o644)
+        self.grid.configure(STYLES)
+        self.keys()
+        self.assertEqual({path.stat().st_mode & 0o777 for path in secrets}, {0o600})
+
+    @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
+    def test_the_parent_of_every_new_directory_is_synced(self):
+        for command in (["keys"], ["deploy", "--to", "systemd", "-o", "new/out"]):
+            trace = subprocess.run(
+                ["strace", "-y", "-e", "mkdir,mkdirat,fsync", OVID, *command, self.grid.file],
+                cwd=self.grid.directory, capture_output=True, text=True).stderr
+            if "ptrace" in trace.lower():
+                self.skipTest("strace cannot trace here")
+            created = list(re.finditer(r'mkdir.*"(.*)", 0700\) += 0', trace))
+            self.assertTrue(created, trace)
+            for each in created:
+                parent = (self.grid.directory / each[1]).parent.resolve()
+                self.assertIn(f"<{parent}>)", trace[each.end():])
+
     @needs_pyzmq
     def test_pyzmq_reads_the_certificates_and_secrets_stay_private(self):
         self.grid.configure(STYLES)
         visible = self.keys() + (self.grid.directory / self.grid.file).read_text()
-        for name in ("box-a", "operator", "client-api"):
+        for name in ("box-a", "operator", "observer", "client-api", "gateway-api"):
             public, secret = self.certificate(f"store.keys/{name}")
             self.assertEqual(zmq.curve_public(secret), public)
             self.assertIn(public.decode(), visible)
@@ -97,6 +145,7 @@ class Keys(Case):
         self.grid.configure(STYLES)
         self.keys()
         for name, remedy in (("redis.password", "--gateway redis"),
+                             ("gateway-api.key_secret", "--gateway api --server-key"),
                              ("box-a.key_secret", "--rotate a")):
             (self.grid.directory / "store.keys" / name).unlink()
             self.assertEqual(self.keys(), "")

@@ -51,8 +51,9 @@ class ServiceReader {
       : types_(types), resolve_(resolve), masters_(masters) {}
 
   std::variant<Configuration, std::vector<Mistake>> read(const Json& root, std::string_view text) {
-    const Section file(root, "", {"name", "security", "operators", "boxes", "agents", "gateways"},
-                       complaints_);
+    const Section file(
+        root, "", {"name", "security", "operators", "observers", "boxes", "agents", "gateways"},
+        complaints_);
     service_.text = text.substr(text.starts_with("\xef\xbb\xbf") ? 3 : 0);  // byte order mark
     if (const Json* name = file.require("name", R"(name = "<service>" before the first table)")) {
       service_.name = name->text;
@@ -64,6 +65,7 @@ class ServiceReader {
     if (file.find("security")) service_.security = file.choice("security", {"curve", "none"});
     service_.operator_keys = read_keys(file.find("operators"), "operators", key_owners_);
     service_.has_operator_list = file.find("operators") != nullptr;
+    service_.observer_keys = read_keys(file.find("observers"), "observers", key_owners_);
     if (const Json* boxes = file.table("boxes")) {
       if (boxes->items.empty() || boxes->items.size() > cluster::kBoxesMax)
         file.reject("boxes", fmt::format("there are {} boxes", boxes->items.size()),
@@ -176,7 +178,8 @@ class ServiceReader {
     check_name(table.key, table.line, "gateways", complaints_);
     if (table.kind != Json::Kind::Object)
       return complaints_.add_unfit(table, key, "a table: [gateways.NAME]");
-    const Section section(table, key + ".", {"protocol", "to", "listen", "keys", "password_file"},
+    const Section section(table, key + ".",
+                          {"protocol", "to", "listen", "keys", "server_key", "password_file"},
                           complaints_);
     Gateway& gateway = service_.gateways.emplace_back();
     gateway.name = table.key;
@@ -193,6 +196,18 @@ class ServiceReader {
     gateway.has_key_list = section.find("keys") != nullptr;
     if (gateway.has_key_list && gateway.protocol == "resp")
       section.reject("keys", "a resp gateway has no keys", "password_file");
+    if (const Json* server_key = section.find("server_key")) {
+      const auto keys = read_keys(server_key, key + ".server_key", key_owners_);
+      if (gateway.protocol == "resp")
+        section.reject("server_key", "a resp gateway has no keys", "password_file");
+      else if (server_key->kind == Json::Kind::List)
+        complaints_.add_unfit(*server_key, key + ".server_key", kKeySyntax);
+      else if (!gateway.has_key_list)
+        section.reject("server_key", "the gateway has no `keys`, so it would not use CURVE",
+                       "the keys of its clients, or keys = [] to admit nobody");
+      else if (!keys.empty())
+        gateway.server_key = keys.front();
+    }
     if (const Json* file = section.find("password_file")) {
       gateway.password_file = file->text;
       if (gateway.protocol == "zmq")

@@ -97,7 +97,11 @@ void Authenticator::protect(zmq::socket_t& socket, const std::string& domain) {
   if (!own_) throw base::CannotStart(domain + " has client keys, but this box has no key");
   socket.set(zmq::sockopt::zap_domain, domain);
   socket.set(zmq::sockopt::curve_server, true);
-  socket.set(zmq::sockopt::curve_secretkey, own_->secret_key);
+  socket.set(zmq::sockopt::curve_secretkey, server_keys_[domain].value_or(*own_).secret_key);
+}
+
+void Authenticator::set_server_key(const std::string& domain, std::optional<KeyPair> key) {
+  server_keys_[domain] = std::move(key);
 }
 
 void Authenticator::allow(const std::string& domain, const std::vector<std::string>& keys) {

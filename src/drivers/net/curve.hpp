@@ -44,6 +44,8 @@ class Authenticator {
   bool has_key() const { return own_.has_value(); }
   /// Makes the socket a CURVE server; call it before binding. Throws CannotStart unless has_key().
   void protect(zmq::socket_t& socket, const std::string& domain);
+  /// The key that protect() will use for a domain; nullopt: that of the process.
+  void set_server_key(const std::string& domain, std::optional<KeyPair> key);
   /// Replaces the client keys of a domain.
   void allow(const std::string& domain, const std::vector<std::string>& keys);
   /// Check every message, because a connection outlives the removal of its key. Logs a refusal.
@@ -63,6 +65,7 @@ class Authenticator {
   observe::Stream& stream_;
   zmq::socket_t handler_;
   std::map<std::string, std::set<std::string, std::less<>>> allowed_;  // by domain
+  std::map<std::string, std::optional<KeyPair>> server_keys_;          // by domain
   std::set<std::string> warnings_;
   base::Time warnings_expire_{};
 };

@@ -120,7 +120,10 @@ void Feed::serve(base::Time now, bool ready) {
   if (changed) update_wanted();
 }
 
-std::string Feed::poll(const std::string& subscriber, std::string_view subscriptions) {
+std::string Feed::poll(const std::string& connection, std::string_view subscriptions,
+                       bool with_texts) {
+  // Peers choose their routing ids, and must not collect the texts that wait for another one.
+  const std::string subscriber = (with_texts ? '+' : '-') + connection;
   if (pollers_.size() >= kPollersMax && !pollers_.contains(subscriber)) return {};
   observe::Kinds kinds;
   for (int count = 0; count < kSubscriptionsPerTurn && !subscriptions.empty(); ++count) {
@@ -128,6 +131,7 @@ std::string Feed::poll(const std::string& subscriber, std::string_view subscript
     kinds = kinds | feed::kinds_of(topic);
     subscriptions = rest;
   }
+  if (!with_texts) kinds = kinds - kTexts;
   Poller& poller = pollers_[subscriber];
   poller.expires = now() + kPollerTimeout;
   if (std::exchange(poller.kinds, kinds) != kinds) update_wanted();

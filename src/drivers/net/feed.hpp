@@ -49,7 +49,8 @@ class Feed final : private observe::Sink {
 
   /// For a subscriber on the mesh port: its events since its last poll, one on each line.
   /// `subscriptions` has one on each line. A subscriber that stops polling is forgotten.
-  std::string poll(const std::string& subscriber, std::string_view subscriptions);
+  /// Only `with_texts` does it get the contents of records, requests and replies.
+  std::string poll(const std::string& connection, std::string_view subscriptions, bool with_texts);
 
  private:
   void take(const observe::Stamp& stamp, const observe::Event& event) override;

@@ -34,9 +34,10 @@ FeedListener::FeedListener(zmq::context_t& context,
 
 FeedListener::FeedListener(zmq::context_t& context, const std::map<base::NodeId, Member>& boxes,
                            std::optional<KeyPair> key,
-                           const std::vector<std::string>& subscriptions)
+                           const std::vector<std::string>& subscriptions,
+                           std::optional<BoxDirectory> directory)
     : FeedListener(context, {}, {}) {
-  poller_.emplace(context, boxes, std::move(key), subscriptions);
+  poller_.emplace(context, boxes, std::move(key), subscriptions, std::move(directory));
 }
 
 std::optional<std::string> FeedListener::next(std::chrono::milliseconds longest) {

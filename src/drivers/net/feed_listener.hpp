@@ -20,9 +20,11 @@ class FeedListener {
   /// `endpoints`: where the feeds are. Subscriptions: see feed/topics.hpp.
   FeedListener(zmq::context_t& context, const std::map<base::NodeId, std::string>& endpoints,
                const std::vector<std::string>& subscriptions);
-  /// Through the mesh ports of these boxes, with an operator's key if they use keys.
+  /// Through the mesh ports of these boxes, with a key if they use keys. Boxes that the
+  /// directory adds get node ids above those given.
   FeedListener(zmq::context_t& context, const std::map<base::NodeId, Member>& boxes,
-               std::optional<KeyPair> key, const std::vector<std::string>& subscriptions);
+               std::optional<KeyPair> key, const std::vector<std::string>& subscriptions,
+               std::optional<BoxDirectory> directory);
 
   /// The next event, a JSON object; nullopt if there is none within `longest`.
   std::optional<std::string> next(std::chrono::milliseconds longest);

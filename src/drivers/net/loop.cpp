@@ -58,7 +58,7 @@ Loop::Loop(zmq::context_t& context, const MeshConfig& mesh, const DoorConfig& do
       relays_feed_(mesh.dynamic || mesh.key) {
   mesh_.name_peers_by([this, links](base::NodeId peer) { return present(node_, links, peer); });
   mesh_.listener().on_request(Topic::Identity, [this, links](const OperatorRequest& request) {
-    if (request.role != Role::Operator) return mesh_.listener().respond(request.reply_to, {});
+    if (request.role == Role::Box) return mesh_.listener().respond(request.reply_to, {});
     respond(request.reply_to, encode(identity(links)));
   });
   if (door.connections_max == 0) door_.limit(connections_for_clients(mesh.nodes - 1));
@@ -82,8 +82,9 @@ void Loop::serve(Feed& feed) {
   feed_ = &feed;
   if (!relays_feed_) return;
   mesh_.listener().on_request(Topic::Feed, [this](const OperatorRequest& request) {
-    if (request.role != Role::Operator) return mesh_.listener().respond(request.reply_to, {});
-    respond(request.reply_to, feed_->poll(request.reply_to.connection, request.body));
+    if (request.role == Role::Box) return mesh_.listener().respond(request.reply_to, {});
+    const bool with_texts = request.role == Role::Operator;
+    respond(request.reply_to, feed_->poll(request.reply_to.connection, request.body, with_texts));
   });
 }
 

@@ -31,6 +31,7 @@ struct Membership {
   std::vector<std::string> joining_keys{};
   std::string release{};      ///< of this program, for `ovid doctor`
   std::string fingerprint{};  ///< of the service file in force, for `ovid doctor`
+  std::vector<std::string> observer_keys{};
   bool operator==(const Membership&) const = default;
 };
 

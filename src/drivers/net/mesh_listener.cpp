@@ -48,7 +48,13 @@ bool lists_key(const std::vector<std::string>& keys, std::string_view key) {
 std::string owner_of_key(const Membership& membership, std::string_view key) {
   for (const auto& [id, member] : membership.members)
     if (lists_key(member.keys, key)) return "box " + member.name;
+  if (lists_key(membership.observer_keys, key)) return "an observer";
   return lists_key(membership.operator_keys, key) ? "an operator" : "a box that has not joined";
+}
+
+Role role_of(const Membership& membership, std::string_view key) {
+  if (lists_key(membership.operator_keys, key)) return Role::Operator;
+  return lists_key(membership.observer_keys, key) ? Role::Observer : Role::Box;
 }
 
 }  // namespace
@@ -112,6 +118,7 @@ Address MeshListener::choose_address(const MeshConfig& config) {
 void MeshListener::set_membership(Membership membership) {
   membership_ = std::move(membership);
   std::vector<std::string> keys = membership_.operator_keys;
+  keys.insert(keys.end(), membership_.observer_keys.begin(), membership_.observer_keys.end());
   keys.insert(keys.end(), membership_.joining_keys.begin(), membership_.joining_keys.end());
   for (const auto& [id, member] : membership_.members)
     keys.insert(keys.end(), member.keys.begin(), member.keys.end());
@@ -175,7 +182,7 @@ std::size_t MeshListener::receive_request(ReplyTo reply_to, zmq::message_t& head
   const std::size_t bytes = request.body.size();
   if (authenticator_.has_key()) {
     if (!authenticator_.admits(domain_, header)) return bytes;
-    if (!lists_key(membership_.operator_keys, sender_key(header))) request.role = Role::Box;
+    request.role = role_of(membership_, sender_key(header));
   }
   const RequestHandler& handler = handlers_[request.reply_to.header.topic];
   if (handler && request.reply_to.header.version == kOperatorVersion && bytes <= kOperatorBytesMax)

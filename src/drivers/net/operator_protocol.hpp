@@ -35,7 +35,7 @@ std::string encode(const OperatorHeader& header);
 std::optional<OperatorHeader> decode_operator_header(std::string_view frame);
 
 /// Whose key the sender holds. In a grid without keys, everyone is an operator.
-enum class Role : std::uint8_t { Operator, Box };
+enum class Role : std::uint8_t { Operator, Observer, Box };
 
 /// Where a reply goes. It may be kept for any time.
 struct ReplyTo {

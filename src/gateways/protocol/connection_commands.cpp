@@ -58,12 +58,13 @@ std::string ConnectionCommands::execute(const resp::Arguments& args) {
 std::string ConnectionCommands::auth(const resp::Arguments& args) {
   if (args.size() < 2) return resp::arity_error("auth");
   if (args.size() > 3) return std::string(resp::kSyntaxError);
-  if (args.size() == 2 && server_.password.empty())
+  if (args.size() == 2 && server_.passwords.empty())
     return resp::error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
+  const auto matches = [&](const std::string& each) { return is_password(args.back(), each); };
   if ((args.size() == 3 && args[1] != "default") ||
-      (!server_.password.empty() && !is_password(args.back(), server_.password)))
+      (!server_.passwords.empty() && std::ranges::none_of(server_.passwords, matches)))
     return resp::error("WRONGPASS invalid username-password pair or user is disabled.");
   authenticated_ = true;
   return std::string(resp::kOk);

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kvs/resp.hpp"
 
@@ -16,7 +17,7 @@ namespace ovid::gateways {
 struct RespServer {
   std::string box;
   std::string agent;
-  std::string password{};  ///< empty: none is required
+  std::vector<std::string> passwords{};  ///< any of them is accepted; empty: none is required
   std::size_t connections = 0;
 };
 
@@ -24,7 +25,7 @@ class ConnectionCommands {
  public:
   /// Borrows the server.
   ConnectionCommands(const RespServer& server, std::uint64_t id)
-      : server_(server), id_(id), authenticated_(server.password.empty()) {}
+      : server_(server), id_(id), authenticated_(server.passwords.empty()) {}
 
   static bool handles(std::string_view command);
   /// Requires handles(). Returns the reply.

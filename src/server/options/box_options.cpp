@@ -111,6 +111,7 @@ void adapt_to_service(NodeOptions& options, const RawBox& raw) {
   // Subscribers use the mesh port.
   if (!options.feed.chosen && !raw.node.feed.none) options.feed.endpoint = "inproc://feed";
   options.box.trust_local_keys = raw.trust_local_keys;
+  options.box.probe_socket = raw.probe_socket;
 }
 
 }  // namespace
@@ -186,6 +187,8 @@ void declare_run(CLI::App& run, RawBox& raw) {
   add_flag(run, "--debug", raw.debug, "same as --log-level debug");
   add_flag(run, "--trust-local-keys", raw.trust_local_keys,
            "also accept the keys in FILE that were not applied, to recover from a lost key");
+  add_text(run, "--probe-socket", "PATH", raw.probe_socket,
+           "answer `ovid probe` on this Unix socket; needs a service file");
   declare_running(run, raw.node);
   option_of(run, "--feed").shown_default("ipc");
 }
@@ -201,6 +204,8 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   auto& grid = std::get<config::Configuration>(file);
   if (grid.is_service() && (!is_open(run, "--loss") || !raw.delay_ms.empty()))
     return "--loss and --delay-ms require a JSON configuration; use `ovid sim` to inject faults";
+  if (!grid.is_service() && !raw.probe_socket.empty())
+    return "--probe-socket requires a service file";
   if (grid.is_service()) replace_outdated_file(grid, raw, surroundings.kinds);
   const auto box = find_box(grid, raw.box);
   if (!box)

@@ -22,6 +22,7 @@ struct RawBox {
   int seed = -1;  // -1: another one each time
   bool input_for_none = false;
   bool trust_local_keys = false;
+  std::string probe_socket;
   bool debug = false;
   std::string log_folder;
   RawNode node;

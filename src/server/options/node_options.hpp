@@ -70,6 +70,7 @@ struct BoxOptions {
   std::string file{};
   std::string key{};  ///< the value of --key
   bool trust_local_keys = false;
+  std::string probe_socket{};  ///< empty: none
 
   const std::string& name() const { return grid.boxes[box].name; }
 };

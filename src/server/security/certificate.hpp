@@ -22,6 +22,10 @@ inline std::string box_stem(const std::string& directory, const std::string& box
   return directory + "/box-" + box;
 }
 
+inline std::string gateway_stem(const std::string& directory, const std::string& gateway) {
+  return directory + "/gateway-" + gateway;
+}
+
 std::string read_public_key(const std::string& path);
 net::KeyPair read_key_pair(const std::string& path);
 /// The contents of STEM.key_secret.

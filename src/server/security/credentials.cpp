@@ -37,6 +37,17 @@ bool is_key_file(const std::string& path) {
   return may_exist(path) && !std::filesystem::is_directory(path, ignored);
 }
 
+/// The secret certificates whose names start with `role`: "operator." before "operator-".
+std::set<std::string, std::greater<>> secret_files(const std::string& directory, const char* role,
+                                                   std::error_code& error) {
+  std::set<std::string, std::greater<>> files;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, error))
+    if (entry.path().filename().string().starts_with(role) &&
+        entry.path().extension() == kSecretSuffix)
+      files.insert(entry.path());
+  return files;
+}
+
 std::uint64_t hash_of_tree(const config::Json& node, std::uint64_t hash) {
   hash = base::text_hash(node.text, base::text_hash(node.key, hash + node.items.size()));
   for (const config::Json& item : node.items) hash = hash_of_tree(item, hash);
@@ -52,7 +63,7 @@ std::string key_directory(const config::Configuration& grid, const std::string& 
 
 bool uses_keys(const config::Configuration& service) {
   if (!service.security.empty()) return service.security == "curve";
-  return !service.operator_keys.empty() ||
+  return !service.operator_keys.empty() || !service.observer_keys.empty() ||
          std::ranges::any_of(service.boxes,
                              [](const config::Box& box) { return !box.keys.empty(); });
 }
@@ -123,12 +134,12 @@ std::optional<net::KeyPair> operator_key(const config::Configuration& service,
   if (!uses_keys(service)) return std::nullopt;
   const std::string path = key_path(service, location);
   if (is_key_file(path)) return read_key_pair(path);
-  std::set<std::string, std::greater<>> files;  // "operator." before "operator-"
   std::error_code error;
-  for (const auto& entry : std::filesystem::directory_iterator(path, error))
-    if (entry.path().filename().string().starts_with("operator") &&
-        entry.path().extension() == kSecretSuffix)
-      files.insert(entry.path());
+  auto files = secret_files(path, "operator", error);
+  if (files.empty()) {
+    if (auto keys = observer_key(service, location)) return keys;
+    files = secret_files(path, "observer", error);
+  }
   if (files.empty())
     throw base::CannotStart(fmt::format(
         "no operator key in {}{}; copy operator{} from where `ovid keys` was run, or use --key",
@@ -137,6 +148,33 @@ std::optional<net::KeyPair> operator_key(const config::Configuration& service,
     if (auto keys = read_key_pair(file); has_key(service.operator_keys, keys.public_key))
       return keys;
   return read_key_pair(*files.begin());  // the grid may know it although this file does not
+}
+
+std::optional<net::KeyPair> observer_key(const config::Configuration& service,
+                                         const KeyLocation& location) {
+  std::error_code ignored;
+  for (const std::string& file : secret_files(key_path(service, location), "observer", ignored))
+    if (auto keys = read_key_pair(file); has_key(service.observer_keys, keys.public_key))
+      return keys;
+  return std::nullopt;
+}
+
+std::optional<net::KeyPair> gateway_key(const config::Configuration& service,
+                                        const config::Gateway& gateway,
+                                        const KeyLocation& location) {
+  if (gateway.server_key.empty()) return std::nullopt;
+  std::string directory = key_path(service, location);
+  if (is_key_file(directory)) directory = std::filesystem::absolute(directory).parent_path();
+  for (const std::string& place : {directory, key_directory(service, location.file)}) {
+    const std::string file = gateway_stem(place, gateway.name) + kSecretSuffix;
+    if (!may_exist(file)) continue;
+    if (auto keys = read_key_pair(file); keys.public_key == gateway.server_key) return keys;
+    throw base::CannotStart(
+        fmt::format("{} does not match the server_key of gateway {}", file, gateway.name));
+  }
+  throw base::CannotStart(fmt::format(
+      "the secret server key is not in {}; copy gateway-{}{} from where `ovid keys` was run",
+      directory, gateway.name, kSecretSuffix));
 }
 
 net::Member member_of(const config::Box& box) {
@@ -156,10 +194,12 @@ std::string file_fingerprint(const config::Configuration& service) {
     for (const std::string& value : values) hash = base::text_hash(value, hash);
   };
   mix(service.name, service.operator_keys);
+  if (!service.observer_keys.empty()) mix("observers", service.observer_keys);
   for (const config::Box& box : service.boxes) mix(box.name, box.keys);
   for (const config::Gateway& gateway : service.gateways) {
     mix(fmt::format("{} {} {}", gateway.name, gateway.protocol, gateway.to), gateway.keys);
     if (gateway.has_key_list && gateway.keys.empty()) mix("no clients", {});
+    if (!gateway.server_key.empty()) mix(gateway.server_key, {});
     for (const auto& [box, address] : gateway.listen) mix(box, {});
   }
   // From the text, because the parsed agents depend on the kinds that a program knows.
@@ -180,6 +220,7 @@ net::Membership membership_of(const config::Configuration& local,
   std::map<std::string, net::Member> boxes;
   const auto take = [&](const config::Configuration& file, bool with_keys) {
     if (with_keys) merge_keys(membership.operator_keys, file.operator_keys);
+    if (with_keys) merge_keys(membership.observer_keys, file.observer_keys);
     for (const config::Box& box : file.boxes) {
       net::Member& member = boxes[box.name];
       member.name = box.name;

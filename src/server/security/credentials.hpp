@@ -1,7 +1,7 @@
 #pragma once
 
-// Finds the secret key of a box or an operator, and decides whom a box trusts. These functions
-// throw base::CannotStart with a message that names the remedy.
+// Finds the secret key of a box, a gateway or a command, and decides whom a box trusts. These
+// functions throw base::CannotStart with a message that names the remedy.
 
 #include <cstdint>
 #include <map>
@@ -36,9 +36,16 @@ std::vector<std::string> security_objections(const config::Configuration& servic
 /// Nullopt if the service uses no keys. Also throws if there are security_objections().
 std::optional<net::KeyPair> box_key(const config::Configuration& service, const std::string& box,
                                     const KeyLocation& location);
-/// Nullopt if the service uses no keys.
+/// Nullopt if the service uses no keys. An observer's, if the directory has no operator's.
 std::optional<net::KeyPair> operator_key(const config::Configuration& service,
                                          const KeyLocation& location);
+/// Nullopt if the directory has the secret of none of the service's observers.
+std::optional<net::KeyPair> observer_key(const config::Configuration& service,
+                                         const KeyLocation& location);
+/// Nullopt if the gateway has no server key. The secret is next to that of the box.
+std::optional<net::KeyPair> gateway_key(const config::Configuration& service,
+                                        const config::Gateway& gateway,
+                                        const KeyLocation& location);
 
 net::Member member_of(const config::Box& box);
 std::vector<net::Member> members_of(const config::Configuration& service);

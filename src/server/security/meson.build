@@ -2,4 +2,5 @@ server_security_files = files(
   'certificate.cpp',
   'credentials.cpp',
   'node_keys.cpp',
+  'password_file.cpp',
 )

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "config/box_reader.hpp"
+#include "server/security/password_file.hpp"
 #include "server/service/service_files.hpp"
 
 namespace ovid::app {
@@ -61,7 +62,11 @@ std::vector<std::string> LocalGatewaySettings::overlay(std::vector<config::Gatew
                                      gateway.name, config::address_text(applied),
                                      config::address_text(own->listen.at(box_))));
     }
+    // The same file in a pod, where secrets have no directories.
+    if (own->password_file == flat_file_name(gateway.password_file))
+      gateway.password_file = own->password_file;
     if (!gateway.requires_keys() || trust_keys_) {
+      if (!own->server_key.empty()) gateway.server_key = own->server_key;
       gateway.keys.insert(gateway.keys.end(), own->keys.begin(), own->keys.end());
       gateway.has_key_list |= own->has_key_list;
     }

@@ -79,9 +79,13 @@ std::optional<net::Response> GridClient::receive(base::Time deadline) {
 }
 
 net::Response GridClient::await(std::uint64_t id) {
-  for (;;)
-    if (auto response = channel_.receive(kRequestTimeout); response && response->id == id)
-      return *std::move(response);
+  for (;;) {
+    auto response = channel_.receive(kRequestTimeout);
+    if (!response || response->id != id) continue;
+    if (response->body == rpc::rejection(rpc::kNotPermitted))
+      throw base::CannotStart(fmt::format("box {}: {}", response->box, rpc::kNotPermitted));
+    return *std::move(response);
+  }
 }
 
 Survey GridClient::survey(base::Duration grace) {

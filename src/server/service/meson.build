@@ -7,6 +7,7 @@ server_service_files = files(
   'image_chunks.cpp',
   'member_discovery.cpp',
   'operator_server.cpp',
+  'probe_socket.cpp',
   'readiness.cpp',
   'requests.cpp',
   'service_box.cpp',

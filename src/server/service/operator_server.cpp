@@ -19,6 +19,12 @@ constexpr std::chrono::seconds kTransferIdleMax{30};
 constexpr const char* kTooManyTransfers = "too many backups and restores are in progress";
 constexpr const char* kTransferExpired = "the transfer has expired, or the box has restarted";
 
+bool permits(net::Role role, const rpc::Command& command) {
+  if (std::holds_alternative<rpc::Status>(command)) return role != net::Role::Box;
+  return role == net::Role::Operator || std::holds_alternative<rpc::Join>(command) ||
+         std::holds_alternative<rpc::Probe>(command);
+}
+
 }  // namespace
 
 OperatorServer::OperatorServer(cluster::Supervisor& supervisor, Host host)
@@ -38,9 +44,7 @@ std::string OperatorServer::dispatch(const net::OperatorRequest& request) {
     return rpc::rejection(
         fmt::format("the address belongs to box {} of service {}", host_.box, host_.service));
   const rpc::Command& command = decoded->command;
-  if (request.role != net::Role::Operator && !std::holds_alternative<rpc::Join>(command) &&
-      !std::holds_alternative<rpc::Probe>(command))
-    return rpc::rejection("this command requires an operator key");
+  if (!permits(request.role, command)) return rpc::rejection(rpc::kNotPermitted);
   return std::visit([&](const auto& each) { return execute(each, request.reply_to); }, command);
 }
 
@@ -48,7 +52,11 @@ std::string OperatorServer::execute(const rpc::Join&, const net::ReplyTo&) {
   return rpc::success<rpc::Join>(rpc::Members::of(supervisor_.layout()));
 }
 
-std::string OperatorServer::execute(const rpc::Probe& probe, const net::ReplyTo&) {
+std::string OperatorServer::execute(const rpc::Probe& request, const net::ReplyTo&) {
+  return rpc::success<rpc::Probe>(probe(request));
+}
+
+rpc::Probe::Reply OperatorServer::probe(const rpc::Probe& probe) const {
   const cluster::Layout& layout = supervisor_.layout();
   const Condition box = host_.condition();
   rpc::Probe::Reply reply;
@@ -64,7 +72,7 @@ std::string OperatorServer::execute(const rpc::Probe& probe, const net::ReplyTo&
     reply.obstacle = health().agent_outage(*probe.agent);
   else
     reply = {health().unknown_agent(*probe.agent), true};
-  return rpc::success<rpc::Probe>(reply);
+  return reply;
 }
 
 std::string OperatorServer::execute(const rpc::Status&, const net::ReplyTo&) {

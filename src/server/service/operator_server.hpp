@@ -33,6 +33,7 @@ class OperatorServer {
   OperatorServer(cluster::Supervisor& supervisor, Host host);
 
   void handle(const net::OperatorRequest& request);
+  rpc::Probe::Reply probe(const rpc::Probe& probe) const;
   /// Frees the images of finished or abandoned backups and restores. False if there were none.
   bool expire_transfers(base::Time now);
 

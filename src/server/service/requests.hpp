@@ -168,6 +168,8 @@ std::string success(typename Sent::Reply reply) {
   return cluster::encode(Response<Sent>{std::move(reply)});
 }
 
+/// A rejection that no retry overcomes.
+inline constexpr const char* kNotPermitted = "this command requires an operator key";
 inline constexpr const char* kMalformedReply = "malformed reply; is the box a different version?";
 
 /// How a level 1 box rejects every request of a later level.

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <functional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -15,6 +16,7 @@
 #include "kinds/service_spec.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/security/credentials.hpp"
+#include "server/security/password_file.hpp"
 #include "server/service/group_figures.hpp"
 #include "server/service/readiness.hpp"
 #include "server/service/service_files.hpp"
@@ -30,6 +32,13 @@ constexpr std::uint64_t kTrimBytesMin = std::uint64_t{16} << 20;
 constexpr std::size_t kDiscoverySample = 4;
 /// Long enough for the last layout to reach a removed box, or to leave it.
 constexpr std::chrono::seconds kDepartureDelay{2};
+
+gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gateway) {
+  const auto directory = std::filesystem::absolute(box.file).parent_path();
+  const Password password =
+      gateway.password_file.empty() ? Password{} : read_password(directory / gateway.password_file);
+  return {password.forms, gateway_key(box.grid, gateway, {box.file, box.key}), password.warning};
+}
 
 }  // namespace
 
@@ -67,7 +76,7 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .context = parts.context,
                  .calls = parts.supervisor.calls(),
                  .box = name_,
-                 .directory = std::filesystem::absolute(parts.options.box.file).parent_path(),
+                 .secrets = std::bind_front(read_secrets, std::cref(parts.options.box)),
                  .connections_max = net::connections_for_clients(cluster::kBoxesMax)}),
       operators_(parts.supervisor,
                  {local_.name, name_, std::bind_front(&net::Loop::respond, &parts.loop),
@@ -76,6 +85,8 @@ ServiceBox::ServiceBox(const Parts& parts)
   // A member starts without its gateway, because the grid may need its vote to correct the file.
   if (!gateway_errors_.empty() && parts_.known.members.grid == 0)
     throw base::CannotStart(fmt::format("{}", fmt::join(gateway_errors_, "\n")));
+  if (const std::string& path = parts_.options.box.probe_socket; !path.empty())
+    probe_socket_.emplace(parts_.loop, path, [this] { return operators_.probe({}).obstacle; });
   parts_.loop.on_request(std::bind_front(&OperatorServer::handle, &operators_));
   parts_.loop.add(*this);
   notify_systemd("READY=1");

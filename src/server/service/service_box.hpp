@@ -15,6 +15,7 @@
 #include "server/service/gateway_settings.hpp"
 #include "server/service/member_discovery.hpp"
 #include "server/service/operator_server.hpp"
+#include "server/service/probe_socket.hpp"
 
 namespace ovid::app {
 
@@ -96,6 +97,7 @@ class ServiceBox final : private net::Source {
   gateways::Gateways gateways_;
   OperatorServer operators_;
   std::optional<MemberDiscovery> discovery_;
+  std::optional<ProbeSocket> probe_socket_;
 };
 
 }  // namespace ovid::app

@@ -20,12 +20,18 @@
 #include "server/options/configuration_file.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
+#include "server/security/password_file.hpp"
+#include "server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {
 
-/// The password keeps its relative path, which `ovid apply` will send to the boxes again.
-void add_password(DeployedFiles& secrets, const config::Gateway& gateway, const std::string& file) {
+using Warnings = std::set<std::string>;
+
+/// On a host, the password keeps its relative path, which `ovid apply` will send to the boxes
+/// again.
+void add_password(DeployedFiles& secrets, const config::Gateway& gateway, const std::string& file,
+                  Warnings& warnings) {
   const auto path = std::filesystem::path(gateway.password_file).lexically_normal();
   if (path.is_absolute() || gateway.password_file.find("..") != std::string::npos)
     throw base::CannotStart(fmt::format(
@@ -40,19 +46,49 @@ void add_password(DeployedFiles& secrets, const config::Gateway& gateway, const 
   std::string password;
   if (const std::string error = read_file(source, password, 1 << 20); !error.empty())
     throw base::CannotStart(fmt::format("cannot read {}: {}", source, error));
+  const std::string warning = parse_password(password, source).warning;
+  if (!warning.empty()) warnings.insert(warning);
   secrets[path] = password;
 }
 
-Deployment deployment_of(const config::Configuration& service, const DeployOptions& options) {
+std::optional<Exporter> exporter_of(const config::Configuration& service,
+                                    const KeyLocation& location) {
+  Exporter exporter{"metrics"};
+  while (box_named(service, exporter.name) || gateway_named(service, exporter.name))
+    exporter.name += "-x";
+  if (!uses_keys(service)) return exporter;
+  const auto keys = observer_key(service, location);
+  if (!keys) return std::nullopt;
+  exporter.key = secret_certificate(*keys);
+  return exporter;
+}
+
+Deployment deployment_of(const config::Configuration& service, const DeployOptions& options,
+                         Warnings& warnings) {
+  const KeyLocation location{options.file, options.key};
   Deployment deployment{service};
   for (const config::Box& box : service.boxes) {
-    DeployedFiles& secrets = deployment.secrets[box.name];
-    if (const auto keys = box_key(service, box.name, {options.file, options.key}))
-      secrets[deployed_key_path(service, box.name)] = secret_certificate(*keys);
-    for (const config::Gateway& gateway : service.gateways)
-      if (gateway.listen.contains(box.name) && !gateway.password_file.empty())
-        add_password(secrets, gateway, options.file);
+    BoxSecrets& secrets = deployment.secrets[box.name];
+    const auto add_key = [&secrets](const std::string& stem,
+                                    const std::optional<net::KeyPair>& keys) {
+      if (keys)
+        secrets.keys[std::filesystem::path(stem + kSecretSuffix).filename()] =
+            secret_certificate(*keys);
+    };
+    add_key(box_stem(".", box.name), box_key(service, box.name, location));
+    for (const config::Gateway& gateway : service.gateways) {
+      if (!gateway.listen.contains(box.name)) continue;
+      add_key(gateway_stem(".", gateway.name), gateway_key(service, gateway, location));
+      if (!gateway.password_file.empty())
+        add_password(secrets.passwords, gateway, options.file, warnings);
+    }
   }
+  deployment.exporter = exporter_of(service, location);
+  if (!deployment.exporter)
+    warnings.insert(fmt::format(
+        "there is no metrics exporter, because it needs an observer's secret key; run `ovid keys "
+        "{} --observer NAME`",
+        options.file));
   return deployment;
 }
 
@@ -75,12 +111,8 @@ void write_deployed(const DeployedFiles& files, const std::filesystem::path& dir
     if (std::filesystem::equivalent(directory / name, source, error))
       throw base::CannotStart(
           fmt::format("the output would overwrite {}; choose another -o", source));
-  umask(S_IRWXG | S_IRWXO);
   for (const auto& [name, contents] : files) {
-    const std::string parent = (directory / name).parent_path();
-    std::filesystem::create_directories(parent, error);
-    if (error)
-      throw base::CannotStart(fmt::format("cannot create {}: {}", parent, error.message()));
+    make_private_directory((directory / name).parent_path());
     replace_with_mode(directory / name, contents, kOwnerOnly);
     print_result(base::on_one_line((directory / name).string()) + "\n");
   }
@@ -89,14 +121,19 @@ void write_deployed(const DeployedFiles& files, const std::filesystem::path& dir
 /// Appends to .gitignore, because the directory may contain the user's own files.
 void ignore_secrets(const Deployment& deployment, const std::string& directory, bool kubernetes) {
   std::set<std::string> patterns;
+  const auto add = [&](const std::string& owner) {
+    patterns.insert(kubernetes ? "/secrets.yaml" : "/" + owner + "/etc/");
+  };
   for (const auto& [box, secrets] : deployment.secrets)
-    if (!secrets.empty()) patterns.insert(kubernetes ? "/secrets.yaml" : "/" + box + "/etc/");
+    if (!secrets.keys.empty() || !secrets.passwords.empty()) add(box);
+  if (deployment.exporter && !deployment.exporter->key.empty()) add(deployment.exporter->name);
   if (patterns.empty()) return;
   const std::string path = directory + "/.gitignore";
   std::ifstream existing(path);
   bool unterminated = false;
   for (std::string line; std::getline(existing, line); unterminated = existing.eof())
     patterns.erase(line);
+  umask(S_IRWXG | S_IRWXO);
   std::ofstream file(path, std::ios::app);
   if (unterminated) file << '\n';
   for (const std::string& pattern : patterns) file << pattern << '\n';
@@ -110,6 +147,7 @@ void warn_of_removed_boxes(const Deployment& deployment, const std::string& dire
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(directory, ignored))
     if (!deployment.secrets.contains(entry.path().filename()) &&
+        !(deployment.exporter && deployment.exporter->name == entry.path().filename()) &&
         std::filesystem::exists(entry.path() / "etc/service.toml", ignored))
       print_error(
           fmt::format("warning: {} is for a box that is not in the service file, and may contain "
@@ -117,21 +155,30 @@ void warn_of_removed_boxes(const Deployment& deployment, const std::string& dire
                       base::on_one_line(entry.path().string())));
 }
 
-void print_caveats(const config::Configuration& service, bool kubernetes) {
+Warnings caveats(const config::Configuration& service, const DeployOptions& options) {
+  const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
+  Warnings warnings;
   for (const auto& [id, agent] : service.agents)
     if (agent.type.starts_with("python:"))
-      print_error(
-          fmt::format("warning: agent {} needs the `ovid` of the Python wheel, and its "
-                      "module next to the deployed service file\n",
-                      agent.name));
+      warnings.insert(fmt::format(
+          "agent {} needs the `ovid` of the Python wheel, and its module next to the deployed "
+          "service file",
+          agent.name));
   for (const config::Box& box : service.boxes)
     if (!kubernetes && service.boxes.size() > 1 && net::is_loopback_host(box.host))
-      print_error(fmt::format(
-          "warning: box {} has a loopback address, which other hosts cannot reach\n", box.name));
+      warnings.insert(
+          fmt::format("box {} has a loopback address, which other hosts cannot reach", box.name));
+  if (!kubernetes) return warnings;
   for (const config::Gateway& gateway : service.gateways)
-    if (kubernetes && !is_exposed(gateway))
-      print_error(fmt::format("warning: gateway {} listens on loopback, so it gets no Service\n",
-                              gateway.name));
+    if (!is_exposed(gateway))
+      warnings.insert(
+          fmt::format("gateway {} listens on loopback, so it gets no Service", gateway.name));
+    else if (!gateway.keys.empty() && gateway.server_key.empty() && gateway.listen.size() > 1)
+      warnings.insert(fmt::format(
+          "gateway {0} has a different server key at each box, so clients of its Service cannot "
+          "fail over; run `ovid keys {1} --gateway {0} --server-key`",
+          gateway.name, options.file));
+  return warnings;
 }
 
 }  // namespace
@@ -161,8 +208,10 @@ int run_deploy(const DeployOptions& options) {
   if (!service.is_service())
     throw base::CannotStart(options.file + " is a JSON configuration; expected a service file");
   const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
-  const Deployment deployment =
-      deployment_of(kubernetes ? in_pods(service, options.file) : service, options);
+  const config::Configuration deployed = kubernetes ? in_pods(service, options.file) : service;
+  Warnings warnings = caveats(service, options);
+  Deployment deployment = deployment_of(service, options, warnings);
+  deployment.service = deployed;
   const DeployedFiles files = kubernetes
                                   ? kubernetes_files(deployment, options.image, options.volume_gib)
                                   : systemd_files(deployment);
@@ -172,7 +221,8 @@ int run_deploy(const DeployOptions& options) {
   write_deployed(files, directory, options.file);
   ignore_secrets(deployment, directory, kubernetes);
   warn_of_removed_boxes(deployment, directory);
-  print_caveats(service, kubernetes);
+  for (const std::string& warning : warnings)
+    print_error(fmt::format("warning: {}\n", base::on_one_line(warning)));
   const std::string shown = base::on_one_line(directory);
   print_result(
       kubernetes

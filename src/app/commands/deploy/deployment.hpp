@@ -2,26 +2,33 @@
 // The input and output of the generators of `ovid deploy`, which do no I/O.
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "ovid/config/configuration.hpp"
-#include "server/security/certificate.hpp"
-#include "server/security/credentials.hpp"
 
 namespace ovid::app {
 
 /// Contents by relative path.
 using DeployedFiles = std::map<std::string, std::string>;
 
-struct Deployment {
-  config::Configuration service;
-  /// For every box: its own key and its gateways' passwords, relative to the service file.
-  std::map<std::string, DeployedFiles> secrets{};
+struct BoxSecrets {
+  DeployedFiles keys{};       ///< its own and those of its gateways, relative to the key directory
+  DeployedFiles passwords{};  ///< relative to the service file
 };
 
-/// Where a box looks for its key by default.
-inline std::string deployed_key_path(const config::Configuration& service, const std::string& box) {
-  return box_stem(key_directory(service, ""), box) + kSecretSuffix;
-}
+/// Runs `ovid metrics` for the whole service.
+struct Exporter {
+  static constexpr int kPort = 9600;
+  static constexpr const char* kKeyFile = "observer.key_secret";
+  std::string name;   ///< that of no box and no gateway
+  std::string key{};  ///< an observer's secret certificate; empty if the service uses no keys
+};
+
+struct Deployment {
+  config::Configuration service;
+  std::map<std::string, BoxSecrets> secrets{};  ///< for every box
+  std::optional<Exporter> exporter{};           ///< none if it would lack a key
+};
 
 }  // namespace ovid::app

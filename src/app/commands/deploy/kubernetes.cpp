@@ -1,8 +1,11 @@
 #include "app/commands/deploy/kubernetes.hpp"
 
-#include <cctype>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
 #include <sstream>
+#include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
@@ -12,7 +15,7 @@
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/resolver.hpp"
 #include "ovid/agent/state.hpp"
-#include "server/security/credentials.hpp"
+#include "server/security/password_file.hpp"
 
 namespace ovid::app {
 namespace {
@@ -39,9 +42,12 @@ constexpr const char* kGatewayService = R"(spec:
 )";
 
 constexpr const char* kDisruptionBudget = R"(spec:
-  maxUnavailable: 1
+  # maxUnavailable would not count a box whose StatefulSet has no pod.
+  minAvailable: {}
   selector:
     matchLabels: {{{}}}
+    matchExpressions:
+      - {{key: box, operator: In, values: ["{}"]}}
 )";
 
 constexpr const char* kStatefulSet = R"(spec:
@@ -58,7 +64,7 @@ constexpr const char* kStatefulSet = R"(spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # The probes must not depend on DNS.
+      # For operator commands in this pod.
       hostAliases:
         - {{ip: 127.0.0.1, hostnames: ["{host}"]}}
       affinity:
@@ -78,7 +84,8 @@ constexpr const char* kStatefulSet = R"(spec:
         - name: ovid
           image: {image}
           imagePullPolicy: IfNotPresent
-          command: [ovid, run, /etc/ovid/service.toml, "{box}", --data, /var/lib/ovid]
+          command: [ovid, run, /etc/ovid/service.toml, "{box}", --data, /var/lib/ovid,
+                    --key, /etc/ovid, --probe-socket, {socket}]
           ports:
             - {{name: mesh, containerPort: {port}}}{ports}
           resources:
@@ -87,21 +94,22 @@ constexpr const char* kStatefulSet = R"(spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {{drop: [ALL]}}
+          # The probes read neither the service file nor a key, which may be ahead of the box.
           startupProbe:
             exec:
-              command: [{status}, --probe, live]
+              command: [ovid, probe, {socket}, --live]
             periodSeconds: 2
             timeoutSeconds: 10
             failureThreshold: 300
           # Succeeds without a quorum.
           livenessProbe:
             exec:
-              command: [{status}, --probe, live]
+              command: [ovid, probe, {socket}, --live]
             timeoutSeconds: 10
             failureThreshold: 6
           readinessProbe:
             exec:
-              command: [{status}, --probe, ready]
+              command: [ovid, probe, {socket}]
             periodSeconds: 5
             timeoutSeconds: 10
           volumeMounts:
@@ -115,9 +123,8 @@ constexpr const char* kStatefulSet = R"(spec:
             defaultMode: 0440
             sources:
               - configMap: {{name: "{name}"}}
-              - secret:
-                  name: "{name}-{box}"
-                  items: [{items}]
+              # Without `items`, so that a running pod receives new secrets.
+              - secret: {{name: "{name}-{box}"}}
   volumeClaimTemplates:
     - metadata: {{name: data}}
       spec:
@@ -126,13 +133,91 @@ constexpr const char* kStatefulSet = R"(spec:
           requests: {{storage: {volume}Gi}}
 )";
 
-/// A JSON string is also a YAML string.
-std::string yaml_string(const std::string& text, const std::string& what) {
-  try {
-    return nlohmann::json(text).dump();
-  } catch (const nlohmann::json::type_error&) {
-    throw base::CannotStart(what + " is not valid UTF-8");
+constexpr const char* kProbeSocket = "/var/lib/ovid/probe.socket";
+
+// Its labels differ from those of the boxes, so that none of their selectors matches it.
+constexpr const char* kExporterDeployment = R"(spec:
+  replicas: 1
+  selector:
+    matchLabels: {{{labels}}}
+  template:
+    metadata:
+      labels: {{{labels}}}
+      annotations: {{prometheus.io/scrape: "true", prometheus.io/port: "{port}"}}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile: {{type: RuntimeDefault}}
+      containers:
+        - name: exporter
+          image: {image}
+          imagePullPolicy: IfNotPresent
+          command: [ovid, metrics, /etc/ovid/service.toml, --key, /etc/ovid,
+                    --listen, "0.0.0.0:{port}"]
+          ports:
+            - {{name: metrics, containerPort: {port}}}
+          resources:
+            requests: {{cpu: 50m, memory: 64Mi}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {{drop: [ALL]}}
+          readinessProbe:
+            tcpSocket: {{port: metrics}}
+          volumeMounts:
+            - {{name: config, mountPath: /etc/ovid, readOnly: true}}
+      volumes:
+        - name: config
+          projected:
+            defaultMode: 0440
+            sources:
+              - configMap: {{name: "{name}"}}
+              - secret: {{name: "{name}-{exporter}"}}
+)";
+
+constexpr const char* kExporterService = R"(spec:
+  selector: {{{}}}
+  ports:
+    - {{name: metrics, port: {}, targetPort: metrics}}
+)";
+
+/// In printable ASCII, because YAML parsers fold or reject some other characters. Nullopt if the
+/// text is not UTF-8.
+std::optional<std::string> yaml_string(const std::string& text) try {
+  // The escapes of JSON are also those of YAML, except that YAML has no surrogate pairs.
+  const std::string json = nlohmann::json(text).dump(-1, ' ', true);
+  const auto unit = [&json](std::size_t at) { return std::stoul(json.substr(at + 2, 4), {}, 16); };
+  std::string yaml;
+  for (std::size_t at = 0, size = 0; at < json.size(); at += size) {
+    const bool is_pair = json.compare(at, 2, "\\u") == 0 && unit(at) >> 10 == 0x36;
+    size = is_pair ? 12 : json[at] == '\\' ? 2 : 1;
+    yaml += is_pair ? fmt::format("\\U{:08x}",
+                                  0x10000 + ((unit(at) & 0x3ff) << 10 | (unit(at + 6) & 0x3ff)))
+                    : json.substr(at, size);
   }
+  return yaml;
+} catch (const nlohmann::json::type_error&) {
+  return std::nullopt;
+}
+
+std::string base64(std::string_view bytes) {
+  constexpr std::string_view kDigits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  std::string text;
+  for (std::size_t at = 0; at < bytes.size(); at += 3) {
+    const std::string_view group = bytes.substr(at, 3);
+    std::uint32_t bits = 0;
+    for (std::size_t i = 0; i < 3; ++i)
+      bits = bits << 8 | (i < group.size() ? static_cast<unsigned char>(group[i]) : 0U);
+    for (std::size_t i = 0; i < 4; ++i)
+      text += i <= group.size() ? kDigits[bits >> (18 - 6 * i) & 0x3f] : '=';
+  }
+  return text;
 }
 
 std::string yaml_block(const std::string& text) {
@@ -154,8 +239,8 @@ void require_object_name(const std::string& name) {
         name, kLengthMax));
 }
 
-std::string labels_of(const config::Configuration& service) {
-  return fmt::format(R"(app.kubernetes.io/name: ovid, app.kubernetes.io/instance: "{}")",
+std::string labels_of(const config::Configuration& service, const char* application = "ovid") {
+  return fmt::format(R"(app.kubernetes.io/name: {}, app.kubernetes.io/instance: "{}")", application,
                      service.name);
 }
 
@@ -177,20 +262,33 @@ std::string port_name(const config::Gateway& gateway) {
   return fmt::format("{}-{}", gateway.protocol, agent::hash_slot(gateway.name));
 }
 
+/// A number works at once, whereas only new pods declare a new name. But only a name can exclude
+/// some pods, or stand for different ports.
+std::string target_port(const config::Configuration& service, const config::Gateway& gateway) {
+  std::set<int> ports;
+  for (const config::Box& box : service.boxes) {
+    const config::Endpoint* endpoint = exposed_at(gateway, box.name);
+    ports.insert(endpoint ? endpoint->port : 0);
+  }
+  return ports.size() == 1 ? std::to_string(*ports.begin()) : port_name(gateway);
+}
+
 std::string shared_objects(const config::Configuration& service) {
   const std::string labels = labels_of(service);
   std::string text = object_header(service, "v1", "ConfigMap");
   text += "data:\n  service.toml: " + yaml_block(service.text);
   text += object_header(service, "v1", "Service") + fmt::format(kHeadlessService, labels);
+  std::vector<std::string> boxes;
+  for (const config::Box& box : service.boxes) boxes.push_back(box.name);
   for (const config::Gateway& gateway : service.gateways)
     for (const config::Box& box : service.boxes)
       if (const config::Endpoint* endpoint = exposed_at(gateway, box.name)) {
         text += object_header(service, "v1", "Service", gateway.name);
-        text += fmt::format(kGatewayService, labels, endpoint->port, port_name(gateway));
+        text += fmt::format(kGatewayService, labels, endpoint->port, target_port(service, gateway));
         break;
       }
   return text + object_header(service, "policy/v1", "PodDisruptionBudget") +
-         fmt::format(kDisruptionBudget, labels);
+         fmt::format(kDisruptionBudget, boxes.size() - 1, labels, fmt::join(boxes, R"(", ")"));
 }
 
 std::string gateway_ports(const config::Configuration& service, const std::string& box) {
@@ -202,14 +300,39 @@ std::string gateway_ports(const config::Configuration& service, const std::strin
   return ports;
 }
 
-/// A valid key of a Secret, and a different one for each path.
-std::string secret_entry(const std::string& path) {
-  std::string entry;
-  for (const unsigned char each : std::vector<unsigned char>(path.begin(), path.end()))
-    entry += std::isalnum(each) != 0 || each == '.' || each == '-'
-                 ? std::string(1, static_cast<char>(each))
-                 : fmt::format("_{:02x}", each);
-  return entry;
+std::string secret_object(const config::Configuration& service, const std::string& owner,
+                          const BoxSecrets& secrets) {
+  constexpr std::size_t kEntryNameBytesMax = 253;
+  DeployedFiles entries = secrets.keys;
+  for (const auto& [path, contents] : secrets.passwords) {
+    const std::string name = flat_file_name(path);
+    if (name.size() > kEntryNameBytesMax)
+      throw base::CannotStart("the path of password_file is too long for a Secret: " + path);
+    entries[name] = contents;
+  }
+  std::string texts;
+  std::string binaries;
+  for (const auto& [name, contents] : entries)
+    if (const auto text = yaml_string(contents))
+      texts += fmt::format("  \"{}\": {}\n", name, *text);
+    else
+      binaries += fmt::format("  \"{}\": \"{}\"\n", name, base64(contents));
+  return object_header(service, "v1", "Secret", owner) +
+         (texts.empty() ? "" : "stringData:\n" + texts) +
+         (binaries.empty() ? "" : "data:\n" + binaries);
+}
+
+std::string exporter_objects(const config::Configuration& service, const std::string& name,
+                             const std::string& image) {
+  const std::string labels = labels_of(service, "ovid-metrics");
+  const auto header = [&](const char* version, const char* kind) {
+    return fmt::format(kObjectHeader, version, kind, service.name + "-" + name, labels);
+  };
+  return header("apps/v1", "Deployment") +
+         fmt::format(kExporterDeployment, fmt::arg("name", service.name),
+                     fmt::arg("exporter", name), fmt::arg("labels", labels),
+                     fmt::arg("image", image), fmt::arg("port", Exporter::kPort)) +
+         header("v1", "Service") + fmt::format(kExporterService, labels, Exporter::kPort);
 }
 
 }  // namespace
@@ -233,6 +356,10 @@ std::string with_pod_addresses(const config::Configuration& service) {
         file["gateways"][gateway.name]["listen"].ref<toml::table>().insert_or_assign(
             box.name, fmt::format("0.0.0.0:{}", endpoint->port));
       }
+  for (const config::Gateway& gateway : service.gateways)
+    if (!gateway.password_file.empty())
+      file["gateways"][gateway.name]["password_file"].ref<std::string>() =
+          flat_file_name(gateway.password_file);
   std::ostringstream text;
   text << toml::toml_formatter(file, toml::format_flags::none) << '\n';  // printable ASCII
   return text.str();
@@ -241,26 +368,25 @@ std::string with_pod_addresses(const config::Configuration& service) {
 DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& image,
                                int volume_gib) {
   const config::Configuration& service = deployment.service;
+  const auto quoted_image = yaml_string(image);
+  if (!quoted_image) throw base::CannotStart("--image is not valid UTF-8");
   std::string objects = shared_objects(service);
   std::string secrets;
   for (const config::Box& box : service.boxes) {
-    secrets += object_header(service, "v1", "Secret", box.name) + "stringData:\n";
-    std::string items;
-    for (const auto& [path, contents] : deployment.secrets.at(box.name)) {
-      secrets += fmt::format("  \"{}\": {}\n", secret_entry(path), yaml_string(contents, path));
-      items += fmt::format("\n                    {{key: \"{}\", path: {}}},", secret_entry(path),
-                           yaml_string(path, path));
-    }
-    std::string status =
-        fmt::format(R"(ovid, status, /etc/ovid/service.toml, --box, "{}")", box.name);
-    if (uses_keys(service)) status += ", --key, /etc/ovid/" + deployed_key_path(service, box.name);
+    secrets += secret_object(service, box.name, deployment.secrets.at(box.name));
     objects += object_header(service, "apps/v1", "StatefulSet", box.name);
     objects +=
         fmt::format(kStatefulSet, fmt::arg("name", service.name), fmt::arg("box", box.name),
                     fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
                     fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
-                    fmt::arg("image", yaml_string(image, "--image")), fmt::arg("status", status),
-                    fmt::arg("items", items), fmt::arg("volume", volume_gib));
+                    fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
+                    fmt::arg("volume", volume_gib));
+  }
+  if (const auto& exporter = deployment.exporter) {
+    BoxSecrets own;
+    if (!exporter->key.empty()) own.keys[Exporter::kKeyFile] = exporter->key;
+    secrets += secret_object(service, exporter->name, own);
+    objects += exporter_objects(service, exporter->name, *quoted_image);
   }
   return {{"service.toml", service.text}, {"service.yaml", objects}, {"secrets.yaml", secrets}};
 }

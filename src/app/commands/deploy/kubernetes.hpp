@@ -8,8 +8,8 @@
 
 namespace ovid::app {
 
-/// The service file with the addresses of the pods. Throws base::CannotStart if one of its names
-/// is not valid in Kubernetes.
+/// The service file with the addresses and password files of the pods. Throws base::CannotStart if
+/// one of its names is not valid in Kubernetes.
 std::string with_pod_addresses(const config::Configuration& service);
 
 /// For a service that has those addresses.

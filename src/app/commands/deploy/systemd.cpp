@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "server/security/credentials.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -17,6 +19,58 @@ chmod -R u=rwX,g=rX,o= /etc/ovid/{0}-{1}
 systemctl enable --now ovid@{0}-{1}.service
 )sh";
 
+constexpr const char* kExporterInstallScript = R"sh(#!/bin/sh
+# Installs the Prometheus exporter of {0} and restarts it. Needs root and the package ovid.
+set -eu
+cd "$(dirname "$0")"
+install -d -m 755 /etc/ovid
+install -d -m 700 /etc/ovid/{1}
+install -m 600 etc/* /etc/ovid/{1}
+install -m 644 ovid-{1}.service /etc/systemd/system
+systemctl daemon-reload
+systemctl enable ovid-{1}.service
+systemctl restart ovid-{1}.service
+)sh";
+
+constexpr const char* kExporterUnit = R"([Unit]
+Description=Prometheus exporter of the Ovid service {0}
+Documentation=man:ovid-metrics(1)
+Wants=network-online.target
+After=network-online.target
+
+[Service]
+# Its own user cannot read the keys of a box on the same host.
+DynamicUser=yes
+{1}ExecStart=/usr/bin/ovid metrics %d/service.toml --key %d --listen 0.0.0.0:{2}
+Restart=on-failure
+RestartSec=1
+CapabilityBoundingSet=
+PrivateDevices=yes
+ProtectHome=yes
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
+SystemCallErrorNumber=EPERM
+SystemCallFilter=@system-service
+
+[Install]
+WantedBy=multi-user.target
+)";
+
+void add_exporter(DeployedFiles& files, const config::Configuration& service,
+                  const Exporter& exporter) {
+  const std::string instance = service.name + "-" + exporter.name;
+  DeployedFiles etc{{"service.toml", service.text}};
+  if (!exporter.key.empty()) etc[Exporter::kKeyFile] = exporter.key;
+  std::string credentials;
+  for (const auto& [name, contents] : etc) {
+    files[fmt::format("{}/etc/{}", exporter.name, name)] = contents;
+    credentials += fmt::format("LoadCredential={0}:/etc/ovid/{1}/{0}\n", name, instance);
+  }
+  files[exporter.name + "/install.sh"] =
+      fmt::format(kExporterInstallScript, service.name, instance);
+  files[fmt::format("{}/ovid-{}.service", exporter.name, instance)] =
+      fmt::format(kExporterUnit, service.name, credentials, Exporter::kPort);
+}
+
 }  // namespace
 
 DeployedFiles systemd_files(const Deployment& deployment) {
@@ -25,9 +79,13 @@ DeployedFiles systemd_files(const Deployment& deployment) {
     files[box + "/install.sh"] = fmt::format(kInstallScript, deployment.service.name, box);
     files[box + "/etc/environment"] = fmt::format("BOX={}\n", box);
     files[box + "/etc/service.toml"] = deployment.service.text;
-    for (const auto& [path, contents] : secrets)
+    for (const auto& [name, contents] : secrets.keys)
+      files[fmt::format("{}/etc/{}/{}", box, key_directory(deployment.service, ""), name)] =
+          contents;
+    for (const auto& [path, contents] : secrets.passwords)
       files[fmt::format("{}/etc/{}", box, path)] = contents;
   }
+  if (deployment.exporter) add_exporter(files, deployment.service, *deployment.exporter);
   return files;
 }
 

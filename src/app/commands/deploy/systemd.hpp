@@ -5,7 +5,7 @@
 
 namespace ovid::app {
 
-/// One directory per box, with a script that installs it on the box's host.
+/// One directory per box and one for the exporter, each with a script that installs it on a host.
 DeployedFiles systemd_files(const Deployment& deployment);
 
 }  // namespace ovid::app

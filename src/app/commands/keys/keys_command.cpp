@@ -19,6 +19,7 @@
 #include "core/wire/hello.hpp"
 #include "drivers/net/curve.hpp"
 #include "drivers/net/loop.hpp"
+#include "os/files.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
@@ -47,6 +48,11 @@ class KeyGenerator {
       authorize({"name"}, "operators", grid_.operator_keys,
                 "operator" + (options_.operator_name.empty() ? "" : "-" + options_.operator_name),
                 !options_.operator_name.empty());
+    // Not by default later, when the file may be for boxes of a release that has no observers.
+    if (const std::string& name = options_.observer_name;
+        !name.empty() || (grid_.is_service() && !had_keys() && grid_.observer_keys.empty()))
+      authorize({"name"}, "observers", grid_.observer_keys,
+                "observer" + (name.empty() ? "" : "-" + name), !name.empty());
     for (const config::Gateway& gateway : grid_.gateways) update_gateway(gateway);
     if (grid_.is_service()) save();
     if (!options_.retire.empty()) delete_previous(box_stem(directory_, options_.retire));
@@ -60,6 +66,11 @@ class KeyGenerator {
   }
 
  private:
+  bool had_keys() const {
+    return std::ranges::any_of(grid_.boxes,
+                               [](const config::Box& box) { return !box.keys.empty(); });
+  }
+
   void report(const char* action, const std::string& path) {
     changed_ = true;
     print_result(fmt::format("{} {}\n", action, base::on_one_line(path)));
@@ -91,8 +102,11 @@ class KeyGenerator {
                  options);
     };
     check(grid_.operator_keys, "operator", "--operator NAME");
+    check(grid_.observer_keys, "observer", "--observer NAME");
     for (const config::Gateway& gateway : grid_.gateways) {
       check(gateway.keys, "client", fmt::format("--gateway {} --client NAME", gateway.name));
+      if (!gateway.server_key.empty())
+        check({gateway.server_key}, "server", "--gateway " + gateway.name + " --server-key");
       if (!gateway.password_file.empty() && !may_exist(password_path(gateway)))
         absent(password_path(gateway) + " is absent", "--gateway " + gateway.name);
     }
@@ -122,6 +136,8 @@ class KeyGenerator {
     for (const std::string& box : {options_.rotate, options_.retire})
       if (!box.empty() && std::ranges::count(grid_.boxes, box, &config::Box::name) == 0)
         throw base::CannotStart("unknown box " + box);
+    if (!options_.observer_name.empty() && !grid_.is_service())
+      throw base::CannotStart("--observer needs a service file");
     if (options_.gateway.empty()) return;
     const auto gateway =
         std::ranges::find(grid_.gateways, options_.gateway, &config::Gateway::name);
@@ -129,6 +145,8 @@ class KeyGenerator {
       throw base::CannotStart("unknown gateway " + options_.gateway);
     if (gateway->protocol == "resp" && !options_.client.empty())
       throw base::CannotStart("--client needs a zmq gateway; a resp gateway has one password");
+    if (gateway->protocol == "resp" && options_.server_key)
+      throw base::CannotStart("--server-key needs a zmq gateway");
   }
 
   disk::Descriptor lock_directory() const {
@@ -140,7 +158,11 @@ class KeyGenerator {
           fmt::format("cannot use the directory {}: {}", directory_, std::strerror(errno)));
     if (flock(lock.number(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
       throw base::CannotStart("another `ovid keys` is using " + directory_);
-    if (created) replace_with_mode(directory_ + "/.gitignore", "*\n", kOwnerOnly);
+    if (created || (options_.directory.empty() && fs::is_empty(directory_))) {
+      fchmod(lock.number(), S_IRWXU);  // an empty one is a leftover
+      replace_with_mode(directory_ + "/.gitignore", "*\n", kOwnerOnly);
+    }
+    sync_parent(directory_);
     return lock;
   }
 
@@ -148,6 +170,12 @@ class KeyGenerator {
   static std::string stored_key(const std::string& stem) {
     if (may_exist(stem + kSecretSuffix)) return read_key_pair(stem + kSecretSuffix).public_key;
     return may_exist(stem + kPublicSuffix) ? read_public_key(stem + kPublicSuffix) : "";
+  }
+
+  /// For a secret that is already there when the service file first names it.
+  static void make_private(const std::string& path) {
+    if (chmod(path.c_str(), S_IRUSR | S_IWUSR) != 0 && errno != ENOENT)
+      warn(fmt::format("cannot make {} private: {}", path, std::strerror(errno)));
   }
 
   std::string ensure_key(const std::string& stem) {
@@ -158,6 +186,7 @@ class KeyGenerator {
       write_certificates(stem, read_key_pair(stem + kSecretSuffix));
       report("created", stem + kPublicSuffix);
     } else if (grid_.is_service()) {
+      make_private(stem + kSecretSuffix);
       report("reused", stem + kPublicSuffix);
     }
     return stored_key(stem);
@@ -181,9 +210,10 @@ class KeyGenerator {
       if (!rotating) throw base::CannotStart(fmt::format("box {} has only one key", box.name));
       keys = {stored_key(stem) == keys.front() ? keys.front() : keys.back()};
     }
-    if (grid_.is_service() && keys != box.keys)
-      set_toml_value(text_, {"boxes", box.name, "address"}, "key",
-                     keys.size() == 1 ? toml_string(keys.front()) : toml_array(keys));
+    if (!grid_.is_service() || keys == box.keys) return;
+    const TomlPath sibling{"boxes", box.name, "address"};
+    extend_toml_array(text_, sibling, "key", keys);
+    if (keys.size() == 1) reduce_toml_array(text_, sibling, "key", keys.front());
   }
 
   void delete_previous(const std::string& stem) {
@@ -196,9 +226,7 @@ class KeyGenerator {
                  const std::string& name, bool named_by_user) {
     const std::string stem = directory_ + "/" + name;
     const std::string stored = stored_key(stem);
-    const bool had_keys =
-        std::ranges::any_of(grid_.boxes, [](const config::Box& box) { return !box.keys.empty(); });
-    if (had_keys && !stored.empty() && std::ranges::count(keys, stored) == 0) {
+    if (had_keys() && !stored.empty() && std::ranges::count(keys, stored) == 0) {
       const std::string problem =
           fmt::format("{}.key is not listed in `{}` and may have been revoked", stem, list);
       if (!named_by_user)
@@ -208,7 +236,20 @@ class KeyGenerator {
     }
     keys.push_back(ensure_key(stem));
     if (grid_.is_service() && std::ranges::count(keys, keys.back()) == 1)
-      append_toml_item(text_, sibling, list, keys);
+      extend_toml_array(text_, sibling, list, keys);
+  }
+
+  /// Replaces one whose secret is gone.
+  void add_server_key(const TomlPath& sibling, const config::Gateway& gateway) {
+    const std::string stem = gateway_stem(directory_, gateway.name);
+    if (!may_exist(stem + kSecretSuffix)) fs::remove(stem + kPublicSuffix);
+    const std::string key = ensure_key(stem);
+    if (key == gateway.server_key) return;
+    set_toml_value(text_, sibling, "server_key", toml_string(key));
+    if (!gateway.keys.empty())
+      warn(
+          fmt::format("once the file is applied, clients of gateway {} need the server key in {}{}",
+                      gateway.name, stem, kPublicSuffix));
   }
 
   void update_gateway(const config::Gateway& gateway) {
@@ -216,13 +257,15 @@ class KeyGenerator {
     const bool chosen = gateway.name == options_.gateway;
     const bool needed = chosen || is_exposed(gateway);
     if (gateway.protocol != "resp") {
-      const bool all_revoked =
-          gateway.has_key_list && !stored_key(directory_ + "/client-" + gateway.name).empty();
-      if (chosen || (needed && gateway.keys.empty() && !all_revoked))
+      const bool is_first = needed && gateway.keys.empty();
+      if (is_first || (chosen && (!options_.server_key || !options_.client.empty())))
         authorize(sibling, "keys", gateway.keys,
                   "client-" + gateway.name +
                       (chosen && !options_.client.empty() ? "." + options_.client : ""),
                   chosen && !options_.client.empty());
+      // Clients that already have keys know the key of a box as the server key.
+      if ((chosen && options_.server_key) || (is_first && gateway.server_key.empty()))
+        add_server_key(sibling, gateway);
       return;
     }
     const std::string path = password_path(gateway);
@@ -232,6 +275,7 @@ class KeyGenerator {
     if (net::SystemRandom random; !exists)
       replace_with_mode(path, fmt::format("{:016x}{:016x}\n", random.next(), random.next()),
                         kOwnerOnly);
+    if (exists) make_private(path);
     report(exists ? "reused" : "created", path);
     if (configured) return;
     const fs::path relative = fs::relative(path, fs::absolute(options_.file).parent_path());
@@ -275,17 +319,22 @@ void declare_keys(CLI::App& command, KeysOptions& options) {
   add_text(command, "--rotate", "BOX", options.rotate, "give a box a second key");
   add_text(command, "--retire", "BOX", options.retire, "remove the older key of a box");
   add_text(command, "--operator", "NAME", options.operator_name, "add an operator key");
+  add_text(command, "--observer", "NAME", options.observer_name,
+           "add a key that can only read the status and the metrics");
   add_text(command, "--gateway", "NAME", options.gateway, "protect this gateway even on loopback");
   add_text(command, "--client", "NAME", options.client, "add a client key to that zmq gateway");
+  add_flag(command, "--server-key", options.server_key,
+           "give that zmq gateway one server key for all boxes");
 }
 
 std::variant<KeysOptions, std::string> keys_options_of(const KeysOptions& options) {
   if (options.file.empty() == (options.nodes == 0)) return "either FILE or --nodes is required";
   if (options.file.empty() && options.directory.empty()) return "--nodes needs --dir";
   if (!options.client.empty() && options.gateway.empty()) return "--client needs --gateway";
+  if (options.server_key && options.gateway.empty()) return "--server-key needs --gateway";
   if (!options.rotate.empty() && !options.retire.empty())
     return "--rotate and --retire are mutually exclusive";
-  for (const std::string& name : {options.operator_name, options.client})
+  for (const std::string& name : {options.operator_name, options.observer_name, options.client})
     if (!wire::is_grid_name(name))
       return fmt::format("name {} is not 1 to {} characters from A-Z a-z 0-9 . _ -", name,
                          wire::kGridNameBytesMax);

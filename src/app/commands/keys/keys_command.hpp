@@ -17,8 +17,10 @@ struct KeysOptions {
   std::string rotate;  ///< a box
   std::string retire;  ///< a box
   std::string operator_name;
+  std::string observer_name;
   std::string gateway;
-  std::string client;  ///< of that gateway
+  std::string client;       ///< of that gateway
+  bool server_key = false;  ///< for that gateway
   AgentKinds kinds;
 };
 

@@ -35,6 +35,14 @@ toml::node_view<toml::node> parent_of(toml::table& root, const TomlPath& path) {
   return node;
 }
 
+/// Skips white space and comments inside an array.
+std::size_t next_token(const std::string& text, std::size_t at) {
+  for (;; at = text.find('\n', at)) {
+    at = text.find_first_not_of(" \t\r\n", at);
+    if (text[at] != '#') return at;
+  }
+}
+
 }  // namespace
 
 std::string toml_string(const std::string& text) {
@@ -82,13 +90,60 @@ void set_toml_value(std::string& text, const TomlPath& sibling, const std::strin
   }
 }
 
-void append_toml_item(std::string& text, const TomlPath& sibling, const std::string& key,
-                      const std::vector<std::string>& items) {
+void extend_toml_array(std::string& text, const TomlPath& sibling, const std::string& key,
+                       const std::vector<std::string>& items) {
   toml::table root = parse_for_edit(text);
   const toml::array* array = parent_of(root, sibling)[key].as_array();
-  if (array == nullptr || array->empty())
-    return set_toml_value(text, sibling, key, toml_array(items));
-  text.insert(offset_in(text, array->back().source().end), ", " + toml_string(items.back()));
+  if (array == nullptr) return set_toml_value(text, sibling, key, toml_array(items));
+  const std::size_t close = offset_in(text, array->source().end) - 1;
+  const std::size_t last = array->empty() ? offset_in(text, array->source().begin) + 1
+                                          : offset_in(text, array->back().source().end);
+  const std::size_t newline = text.rfind('\n', close);
+  // On lines of their own if possible, so that each comment stays with what it describes.
+  const bool has_lines = newline != std::string::npos && newline >= last;
+  const std::size_t line = newline + 1;
+  const std::string indent = text.substr(line, text.find_first_not_of(" \t", line) - line);
+  std::string added;
+  for (std::size_t i = array->size(); i < items.size(); ++i)
+    added += has_lines ? fmt::format("{}  {},{}", indent, toml_string(items[i]),
+                                     text[newline - 1] == '\r' ? "\r\n" : "\n")
+                       : (i == 0 ? "" : ", ") + toml_string(items[i]);
+  if (!has_lines) {
+    text.insert(last, added);
+    return;
+  }
+  const std::size_t next = next_token(text, last);
+  if (text[next] == ',' && next > newline) text.erase(next, 1);
+  const bool needs_comma = !array->empty() && next > newline;
+  text.insert(line, added);
+  if (needs_comma) text.insert(last, ",");
+}
+
+void reduce_toml_array(std::string& text, const TomlPath& sibling, const std::string& key,
+                       const std::string& item) {
+  toml::table root = parse_for_edit(text);
+  const toml::array& array = parent_of(root, sibling)[key].ref<toml::array>();
+  std::string kept;  // the text of the array without the other items
+  std::size_t at = offset_in(text, array.source().begin);
+  const std::size_t begin = at;
+  bool has_comments = false;
+  const auto keep_until = [&](std::size_t end) {
+    has_comments = has_comments || text.find('#', at) < end;
+    kept += text.substr(at, end - at);
+    at = end;
+  };
+  for (const toml::node& each : array) {
+    keep_until(offset_in(text, each.source().begin));
+    at = offset_in(text, each.source().end);
+    if (each.value_or(std::string()) == item) {
+      kept += toml_string(item);
+      continue;
+    }
+    keep_until(next_token(text, at));
+    if (text[at] == ',') ++at;
+  }
+  keep_until(offset_in(text, array.source().end));
+  text.replace(begin, at - begin, has_comments ? kept : toml_string(item));
 }
 
 }  // namespace ovid::app

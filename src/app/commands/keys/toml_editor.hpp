@@ -21,8 +21,14 @@ std::string toml_array(const std::vector<std::string>& texts);
 void set_toml_value(std::string& text, const TomlPath& sibling, const std::string& key,
                     const std::string& value);
 
-/// Like set_toml_value() with an array, but extends an array that exists by the last of `items`.
-void append_toml_item(std::string& text, const TomlPath& sibling, const std::string& key,
-                      const std::vector<std::string>& items);
+/// Like set_toml_value() with an array, but extends an array that exists, with whose strings
+/// `items` must start.
+void extend_toml_array(std::string& text, const TomlPath& sibling, const std::string& key,
+                       const std::vector<std::string>& items);
+
+/// Reduces an array of strings to `item`, which is one of them. It stays an array if it has
+/// comments.
+void reduce_toml_array(std::string& text, const TomlPath& sibling, const std::string& key,
+                       const std::string& item);
 
 }  // namespace ovid::app

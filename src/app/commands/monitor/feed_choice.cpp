@@ -88,6 +88,7 @@ void complete_feeds(const CLI::App& command, const Surroundings& surroundings, F
   }
   if (!choice.file.empty())
     read_feed_file(names_file ? "file" : "--config", surroundings.kinds, choice);
+  choice.follows_service = chosen.empty();
   if (chosen.empty())
     for (const config::Box& box : choice.service.boxes) chosen.push_back(box.name);
   for (const std::string& each : chosen) {

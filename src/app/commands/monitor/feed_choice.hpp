@@ -28,6 +28,7 @@ struct FeedChoice {
   std::string key{};
   config::Configuration service{};
   std::map<base::NodeId, config::Box> boxes{};  ///< the chosen ones, by their rank in it
+  bool follows_service = false;  ///< none was named, so boxes that are added later count too
 
   /// Creates and validates the directory of socket files; throws as make_feed_folder does.
   std::map<base::NodeId, std::string> endpoints() const;

@@ -4,14 +4,54 @@
 
 #include "cli/results.hpp"
 #include "server/security/credentials.hpp"
+#include "server/service/requests.hpp"
+#include "server/service/service_files.hpp"
 
 namespace ovid::app {
+namespace {
+
+/// The members of the grid, and the boxes of the local file that may yet become members.
+class ServiceBoxes {
+ public:
+  explicit ServiceBoxes(const config::Configuration& local) : local_(local) {}
+
+  std::optional<std::vector<net::Member>> operator()(const net::Response& response) {
+    const auto members = rpc::decode<rpc::Join>(response).reply;
+    if (!members || members->grid == 0 || (members->grid == grid_ && members->version <= version_))
+      return std::nullopt;
+    grid_ = members->grid;
+    version_ = members->version;
+    std::vector<net::Member> boxes;
+    // The local file may lack new keys, and has the addresses that work from here.
+    for (const auto& [id, box] :
+         membership_of(local_, parse_applied(members->files), members->boxes, true).members) {
+      admitted_.insert(box.name);
+      boxes.push_back(box);
+    }
+    for (const config::Box& box : local_.boxes)
+      if (!admitted_.contains(box.name)) boxes.push_back(member_of(box));
+    return boxes;
+  }
+
+ private:
+  config::Configuration local_;
+  std::uint64_t grid_ = 0;
+  cluster::Version version_ = 0;
+  std::set<std::string> admitted_;  // at any time
+};
+
+net::BoxDirectory directory_of(const config::Configuration& service) {
+  const auto request = [name = service.name](const net::Member& box) {
+    return rpc::encode({name, box.name, rpc::Join{}});
+  };
+  return {request, ServiceBoxes(service)};
+}
+
+}  // namespace
 
 FeedNews::FeedNews(const FeedChoice& choice)
     : all_exist_(!choice.ids.empty() || !choice.boxes.empty()),
-      missing_(static_cast<std::size_t>(choice.nodes)) {
-  for (const auto& [rank, box] : choice.boxes) feeds_.set(rank, box.name);
-}
+      missing_(static_cast<std::size_t>(choice.nodes)) {}
 
 std::optional<feed::Told> FeedNews::read(const std::string& object) {
   auto told = feed::told_of(object);
@@ -23,15 +63,15 @@ std::optional<feed::Told> FeedNews::read(const std::string& object) {
 
 std::optional<base::NodeId> FeedNews::lost(const net::FeedListener::Change& change) const {
   if (change.there) return std::nullopt;
-  if (feeds_.empty()) return change.node;
-  const auto found = ids_.find(feeds_.of(change.node));
+  if (change.box.empty()) return change.node;
+  const auto found = ids_.find(change.box);
   return found == ids_.end() ? std::nullopt : std::optional(found->second);
 }
 
 std::string FeedNews::describe(const net::FeedListener::Change& change) const {
-  return fmt::format("{}: {}{}{}", feeds_.title(change.node),
-                     change.there ? "listening" : "no feed", change.why.empty() ? "" : ": ",
-                     change.why);
+  return fmt::format(
+      "{}: {}{}{}", change.box.empty() ? observe::Names().title(change.node) : "box " + change.box,
+      change.there ? "listening" : "no feed", change.why.empty() ? "" : ": ", change.why);
 }
 
 void FeedNews::tell(const net::FeedListener::Change& change) {
@@ -41,8 +81,8 @@ void FeedNews::tell(const net::FeedListener::Change& change) {
       print_error("ovid: no event feed found; waiting for a node\n");
     return;
   }
-  print_error(
-      fmt::format("ovid: {}{}\n", describe(change), change.there ? "" : "; waiting for it"));
+  print_error(fmt::format("ovid: {}{}\n", describe(change),
+                          change.there || change.removed ? "" : "; waiting for it"));
 }
 
 net::FeedListener listen_to(zmq::context_t& context, const FeedChoice& choice,
@@ -50,7 +90,8 @@ net::FeedListener listen_to(zmq::context_t& context, const FeedChoice& choice,
   if (!choice.service.is_service()) return {context, choice.endpoints(), subscriptions};
   std::map<base::NodeId, net::Member> boxes;
   for (const auto& [rank, box] : choice.boxes) boxes.emplace(rank, member_of(box));
-  return {context, boxes, operator_key(choice.service, {choice.file, choice.key}), subscriptions};
+  return {context, boxes, operator_key(choice.service, {choice.file, choice.key}), subscriptions,
+          choice.follows_service ? std::optional(directory_of(choice.service)) : std::nullopt};
 }
 
 }  // namespace ovid::app

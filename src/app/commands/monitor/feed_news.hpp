@@ -35,12 +35,12 @@ class FeedNews {
   const bool all_exist_;  ///< without a list of nodes, some of them may not
   std::size_t missing_;   ///< nodes of which nothing is known yet
   std::set<base::NodeId> seen_;
-  observe::Names feeds_;  ///< by rank in the service file
   observe::Names names_;
   std::map<std::string, base::NodeId> ids_;
 };
 
-/// Throws CannotStart if the service uses keys and the operator's key cannot be read.
+/// Throws CannotStart if the service uses keys and none can be read. Unless boxes were
+/// chosen, the listener follows the service as boxes are added and removed.
 net::FeedListener listen_to(zmq::context_t& context, const FeedChoice& choice,
                             const std::vector<std::string>& subscriptions);
 

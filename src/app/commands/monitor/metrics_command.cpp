@@ -1,15 +1,17 @@
 #include "app/commands/monitor/metrics_command.hpp"
 
+#include <string>
+#include <vector>
+
 #include "cli/arguments.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/numbers.hpp"
 
 #ifdef OVID_HAS_PROMETHEUS
 #include <chrono>
 #include <memory>
 #include <mutex>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 #include <prometheus/collectable.h>
@@ -19,15 +21,42 @@
 #include "analysis/feed/metrics.hpp"
 #include "app/commands/monitor/feed_news.hpp"
 #include "cli/results.hpp"
+#include "config/box_reader.hpp"
 #include "drivers/net/feed_listener.hpp"
+#include "drivers/net/resolver.hpp"
 #endif
 
 namespace ovid::app {
+namespace {
+
+/// "host", "host:port", "::", "[::]" or "[::]:port".
+Take take_listen_address(MetricsOptions& options) {
+  return [&options](const std::string& called, const std::vector<std::string>& texts) {
+    for (const std::string& text : texts) {
+      std::string host = text;
+      const std::size_t colon = text.rfind(':');
+      if (colon != std::string::npos && (colon == text.find(':') || text[colon - 1] == ']')) {
+        const auto port = base::read_integer(text.substr(colon + 1), 1, 65535);
+        if (!port) refuse(called, text, "has no port from 1 to 65535");
+        options.port = *port;
+        host.resize(colon);
+      }
+      if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+      if (host.empty()) refuse(called, text, "has no host; 0.0.0.0 stands for all interfaces");
+      options.host = host;
+    }
+  };
+}
+
+}  // namespace
 
 void declare_metrics(CLI::App& metrics, MetricsOptions& options) {
   declare_feeds(metrics, options.feeds);
   add_integer(metrics, "--port", options.port, 1, 65535,
-              "port of the scrape endpoint: http://127.0.0.1:PORT/metrics");
+              "port of the scrape endpoint: http://HOST:PORT/metrics");
+  add(metrics, "--listen", "HOST[:PORT]", take_listen_address(options),
+      "address of that endpoint, which has no authentication")
+      .shown_default(options.host);
 }
 
 #ifdef OVID_HAS_PROMETHEUS
@@ -102,21 +131,33 @@ class Shared : public prometheus::Collectable {
   feed::Metrics metrics_;
 };
 
-std::unique_ptr<prometheus::Exposer> serve(int port) try {
-  return std::make_unique<prometheus::Exposer>(fmt::format("127.0.0.1:{}", port));
+/// Numeric, because the web server gives other meanings to some names.
+config::Endpoint scrape_address(const MetricsOptions& options) {
+  const auto port = static_cast<std::uint16_t>(options.port);
+  if (net::is_numeric_host(options.host)) return {options.host, port};
+  const std::vector<std::string> addresses = net::resolve(options.host, 10s).addresses;
+  if (addresses.empty()) throw base::CannotStart("cannot resolve host " + options.host);
+  return {addresses.front(), port};
+}
+
+std::unique_ptr<prometheus::Exposer> serve(const config::Endpoint& address) try {
+  return std::make_unique<prometheus::Exposer>(config::address_text(address));
 } catch (const std::runtime_error&) {  // says no more than this
-  throw base::CannotStart(fmt::format("cannot listen on port {} of 127.0.0.1", port));
+  throw base::CannotStart(
+      fmt::format("cannot listen on port {} of {}", address.port, address.host));
 }
 
 }  // namespace
 
 int run_metrics(const MetricsOptions& options) {
   const auto shared = std::make_shared<Shared>();
-  const auto server = serve(options.port);
+  const config::Endpoint address = scrape_address(options);
+  const auto server = serve(address);
   server->RegisterCollectable(shared);
   zmq::context_t context = net::make_context();
   net::FeedListener listener = listen_to(context, options.feeds, {"figures_", "session_ended"});
-  print_error(fmt::format("ovid: metrics are at http://127.0.0.1:{}/metrics\n", options.port));
+  print_error(
+      fmt::format("ovid: metrics are at http://{}/metrics\n", config::address_text(address)));
   for (FeedNews news(options.feeds);;) shared->update(listener, news);
 }
 

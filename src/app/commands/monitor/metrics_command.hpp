@@ -1,13 +1,16 @@
 #pragma once
 // `ovid metrics`: serves what running nodes tell to Prometheus.
 
+#include <string>
+
 #include "app/commands/monitor/feed_choice.hpp"
 
 namespace ovid::app {
 
 struct MetricsOptions {
   FeedChoice feeds;
-  int port = 9600;  ///< of 127.0.0.1
+  std::string host = "127.0.0.1";  ///< a name or a numeric address, without brackets
+  int port = 9600;
 };
 
 void declare_metrics(CLI::App& metrics, MetricsOptions& options);

@@ -32,7 +32,7 @@ void update(net::FeedListener& listener, FeedNews& news, Outages& outages, feed:
   for (const net::FeedListener::Change& each : listener.take_changes()) {
     if (const auto node = news.lost(each)) overview.forget(*node);
     outages.erase(each.node);
-    if (!each.why.empty()) outages[each.node] = news.describe(each);
+    if (!each.why.empty() && !each.removed) outages[each.node] = news.describe(each);
   }
 }
 

@@ -37,6 +37,10 @@ void compare_gateways(const config::Gateway& from, const config::Gateway& to,
   for (const auto& [box, address] : from.listen)
     if (!to.listen.contains(box)) steps.push_back(fmt::format("{}: close in box {}", owner, box));
   compare_keys(owner, from.keys, to.keys, steps);
+  if (from.server_key != to.server_key)
+    steps.push_back(owner + (to.server_key.empty()
+                                 ? ": stop using its own server key"
+                                 : ": clients must use the server key " + to.server_key));
   if (from.password_file != to.password_file)
     steps.push_back(owner + (to.password_file.empty()
                                  ? ": stop requiring a password"
@@ -66,6 +70,7 @@ std::vector<std::string> file_differences(const config::Configuration& from,
   compare_keys("operators", from.operator_keys, to.operator_keys, steps);
   if (uses_keys(from) && !uses_keys(to))
     steps.emplace_back("open the boxes to any operator and any peer, without authentication");
+  compare_keys("observers", from.observer_keys, to.observer_keys, steps);
   for (const config::Gateway& gateway : to.gateways) {
     const config::Gateway* old = gateway_named(from, gateway.name);
     compare_gateways(old ? *old : config::Gateway{}, gateway, steps);
