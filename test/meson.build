@@ -152,6 +152,7 @@ unit_tests = {
   ],
   'harness': [
     'box_simulation_test.cpp',
+    'redis_history_test.cpp',
     'scripted_test.cpp',
     'service_run_test.cpp',
   ],

@@ -1,7 +1,6 @@
 #include "harness/caller.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <utility>
@@ -10,12 +9,12 @@
 
 #include "config/topology.hpp"
 #include "core/base/shown.hpp"
+#include "gateways/protocol/zmq_sessions.hpp"
+#include "harness/checked_calls.hpp"
 #include "kvs/store_operation.hpp"
 
 namespace ovid::harness {
 namespace {
-
-constexpr base::Duration kSimulatedReplyTimeout = std::chrono::seconds(3);
 
 bool has_callers(const Run& run, config::PhysicalId agent) {
   const app::AgentKind& kind = run.kind_of(agent);
@@ -44,12 +43,14 @@ class Callers::Caller final : public Client {
         is_store_(is_checked_store(run_, id)),
         workload_(run_.kind_of(id).calls ? run_.kind_of(id).calls(context_)
                                          : app::TerminalWorkload{context_.unique}),
-        client_(box.supervisor().calls().connect(
-            agent_, [this](const cluster::Result& result) { complete(result); },
-            kSimulatedReplyTimeout)) {}
+        calls_(run_, box, [this] { read_replies(); }),
+        gateway_(calls_, agent_, [this](const std::string& warning) { run_.fail(warning); }) {}
+  Caller(const Caller&) = delete;
+  ~Caller() override { calls_.detach(); }
 
   void tick() override {
     if (!open_.empty() || !box_.serves(agent_)) return;
+    gateway_.run();  // ends the session
     failed_ = false;
     if (run_.world().idle()) {
       for (std::string& read : std::exchange(all_.final_reads_[agent_], {}))
@@ -61,6 +62,8 @@ class Callers::Caller final : public Client {
     } else if (const auto request = workload_.next ? workload_.next() : std::nullopt) {
       call(*request);
     }
+    gateway_.run();
+    read_replies();  // refusals
   }
 
   std::optional<std::string> pending() const override {
@@ -95,14 +98,24 @@ class Callers::Caller final : public Client {
       operation->invoked = ++all_.moment;
       open_.back().operation = all_.history.invoke(*std::move(operation));
     }
-    run_.groups.called(agent_, request);
-    box_.supervisor().calls().call(client_, request);
+    gateway_.receive("dealer", {request});
+  }
+
+  void read_replies() {
+    using Gateway = gateways::ZmqSessions;
+    gateway_.flush([this](const std::string& /*client*/, const Gateway::Frames& reply) {
+      const auto outcome = reply.size() == 1       ? cluster::Outcome::Replied
+                           : reply[1] == "unknown" ? cluster::Outcome::Unknown
+                                                   : cluster::Outcome::NotExecuted;
+      complete({outcome, std::string(reply.back())});
+      return Gateway::Sent::Yes;
+    });
+    if (gateway_.can_run()) gateway_.run();
   }
 
   void complete(const cluster::Result& result) {
     const Open done = std::move(open_.front());
     open_.pop_front();
-    run_.groups.returned(agent_, done.request, result);
     const bool replied = result.outcome == cluster::Outcome::Replied;
     const bool succeeded = replied && !result.text.starts_with("the store is full");
     if (done.operation && succeeded) {
@@ -129,7 +142,8 @@ class Callers::Caller final : public Client {
   const std::string agent_;
   const bool is_store_;
   app::TerminalWorkload workload_;
-  const base::ClientId client_;
+  CheckedCalls calls_;
+  gateways::ZmqSessions gateway_;
   std::deque<Open> open_;
   bool failed_ = false;  // since the last tick
 };

@@ -1,6 +1,7 @@
 #pragma once
 
-// Simulated clients that call agents from outside the grid, with the requests of AgentKind::calls.
+// Simulated clients that call agents through the sessions of the ZeroMQ gateway, with the requests
+// of AgentKind::calls.
 
 #include <cstdint>
 #include <map>

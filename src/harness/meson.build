@@ -1,8 +1,11 @@
 harness_files = files(
   'caller.cpp',
   'campaign.cpp',
+  'change_stress.cpp',
   'group_checker.cpp',
   'operator.cpp',
+  'redis_clients.cpp',
+  'redis_history.cpp',
   'run.cpp',
   'scenario.cpp',
   'scripted.cpp',

@@ -42,6 +42,8 @@ class Plugin {
   virtual void stepped(SimulatedBox& /*box*/, const cluster::Machine& /*machine*/,
                        const cluster::Input& /*input*/, const cluster::Step& /*step*/,
                        bool /*is_read*/) {}
+  /// The agent's data is about to be replaced by a backup.
+  virtual void restored(const std::string& /*agent*/) {}
   /// Overrides the rule that a disk is wiped only if every group keeps a majority.
   virtual std::optional<bool> permit_wipe(cluster::BoxNumber /*box*/) { return std::nullopt; }
 

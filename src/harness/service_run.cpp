@@ -6,8 +6,10 @@
 
 #include "config/topology.hpp"
 #include "harness/caller.hpp"
+#include "harness/change_stress.hpp"
 #include "harness/judged.hpp"
 #include "harness/operator.hpp"
+#include "harness/redis_clients.hpp"
 #include "kinds/service_spec.hpp"
 #include "labs/chatroom/chatroom.hpp"
 
@@ -36,6 +38,8 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
     add_kind(plan.type, kind_of(id));
   }
   plugins_.push_back(std::make_unique<Callers>(*this));
+  plugins_.push_back(make_redis_clients(*this));
+  plugins_.push_back(make_change_stress(*this));
   plugins_.push_back(make_operator(*this));
 }
 

@@ -25,6 +25,10 @@ class ServiceRun final : public Run {
 
   /// Ends the run with this violation, unless there is one already.
   void fail(std::string what) { groups.broken(std::move(what)); }
+  /// Tells all plugins. Call it before the restore is submitted.
+  void restored(const std::string& agent) {
+    for (const auto& plugin : plugins_) plugin->restored(agent);
+  }
   /// Precondition: a box has started.
   sim::Control& world() const { return *world_; }
   config::PhysicalId id_of(const std::string& agent) const { return ids_.at(agent); }

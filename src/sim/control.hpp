@@ -16,6 +16,8 @@ class Control {
   virtual bool idle() = 0;
   /// Begins an unscheduled action after the current turn. Its `at` is ignored.
   virtual void inject(Action action) = 0;
+  /// A long task that the run waits for has advanced, so the wait begins anew.
+  virtual void note_progress() {}
 };
 
 }  // namespace ovid::sim

@@ -102,9 +102,10 @@ void World::begin_injected() {
 }
 
 void World::await_replies() {
-  constexpr int kSecondsMax = 30;
-  base::Duration end = agenda_.now().time_since_epoch();
-  for (int i = 0; i < kSecondsMax && options_.unanswered(); ++i)
+  constexpr base::Duration kPatience = std::chrono::seconds(30);
+  base::Duration end = last_progress_ = agenda_.now().time_since_epoch();
+  const base::Duration limit = end + 20 * kPatience;
+  while (end < std::min(last_progress_ + kPatience, limit) && !violation() && options_.unanswered())
     run(end += std::chrono::seconds(1));
   run(end + std::chrono::seconds(1));  // replies to retries are still in flight
   if (auto what = options_.unanswered(); what && !violation())

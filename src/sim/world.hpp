@@ -63,7 +63,7 @@ struct WorldOptions {
   /// Decides whether a disk may be wiped now. Empty: always.
   std::function<bool(base::NodeId)> permit_wipe{};
   /// Describes a request that still needs a reply. The run is extended until there is none, and
-  /// fails if that takes more than 30 s. May be empty.
+  /// fails if that takes more than 30 s without Control::note_progress(). May be empty.
   std::function<std::optional<std::string>()> unanswered{};
   observe::Names names{};  ///< for the trace, findings and the recording
   /// The actions are a user's, so faults may begin late or never end.
@@ -106,6 +106,7 @@ class World final : private Processes, private Control {
   base::Time now() const override { return agenda_.now(); }
   bool idle() override { return now() >= base::Time(options_.broadcasts_until); }
   void inject(Action action) override { injected_.push_back(std::move(action)); }
+  void note_progress() override { last_progress_ = now().time_since_epoch(); }
 
   void begin_injected();
   void check_links();
@@ -134,6 +135,7 @@ class World final : private Processes, private Control {
   FaultInjector injector_;
   Sequence sequence_;
   std::vector<Action> injected_;  // not yet in actions_
+  base::Duration last_progress_{};
 };
 
 }  // namespace ovid::sim

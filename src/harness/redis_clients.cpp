@@ -1,0 +1,335 @@
+#include "harness/redis_clients.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "core/base/shown.hpp"
+#include "gateways/protocol/resp_session.hpp"
+#include "harness/caller.hpp"
+#include "harness/checked_calls.hpp"
+#include "harness/redis_history.hpp"
+
+namespace ovid::harness {
+namespace {
+
+constexpr const char* kCommitted = "Redis transaction committed";
+constexpr const char* kUnknownOutcome = "Redis request with an unknown outcome";
+constexpr const char* kDisconnected = "Redis client disconnected with open requests";
+constexpr const char* kUndecided = "Redis history too ambiguous to check";
+
+/// Three keys with one hash tag. Linearizability is local, so each tag is checked alone. A tag is
+/// replaced after some operations, or one with an unknown outcome: that keeps the search small, and
+/// spreads data over the slots.
+struct Tag {
+  static constexpr std::size_t kIssuedMax = 40;
+  enum class FinalRead : std::uint8_t { Due, Open, Done };
+
+  std::string key(std::uint64_t index) const {
+    return fmt::format("r:{{{}}}{}", number, "abc"[index]);
+  }
+
+  std::size_t number = 0;
+  std::size_t issued_left = kIssuedMax;
+  FinalRead final_read = FinalRead::Due;
+  std::vector<RedisOperation> history{};
+};
+static_assert(Tag::kIssuedMax < kRedisOperationsMax);
+
+/// What the clients of one store share.
+struct RedisStore {
+  /// One of the two tags in use.
+  Tag& choose(const app::RandomBelow& random) {
+    Tag*& tag = active[random(active.size())];
+    if (!tag || tag->issued_left == 0) tag = &tags.emplace_back(Tag{tags.size()});
+    --tag->issued_left;
+    return *tag;
+  }
+
+  std::deque<Tag> tags;
+  std::array<Tag*, 2> active{};
+  std::int64_t moment = 0;  // the clock of the histories
+  std::uint64_t connections = 0;
+  bool restored = false;  // then later replies need not follow from earlier ones
+};
+
+/// The size of the first reply; 0 if it is incomplete.
+std::size_t reply_size(std::string_view output) {
+  std::string_view rest = output;
+  for (std::size_t elements = 1; elements > 0; --elements) {
+    const std::size_t line = rest.find("\r\n");
+    if (line == std::string_view::npos) return 0;
+    std::string_view header = rest;
+    elements += resp::take_header(header, '*').value_or(0);
+    header = rest;
+    const auto bulk = resp::take_header(header, '$');
+    const std::size_t size = line + 2 + (bulk ? *bulk + 2 : 0);
+    if (size > rest.size()) return 0;
+    rest.remove_prefix(size);
+  }
+  return output.size() - rest.size();
+}
+
+/// The code of an error, or of the first element of an array that is one; otherwise empty.
+std::string_view error_code(std::string_view reply) {
+  if (reply.starts_with('*')) reply.remove_prefix(reply.find('\n') + 1);
+  return reply.starts_with('-') ? reply.substr(1, reply.find(' ') - 1) : "";
+}
+
+class RedisClient final : public Client {
+ public:
+  RedisClient(ServiceRun& run, SimulatedBox& box, const std::string& agent, RedisStore& store)
+      : run_(run),
+        box_(box),
+        store_(store),
+        context_(run.new_context(run.id_of(agent))),
+        server_{.box = box.name, .agent = agent},
+        calls_(run, box) {}
+  RedisClient(const RedisClient&) = delete;
+  ~RedisClient() override {
+    calls_.detach();
+    disconnect();
+  }
+
+  void tick() override {
+    const bool idle = run_.world().idle();
+    if (!idle && !expected_.empty() && one_in(10)) {
+      ++run_.coverage.states[kDisconnected];
+      return disconnect();
+    }
+    if (expected_.empty() && box_.serves(server_.agent)) {
+      if (!session_) {
+        connection_ = ++store_.connections;
+        session_.emplace(calls_, server_, connection_, [this] {
+          if (reads_promptly_) exchange();
+        });
+      }
+      idle ? send_final_reads() : send_pipeline();
+    }
+    reads_promptly_ = !one_in(8);
+    sendable_ = one_in(4) ? context_.random(unsent_.size() + 1) : unsent_.size();
+    if (session_) exchange();
+  }
+
+ private:
+  /// The reply to one command.
+  struct Expected {
+    std::string prefix{};  // of a reply that does not depend on the data
+    Tag* tag = nullptr;    // otherwise, of this operation
+    RedisOperation operation{};
+    bool is_final_read = false;
+  };
+
+  bool one_in(std::uint64_t count) const { return context_.random(count) == 0; }
+
+  RedisCommand draw_command(const Tag& tag) const {
+    const std::uint64_t first = context_.random(3);
+    const std::string key = tag.key(first);
+    const std::string other = tag.key((first + 1) % 3);
+    const std::string value = "v" + context_.unique() + std::string(one_in(50) ? 2000 : 0, 'x');
+    std::vector<RedisCommand> all{{"GET", key},
+                                  {"MGET", tag.key(0), tag.key(1), tag.key(2)},
+                                  {"MGET", key, other},
+                                  {"EXISTS", key, other},
+                                  {"STRLEN", key},
+                                  {"SET", key, value},
+                                  {"SET", key, value, "NX"},
+                                  {"SET", key, value, "XX", "GET"},
+                                  {"SETNX", key, value},
+                                  {"MSET", key, value, other, value},
+                                  {"APPEND", key, value},
+                                  {"INCR", key},
+                                  {"GETDEL", key},
+                                  {"DEL", key, other}};
+    return std::move(all[context_.random(all.size())]);
+  }
+
+  void send(const RedisCommand& command, Expected expected) {
+    unsent_ += resp::header('*', command.size());
+    for (const std::string& word : command) resp::append_bulk(unsent_, word);
+    expected.operation.connection = connection_;
+    expected.operation.invoked = ++store_.moment;
+    expected_.push_back(std::move(expected));
+  }
+
+  void send_pipeline() {
+    for (std::uint64_t left = one_in(2) ? 1 : 1 + context_.random(one_in(8) ? 12 : 4); left > 0;
+         --left) {
+      Tag& tag = store_.choose(context_.random);
+      if (one_in(3)) {
+        send_transaction(tag);
+      } else {
+        const RedisCommand command = draw_command(tag);
+        send(command, {.tag = &tag, .operation = {{command}}});
+      }
+    }
+  }
+
+  /// Some are discarded, or aborted by a malformed command, and must have no effect.
+  void send_transaction(Tag& tag) {
+    RedisOperation transaction{{}, true};
+    send({"MULTI"}, {"+OK"});
+    for (std::uint64_t left = 1 + context_.random(4); left > 0; --left)
+      send(transaction.commands.emplace_back(draw_command(tag)), {"+QUEUED"});
+    if (one_in(10)) return send({"DISCARD"}, {"+OK"});
+    if (!one_in(10)) return send({"EXEC"}, {.tag = &tag, .operation = std::move(transaction)});
+    send({"GET"}, {"-ERR"});
+    send(draw_command(tag), {"+QUEUED"});
+    send({"EXEC"}, {"-EXECABORT"});
+  }
+
+  void send_final_reads() {
+    for (Tag& tag : store_.tags) {
+      if (tag.final_read != Tag::FinalRead::Due) continue;
+      tag.final_read = Tag::FinalRead::Open;
+      const RedisCommand read{"MGET", tag.key(0), tag.key(1), tag.key(2)};
+      send(read, {.tag = &tag, .operation = {{read}}, .is_final_read = true});
+    }
+  }
+
+  /// Moves bytes in both directions until neither side can go on.
+  void exchange() {
+    for (bool progress = true; progress;) {
+      progress = sendable_ > 0 && session_->wants_input();
+      if (progress) {
+        session_->receive(std::string_view(unsent_).substr(0, sendable_));
+        unsent_.erase(0, std::exchange(sendable_, 0));
+      }
+      for (; session_->can_run(); progress = true) session_->run();
+      for (; const std::size_t size = reply_size(session_->output()); progress = true) {
+        receive(std::string(session_->output().substr(0, size)));
+        session_->sent(size);
+      }
+    }
+  }
+
+  void receive(std::string reply) {
+    if (expected_.empty() || !reply.starts_with(expected_.front().prefix))
+      return run_.fail(fmt::format("the Redis gateway of {} replied \"{}\" instead of {}",
+                                   server_.agent, base::shown(reply),
+                                   expected_.empty() ? "nothing" : expected_.front().prefix));
+    Expected done = std::move(expected_.front());
+    expected_.pop_front();
+    if (!done.tag) return;
+    constexpr std::array kWithoutEffect{"CLUSTERDOWN", "EXECABORT", "NOTEXECUTED", "OOM"};
+    const std::string_view code = error_code(reply);
+    if (code == "TIMEOUT") return abandon(std::move(done));
+    if (std::ranges::count(kWithoutEffect, code) > 0) {
+      if (done.is_final_read) done.tag->final_read = Tag::FinalRead::Due;
+      return;
+    }
+    ++run_.coverage.operations;
+    if (done.operation.is_transaction) ++run_.coverage.states[kCommitted];
+    if (done.is_final_read) done.tag->final_read = Tag::FinalRead::Done;
+    done.operation.returned = ++store_.moment;
+    if (!store_.restored) done.operation.reply = std::move(reply);
+    record(std::move(done));
+  }
+
+  /// The outcome is unknown.
+  void abandon(Expected open) {
+    if (open.is_final_read) {
+      open.tag->final_read = Tag::FinalRead::Due;
+    } else if (open.tag) {
+      ++run_.coverage.states[kUnknownOutcome];
+      open.tag->issued_left = 0;
+      record(std::move(open));
+    }
+  }
+
+  void record(Expected done) { done.tag->history.push_back(std::move(done.operation)); }
+
+  void disconnect() {
+    for (Expected& open : std::exchange(expected_, {})) abandon(std::move(open));
+    session_.reset();
+    unsent_.clear();
+  }
+
+  ServiceRun& run_;
+  SimulatedBox& box_;
+  RedisStore& store_;
+  const app::WorkloadContext context_;
+  const gateways::RespServer server_;
+  CheckedCalls calls_;
+  std::optional<gateways::RespSession> session_;
+  std::uint64_t connection_ = 0;
+  std::string unsent_;
+  std::size_t sendable_ = 0;    // of those, before the next tick
+  bool reads_promptly_ = true;  // otherwise at the next tick
+  std::deque<Expected> expected_;
+};
+
+class RedisClients final : public Plugin {
+ public:
+  explicit RedisClients(ServiceRun& run) : run_(run) {
+    for (const config::Configuration& file : run.scenario.files)
+      for (const config::Gateway& gateway : file.gateways) {
+        const config::PhysicalId id = run.id_of(gateway.to);
+        const app::AgentKind& kind = run.kind_of(id);
+        // A kind that is derived from the store may have other commands, or invariants on its keys.
+        if (gateway.protocol == "resp" && is_checked_store(run, id) &&
+            kind.type.name == kind.type.protocol && !kind.promises)
+          stores_[gateway.to];
+      }
+    if (stores_.empty()) return;
+    for (const char* name : {kCommitted, kUnknownOutcome, kDisconnected}) run.coverage.states[name];
+  }
+
+  void started(SimulatedBox& box) override {
+    for (auto& [agent, store] : stores_)
+      box.add(std::make_unique<RedisClient>(run_, box, agent, store));
+  }
+
+  void restored(const std::string& agent) override {
+    if (stores_.contains(agent)) stores_[agent].restored = true;
+  }
+
+  std::optional<std::string> pending() const override {
+    for (const auto& [agent, store] : stores_)
+      for (const Tag& tag : store.tags)
+        if (tag.final_read != Tag::FinalRead::Done &&
+            run_.groups.layout().spec.agents.contains(agent))
+          return fmt::format("the Redis gateway of {} does not answer for {}", agent, tag.key(0));
+    return std::nullopt;
+  }
+
+  void finish() override {
+    for (const auto& [agent, store] : stores_)
+      for (const Tag& tag : store.tags) {
+        const RedisVerdict outcome = check_redis_history(tag.history);
+        if (outcome.verdict == history::Verdict::Undecided) ++run_.coverage.states[kUndecided];
+        if (outcome.verdict == history::Verdict::NotLinearizable)
+          return run_.fail(fmt::format("the Redis history of {} is not linearizable: {}", agent,
+                                       outcome.explanation));
+      }
+  }
+
+  std::string describe() const override {
+    std::string lines;
+    for (const auto& [agent, store] : stores_)
+      lines +=
+          fmt::format("checked: Redis commands and transactions are linearizable ({})\n", agent);
+    return lines;
+  }
+
+ private:
+  ServiceRun& run_;
+  std::map<std::string, RedisStore> stores_;  // by agent
+};
+
+}  // namespace
+
+std::unique_ptr<Plugin> make_redis_clients(ServiceRun& run) {
+  return std::make_unique<RedisClients>(run);
+}
+
+}  // namespace ovid::harness

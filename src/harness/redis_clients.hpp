@@ -1,0 +1,16 @@
+#pragma once
+
+// Simulated Redis clients, which drive the real sessions of the gateway with commands, pipelines
+// and transactions.
+
+#include <memory>
+
+#include "harness/service_run.hpp"
+
+namespace ovid::harness {
+
+/// Gives every box a client of each built-in store that has a Redis gateway, and checks their
+/// history. Their keys begin with "r:".
+std::unique_ptr<Plugin> make_redis_clients(ServiceRun& run);
+
+}  // namespace ovid::harness
