@@ -2,11 +2,15 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <memory>
 #include <new>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
+
+#include <sysexits.h>
 
 #include "app/commands/chat/chat.hpp"
 #include "app/options.hpp"
@@ -137,8 +141,6 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
 /// The exit status.
 int run(NodeOptions options) {
   open_standard_streams();
-  if (const BoxOptions& box = options.box; box.grid.is_service())
-    options.mesh.key = box_key(box.grid, box.name(), {box.file, box.key});
   if (!options.log_file.empty()) log_into(options.log_file);
   net::SystemRandom random;
   random
@@ -167,13 +169,32 @@ int fail_program(const char* why) {
   return 1;
 }
 
+/// The exit status for invalid arguments, files or keys. A service manager that sets the variable
+/// can tell them from failures that a restart may repair.
+int configuration_status(int usual) {
+  const char* const wanted = std::getenv("OVID_SYSEXITS");
+  return usual != 0 && wanted != nullptr && std::string_view(wanted) == "1" ? EX_CONFIG : usual;
+}
+
+/// False, after printing the reason, if the keys are missing or invalid.
+bool load_keys(NodeOptions& options) try {
+  options = with_node_keys(options);
+  if (const BoxOptions& box = options.box; box.grid.is_service())
+    options.mesh.key = box_key(box.grid, box.name(), {box.file, box.key});
+  return true;
+} catch (const base::CannotStart& error) {
+  fail_program(error.what());
+  return false;
+}
+
 /// Does what the command line asks for; returns the exit status.
 struct Serve {
   const Surroundings& around;
 
-  int operator()(const Answer& answer) const { return give(answer); }
+  int operator()(const Answer& answer) const { return configuration_status(give(answer)); }
   int operator()(const NodeOptions& options) const try {
-    return run(with_node_keys(options));
+    NodeOptions with_keys = options;
+    return load_keys(with_keys) ? run(std::move(with_keys)) : configuration_status(1);
   } catch (const net::UnusableHost& error) {
     if (!options.box.file.empty()) throw;
     fail_program(error.what());

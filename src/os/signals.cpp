@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <string>
 
@@ -57,10 +58,16 @@ std::string name_of(int signal) {
   return fmt::format("SIGRTMIN+{}", signal - SIGRTMIN);
 }
 
+/// Under a service manager there is no terminal, and SIGHUP is sent in the hope of a reload.
+bool hangup_ends_node() {
+  return std::getenv("NOTIFY_SOCKET") == nullptr;
+}
+
 const char* meaning_of(int signal) {
   switch (signal) {
     case SIGHUP:
-      return "its terminal was closed; nohup prevents this";
+      return hangup_ends_node() ? "its terminal was closed; nohup prevents this"
+                                : "use `ovid apply` to change a running service";
     case SIGXCPU:
       return "the soft limit of CPU time is reached; the hard limit kills the process";
     default:
@@ -89,7 +96,7 @@ bool Signals::end_node(observe::Stream& stream) {
   const std::size_t count = bytes > 0 ? static_cast<std::size_t>(bytes) / sizeof come[0] : 0;
   for (std::size_t i = 0; i < count; ++i) {
     const int signal = static_cast<int>(come[i].ssi_signo);
-    if (signal == SIGTERM || signal == SIGINT || signal == SIGHUP) {
+    if (signal == SIGTERM || signal == SIGINT || (signal == SIGHUP && hangup_ends_node())) {
       stream.tell(observe::SignalEndsNode{name_of(signal), meaning_of(signal)});
       return true;
     }

@@ -2,11 +2,13 @@
 import os
 import re
 import shutil
+import signal
 import subprocess
 import tomllib
 import unittest
 
-from cluster import OVID, ROOT
+from cluster import OVID, ROOT, TIMEOUT, wait_until
+from configurations import store_service
 from guide import BOXES, STORE
 from manifests import PASSWORDS, files_of, needs_yaml, objects_in
 from service import SERVICE, Service
@@ -79,6 +81,7 @@ class Files(unittest.TestCase):
         unit = self.home / "ovid@store-alpha.service"
         unit.write_text((ROOT / "share/packaging/ovid@.service").read_text()
                         .replace("/usr/bin/ovid", f'"{OVID}"'))
+        shutil.copy(ROOT / "share/packaging/ovid.target", self.home)
         for words in ("verify --man=no --recursive-errors=no",
                       "security --offline=yes --threshold=20"):
             result = subprocess.run(["systemd-analyze", *words.split(), unit], text=True,
@@ -163,6 +166,50 @@ class Files(unittest.TestCase):
         self.assertEqual(warnings, "")
         self.assertIn("gateway-metrics.key_secret", files_of(objects["Secret", "store-beta"]))
         self.assertIn(("Deployment", "store-metrics-x"), objects)
+
+
+class RestartPolicy(unittest.TestCase):
+    """Runs a box with the unit's environment, and applies the unit's rules to its exit status."""
+
+    def setUp(self):
+        text = (ROOT / "share/packaging/ovid@.service").read_text()
+        self.unit = dict(re.findall(r"(?m)^(\w+)=(.*)", text))
+        self.service = self.enterContext(Service(store_service("a")))
+        variables = dict(each.split("=") for each in self.unit["Environment"].split())
+        self.service.environment = {**variables, **self.service.environment,
+                                    "NOTIFY_SOCKET": "@notify"}
+
+    def is_restarted(self, box="a"):
+        self.assertEqual(self.unit["Restart"], "on-failure")
+        result = self.service.run("run", SERVICE, box)
+        self.assertNotEqual(result.returncode, 0, result)
+        return str(result.returncode) not in self.unit.get("RestartPreventExitStatus", "").split()
+
+    def test_invalid_files_and_keys_are_not_retried(self):
+        self.assertFalse(self.is_restarted("unknown"))
+        self.service.check("keys", SERVICE)
+        (self.service.directory / "store.keys/box-a.key_secret").unlink()
+        self.assertFalse(self.is_restarted())
+        for settings in ("name =", store_service("a", type="unknown"),
+                         {**store_service("a"), "boxes": {"a": "192.0.2.1:5101"}}):
+            self.service.configure(settings)
+            self.assertFalse(self.is_restarted(), settings)
+        (self.service.directory / SERVICE).unlink()
+        self.assertFalse(self.is_restarted())
+
+    def test_a_port_in_use_is_retried(self):
+        with Service(store_service("a")) as other:
+            other.start_all()
+            self.assertTrue(self.is_restarted())
+
+    def test_sighup_leaves_the_box_running_and_sigterm_stops_it(self):
+        self.service.start_all()
+        box = self.service.processes["a"]
+        box.send_signal(signal.SIGHUP)
+        wait_until(lambda: "SIGHUP" in self.service.log("a"), "the log line")
+        self.assertEqual(self.service.call("kv", "put colour blue"), "ok")
+        box.terminate()
+        self.assertEqual(box.wait(TIMEOUT), 0)
 
 
 if __name__ == "__main__":

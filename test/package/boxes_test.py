@@ -105,3 +105,8 @@ def test_an_alias_keeps_the_data_of_a_renamed_class_and_module(service):
     assert service.call("it", "add x") == "2"
     assert "each_add_counts_once" in ovid.simulate(service.directory / service.file, seeds=1)
     assert "--delete-data" in service.run("apply", service.define("tally.Tally"), "--yes").stderr
+
+
+def test_deploy_says_where_systemd_can_start_the_wheel(service):
+    result = service.run("deploy", service.define("Dice"), "--to", "systemd")
+    assert result.returncode == 0 and "outside /home" in result.stderr, result

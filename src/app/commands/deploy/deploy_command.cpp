@@ -162,8 +162,11 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
     if (agent.type.starts_with("python:"))
       warnings.insert(fmt::format(
           "agent {} needs the `ovid` of the Python wheel, and its module next to the deployed "
-          "service file",
-          agent.name));
+          "service file{}",
+          agent.name,
+          kubernetes ? ""
+                     : "; install the wheel outside /home and /root, which the unit cannot see "
+                       "(ProtectHome)"));
   for (const config::Box& box : service.boxes)
     if (!kubernetes && service.boxes.size() > 1 && net::is_loopback_host(box.host))
       warnings.insert(

@@ -37,6 +37,7 @@ Description=Prometheus exporter of the Ovid service {0}
 Documentation=man:ovid-metrics(1)
 Wants=network-online.target
 After=network-online.target
+PartOf=ovid.target
 
 [Service]
 # Its own user cannot read the keys of a box on the same host.
