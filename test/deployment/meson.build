@@ -5,3 +5,7 @@ foreach name, suite : {'files': 'system', 'commands': 'system', 'apiserver': 'lo
   test('deployment ' + name, debian_python, args: ['-B', files(name + '_test.py')],
     env: deployment_env, depends: [ovid, emulator], suite: suite, timeout: 600)
 endforeach
+if get_option('b_sanitize') == 'none'  # otherwise there is no library
+  test('deployment lintian', debian_python, args: ['-B', files('lintian_test.py')],
+    env: deployment_env, depends: [ovid, ovid_bench, libovid], suite: 'lint', timeout: 600)
+endif

@@ -73,6 +73,7 @@ class Package(unittest.TestCase):
 
     def test_ten_commands_lead_to_a_store_and_the_package_is_complete(self):
         self.assertEqual(len(COMMANDS.replace(STORE + "END\n", "").splitlines()), 10)
+        self.shell("ssh beta 'groupadd --system ovid'")  # a group without its user
         self.assertEqual(self.shell(COMMANDS).splitlines()[-2:], ["OK", "blue"])
         self.check_chatroom()
         files = self.shell("ssh alpha 'dpkg -L ovid'")
