@@ -5,7 +5,8 @@ if python_package.length() > 0
     'PYTHONPATH': meson.project_build_root() / 'src/python',
   }
   package_runner = ['-B', files('run.py')]
-  foreach name : ['boxes', 'codec', 'examples', 'loading', 'mistakes', 'simulate', 'tutorial']
+  foreach name : ['boxes', 'codec', 'examples', 'loading', 'mistakes', 'simulate', 'tutorial'] + (
+      package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
   endforeach
@@ -14,6 +15,9 @@ if python_package.length() > 0
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},
       depends: [python_package, ovid, libovid], suite: 'long', timeout: 3600)
   endforeach
+  test('package newest python', python,
+    args: ['-B', files('newest_python.py'), meson.project_build_root()],
+    depends: [python_package, ovid], suite: 'long', timeout: 3600)
 elif get_option('b_sanitize') == 'none'
   test('package', python, suite: 'system',
     args: ['-c', 'print("skipped: needs pybind11 and the headers of Python 3.11+"); exit(77)'])

@@ -70,7 +70,8 @@ def simulate_reads(service, expression):
     file = define(service, f"""is_read_only = staticmethod(lambda request: True)
  def on_start(self, saved): self.seen, self.cache = [], dict()
  def on_message(self, message): message.reply(str({expression}))
-import time
+import logging, time
+class Clock: now, local = time.time, time.localtime
 from datetime import UTC, date, datetime""")
     ovid.simulate(file, seeds=1, faults="none", seconds=8)
 
@@ -82,6 +83,11 @@ from datetime import UTC, date, datetime""")
 def test_a_coarse_clock_or_a_read_that_changes_state_is_detected(service, expression):
     with pytest.raises(ovid.SimulationFailure, match="not deterministic"):
         simulate_reads(service, expression)
+
+
+def test_clock_functions_do_not_become_methods(service):
+    simulate_reads(service, "[self.log(Clock().now()), self.log(Clock().local()), self.log("
+                            "logging.Formatter().formatTime(logging.makeLogRecord(dict())))]")
 
 
 def test_fixed_dates_logged_times_and_caches_are_deterministic(service):

@@ -17,7 +17,8 @@ def shell(directory, script):
 
 
 @pytest.mark.parametrize("install", [
-    f'git clone -q "$ROOT" source; pip wheel {BUILD} ./source; pip install --no-index ovid-*.whl',
+    f'git clone -q "$ROOT" source; pip wheel {BUILD} ./source\n'
+    'pip install --no-index ovid_agents-*.whl',
     f'pip install {BUILD} "git+file://$ROOT"',
 ], ids=["wheel", "git"])
 def test_pip_installs_the_module_and_the_command(tmp_path, monkeypatch, install):
@@ -31,6 +32,8 @@ def test_pip_installs_the_module_and_the_command(tmp_path, monkeypatch, install)
     shell(tmp_path, f". venv/bin/activate; {install} >&2; rm -rf source\n"
                     "ovid new shop --python; cd shop; python -m pytest")
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid/py.typed"))
+    assert list(tmp_path.glob("venv/lib/*/site-packages/ovid_agents-*.dist-info"))
+    assert ".symtab" not in shell(tmp_path, "readelf -S venv/lib/*/site-packages/ovid/_native*.so")
     with Service((ROOT / "examples/store.toml").read_text()) as store:
         store.spawn("grid", "grid", store.file)
         store.wait_healthy()

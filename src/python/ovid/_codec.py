@@ -72,12 +72,44 @@ def encode(value: object) -> bytes:
     return value.data if isinstance(value, Payload) else _to_json(_plain(value)).encode()
 
 
+def _is_alias(hint: Any) -> bool:
+    """Whether it was made by the `type` statement of Python 3.12, or is such an alias[T]."""
+    return type(typing.get_origin(hint) or hint).__name__ == "TypeAliasType"
+
+
+def resolve(hint: Any) -> Any:
+    """Removes aliases, NewType and Annotated from the outside of an annotation."""
+    if _is_alias(hint):
+        alias = typing.get_origin(hint) or hint
+        value, given = alias.__value__, dict(zip(alias.__type_params__, typing.get_args(hint)))
+        if isinstance(value, TypeVar):
+            value = given.get(value, Any)
+        elif typing.get_origin(value) and (variables := getattr(value, "__parameters__", ())):
+            value = value[tuple(given.get(each, Any) for each in variables)]
+        return resolve(value)
+    if typing.get_origin(hint) is typing.Annotated:
+        return resolve(typing.get_args(hint)[0])
+    if hasattr(hint, "__supertype__"):
+        return resolve(hint.__supertype__)
+    return type(None) if hint is None else hint
+
+
+def _choices(hint: Any) -> tuple[Any, ...]:
+    """Returns the members of a union, including those of the unions that its aliases name."""
+    if _is_alias(hint):
+        hint = resolve(hint)
+    if typing.get_origin(hint) not in _UNIONS:
+        return (hint,)
+    return tuple(choice for each in typing.get_args(hint) for choice in _choices(each))
+
+
 @functools.cache
 def _parts(hint: Any) -> tuple[Any, tuple[Any, ...]]:
     """Returns the class or construct that an annotation stands for, and its arguments."""
-    if hasattr(hint, "__supertype__"):  # a NewType
-        return _parts(hint.__supertype__)
+    hint = resolve(hint)
     origin = typing.get_origin(hint) or hint
+    if origin in _UNIONS:
+        return origin, _choices(hint)
     return _CONCRETE.get(origin, origin), typing.get_args(hint)
 
 
@@ -109,6 +141,9 @@ def _plain_fields(record: Any) -> dict[str, Any]:
 @functools.cache
 def _writer(hint: Any) -> Callable[[Any], Any]:
     """Like `_plain`, but reads the result back unless the value's class proves that it fits."""
+    if _is_alias(hint):  # lazily, because it may be recursive
+        target = resolve(hint)
+        return lambda value: _writer(target)(value)
     read, (origin, arguments) = _reader(hint), _parts(hint)
     exact = {each for each in (arguments if origin in _UNIONS else [origin])
              if each in _SCALARS or dataclasses.is_dataclass(each) or origin is bytes}
@@ -179,7 +214,7 @@ def _payload_reader(hint: Any) -> Callable[[Payload], Any]:
     if origin in _UNIONS and any(_parts(each)[0] in (str, bytes) for each in arguments):
         raise TypeError(f"{hint} is ambiguous, because text and bytes are stored unchanged; "
                         "use .text or .data, or put the value in a dataclass")
-    read = _reader(hint)
+    read = _reader(resolve(hint))
     if origin is str or arguments and all(type(each) is str for each in arguments):  # a Literal
         return lambda payload: read(payload.text)
     return lambda payload: read(json.loads(payload.data.decode()))
@@ -188,6 +223,9 @@ def _payload_reader(hint: Any) -> Callable[[Payload], Any]:
 @functools.cache
 def _reader(hint: Any) -> Reader:
     """Returns a function from parsed JSON to this type, which raises ValueError on a mismatch."""
+    if _is_alias(hint):  # lazily, because it may be recursive
+        target = resolve(hint)
+        return lambda value: _reader(target)(value)
     origin, arguments = _parts(hint)
     if origin in (Any, object):
         return lambda value: value

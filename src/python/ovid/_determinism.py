@@ -1,6 +1,5 @@
 """Compares two runs of a seed step by step."""
 import ctypes
-import functools
 import gc
 import os
 import time
@@ -16,11 +15,18 @@ _EFFECTS = ("send", "set_timer", "cancel_timer", "append", "checkpoint", "log", 
 _SHIFT_SECONDS = 400 * 86400 + 3600 + 60 + 1  # changes every field of a date and time
 
 
-class Clocks:
-    """Shifts `time` and `datetime`, so that even a coarse reading differs in a rerun.
+class _Unbound:
+    """Like a built-in function, it does not become a method when it is stored in a class."""
 
-    The replacements are partials, which like built-in functions do not become methods in a class.
-    """
+    def __init__(self, function: Callable[..., object]) -> None:
+        self._function = function
+
+    def __call__(self, *arguments: object) -> object:
+        return self._function(*arguments)
+
+
+class Clocks:
+    """Shifts `time` and `datetime`, so that even a coarse reading differs in a rerun."""
 
     def __init__(self) -> None:
         self.shifted = False
@@ -40,7 +46,7 @@ class Clocks:
 
     def _shift(self, name: str, amount: int) -> None:
         clock = getattr(time, name)
-        setattr(time, name, functools.partial(lambda: clock() + self.shifted * amount))
+        setattr(time, name, _Unbound(lambda: clock() + self.shifted * amount))
 
 
 def _now(cls: type[datetime], tz: tzinfo | None = None) -> datetime:
@@ -50,7 +56,7 @@ def _now(cls: type[datetime], tz: tzinfo | None = None) -> datetime:
 def _default_to(now: Callable[[], object], name: str, position: int) -> None:
     """Makes a function of `time` use `now` where its last argument is omitted."""
     function = getattr(time, name)
-    setattr(time, name, functools.partial(
+    setattr(time, name, _Unbound(
         lambda *given: function(*given, now()) if len(given) == position else function(*given)))
 
 

@@ -9,7 +9,7 @@ import typing
 from typing import Any
 
 from ._agent import Agent, ShardedAgent
-from ._codec import Payload, encode
+from ._codec import Payload, encode, resolve
 from ._errors import explain
 from ._native import FIRST_CALL_PORT
 from ._world import Invariant, is_lazy
@@ -39,13 +39,24 @@ def _import(name: str, wanted: str, directory: str) -> types.ModuleType:
     return sys.modules[name]
 
 
+def _expanded(hint: Any, depth: int = 2) -> Any:
+    """Replaces aliases, as deep as the type of an attribute can be nested."""
+    hint = resolve(hint)
+    origin = typing.get_origin(hint)
+    if depth == 0 or origin not in (list, typing.Union, types.UnionType):
+        return hint
+    arguments = tuple(_expanded(each, depth - 1) for each in typing.get_args(hint))
+    construct: Any = list if origin is list else typing.Union
+    return construct[arguments]
+
+
 def _attribute(parameter: inspect.Parameter) -> tuple[str, int, bool]:
     required = parameter.default is parameter.empty
     hint = parameter.annotation
     if hint is parameter.empty:
         hint = str if required or parameter.default is None else type(parameter.default)
     for number, known in enumerate(_ATTRIBUTE_TYPES):
-        if hint in (known, typing.Optional[known]):
+        if _expanded(hint) in (known, typing.Optional[known]):
             return parameter.name, number, required
     raise LoadError(f"parameter {parameter.name} of __init__ is not annotated as "
                     "str, int, bool, list[str] or list[int]")

@@ -20,7 +20,9 @@ package_files = [
   'py.typed',
 ]
 python_package += package_python.extension_module('_native', python_files,
-  cpp_args: version_args, link_whole: libraries, link_args: '-Wl,--exclude-libs,ALL',
+  cpp_args: version_args, link_whole: libraries,
+  # meson-python ignores the option `strip`.
+  link_args: ['-Wl,--exclude-libs,ALL', get_option('wheel') ? '-Wl,--strip-all' : []],
   dependencies: [app_dep, python_headers.as_system(), pybind11],
   subdir: 'ovid', install: get_option('wheel'))
 if get_option('wheel')
