@@ -89,7 +89,25 @@ class CheckTest(CommandsTest):
         self.assertEqual(rest, ["ninja -C build-asan build.ninja",
                                 self.stage("sanitizers", "--suite unit --suite fuzz", "build-asan")])
 
+    def readme_ends_with(self, script: str) -> None:
+        path = self.checkout / "test/bare/run"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"#!/bin/sh\n{script}\n")
+        path.chmod(0o755)
+
+    def test_all_counts_the_readme_in_a_fresh_system(self) -> None:
+        for script, status, summary, total in (
+                ("true", 0, "passed in", "61 passed, 0 failed"),
+                ("echo skipped: needs root; exit 77", 0, "skipped: needs root",
+                 "60 passed, 0 failed, 1 skipped"),
+                ("false", 1, "failed; see", "60 passed, 1 failed")):
+            self.readme_ends_with(script)
+            output = self.run_command(".ci/run", "--all", status=status)
+            self.assertIn(f"\nreadme      {summary}", output)
+            self.assertEqual(output.splitlines()[-1], total)
+
     def test_all_adds_long_tests_and_every_suite_with_sanitizers(self) -> None:
+        self.readme_ends_with("true")
         self.run_command("check", "--all")
         calls = self.calls()
         self.assertIn("-Dlong_tests=true", calls[0])
