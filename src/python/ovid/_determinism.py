@@ -4,7 +4,7 @@ import gc
 import os
 import time
 from collections.abc import Callable
-from datetime import datetime, timezone, tzinfo
+from datetime import date, datetime, timezone, tzinfo
 from typing import Any
 
 from ._step import COUNT, FAIL, LOG, Effect
@@ -37,12 +37,17 @@ class Clocks:
             _default_to(time.time, name, position=0)
         _default_to(time.localtime, "asctime", position=0)
         _default_to(time.localtime, "strftime", position=1)
-        # The class refuses setattr, and a subclass in its place would break isinstance().
-        methods = gc.get_referents(vars(datetime))[0]
-        self._originals = dict(methods)  # the interpreter's caches borrow them
-        methods["now"] = classmethod(_now)
-        methods["utcnow"] = classmethod(lambda cls: _now(cls, timezone.utc).replace(tzinfo=None))
-        ctypes.pythonapi.PyType_Modified(ctypes.py_object(datetime))
+        self._originals: list[object] = []  # the interpreter's caches borrow them
+        self._replace(date, "today", lambda cls: cls.fromtimestamp(time.time()))
+        self._replace(datetime, "now", _now)
+        self._replace(datetime, "utcnow", lambda cls: _now(cls, timezone.utc).replace(tzinfo=None))
+
+    def _replace(self, cls: type, name: str, method: Callable[..., object]) -> None:
+        """The class refuses setattr, and a subclass in its place would break isinstance()."""
+        methods = gc.get_referents(vars(cls))[0]
+        self._originals.append(methods[name])
+        methods[name] = classmethod(method)
+        ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))
 
     def _shift(self, name: str, amount: int) -> None:
         clock = getattr(time, name)
