@@ -13,6 +13,10 @@ from guide import BOXES, STORE
 from manifests import PASSWORDS, files_of, needs_yaml, objects_in
 from service import SERVICE, Service
 
+needs_systemd_analyze = unittest.skipUnless(
+    shutil.which("systemd-analyze") and (os.path.isdir("/run/systemd") or os.geteuid() == 0),
+    "needs systemd-analyze, and /run/systemd or root")
+
 
 class Files(unittest.TestCase):
     def setUp(self):
@@ -76,7 +80,7 @@ class Files(unittest.TestCase):
         for command in ("apply", "backup", "call", "deploy", "keys", "restore", "status"):
             self.assertIn(command, complete(command[0]))
 
-    @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd-analyze is not installed")
+    @needs_systemd_analyze
     def test_systemd_accepts_the_unit_and_rates_it_as_hardened(self):
         unit = self.home / "ovid@store-alpha.service"
         unit.write_text((ROOT / "share/packaging/ovid@.service").read_text()
@@ -89,7 +93,7 @@ class Files(unittest.TestCase):
             self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
             self.assertNotIn("ovid@", result.stderr)
 
-    @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd-analyze is not installed")
+    @needs_systemd_analyze
     def test_systemd_accepts_the_unit_of_the_exporter(self):
         self.service.check("deploy", SERVICE, "--to", "systemd")
         unit = self.home / "ovid-store-metrics.service"
