@@ -1,4 +1,4 @@
-// Records that grow, and logs that span several levels.
+// Records that grow, logs that span several levels, and ports that outlive their group.
 
 #include "probe.hpp"
 #include <gtest/gtest.h>
@@ -127,6 +127,21 @@ TEST_F(LogOfTwoLevels, AnInputRunsAtTheLevelThatPrecedesIt) {
 TEST_F(LogOfTwoLevels, AnUnknownLevelStopsTheBox) {
   EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{3})); }),
             "the log of x is at level 3, but this program supports at most level 2; upgrade Ovid");
+}
+
+TEST(CallTable, AnInheritedPortThatIsInUseTakesBothAnswers) {
+  cluster::CallTable table;
+  std::map<std::uint64_t, cluster::Results> out;
+  table.accept({.incarnation = 1}, &out);
+  table.admit(0, 1, &out);
+  const std::uint16_t port = table.borrow(0, {1}, {}).value();
+  table.inherit_ports({port}, {}, &out);
+  EXPECT_TRUE(table.answer(port, "one", &out));
+  EXPECT_EQ(table.borrowed_ports(), std::set{port});
+  EXPECT_TRUE(table.answer(port, "other", &out));
+  EXPECT_TRUE(table.borrowed_ports().empty());
+  ASSERT_EQ(out.at(1).results.size(), 1U);
+  EXPECT_EQ(out.at(1).results[0].second.outcome, cluster::Outcome::Unknown);
 }
 
 TEST(Levels, ALeaderRaisesTheLevelBeforeItServes) {

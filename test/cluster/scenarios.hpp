@@ -5,6 +5,7 @@
 
 #include "change_scenarios.hpp"
 #include "replication_scenarios.hpp"
+#include "resharding_scenarios.hpp"
 
 namespace ovid::test::scenarios {
 
@@ -46,6 +47,19 @@ inline const std::map<std::string, void (*)()> kAll{
      a_box_without_a_new_type_delays_only_the_change},
     {"a_late_founder_replays_the_whole_log", a_late_founder_replays_the_whole_log},
     {"a_timer_changes_no_key_that_has_been_copied", a_timer_changes_no_key_that_has_been_copied},
+    {"a_retired_shard_delivers_its_messages", a_retired_shard_delivers_its_messages},
+    {"an_abort_keeps_the_messages_of_an_emptied_shard",
+     an_abort_keeps_the_messages_of_an_emptied_shard},
+    {"a_removed_agent_delivers_its_messages", a_removed_agent_delivers_its_messages},
+    {"a_split_keeps_the_order_of_a_keys_messages", a_split_keeps_the_order_of_a_keys_messages},
+    {"a_port_moves_with_its_key", a_port_moves_with_its_key},
+    {"a_restore_keeps_the_ports_of_open_calls", a_restore_keeps_the_ports_of_open_calls},
+    {"a_large_slot_moves_in_pieces_across_a_failover",
+     a_large_slot_moves_in_pieces_across_a_failover},
+    {"a_cut_link_does_not_stop_a_move", a_cut_link_does_not_stop_a_move},
+    {"large_effects_are_spread_over_batches", large_effects_are_spread_over_batches},
+    {"a_resharding_leaves_other_groups_alone", a_resharding_leaves_other_groups_alone},
+    {"a_far_box_is_served_during_a_resharding", a_far_box_is_served_during_a_resharding},
     {"a_failing_move_is_reported", a_failing_move_is_reported},
     {"routes_can_be_removed_and_added", routes_can_be_removed_and_added},
 };

@@ -77,7 +77,8 @@ struct TestBox final : agent::Platform, agent::AsValues {
   std::vector<std::tuple<agent::StreamId, bool, std::string>> unsynced;
   std::uint64_t syncs = 0;
   bool disk_hangs = false;
-  bool muted = false;  // its messages are lost in both directions, and it does not notice
+  bool muted = false;      // its messages are lost in both directions, and it does not notice
+  base::Duration delay{};  // of the messages from and to it
   base::Time time;
   std::vector<agent::Send> sent;
   std::size_t sent_bytes = 0;
@@ -115,6 +116,11 @@ class TestGrid {
     for (const char other : running_)
       if (other != name) boxes_[other].step(agent::PeerDown{id(name)});
   }
+  void cut(char one, char other) {
+    cuts_.insert({{one, other}, {other, one}});
+    boxes_[one].step(agent::PeerDown{id(other)});
+    boxes_[other].step(agent::PeerDown{id(one)});
+  }
   void kill(std::string_view names) {
     for (const char name : names) {
       mute(name);
@@ -137,12 +143,7 @@ class TestGrid {
         box.sync();
         box.step(agent::Timer{agent::kTurnEnd});
       }
-      for (const char name : running_)
-        for (const agent::Send& send : std::exchange(boxes_[name].sent, {})) {
-          stepping = static_cast<char>('a' + std::get<agent::Address>(send.to).node.value);
-          if (running_.contains(stepping) && !boxes_[name].muted && !boxes_[stepping].muted)
-            boxes_[stepping].step(agent::Message{id(name), send.contents});
-        }
+      deliver();
     }
   }
   void until(const std::function<bool()>& holds, int line = __builtin_LINE()) {
@@ -193,7 +194,27 @@ class TestGrid {
  private:
   static base::NodeId id(char name) { return {static_cast<std::uint16_t>(name - 'a')}; }
 
+  void deliver() {
+    now_ += std::chrono::milliseconds(10);
+    for (const char from : running_)
+      for (agent::Send& send : std::exchange(boxes_[from].sent, {})) {
+        const auto to = static_cast<char>('a' + std::get<agent::Address>(send.to).node.value);
+        if (!running_.contains(to)) continue;
+        in_flight_.emplace(now_ + boxes_[from].delay + boxes_[to].delay,
+                           std::tuple(from, to, std::move(send.contents)));
+      }
+    while (!in_flight_.empty() && in_flight_.begin()->first <= now_) {
+      const auto [from, to, text] = std::move(in_flight_.extract(in_flight_.begin()).mapped());
+      if (running_.contains(from) && running_.contains(to) && !boxes_[from].muted &&
+          !boxes_[to].muted && !cuts_.contains({from, to}))
+        boxes_[stepping = to].step(agent::Message{id(from), text});
+    }
+  }
+
   std::map<char, TestBox> boxes_;
+  std::set<std::pair<char, char>> cuts_;
+  std::multimap<base::Time, std::tuple<char, char, std::string>> in_flight_;
+  base::Time now_{};
   std::set<char> running_;
   std::uint64_t starts_ = 0;
 };

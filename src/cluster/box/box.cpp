@@ -135,7 +135,7 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
   std::visit(base::Match{
                  [&](Requests& requests) {
                    if (Term* term = replicas_.term(requests.group); term && requests.box == from)
-                     term->offer(text);
+                     term->receive(requests, text);
                  },
                  [&](Reads& reads) {
                    if (Term* term = replicas_.term(reads.group))

@@ -23,9 +23,11 @@ Forwarder::Forwarder(Context& box, GroupId group, OnResult on_result)
   review();
 }
 
-std::uint64_t Forwarder::add(Ticket ticket, std::string_view text, bool read_only) {
+std::uint64_t Forwarder::add(Ticket ticket, std::string_view text, agent::SlotRange slots,
+                             bool read_only) {
   OpenCalls& calls = read_only ? reads_ : writes_;
-  return calls.emplace_hint(calls.end(), ++last_number_, Open{ticket, box_.latest.version, text})
+  return calls
+      .emplace_hint(calls.end(), ++last_number_, Open{ticket, box_.latest.version, text, slots})
       ->first;
 }
 
@@ -129,7 +131,7 @@ void Forwarder::flush_writes() {
     for (; can_send() && bytes < kCallBatchBytes; ++next) {
       auto& [number, call] = *next;
       base::check(number > sent_ && number > batch.after, "calls are sent in order");
-      batch.calls.push_back({number, call.routed, call.text});
+      batch.calls.push_back({number, call.routed, call.text, call.slots});
       call.transmitted = true;
       bytes += call.text.size() + kCallOverheadBytes;
       sent_ = number;
@@ -146,7 +148,7 @@ void Forwarder::flush_reads() {
   Reads batch{group_, read_batch_};
   std::size_t bytes = 0;
   for (const auto& [number, call] : reads_) {
-    batch.calls.push_back({number, call.routed, call.text});
+    batch.calls.push_back({number, call.routed, call.text, call.slots});
     last_read_ = number;
     bytes += call.text.size() + kCallOverheadBytes;
     if (bytes >= kCallBatchBytes) break;

@@ -25,7 +25,7 @@ class Forwarder {
   Forwarder(Context& box, GroupId group, OnResult on_result);
 
   /// Returns the call's number. Borrows the text until the result, or withdraw().
-  std::uint64_t add(Ticket ticket, std::string_view text, bool read_only);
+  std::uint64_t add(Ticket ticket, std::string_view text, agent::SlotRange slots, bool read_only);
   /// Whether the call may take effect all the same.
   bool withdraw(std::uint64_t number);
   bool is_executed(std::uint64_t number) const {
@@ -50,6 +50,7 @@ class Forwarder {
     Ticket ticket;
     Version routed;
     std::string_view text;
+    agent::SlotRange slots;
     bool transmitted = false;
   };
   using OpenCalls = std::map<std::uint64_t, Open>;

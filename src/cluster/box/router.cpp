@@ -32,6 +32,14 @@ std::string unavailability(const Context& box, GroupId group, const std::string&
   return "box " + box.settings.box + " cannot reach a majority of " + name;
 }
 
+/// Whether the running change may still make the group redirect a call.
+bool is_losing_slots(const Layout& layout, GroupId group) {
+  if (!layout.change || layout.change->stage != Stage::MoveSlots) return false;
+  const GroupPlan& plan = layout.groups.at(group);
+  if (layout.is_departing(group)) return layout.change->target.agents.contains(plan.agent);
+  return !without(plan.slots, layout.change->goals.at(group).slots).empty();
+}
+
 }  // namespace
 
 base::ClientId Router::connect(std::string agent, OnResult on_result, base::Duration timeout) {
@@ -84,7 +92,11 @@ base::Time Router::deadline() const {
 
 bool Router::drained() const {
   return std::ranges::all_of(clients_, [&](const auto& each) {
-    return each.second.writes == 0 || each.second.routed == box_.latest.version;
+    const Client& client = each.second;
+    return client.writes == 0 || client.routed == box_.latest.version ||
+           std::ranges::none_of(client.calls, [&](const Call& call) {
+             return call.group != 0 && box_.latest.is_departing(call.group);
+           });
   });
 }
 
@@ -108,8 +120,9 @@ void Router::flush() {
   for (auto& [group, each] : forwarders_) each.flush();
 }
 
-/// A shard that redirects a call also redirects the later ones of the same layout. So order is kept
-/// if a client's calls use a new layout only once all earlier ones are back.
+/// A shard that redirects a call for one slot also redirects the later ones of the same layout that
+/// touch this slot. So order is kept if a client's calls use a new layout only once all earlier
+/// ones are back, and if none follows a call for several slots that may be redirected.
 void Router::dispatch(base::ClientId id, Client& client) {
   if (client.reads + client.writes > 0 && client.routed != box_.latest.version) return;
   const Kind* kind = kind_of(client);
@@ -127,16 +140,40 @@ void Router::dispatch(base::ClientId id, Client& client) {
     }
     if (call.result)
       changed_.insert(id);
-    else if (call.part)
+    else if (call.exclusive)
       return;
   }
+}
+
+/// Slots move in ascending order, and a part that a move catches up with is redirected. So a call
+/// for all slots begins above the moving ones, and after a redirect further above them.
+Assignment Router::next_part(const std::string& agent, const Call& call) const {
+  const Layout& layout = box_.latest;
+  const agent::Split split = call.scope->split;
+  if (split == agent::Split::Never) return layout.owner(agent, call.scope->slots);
+  const SlotSet left = without({call.scope->slots}, call.done);
+  if (!layout.move || layout.groups.at(layout.move->from).agent != agent)
+    return layout.owner(agent, left.front());
+  const SlotSet served = without(left, {layout.move->slots});
+  const bool is_cursor = split == agent::Split::First;
+  if (served.empty() || (is_cursor && served.front().first != left.front().first))
+    return layout.owner(agent, left.front());  // it waits
+  Assignment part = layout.owner(agent, is_cursor ? served.front() : served.back());
+  const agent::SlotRange moving = layout.move->slots;
+  if (!is_cursor && call.redirected != 0 && overlap(call.slots, moving) &&
+      part.slots.first == moving.end) {
+    const int moved = moving.end - call.slots.first;  // during the last attempt
+    part.slots.first =
+        static_cast<std::uint16_t>(std::min(moving.end + 2 * moved, part.slots.end - 1));
+  }
+  return part;
 }
 
 bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
   Call& call = client.calls[ticket.second - client.first];
   if (!call.scope) call.scope = scope_of(&kind, call.request);
   const agent::Scope& scope = *call.scope;
-  const Assignment owner = box_.latest.owner(client.agent, scope.slots);
+  const Assignment owner = next_part(client.agent, call);
   if (owner.slots != scope.slots && scope.split == agent::Split::Never) {
     finish(call, {Outcome::CrossShard, "the request spans several shards of " + client.agent});
     return true;
@@ -153,15 +190,16 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
     return false;
 
   call.part.reset();
-  if (owner.slots != scope.slots || !call.replies.empty())
-    call.part = kind.traits.narrow(call.request, owner.slots);
-  call.part_end = owner.slots.end;
+  if (owner.slots != scope.slots) call.part = kind.traits.narrow(call.request, owner.slots);
+  call.slots = owner.slots;
+  call.exclusive = call.part || (call.slots.end - call.slots.first > 1 &&
+                                 is_losing_slots(box_.latest, owner.group));
   const auto on_result = [this](Forwarder::Ticket done, Result result) {
     complete(done, std::move(result));
   };
   Forwarder& via = forwarders_.try_emplace(owner.group, box_, owner.group, on_result).first->second;
   call.group = owner.group;
-  call.number = via.add(ticket, call.part ? *call.part : call.request, call.as_read);
+  call.number = via.add(ticket, call.part ? *call.part : call.request, call.slots, call.as_read);
   base::check(client.reads + client.writes == 0 || client.routed == box_.latest.version,
               "the open calls of a client share one layout");
   ++(call.as_read ? client.reads : client.writes);
@@ -183,12 +221,15 @@ void Router::complete(Forwarder::Ticket ticket, Result result) {
   if (result.outcome == Outcome::Replied) client.progress_at = box_.now();
   if (result.outcome != Outcome::Replied || !call.part || call.scope->split != agent::Split::All)
     return finish(call, std::move(result));
-  call.replies.push_back(std::move(result.text));
-  call.scope->slots.first = call.part_end;
+  call.replies[call.slots.first] = std::move(result.text);
+  call.done = with(call.done, call.slots);
   const Kind* kind = kind_of(client);
-  if (call.part_end < call.scope->slots.end || !kind) return;
+  if (!covers(call.done, call.scope->slots)) return;
+  if (!kind) return finish(call, {Outcome::Unknown, unknown_agent(box_.latest, client.agent)});
+  std::vector<std::string> replies;
+  for (auto& [first, reply] : call.replies) replies.push_back(std::move(reply));
   try {
-    finish(call, {Outcome::Replied, kind->traits.merge(call.request, call.replies)});
+    finish(call, {Outcome::Replied, kind->traits.merge(call.request, replies)});
   } catch (const std::exception& error) {
     finish(call, {Outcome::Unknown, std::string("cannot merge the replies: ") + error.what()});
   }
@@ -210,7 +251,12 @@ void Router::expire(Forwarder::Ticket ticket, Client& client) {
   const bool is_stuck =
       box_.now() >
       std::max(call.started, via ? via->heard_at() : client.progress_at) + kProgressTimeout;
-  if (!is_stuck && box_.now() <= call.started + client.timeout) return;
+  // A long poll must not keep a change from ending.
+  const bool delays_change =
+      via && box_.latest.is_departing(call.group) && box_.latest.change->stage == Stage::Retire;
+  const base::Duration timeout =
+      delays_change ? std::min(client.timeout, kReplyTimeout) : client.timeout;
+  if (!is_stuck && box_.now() <= call.started + timeout) return;
   if (is_stuck && client.calls.size() > 1) client.failing_until = box_.now() + kTick;
   const std::string why = is_stuck
                               ? unavailability(box_, call.group, client.agent)

@@ -33,24 +33,26 @@ class Router final : public Calls {
   void flush();
   base::Time deadline() const;
   bool has_work() const { return !changed_.empty(); }
-  /// Whether all open calls were routed by the latest layout.
+  /// Whether no departing group has a call that an earlier layout has routed.
   bool drained() const;
 
  private:
   struct Call {
     std::string request;
     base::Time started;
-    std::optional<agent::Scope> scope{};  // of Split::All: the slots that are left
-    Version redirected = 0;               // wait for a later layout
+    std::optional<agent::Scope> scope{};
+    Version redirected = 0;  // wait for a later layout
     std::optional<Result> result{};
     // While a forwarder has it:
     GroupId group = 0;
     std::uint64_t number = 0;
     bool as_read = false;
+    agent::SlotRange slots{};
+    bool exclusive = false;  // later calls wait for its result
     // If it spans shards, which get their parts one after the other:
     std::optional<std::string> part{};
-    std::uint16_t part_end = 0;
-    std::vector<std::string> replies{};
+    SlotSet done{};
+    std::map<std::uint16_t, std::string> replies{};  // by first slot
   };
   struct Client {
     std::string agent;
@@ -67,6 +69,7 @@ class Router final : public Calls {
 
   const Kind* kind_of(const Client& client) const;
   void dispatch(base::ClientId id, Client& client);
+  Assignment next_part(const std::string& agent, const Call& call) const;
   /// False if the call has to wait.
   bool send(Forwarder::Ticket ticket, Client& client, const Kind& kind);
   void complete(Forwarder::Ticket ticket, Result result);

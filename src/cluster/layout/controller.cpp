@@ -16,10 +16,10 @@ constexpr std::size_t kMoveSlotsMax = 2048;
 /// Above any version that a lost controller may have decided without telling a surviving box.
 constexpr Version kRebuiltVersionGap = 1000;
 
-/// The status of the group's leader, if its voters are final under this layout.
-const ReplicaStatus* settled_leader(const Layout& layout, const Reports& reports, GroupId group) {
-  const auto leader = leader_of(reports, group);
-  const ReplicaStatus* status = leader ? status_of(reports, *leader, group) : nullptr;
+/// The status of the group, if its voters are final under this layout. Any replica can tell, so the
+/// controller need not reach the leader.
+const ReplicaStatus* settled_status(const Layout& layout, const Reports& reports, GroupId group) {
+  const ReplicaStatus* status = most_advanced(reports, group);
   return status && status->settled && status->configured == layout.version ? status : nullptr;
 }
 
@@ -42,8 +42,12 @@ std::string awaited_box(const Layout& layout, const Reports& reports) {
 std::string awaited_replicas(const Layout& layout, const Reports& reports) {
   for (const GroupId id : layout.change->placing) {
     const std::vector<BoxNumber>& boxes = layout.groups.at(id).boxes;
-    const ReplicaStatus* leader = settled_leader(layout, reports, id);
-    if (leader && std::ranges::is_permutation(boxes, boxes_of(leader->voters))) continue;
+    const ReplicaStatus* status = settled_status(layout, reports, id);
+    if (status && std::ranges::is_permutation(boxes, boxes_of(status->voters))) {
+      // Otherwise a new shard would drop the first messages of the keys that it gets.
+      if (status->connected || !layout.groups.at(id).slots.empty()) continue;
+      return "waiting for " + layout.group_name(id) + " to connect to its routes";
+    }
     std::string text = "moving the replicas of " + layout.group_name(id);
     for (const BoxNumber box : boxes)
       if (!reports.contains(box)) text += "; box " + layout.box_name(box) + " is down";
@@ -52,12 +56,47 @@ std::string awaited_replicas(const Layout& layout, const Reports& reports) {
   return {};
 }
 
+/// Messages outlive an outage of their shard. They are given up only with the data of their agent.
+std::string awaited_messages(const Layout& layout, const Reports& reports) {
+  for (const auto& [id, plan] : layout.groups) {
+    const bool hands_over = layout.handover && layout.handover->from == id;
+    if (!plan.fenced && !hands_over) continue;
+    if (has_flushed(layout, reports, id) || is_lost(layout, reports, id)) continue;
+    const ReplicaStatus* status = most_advanced(reports, id);
+    if (status && (status->leads || status->follows))
+      return "waiting for " + layout.group_name(id) + " to deliver its messages";
+    if (plan.logging != Logging::None && (hands_over || plan.slots.empty()))
+      return "waiting for a majority of " + layout.group_name(id) +
+             ", which may have undelivered messages; start its boxes, with empty directories if "
+             "their data is gone";
+  }
+  return {};
+}
+
+/// A departing group that is not fenced yet; 0 if there is none.
+GroupId still_serving(const Layout& layout) {
+  for (const auto& [id, plan] : layout.groups)
+    if (layout.is_departing(id) && !plan.fenced) return id;
+  return 0;
+}
+
+std::string awaited_retirement(const Layout& layout, const Reports& reports) {
+  const GroupId group = still_serving(layout);
+  if (group == 0) return awaited_messages(layout, reports);
+  for (const auto& [box, report] : reports)
+    if (report.drained < layout.version)
+      return fmt::format("waiting for the open calls of box {} before {} is removed", report.box,
+                         layout.group_name(group));
+  return {};
+}
+
 std::string awaited_slots(const Layout& layout, const Reports& reports) {
-  if (!layout.move) return {};
+  if (!layout.move) return awaited_messages(layout, reports);
   const ReplicaStatus* target = most_advanced(reports, layout.move->to);
   if (target && target->imported == layout.move->id) return {};
   for (const GroupId group : {layout.move->from, layout.move->to}) {
-    const ReplicaStatus* leader = settled_leader(layout, reports, group);
+    const auto box = leader_of(reports, group);
+    const ReplicaStatus* leader = box ? status_of(reports, *box, group) : nullptr;
     if (leader && !leader->problem.empty())
       return fmt::format("{} {}; `ovid apply --abort` ends the change", layout.group_name(group),
                          leader->problem);
@@ -73,22 +112,20 @@ std::string awaited_slots(const Layout& layout, const Reports& reports) {
 std::string awaited(const Layout& layout, const Reports& reports) {
   switch (layout.change->stage) {
     case Stage::AdmitBoxes:
-      return awaited_box(layout, reports);
+      if (std::string text = awaited_box(layout, reports); !text.empty()) return text;
+      return awaited_messages(layout, reports);
     case Stage::MoveReplicas:
       return awaited_replicas(layout, reports);
     case Stage::MoveSlots:
       return awaited_slots(layout, reports);
     case Stage::Retire:
-      for (const auto& [box, report] : reports)
-        if (report.drained < layout.version)
-          return "waiting for the open calls of box " + report.box;
-      break;
+      return awaited_retirement(layout, reports);
     case Stage::Abort:
       for (const auto& [id, plan] : layout.groups)
-        if (plan.boxes.empty() && !settled_leader(layout, reports, id) &&
+        if (plan.boxes.empty() && !settled_status(layout, reports, id) &&
             most_advanced(reports, id) && !is_lost(layout, reports, id))
           return "aborting; waiting for a majority of " + layout.group_name(id);
-      break;
+      return awaited_messages(layout, reports);
   }
   return {};
 }
@@ -131,10 +168,18 @@ void finish_placing(Layout& layout) {
     return restored.contains(group.second.agent) && !placing.contains(group.first);
   });
   layout.change->placing.clear();
+  // From here on the routers know which shards may redirect a call; see GroupPlan::resharded.
+  for (auto& [id, plan] : layout.groups) {
+    const bool keeps_slots = layout.is_departing(id)
+                                 ? !layout.change->target.agents.contains(plan.agent)
+                                 : layout.change->goals.at(id).slots == plan.slots;
+    if (!keeps_slots) plan.resharded = layout.version;
+  }
 }
 
 /// Switches the owner of the slots that have been copied, and fences the next ones.
 void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) {
+  layout.handover.reset();
   if (const auto done = std::exchange(layout.move, std::nullopt)) {
     GroupPlan& from = layout.groups.at(done->from);
     GroupPlan& to = layout.groups.at(done->to);
@@ -142,6 +187,8 @@ void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) 
                 "moved slots have exactly one owner");
     from.slots = without(from.slots, {done->slots});
     to.slots = with(to.slots, done->slots);
+    if (!layout.spec.agents.at(from.agent).routes.empty()) layout.handover = done;
+    if (layout.handover) return;
   }
   for (const auto& [id, goal] : layout.change->goals) {
     const SlotSet missing = without(goal.slots, layout.groups.at(id).slots);
@@ -154,15 +201,20 @@ void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) 
     next.slots.end = static_cast<std::uint16_t>(std::min<std::size_t>(
         next.slots.end, next.slots.first + std::clamp<std::size_t>(fitting, 1, kMoveSlotsMax)));
     base::check(next.group != id && next.slots.first < next.slots.end, "a move moves slots");
-    source.resharded = layout.version;
+    source.last_move = layout.version;
     layout.move = {layout.version, next.group, id, next.slots};
     break;
   }
   layout.change->stage = layout.move ? Stage::MoveSlots : Stage::Retire;
 }
 
+void fence_departing(Layout& layout) {
+  for (auto& [id, plan] : layout.groups)
+    if (layout.is_departing(id) && !plan.fenced) plan.fence(layout.version);
+}
+
 void complete_change(Layout& layout) {
-  base::check(!layout.move, "a change ends with no slots in transit");
+  base::check(!layout.move && !layout.handover, "a change ends with no slots in transit");
   std::erase_if(layout.groups,
                 [&](const auto& group) { return !layout.change->goals.contains(group.first); });
   layout.spec = layout.change->target;
@@ -172,12 +224,14 @@ void complete_change(Layout& layout) {
 
 /// Makes the layout describe what the aborted change has left.
 void complete_abort(Layout& layout, const Layout& before, const Reports& reports) {
+  layout.handover.reset();
+  std::erase_if(layout.groups, [](const auto& group) { return group.second.slots.empty(); });
   std::set<std::string> unused = layout.change->added_boxes;
   for (auto& [name, agent] : layout.spec.agents) agent.shards = 0;
   for (auto& [id, plan] : layout.groups) {
-    if (const ReplicaStatus* leader = settled_leader(before, reports, id);
-        leader && plan.boxes.empty()) {
-      plan.boxes = boxes_of(leader->voters);
+    if (const ReplicaStatus* status = settled_status(before, reports, id);
+        status && plan.boxes.empty()) {
+      plan.boxes = boxes_of(status->voters);
       plan.leaving.clear();
     }
     for (const BoxNumber box : plan.hosts()) unused.erase(layout.box_name(box));
@@ -220,10 +274,17 @@ Layout begin_change(Layout layout, Change change, std::uint64_t token) {
 Layout abort_change(Layout layout) {
   ++layout.version;
   layout.aborted = true;
-  layout.move.reset();
-  std::erase_if(layout.groups, [](const auto& group) {
-    return group.second.restored || group.second.slots.empty();
+  if (const auto move = std::exchange(layout.move, std::nullopt))
+    layout.groups.at(move->from).resharded = layout.version;
+  // A shard that has been emptied is deleted last, because it may still have messages to deliver.
+  std::erase_if(layout.groups, [&](const auto& group) {
+    const bool has_never_served = group.second.slots.empty() && !layout.is_departing(group.first);
+    return group.second.restored || has_never_served;
   });
+  for (auto& [id, plan] : layout.groups) {
+    if (plan.fenced || plan.slots.empty()) plan.resharded = layout.version;
+    plan.fenced = plan.slots.empty();
+  }
   if (std::exchange(layout.change->stage, Stage::Abort) == Stage::AdmitBoxes) {
     if (!layout.change->has_file) return layout;
     layout.spec.file = layout.earlier_files.back();
@@ -308,7 +369,7 @@ std::optional<Layout> advance(const Layout& layout, const Reports& reports,
       move_slots(next, reports, move_bytes);
       break;
     case Stage::Retire:
-      complete_change(next);
+      still_serving(next) ? fence_departing(next) : complete_change(next);
       break;
     case Stage::Abort:
       complete_abort(next, layout, reports);

@@ -23,10 +23,19 @@ bool covers(const SlotSet& slots, agent::SlotRange range) {
   return without({range}, slots).empty();
 }
 
+bool overlap(agent::SlotRange one, agent::SlotRange other) {
+  return one.first < other.end && other.first < one.end;
+}
+
 std::size_t count_of(const SlotSet& slots) {
   std::size_t count = 0;
   for (const agent::SlotRange each : slots) count += std::size_t{each.end} - each.first;
   return count;
+}
+
+void GroupPlan::fence(Version version) {
+  fenced = true;
+  resharded = version;
 }
 
 bool GroupPlan::is_on(BoxNumber box) const {
@@ -49,9 +58,8 @@ Assignment Layout::owner(std::string_view agent, agent::SlotRange slots) const {
     for (const agent::SlotRange owned : plan.slots) {
       if (!owned.contains(slots.first)) continue;
       slots.end = std::min(slots.end, owned.end);
-      const bool is_fenced = move && move->from == id && move->slots.first < slots.end &&
-                             slots.first < move->slots.end;
-      return {id, slots, is_fenced || is_restoring(agent)};
+      const bool in_transit = move && move->from == id && overlap(move->slots, slots);
+      return {id, slots, in_transit || plan.fenced || is_restoring(agent)};
     }
   }
   return {};

@@ -85,6 +85,7 @@ using SlotSet = std::vector<agent::SlotRange>;
 SlotSet with(SlotSet slots, agent::SlotRange added);
 SlotSet without(SlotSet slots, const SlotSet& removed);
 bool covers(const SlotSet& slots, agent::SlotRange range);
+bool overlap(agent::SlotRange one, agent::SlotRange other);
 std::size_t count_of(const SlotSet& slots);
 
 /// One shard of an agent, replicated by one Paxos log.
@@ -96,18 +97,27 @@ struct GroupPlan {
   std::vector<BoxNumber> boxes{};
   std::set<BoxNumber> leaving{};  ///< keep their replicas until `boxes` have taken over
   SlotSet slots{};  ///< each slot of an agent is in exactly one group that is not `restored`
-  /// When it last stopped serving some slots. Requests routed by an earlier layout are redirected.
+  /// All requests routed by an earlier layout are redirected. From this version on, the group does
+  /// not resume serving a slot that it has stopped serving.
   Version resharded = 0;
   Version created = 0;
   Voters founders{};      ///< the first voters, with the ids of their boxes' stores
   bool restored = false;  ///< it starts from a backup, and does not serve yet
+  /// The last SlotMove out of it. Earlier requests are redirected if it no longer serves their
+  /// slots.
+  Version last_move = 0;
+  /// It is about to be deleted. Its agent gets no more input, but what it has sent is delivered.
+  bool fenced = false;
 
   static auto fields(auto& self) {
     return std::tie(self.agent, self.shard, self.logging, self.boxes, self.leaving, self.slots,
                     self.resharded, self.created, self.founders, self.restored);
   }
+  static auto added(auto& self) { return std::tie(self.last_move, self.fenced); }
   bool operator==(const GroupPlan&) const = default;
 
+  /// In the layout of this version.
+  void fence(Version version);
   bool is_on(BoxNumber box) const;
   std::set<BoxNumber> hosts() const;
 };
@@ -163,12 +173,15 @@ struct Layout {
   bool aborted = false;     ///< the latest change
   /// To which leaders raise their logs. A grid of level 1 reaches level 2 by restarting its boxes.
   Level level = 2;
+  /// A move that has switched. Until the messages that the former owner had sent are acknowledged,
+  /// the new owner holds back its own, so that those of one key stay in order. Excludes `move`.
+  std::optional<SlotMove> handover{};
 
   static auto fields(auto& self) {
     return std::tie(self.grid, self.version, self.revision, self.spec, self.earlier_files,
                     self.groups, self.last_group, self.move, self.change, self.token, self.aborted);
   }
-  static auto added(auto& self) { return std::tie(self.level); }
+  static auto added(auto& self) { return std::tie(self.level, self.handover); }
   bool operator==(const Layout&) const = default;
 
   GroupId controller() const;
@@ -176,6 +189,8 @@ struct Layout {
   Assignment owner(std::string_view agent, agent::SlotRange slots) const;
   /// Then it serves nothing, because its data is about to be replaced.
   bool is_restoring(std::string_view agent) const;
+  /// Whether the running change deletes the group.
+  bool is_departing(GroupId group) const { return change && !change->goals.contains(group); }
   /// "kv", or "kv/shard2".
   std::string group_name(GroupId group) const;
   std::string box_name(BoxNumber box) const;

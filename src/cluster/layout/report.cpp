@@ -49,6 +49,11 @@ std::uint64_t lag_of(const Reports& reports, GroupId group, const ReplicaStatus&
   return latest ? latest->applied - std::min(latest->applied, replica.applied) : 0;
 }
 
+bool has_flushed(const Layout& layout, const Reports& reports, GroupId group) {
+  const ReplicaStatus* status = most_advanced(reports, group);
+  return status && status->settled && status->configured >= layout.version && status->flushed;
+}
+
 bool is_lost(const Layout& layout, const Reports& reports, GroupId group) {
   const auto plan = layout.groups.find(group);
   if (plan == layout.groups.end() || plan->second.logging == Logging::None) return false;

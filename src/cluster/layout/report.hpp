@@ -30,13 +30,15 @@ struct ReplicaStatus {
   bool leads = false;
   bool follows = false;          ///< it is connected to a leader
   std::uint32_t priority = 0;    ///< as a candidate; 0: it cannot lead now
-  Version configured = 0;        ///< the layout that it has applied
+  Version configured = 0;        ///< its log has all that concerns it, up to this layout
   Version imported = 0;          ///< the last SlotMove whose data it has
   std::uint64_t bytes = 0;       ///< of the agent's durable state
   std::uint64_t deliveries = 0;  ///< logged messages and calls; 0: the agent was never used
   std::uint64_t digest = 0;      ///< of the effects before `applied`
   bool confirmed = false;        ///< digests differ, and a majority has this one
   std::string problem{};         ///< a failed start, or non-determinism
+  bool flushed = false;          ///< no message is left that a fence or a handover waits for
+  bool connected = false;        ///< each session with another group has begun, or has timed out
 
   static auto fields(auto& self) {
     return std::tie(self.id, self.epoch, self.voters, self.settled, self.retained, self.applied,
@@ -44,6 +46,7 @@ struct ReplicaStatus {
                     self.imported, self.bytes, self.deliveries, self.digest, self.confirmed,
                     self.problem);
   }
+  static auto added(auto& self) { return std::tie(self.flushed, self.connected); }
   bool operator==(const ReplicaStatus&) const = default;
 
   bool votes(BoxNumber box) const { return voters.contains(box) && voters.at(box) == id; }
@@ -67,7 +70,8 @@ struct Report {
   std::string box;
   std::uint64_t grid = 0;
   Version version = 0;  ///< of its layout
-  Version drained = 0;  ///< that layout is durable, and no call routed by an earlier one is open
+  /// That layout is durable, and no departing group has a call that an earlier one has routed.
+  Version drained = 0;
   std::uint64_t fingerprint = 0;  ///< of the boxes and agents in its own file
   StoreStamp stamp{};
   std::map<GroupId, ReplicaStatus> replicas{};
@@ -101,6 +105,8 @@ std::vector<BoxNumber> boxes_of(const Voters& voters);
 const ReplicaStatus* most_advanced(const Reports& reports, GroupId group);
 /// In log slots, behind the most advanced replica.
 std::uint64_t lag_of(const Reports& reports, GroupId group, const ReplicaStatus& replica);
+/// Whether the group has committed this layout, and has delivered the messages that it waits for.
+bool has_flushed(const Layout& layout, const Reports& reports, GroupId group);
 /// Whether so many voters are back without their data that only a restore can help.
 bool is_lost(const Layout& layout, const Reports& reports, GroupId group);
 

@@ -64,13 +64,13 @@ void CallTable::finish(BoxNumber box, std::uint64_t number, Result result, Outbo
   session.results.emplace_back(number, std::move(result));
 }
 
-std::optional<std::uint16_t> CallTable::borrow(BoxNumber box, std::uint64_t number,
+std::optional<std::uint16_t> CallTable::borrow(BoxNumber box, const Request& call,
                                                const std::set<std::uint16_t>& reserved) {
   if (ports_.size() + reserved.size() >= kCallPorts) return std::nullopt;
   do {
     last_port_ = static_cast<std::uint16_t>((last_port_ + 1) | agent::kFirstCallPort);
   } while (ports_.contains(last_port_) || reserved.contains(last_port_));
-  ports_[last_port_] = {box, sessions_.at(box).id, number};
+  ports_[last_port_] = {box, sessions_.at(box).id, call.number, call.slots};
   base::check(last_port_ >= agent::kFirstCallPort, "calls use only their range of ports");
   return last_port_;
 }
@@ -82,6 +82,10 @@ bool CallTable::is_awaited(const Borrower& call) const {
 bool CallTable::answer(std::uint16_t port, std::string text, Outbox out) {
   const auto found = ports_.find(port);
   if (found == ports_.end()) return false;
+  if (found->second.others > 0) {
+    --found->second.others;
+    return true;
+  }
   const Borrower call = found->second;
   ports_.erase(found);
   if (is_awaited(call)) finish(call.box, call.number, {Outcome::Replied, std::move(text)}, out);
@@ -95,14 +99,29 @@ void CallTable::fail_open_calls(const std::string& why, Outbox out) {
   }
 }
 
-std::set<std::uint16_t> CallTable::borrowed_ports() const {
+std::set<std::uint16_t> CallTable::borrowed_ports(agent::SlotRange slots) const {
   std::set<std::uint16_t> ports;
-  for (const auto& [port, call] : ports_) ports.insert(port);
+  for (const auto& [port, call] : ports_)
+    if (overlap(call.slots, slots)) ports.insert(port);
   return ports;
 }
 
-void CallTable::inherit_ports(const std::set<std::uint16_t>& ports) {
-  for (const std::uint16_t port : ports) ports_.try_emplace(port);
+void CallTable::spread_ports(GroupId group) {
+  constexpr std::uint64_t kStride = 20251;  // kCallPorts divided by the golden ratio
+  last_port_ = static_cast<std::uint16_t>(last_port_ + group * kStride);
+}
+
+void CallTable::inherit_ports(const std::set<std::uint16_t>& ports, agent::SlotRange slots,
+                              Outbox out) {
+  for (const std::uint16_t port : ports) {
+    const auto [at, was_free] = ports_.try_emplace(port, Borrower{.slots = slots});
+    if (was_free) continue;
+    Borrower& call = at->second;
+    if (is_awaited(call))
+      finish(call.box, call.number,
+             {Outcome::Unknown, "a call of another shard with the same port has moved here"}, out);
+    call = {.others = call.others + 1};
+  }
 }
 
 bool CallTable::leaks_ports() const {

@@ -54,8 +54,11 @@ struct Borrower {
   BoxNumber box = 0;
   std::uint64_t session = 0;  ///< 0: the call has failed, but the agent may still answer it
   std::uint64_t number = 0;
+  agent::SlotRange slots{};  ///< whose state may refer to the port
+  std::uint64_t others = 0;  ///< calls of other groups that have had the same port
 
   static auto fields(auto& self) { return std::tie(self.box, self.session, self.number); }
+  static auto added(auto& self) { return std::tie(self.slots, self.others); }
 };
 
 class CallTable {
@@ -71,7 +74,7 @@ class CallTable {
   void finish(BoxNumber box, std::uint64_t number, Result result, Outbox out);
 
   /// Nullopt if all ports are reserved or borrowed.
-  std::optional<std::uint16_t> borrow(BoxNumber box, std::uint64_t number,
+  std::optional<std::uint16_t> borrow(BoxNumber box, const Request& call,
                                       const std::set<std::uint16_t>& reserved);
   /// Frees the port. False if it is not borrowed.
   bool answer(std::uint16_t port, std::string text, Outbox out);
@@ -79,10 +82,14 @@ class CallTable {
   /// Whether most ports are held by calls that nobody waits for.
   bool leaks_ports() const;
   void free_ports() { ports_.clear(); }
-  std::set<std::uint16_t> borrowed_ports() const;
+  std::set<std::uint16_t> borrowed_ports(agent::SlotRange slots = {}) const;
+  /// Groups begin at different ports, so that inherit_ports() rarely finds one of them in use.
+  void spread_ports(GroupId group);
   /// For the ports of another group's calls, which have arrived with the agent's state. They are
-  /// not lent until the agent has answered them, and those answers are dropped.
-  void inherit_ports(const std::set<std::uint16_t>& ports);
+  /// not lent until the agent has answered them, and those answers are dropped. A call that has one
+  /// of them already fails, because its answer could not be told from the other.
+  void inherit_ports(const std::set<std::uint16_t>& ports, agent::SlotRange slots = {},
+                     Outbox out = nullptr);
 
   static auto fields(auto& self) {
     return std::tie(self.sessions_, self.last_session_, self.ports_, self.last_port_);

@@ -117,6 +117,7 @@ int Channels::route(const Wiring& wiring) {
   int dropped = 0;
   for (auto& [name, outlet] : outlets_)
     while (outlet.window < outlet.queue.size() && outlet.routed <= layout.version) {
+      if (last_free_ && outlet.queue[outlet.window].number > *last_free_) break;
       const agent::SlotRange slots = outlet.queue[outlet.window].slots;
       const Assignment owner = layout.owner(name, slots);
       if (owner.moving || !session(owner.group).up) break;
@@ -137,6 +138,23 @@ int Channels::route(const Wiring& wiring) {
 
 bool Channels::drained() const {
   return std::ranges::all_of(outlets_, [](const auto& each) { return each.second.queue.empty(); });
+}
+
+bool Channels::connected() const {
+  return std::ranges::none_of(sessions_, [](const auto& each) { return each.second.expected; });
+}
+
+bool Channels::flushed(const Wiring& wiring) const {
+  return std::ranges::all_of(outlets_, [&](const auto& each) {
+    const std::deque<Queued>& queue = each.second.queue;
+    if (queue.empty() || queue.front().number > last_marked_) return true;
+    const GroupId receiver = wiring.layout.owner(each.first, queue.front().slots).group;
+    return wiring.layout.groups.at(receiver).fenced;
+  });
+}
+
+Version Channels::oldest_accepted(const Wiring& wiring, GroupId peer) const {
+  return std::max(wiring.plan.resharded, session(peer).redirected);
 }
 
 bool Channels::is_current(const Packet& packet) const {
@@ -171,11 +189,17 @@ bool Channels::acknowledge(const Wiring& wiring, const Packet& packet) {
   return !std::exchange(session.up, true);
 }
 
-bool Channels::accept(const Wiring& wiring, const Packet& packet, std::uint64_t number) {
-  std::uint64_t& received = sessions_.at(packet.from).received;
-  if (packet.routed < wiring.plan.resharded || packet.routed > wiring.layout.version) return false;
-  if (!is_current(packet) || packet.after > received || number <= received) return false;
-  received = number;
+bool Channels::accept(const Wiring& wiring, const Packet& packet, const Numbered& message) {
+  PeerSession& from = sessions_.at(packet.from);
+  if (packet.routed < oldest_accepted(wiring, packet.from) || packet.routed > wiring.layout.version)
+    return false;
+  if (!is_current(packet) || packet.after > from.received || message.number <= from.received)
+    return false;
+  if (wiring.has_lost(message.slots, packet.routed)) {
+    from.redirected = wiring.plan.last_move;
+    return false;
+  }
+  from.received = message.number;
   return true;
 }
 
@@ -190,8 +214,9 @@ bool Channels::is_news(const Wiring& wiring, const Packet& packet) const {
 Packet Channels::packet_for(const Wiring& wiring, GroupId peer, std::uint64_t sent) const {
   const PeerSession& known = session(peer);
   const Outlet& outlet = outlets_.at(wiring.peers.at(peer));
-  Packet packet{peer,           wiring.group,          known.own,    known.peer,
-                known.received, wiring.plan.resharded, outlet.routed};
+  Packet packet{peer,         wiring.group,   known.own,
+                known.peer,   known.received, oldest_accepted(wiring, peer),
+                outlet.routed};
   if (!has_sent_to(outlet, peer)) return packet;
   packet.urgent = outlet.window > 16 || outlet.bytes > kOutletFlightBytes / 4 ||
                   wiring.layout.change ||
@@ -203,7 +228,7 @@ Packet Channels::packet_for(const Wiring& wiring, GroupId peer, std::uint64_t se
     if (message.number <= sent)
       packet.after = message.number;
     else
-      packet.messages.push_back({message.number, message.port, message.text});
+      packet.messages.push_back({message.number, message.port, message.text, message.slots});
   }
   return packet;
 }

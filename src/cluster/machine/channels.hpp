@@ -22,10 +22,13 @@ struct PeerSession {
   bool up = false;
   bool expected = true;  ///< it has neither begun nor expired yet, as with a new shard
   std::uint64_t received = 0;
+  /// One message was for a slot that had left, so all that earlier layouts have routed are refused.
+  Version redirected = 0;
 
   static auto fields(auto& self) {
     return std::tie(self.own, self.peer, self.up, self.expected, self.received);
   }
+  static auto added(auto& self) { return std::tie(self.redirected); }
 };
 
 struct Queued {
@@ -68,6 +71,17 @@ class Channels {
   /// Assigns waiting messages to shards. Returns how many it dropped because they span several.
   int route(const Wiring& wiring);
   bool drained() const;
+  /// Whether no session is `expected`.
+  bool connected() const;
+
+  // For Layout::handover.
+  /// Messages from now on wait for release(). No effect if some wait already.
+  void hold() { last_free_ = last_free_.value_or(last_number_); }
+  void release() { last_free_.reset(); }
+  /// Makes flushed() wait for all messages so far.
+  void mark() { last_marked_ = last_number_; }
+  /// Whether the marked messages are acknowledged or given up, unless their receiver is fenced.
+  bool flushed(const Wiring& wiring) const;
 
   // The stages of receiving a packet from a peer. The agent is told of changes between them.
   /// True if the sender has a new Side, which ends the session.
@@ -75,7 +89,9 @@ class Channels {
   /// True if the session begins.
   bool acknowledge(const Wiring& wiring, const Packet& packet);
   /// Whether this message of the packet is to be delivered.
-  bool accept(const Wiring& wiring, const Packet& packet, std::uint64_t number);
+  bool accept(const Wiring& wiring, const Packet& packet, const Numbered& message);
+  /// Messages from this peer are refused if an earlier layout has routed them.
+  Version oldest_accepted(const Wiring& wiring, GroupId peer) const;
 
   // For the leader.
   const PeerSession& session(GroupId peer) const { return sessions_.at(peer); }
@@ -87,6 +103,7 @@ class Channels {
   static auto fields(auto& self) {
     return std::tie(self.sessions_, self.outlets_, self.reach_, self.last_number_);
   }
+  static auto added(auto& self) { return std::tie(self.last_free_, self.last_marked_); }
 
  private:
   void end_session(const Wiring& wiring, GroupId peer);
@@ -97,6 +114,8 @@ class Channels {
   std::map<std::string, Outlet> outlets_;    // one for each of their agents
   std::map<std::uint16_t, int> reach_;       // what the agent was told, by route
   std::uint64_t last_number_ = 0;            // of messages and of Side::count
+  std::optional<std::uint64_t> last_free_;   // later messages are held
+  std::uint64_t last_marked_ = 0;
 };
 
 }  // namespace ovid::cluster

@@ -47,8 +47,10 @@ struct Request {
   std::uint64_t number = 0;
   Version routed = 0;  ///< the layout that chose this group
   std::string_view text{};
+  agent::SlotRange slots{};  ///< that it touches
 
   static auto fields(auto& self) { return std::tie(self.number, self.routed, self.text); }
+  static auto added(auto& self) { return std::tie(self.slots); }
 };
 
 /// Calls that one box forwards. If `incarnation` is new, this only opens a session.
@@ -84,8 +86,10 @@ struct Numbered {
   std::uint64_t number = 0;
   std::uint16_t port = 0;
   std::string_view text{};
+  agent::SlotRange slots{};
 
   static auto fields(auto& self) { return std::tie(self.number, self.port, self.text); }
+  static auto added(auto& self) { return std::tie(self.slots); }
 };
 
 /// From one group to another: handshake, heartbeat, acknowledgement and messages.
@@ -130,12 +134,17 @@ struct TerminalInput {
   static auto fields(auto& self) { return std::tie(self.line); }
 };
 
+/// Consecutive pieces of the slots of a move. A new leader begins again with the first.
 struct Import {
   static constexpr std::string_view kName = "import";
   Version move = 0;
   std::vector<std::string_view> pieces{};
+  bool first = true;
+  bool last = true;
+  std::set<std::uint16_t> ports{};  ///< with `first`: of the unanswered calls for these slots
 
   static auto fields(auto& self) { return std::tie(self.move, self.pieces); }
+  static auto added(auto& self) { return std::tie(self.first, self.last, self.ports); }
 };
 
 using Entry = std::variant<Requests, Packet, Fire, TerminalInput, Expire, Restart, Import,

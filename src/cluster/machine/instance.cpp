@@ -116,7 +116,10 @@ class Instance::Recording final : public agent::Effects {
       fail(*breach);
     if (instance_.logging_ == Logging::None)
       fail("needs a store now; run `ovid apply` to give it one");
-    if (instance_.logging_ == Logging::Effects) add({kind, 0, std::string(value)});
+    if (instance_.logging_ != Logging::Effects || ended()) return;
+    if (kind == Op::Checkpoint)  // only the last one of a step counts
+      std::erase_if(step_.operations, [&](const Operation& each) { return each.kind == kind; });
+    add({kind, 0, std::string(value)});
   }
   void add(Operation operation) {
     if (!ended()) step_.operations.push_back(std::move(operation));

@@ -1,6 +1,7 @@
 #include "cluster/machine/machine.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include <fmt/format.h>
@@ -14,6 +15,28 @@ namespace ovid::cluster {
 namespace {
 
 constexpr std::size_t kUnknownRoutesMax = 16;
+constexpr std::size_t kOperationOverheadBytes = 16;
+
+/// All that the machine does differently at different levels. Everything else that is new depends
+/// on fields that older entries lack.
+struct Rules {
+  /// Once the logged effects of an entry have this size, it delivers nothing more.
+  std::size_t entry_effect_bytes_max;
+  /// They may be for the imported keys, like those that the former owner has yet to deliver.
+  bool holds_messages_of_imports;
+  /// Then no session is `expected` after it.
+  bool first_start_ends_sessions;
+};
+
+Rules rules_of(Level level) {
+  if (level == kFirstLevel)
+    return {.entry_effect_bytes_max = std::numeric_limits<std::size_t>::max(),
+            .holds_messages_of_imports = false,
+            .first_start_ends_sessions = true};
+  return {.entry_effect_bytes_max = std::size_t{1} << 20,
+          .holds_messages_of_imports = true,
+          .first_start_ends_sessions = false};
+}
 
 /// Only added routes leave a running agent's view of the world valid.
 bool needs_restart(const AgentSpec& before, const AgentSpec& after) {
@@ -35,11 +58,13 @@ Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image
   state_.channels.rewire(nullptr, *wiring_, state_.life);
 }
 
-void Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
+bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
   const Version configured = wiring_->layout.version;
   const bool is_new = state_.phase == Phase::New;
   run_ = &run;
   out_ = out;
+  effect_bytes_ = 0;
+  is_complete_ = true;
   const base::Incarnation before = state_.incarnation;
   std::visit([this](const auto& each) { this->on(each); }, entry);
   tell_reach();
@@ -54,10 +79,18 @@ void Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
   base::check(state_.phase != Phase::Stopped || !state_.problem.empty(), "a stop has a reason");
   if (out_ && state_.incarnation != before && !std::holds_alternative<Packet>(entry))
     for (const auto& [peer, name] : wiring_->peers) out_->packets.insert(peer);
+  return is_complete_;
+}
+
+bool Machine::has_room() {
+  is_complete_ = wiring_->plan.logging != Logging::Effects ||
+                 effect_bytes_ < rules_of(state_.level).entry_effect_bytes_max;
+  return is_complete_;
 }
 
 std::optional<Result> Machine::refusal(const Request& call) const {
-  if (call.routed < wiring_->plan.resharded) return Result{Outcome::Redirected};
+  if (call.routed < wiring_->plan.resharded || wiring_->has_lost(call.slots, call.routed))
+    return Result{Outcome::Redirected};
   if (state_.phase == Phase::Stopped)
     return Result{Outcome::NotExecuted, wiring_->plan.agent + " " + state_.problem};
   return std::nullopt;
@@ -70,6 +103,7 @@ void Machine::on(const Requests& requests) {
     if (call.routed > wiring_->layout.version || state_.phase == Phase::New ||
         state_.phase == Phase::Draining)
       return;
+    if (!has_room()) return;
     if (state_.calls.admit(requests.box, call.number, results())) deliver_call(requests.box, call);
   }
 }
@@ -78,7 +112,7 @@ void Machine::deliver_call(BoxNumber box, const Request& call) {
   CallTable& calls = state_.calls;
   if (auto result = refusal(call))
     return calls.finish(box, call.number, *std::move(result), results());
-  if (const auto port = calls.borrow(box, call.number, wiring_->reserved_ports)) {
+  if (const auto port = calls.borrow(box, call, wiring_->reserved_ports)) {
     base::check(state_.phase == Phase::Running, "only a running agent gets calls");
     ++state_.deliveries;
     step(agent::Delivery{{*port}, call.text});
@@ -101,8 +135,12 @@ void Machine::on(const Packet& packet) {
   responds |= state_.channels.acknowledge(*wiring_, packet);
   tell_reach();
   for (const Numbered& message : packet.messages) {
-    responds |= packet.urgent || packet.routed < wiring_->plan.resharded;
-    if (!state_.channels.accept(*wiring_, packet, message.number)) continue;
+    responds |= packet.urgent;
+    if (!has_room()) break;
+    if (!state_.channels.accept(*wiring_, packet, message)) {
+      responds |= packet.routed < state_.channels.oldest_accepted(*wiring_, packet.from);
+      continue;
+    }
     ++state_.deliveries;
     step(agent::Delivery{{message.port}, message.text});
   }
@@ -136,15 +174,24 @@ void Machine::on(const Restart& restart) {
 
 void Machine::on(const Import& import) {
   const std::optional<SlotMove>& move = wiring_->layout.move;
-  drop_obsolete();
-  if (!move || move->id != import.move || state_.imported == import.move) return;
-  if (state_.obsolete.empty() && step(&import)) {
-    state_.held = with(state_.held, move->slots);
-    state_.imported = move->id;
-    state_.deliveries += import.pieces.size();
-  } else {
+  const bool is_wanted = move && move->id == import.move && state_.imported != import.move;
+  if (is_wanted && import.first) abandon_import();  // that of an earlier leader
+  if (import.first) drop_obsolete();
+  if (!is_wanted || (!import.first && state_.importing != move)) return;
+  if (std::exchange(state_.inherited, move->id) != move->id)
+    state_.calls.inherit_ports(import.ports, move->slots, results());
+  state_.importing = move;
+  if (!state_.obsolete.empty() || !step(&import)) return abandon_import();
+  state_.deliveries += import.pieces.size();
+  if (!import.last) return;
+  state_.importing.reset();
+  state_.held = with(state_.held, move->slots);
+  state_.imported = move->id;
+}
+
+void Machine::abandon_import() {
+  if (const auto move = std::exchange(state_.importing, std::nullopt))
     state_.obsolete = with(state_.obsolete, move->slots);
-  }
 }
 
 void Machine::on(const Configure& configure) {
@@ -161,7 +208,20 @@ void Machine::on(const Configure& configure) {
   }
   state_.channels.rewire(before.get(), *wiring_, state_.life);
   if (needs_restart(before->agent, wiring_->agent)) restart("was reconfigured");
+  follow_slots();
 
+  const std::optional<SlotMove>& handover = wiring_->layout.handover;
+  if (handover && handover->to == wiring_->group)
+    state_.channels.hold();
+  else if (!wiring_->layout.move || wiring_->layout.move != before->layout.move)
+    state_.channels.release();
+  if (wiring_->plan.fenced || (handover && handover->from == wiring_->group))
+    state_.channels.mark();
+}
+
+/// Drops what the group neither owns nor is about to.
+void Machine::follow_slots() {
+  if (state_.importing != wiring_->layout.move) abandon_import();
   SlotSet needed = wiring_->plan.slots;
   if (const auto& move = wiring_->layout.move; move && move->id == state_.imported)
     needed = with(needed, move->slots);
@@ -175,6 +235,7 @@ void Machine::on(const RaiseLevel& raise) {
   require_level("the log of " + wiring_->plan.agent, raise.level);
   if (raise.level <= state_.level) return;
   state_.level = raise.level;
+  state_.calls.spread_ports(wiring_->group);
   step(raise);
 }
 
@@ -183,6 +244,7 @@ void Machine::drop_obsolete() {
 }
 
 void Machine::tell_reach() {
+  if (wiring_->plan.fenced) return;  // it is told if the fence is lifted
   while (const auto reach = state_.channels.next_reach(*wiring_)) step(*reach);
 }
 
@@ -191,7 +253,14 @@ bool Machine::step(const Input& input) {
   ++state_.steps;
   Step done = (*run_)(input);
   state_.digest = done.digest(state_.digest);
-  for (Operation& each : done.operations) perform(std::move(each));
+  for (Operation& each : done.operations) {
+    effect_bytes_ += each.text.size() + kOperationOverheadBytes;
+    const bool sends = each.kind == Operation::Kind::Send || each.kind == Operation::Kind::SendOne;
+    if (sends && rules_of(state_.level).holds_messages_of_imports &&
+        std::holds_alternative<const Import*>(input))
+      state_.channels.hold();
+    perform(std::move(each));
+  }
   if (done.end == Step::End::Normal) return true;
 
   const std::string why = done.end == Step::End::Failure ? done.failure : "crashed";
@@ -211,7 +280,8 @@ bool Machine::step(const Input& input) {
 
 void Machine::restart(const std::string& why) {
   state_.calls.fail_open_calls(wiring_->plan.agent + " " + base::truncated(why, 1000), results());
-  state_.channels.reset(*wiring_);
+  if (state_.phase != Phase::New || rules_of(state_.level).first_start_ends_sessions)
+    state_.channels.reset(*wiring_);
   state_.timers.clear();
   state_.incarnation.value = base::text_hash("restart", state_.incarnation.value) | 1;
   state_.phase = Phase::Running;

@@ -51,14 +51,16 @@ struct MachineState {
   std::uint64_t steps = 0;
   std::uint64_t deliveries = 0;
   std::uint64_t digest = 0;
-  Level level = kFirstLevel;  ///< whose rules apply to the next entry; never decreases
+  Level level = kFirstLevel;            ///< whose rules apply to the next entry; never decreases
+  std::optional<SlotMove> importing{};  ///< the agent has some of its pieces, but not the last
+  Version inherited = 0;                ///< the last move whose ports `calls` has
 
   static auto fields(auto& self) {
     return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
                     self.channels, self.timers, self.unknown_routes, self.held, self.obsolete,
                     self.imported, self.steps, self.deliveries, self.digest);
   }
-  static auto added(auto& self) { return std::tie(self.level); }
+  static auto added(auto& self) { return std::tie(self.level, self.importing, self.inherited); }
 };
 
 /// What committed entries ask the leader to do.
@@ -74,8 +76,9 @@ class Machine {
 
   Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image disk);
 
-  /// `out` may be null.
-  void apply(const Entry& entry, const RunStep& run, Outputs* out);
+  /// `out` may be null. False if the effects reached their limit before all calls or messages of
+  /// the entry were delivered; applying it again delivers the next ones.
+  bool apply(const Entry& entry, const RunStep& run, Outputs* out);
 
   const Wiring& wiring() const { return *wiring_; }
   const MachineState& state() const { return state_; }
@@ -83,6 +86,8 @@ class Machine {
   const Image& disk() const { return disk_; }
   std::size_t disk_bytes() const { return disk_bytes_; }
   Boot boot() const { return {wiring_->agent.attributes, disk_, state_.incarnation, state_.level}; }
+  /// See ReplicaStatus::flushed.
+  bool flushed() const { return state_.channels.flushed(*wiring_); }
   /// The result of a call that the agent must not get.
   std::optional<Result> refusal(const Request& call) const;
 
@@ -106,7 +111,10 @@ class Machine {
   void restart(const std::string& why);
   void exit_if_interactive();
   void tell_reach();
+  void follow_slots();
+  void abandon_import();
   void drop_obsolete();
+  bool has_room();
   void note(base::Severity severity, std::string text);
   CallTable::Outbox results() const { return out_ ? &out_->results : nullptr; }
 
@@ -117,6 +125,8 @@ class Machine {
   // During apply():
   const RunStep* run_ = nullptr;
   Outputs* out_ = nullptr;
+  std::size_t effect_bytes_ = 0;
+  bool is_complete_ = true;
 };
 
 }  // namespace ovid::cluster

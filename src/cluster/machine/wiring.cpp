@@ -3,6 +3,20 @@
 #include <utility>
 
 namespace ovid::cluster {
+namespace {
+
+/// Calls visit(other agent, route or port of this agent) for each route from or to this one.
+template <typename Visit>
+void for_each_connection(const Spec& spec, const std::string& agent, const Visit& visit) {
+  for (const auto& [name, sender] : spec.agents)
+    for (const auto& [route, targets] : sender.routes)
+      for (const RouteTarget& target : targets) {
+        if (name == agent) visit(target.agent, route);
+        if (target.agent == agent) visit(name, target.port);
+      }
+}
+
+}  // namespace
 
 Wiring::Wiring(Layout applied, GroupId id, const FindKind& find)
     : layout(std::move(applied)),
@@ -11,19 +25,48 @@ Wiring::Wiring(Layout applied, GroupId id, const FindKind& find)
       agent(plan.agent == kController ? AgentSpec{} : layout.spec.agents.at(plan.agent)),
       find_kind(find) {
   std::set<std::string> connected;
-  const auto connect = [&](const std::string& other, std::uint16_t port) {
+  for_each_connection(layout.spec, plan.agent, [&](const std::string& other, std::uint16_t port) {
     connected.insert(other);
     reserved_ports.insert(port);
-  };
-  for (const auto& [name, sender] : layout.spec.agents)
-    for (const auto& [route, targets] : sender.routes)
-      for (const RouteTarget& target : targets) {
-        if (name == plan.agent) connect(target.agent, route);
-        if (target.agent == plan.agent) connect(name, target.port);
-      }
+  });
   for (const auto& [peer, other] : layout.groups)
     if (connected.contains(other.agent) && !other.restored && !plan.restored)
       peers[peer] = other.agent;
+}
+
+bool Wiring::has_lost(agent::SlotRange slots, Version routed) const {
+  if (routed >= plan.last_move) return false;
+  const std::optional<SlotMove>& move = layout.move;
+  return !covers(plan.slots, slots) || (move && move->from == group && overlap(move->slots, slots));
+}
+
+Layout layout_for(const Layout& layout, GroupId group) {
+  const std::string& name = layout.groups.at(group).agent;
+  if (name == kController) return layout;
+  std::set<std::string> connected;
+  for_each_connection(layout.spec, name,
+                      [&](const std::string& other, std::uint16_t) { connected.insert(other); });
+  Layout part{.grid = layout.grid, .version = layout.version};
+  bool is_changing = false;
+  for (const auto& [id, plan] : layout.groups) {
+    const bool replaces_it = plan.restored && plan.agent == name;
+    if (id != group && !replaces_it && !connected.contains(plan.agent)) continue;
+    part.groups.emplace(id, plan);
+    part.spec.agents.try_emplace(plan.agent, layout.spec.agents.at(plan.agent));
+    is_changing |= plan.restored || plan.fenced;
+  }
+  const auto concerns = [&](const std::optional<SlotMove>& move) {
+    return move && (part.groups.contains(move->from) || part.groups.contains(move->to));
+  };
+  if (concerns(layout.move)) part.move = layout.move;
+  if (concerns(layout.handover)) part.handover = layout.handover;
+  if (layout.change && (is_changing || part.move || part.handover)) part.change.emplace();
+  return part;
+}
+
+bool differ(const Layout& one, Layout other) {
+  other.version = one.version;
+  return one != other;
 }
 
 agent::Scope scope_of(const Kind* kind, std::string_view message) try {

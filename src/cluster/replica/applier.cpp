@@ -20,14 +20,6 @@ base::Rope with_header(const SnapshotHeader& header, base::Rope values) {
 
 }  // namespace
 
-Layout layout_for(Layout layout, GroupId group) {
-  if (group == layout.controller()) return layout;
-  layout.spec.file.clear();
-  layout.earlier_files.clear();
-  if (layout.change) layout.change = Change{};
-  return layout;
-}
-
 base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& voters,
                           const Image& image, std::uint64_t life) {
   const GroupPlan& plan = layout.groups.at(group);
@@ -165,6 +157,18 @@ void Applier::prepare_to_lead() {
   if (!warm() && machine_->state().phase == Phase::Running &&
       !box_.settings.find_kind(machine_->wiring().agent.type)->traits.volatile_state)
     resume();
+}
+
+Version Applier::configured() const {
+  const Layout& applied = machine_->wiring().layout;
+  const Layout& latest = box_.latest;
+  if (applied.version >= latest.version || plan().agent == kController) return applied.version;
+  if (const std::pair versions(applied.version, latest.version); compared_ != versions) {
+    compared_ = versions;
+    const bool has_news = differ(applied, layout_for(latest, machine_->wiring().group));
+    configured_ = has_news ? applied.version : latest.version;
+  }
+  return configured_;
 }
 
 void Applier::record_move_failure(std::string failure) {

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 
 #include "cluster/replica/context.hpp"
 #include "core/base/timers.hpp"
@@ -58,8 +59,6 @@ struct SnapshotHeader {
   }
 };
 
-/// The part of a layout that belongs in the log of this group.
-Layout layout_for(Layout layout, GroupId group);
 base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& voters,
                           const Image& image, std::uint64_t life);
 
@@ -74,6 +73,8 @@ class Applier {
   const LogPosition& position() const { return position_; }
   const Machine& machine() const { return *machine_; }
   const GroupPlan& plan() const { return machine_->wiring().plan; }
+  /// The latest version of the layout that has nothing new for this group.
+  Version configured() const;
   bool settled() const { return position_.next > position_.epoch; }
   Instance& instance() { return *instance_; }
   bool warm() const { return instance_->warm(); }
@@ -112,6 +113,8 @@ class Applier {
   std::string divergence_;
   std::string move_failure_;
   Version move_failed_in_ = 0;
+  mutable std::pair<Version, Version> compared_;  // the applied layout and the box's
+  mutable Version configured_ = 0;                // the result
 };
 
 }  // namespace ovid::cluster

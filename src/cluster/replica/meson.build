@@ -5,6 +5,7 @@ cluster_replica_files = files(
   'read_queue.cpp',
   'replica.cpp',
   'replica_store.cpp',
+  'slot_move.cpp',
   'term.cpp',
   'transfer.cpp',
   'transmitter.cpp',

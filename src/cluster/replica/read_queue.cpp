@@ -42,7 +42,7 @@ bool ReadQueue::serve() {
     if (applier_.is_ahead()) return false;
     const Phase phase = machine.state().phase;
     if (phase != Phase::Stopped && (phase != Phase::Running || !applier_.warm())) break;
-    if (waiting_.front().routed > machine.wiring().layout.version) break;
+    if (waiting_.front().routed > applier_.configured()) break;
     if (machine.state().level < box_.latest.level) break;
     const Waiting next = std::move(waiting_.front());
     waiting_.pop_front();

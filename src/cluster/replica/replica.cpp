@@ -202,6 +202,7 @@ void Replica::receive(BoxNumber from, const Confirm& message) {
 }
 
 void Replica::receive(BoxNumber from, const Fetch& fetch) {
+  if (fetch.move > 0 && !term_) return relay_.forward(from, fetch);
   if (fetch.index == 0 && fetch.move == 0 && applier_)
     uploads_.open(from, fetch, applier_->snapshot());
   if (fetch.index == 0 && fetch.move > 0 && term_)
@@ -212,6 +213,7 @@ void Replica::receive(BoxNumber from, const Fetch& fetch) {
 
 void Replica::receive(BoxNumber /*from*/, const Chunk& chunk) {
   if (term_) term_->receive(chunk);
+  relay_.forward(chunk);
   auto snapshot = download_ ? download_->receive(chunk) : std::nullopt;
   if (!snapshot) return;
   download_.reset();
@@ -298,13 +300,15 @@ void Replica::update_status() {
              .leads = term_.has_value(),
              .follows = status_.follows,
              .priority = status_.priority,
-             .configured = layout()->version,
+             .configured = applier_->configured(),
              .imported = state.imported,
              .bytes = applier_->state_bytes(),
              .deliveries = state.deliveries,
              .digest = state.digest,
              .confirmed = tail_.confirmed(at.voters),
-             .problem = state.problem.empty() ? divergence_ : state.problem};
+             .problem = state.problem.empty() ? divergence_ : state.problem,
+             .flushed = applier_->machine().flushed(),
+             .connected = state.channels.connected()};
   if (status_.problem.empty()) status_.problem = applier_->move_problem();
 }
 
@@ -374,6 +378,7 @@ bool Replica::turn() {
                             .leads = term_.has_value(),
                             .configured = layout()->version,
                             .imported = applier_->machine().state().imported,
+                            .flushed = applier_->machine().flushed(),
                             .used = applier_->machine().state().deliveries > 0,
                             .priority = status_.priority,
                             .follows = status_.follows};

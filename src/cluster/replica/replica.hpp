@@ -62,6 +62,7 @@ class Replica final : private paxos::Outside {
     bool leads = false;
     Version configured = 0;
     Version imported = 0;
+    bool flushed = false;
     bool used = false;  ///< guards the data against a restore
     std::uint32_t priority = 0;
     bool follows = false;
@@ -104,6 +105,7 @@ class Replica final : private paxos::Outside {
   LogTail tail_;                    // ends where the applier is; the learner has all its slots
   Election election_;
   Uploads uploads_;
+  MoveRelay relay_{box_, group_};
   std::optional<Download> download_;
   base::Rope incoming_;                    // a snapshot that is loaded once it is written
   paxos::Slot incoming_min_ = 0;           // the journal may lack the slots after an older one

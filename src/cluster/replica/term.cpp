@@ -1,5 +1,6 @@
 #include "cluster/replica/term.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 
@@ -16,10 +17,10 @@ constexpr int kRetryTicks = 25;
 /// How long calls wait for the routes of an agent that has just started.
 constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
 constexpr std::size_t kPendingBytesMax = std::size_t{32} << 20;
-
-bool takes_part_in_move(const Layout& layout, GroupId group) {
-  return layout.move && (layout.move->from == group || layout.move->to == group);
-}
+/// Of entries and their effects. A batch ends with the entry that reaches it.
+constexpr std::size_t kBatchBytes = std::size_t{128} << 10;
+/// In the pending entries: stands for the timers that are due when the entry before it is added.
+constexpr std::string_view kDueTimers = "due timers";
 
 }  // namespace
 
@@ -30,18 +31,18 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
       group_(identity.group),
       reads_(box, applier, identity),
       transmitter_(box, applier.machine()),
+      importer_(box, applier.machine()),
       incarnation_(applier.machine().state().incarnation),
       last_part_(applier.position().part),
       level_(applier.machine().state().level),
-      configured_(applier.machine().wiring().layout.version),
-      moving_(takes_part_in_move(applier.machine().wiring().layout, group_)),
+      configured_(applier.machine().wiring().layout),
       recent_{applier.position().next} {
   applier.prepare_to_lead();
   if (applier.plan().logging == Logging::Effects) ahead_.emplace(applier.machine());
   raise_level();
   const Phase phase = applier.machine().state().phase;
   if (applier.plan().agent != kController && (phase == Phase::New || phase == Phase::Stopped)) {
-    if (phase == Phase::New) configured_ = 0;  // a log begins with a layout
+    if (phase == Phase::New) configured_ = {};  // a log begins with a layout
     configure(box.latest);
     propose(tagged(Restart{{box.next()}}));
   }
@@ -52,7 +53,9 @@ void Term::propose(std::string entry) {
   pending_bytes_ += pending_.emplace_back(std::move(entry)).size();
 }
 
-void Term::offer(std::string_view entry) {
+void Term::offer(std::string_view entry, Version routed) {
+  routed_ = std::max(routed_, routed);
+  configure(box_.latest);
   if (pending_bytes_ < kPendingBytesMax) propose(std::string(entry));
 }
 
@@ -63,39 +66,48 @@ void Term::raise_level() {
 }
 
 bool Term::configure(const Layout& layout) {
-  if (layout.version <= configured_) return false;
-  configured_ = layout.version;
-  propose(tagged(Configure{layout_for(layout, group_)}));
-  moving_ = takes_part_in_move(layout, group_);
-  if (moving_) fire_timers();
+  const bool is_needed = routed_ > configured_.version || applier_.plan().agent == kController;
+  if (layout.version <= configured_.version || (layout.version == skipped_ && !is_needed))
+    return false;
+  Layout part = layout_for(layout, group_);
+  if (!is_needed && !differ(configured_, part)) {
+    skipped_ = layout.version;
+    return false;
+  }
+  const bool has_new_move = part.move != configured_.move;
+  configured_ = std::move(part);
+  propose(tagged(Configure{configured_}));
+  if (has_new_move && takes_part_in_move()) propose(std::string(kDueTimers));
   return true;
+}
+
+bool Term::takes_part_in_move() const {
+  const std::optional<SlotMove>& move = configured_.move;
+  return move && (move->from == group_ || move->to == group_);
 }
 
 /// A timer could change a key that has been copied, so during a move timers fire only in the batch
 /// of a new layout: after one range has switched, and before the next is exported.
-void Term::fire_timers() {
-  while (const auto fire = applier_.take_due_timer()) propose(tagged(*fire));
+bool Term::pauses_timers() const {
+  return takes_part_in_move() || configured_.groups.at(group_).fenced;
+}
+
+void Term::receive(const Requests& requests, std::string_view message) {
+  offer(message, requests.calls.empty() ? 0 : requests.calls.back().routed);
 }
 
 void Term::receive(const Packet& packet, std::string_view message) {
-  if (transmitter_.receive(packet)) offer(message);
-}
-
-void Term::receive(const Chunk& chunk) {
-  const auto pieces = import_ ? import_->receive(chunk) : std::nullopt;
-  if (!pieces) return;
-  imported_ = import_->move();
-  import_.reset();
-  Import entry{imported_};
-  for (const base::Bytes& piece : *pieces) entry.pieces.push_back(piece.view());
-  propose(tagged(entry));
+  if (transmitter_.receive(packet)) offer(message, packet.messages.empty() ? 0 : packet.routed);
 }
 
 std::optional<base::Rope> Term::export_move(Version move) try {
   const auto& fenced = applier_.machine().wiring().layout.move;
   if (!fenced || fenced->id != move || latest().wiring().layout.move != fenced || !applier_.warm())
     return std::nullopt;
-  return applier_.instance().export_slots(fenced->slots);
+  base::Rope values = applier_.instance().export_slots(fenced->slots);
+  const MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
+  values.insert(values.begin(), base::Bytes::of(encode(header)));
+  return values;
 } catch (const std::exception& error) {
   const std::string failure = std::string("export_slots threw: ") + error.what();
   applier_.note(base::Severity::Error, failure);
@@ -136,9 +148,9 @@ void Term::review() {
   has_outputs_ = true;  // a peer may have a new leader
   raise_level();
   configure(box_.latest);
-  review_move();
+  importer_.review();
   if (applier_.settled() && !next_voters_ &&
-      configured_ == applier_.machine().wiring().layout.version)
+      configured_.version == applier_.machine().wiring().layout.version)
     review_voters();
 }
 
@@ -169,17 +181,6 @@ void Term::review_voters() {
   if (box_.settings.observer) box_.settings.observer->proposed(group_, *wanted);
 }
 
-void Term::review_move() {
-  const std::optional<SlotMove>& move = box_.latest.move;
-  if (import_ && (import_->failed() || !move || move->id != import_->move())) import_.reset();
-  if (import_ || !move || move->to != group_ || move->id == imported_ ||
-      move->id == applier_.machine().state().imported)
-    return;
-  const auto source = leader_of(box_.up, move->from);
-  if (source && status_of(box_.up, *source, move->from)->configured >= move->id)
-    import_.emplace(box_, *source, Fetch{move->from, group_, move->id});
-}
-
 void Term::tick() {
   recent_.push_back(applier_.position().next);
   if (recent_.size() > kCaughtUpTicks) recent_.pop_front();
@@ -189,12 +190,12 @@ void Term::tick() {
   if (applier_.machine().state().phase == Phase::Stopped &&
       latest().state().phase == Phase::Stopped)
     propose(tagged(Restart{{box_.next()}}));
-  if (applier_.machine().state().obsolete.empty()) return;
-  imported_ = 0;
-  if (!moving_) propose(tagged(Import{}));  // only repeats the drop
+  importer_.retry();
+  if (!applier_.machine().state().obsolete.empty() && !takes_part_in_move())
+    propose(tagged(Import{}));  // only repeats the drop
 }
 
-void Term::add(base::FieldWriter& batch, std::string_view entry) {
+bool Term::add(Batch& batch, std::string_view entry) {
   base::check(!closed_, "a change of voters is the last entry of a term");
   base::FieldWriter transcript;
   const auto run = [&](const Input& input) {
@@ -202,8 +203,12 @@ void Term::add(base::FieldWriter& batch, std::string_view entry) {
     codec::put(transcript, step);
     return step;
   };
-  if (ahead_) ahead_->apply(decode_stored<Entry>(entry), run, nullptr);
-  batch.string(entry).string(transcript.take());
+  const bool is_complete = !ahead_ || ahead_->apply(decode_stored<Entry>(entry), run, nullptr);
+  const std::string steps = transcript.take();
+  batch.entries.string(entry).string(steps);
+  batch.bytes += entry.size() + steps.size();
+  if (!is_complete) box_.count_state("entry continued in the next batch");
+  return is_complete;
 }
 
 /// Whether calls should wait, because the messages that they cause would be dropped.
@@ -217,9 +222,38 @@ bool Term::is_connecting() {
          });
 }
 
+std::string Term::next_batch() {
+  Batch batch;
+  for (; !pending_.empty(); pending_.pop_front()) {
+    std::string& entry = pending_.front();
+    if (entry == kDueTimers) {
+      // Those that do not fit wait for the next move.
+      for (const std::size_t limit = batch.bytes + kBatchBytes; batch.bytes < limit;) {
+        const auto fire = applier_.take_due_timer();
+        if (!fire) break;
+        add(batch, tagged(*fire));
+      }
+    } else if (batch.bytes >= kBatchBytes) {
+      break;
+    } else if (entry.starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
+      delayed_.push_back(std::move(entry));
+      continue;
+    } else if (!add(batch, entry)) {
+      break;
+    }
+    pending_bytes_ -= entry.size();
+  }
+  base::check(!pending_.empty() || !delayed_.empty() || pending_bytes_ == 0,
+              "pending bytes add up");
+  if (next_voters_) add(batch, tagged(ChangeVoters{*next_voters_}));
+  closed_ = next_voters_.has_value();
+  return batch.entries.take();
+}
+
 std::vector<std::string> Term::take_proposals() {
   const Tuning& tuning = box_.settings.tuning;
-  if (!moving_) fire_timers();
+  if (!pauses_timers())
+    while (const auto fire = applier_.take_due_timer()) propose(tagged(*fire));
   if (!reads_.serve() || closed_ ||
       proposed_.size() >= (applier_.plan().logging == Logging::None ? 1 : tuning.pipeline_slots))
     return {};
@@ -229,25 +263,13 @@ std::vector<std::string> Term::take_proposals() {
     box_.count_state("agent restarted by a leader without its volatile state");
     pending_bytes_ += pending_.emplace_front(tagged(Restart{{box_.next()}})).size();
   }
+  // One part at a time, so that calls for the other slots never wait behind a large import.
+  const auto is_import = [](const std::string& entry) { return entry.starts_with(Import::kName); };
+  if (importer_.has_entries() && std::ranges::none_of(pending_, is_import))
+    propose(importer_.take_entry());
   if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty())) return {};
 
-  base::FieldWriter batch;
-  for (std::size_t bytes = 0; !pending_.empty(); pending_.pop_front()) {
-    if (bytes >= Tuning().chunk_bytes / 2 && !pending_.front().starts_with(Fire::kName)) break;
-    if (pending_.front().starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
-      delayed_.push_back(std::move(pending_.front()));
-      continue;
-    }
-    bytes += pending_.front().size();
-    pending_bytes_ -= pending_.front().size();
-    add(batch, pending_.front());
-  }
-  base::check(!pending_.empty() || !delayed_.empty() || pending_bytes_ == 0,
-              "pending bytes add up");
-  if (next_voters_) add(batch, tagged(ChangeVoters{*next_voters_}));
-  closed_ = next_voters_.has_value();
-
-  const std::string bytes = batch.take();
+  const std::string bytes = next_batch();
   std::vector<std::string> commands;
   for (std::size_t at = 0; at == 0 || at < bytes.size(); at += tuning.chunk_bytes) {
     const std::uint64_t parent = std::exchange(last_part_, box_.next());

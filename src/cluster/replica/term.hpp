@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cluster/replica/read_queue.hpp"
-#include "cluster/replica/transfer.hpp"
+#include "cluster/replica/slot_move.hpp"
 #include "cluster/replica/transmitter.hpp"
 
 namespace ovid::cluster {
@@ -23,12 +23,13 @@ class Term {
   Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics& metrics);
 
   void propose(std::string entry);
-  /// For an entry that its sender repeats. Dropped while too much is pending.
-  void offer(std::string_view entry);
-  /// False if this version, or a later one, has been proposed already.
+  /// False if this version, or a later one, has been proposed already, or if the log can do
+  /// without.
   bool configure(const Layout& layout);
+  /// `message` is the encoding of the first argument.
+  void receive(const Requests& requests, std::string_view message);
   void receive(const Packet& packet, std::string_view message);
-  void receive(const Chunk& chunk);
+  void receive(const Chunk& chunk) { importer_.receive(chunk); }
   ReadQueue& reads() { return reads_; }
   /// The slots of a move, once they are fenced here.
   std::optional<base::Rope> export_move(Version move);
@@ -42,7 +43,7 @@ class Term {
   void release();
   /// The next commands for Paxos.
   std::vector<std::string> take_proposals();
-  base::Time next_timer() const { return moving_ ? base::kNever : applier_.next_timer(); }
+  base::Time next_timer() const { return pauses_timers() ? base::kNever : applier_.next_timer(); }
 
  private:
   struct Proposed {
@@ -50,14 +51,23 @@ class Term {
     base::Time at;
   };
 
+  struct Batch {
+    base::FieldWriter entries{};
+    std::size_t bytes = 0;  ///< with the transcripts
+  };
+
   const Machine& latest() const { return ahead_ ? *ahead_ : applier_.machine(); }
-  void add(base::FieldWriter& batch, std::string_view entry);
+  /// For an entry that its sender repeats. Dropped while too much is pending.
+  void offer(std::string_view entry, Version routed);
+  /// False if the entry has to be added again for the rest of its calls or messages.
+  bool add(Batch& batch, std::string_view entry);
+  std::string next_batch();
+  bool takes_part_in_move() const;
+  bool pauses_timers() const;
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
   void raise_level();
-  void fire_timers();
   bool is_connecting();
   void review_voters();
-  void review_move();
 
   Context& box_;
   Applier& applier_;
@@ -66,6 +76,7 @@ class Term {
   std::optional<Machine> ahead_;  // Logging::Effects: the machine after all proposed batches
   ReadQueue reads_;
   Transmitter transmitter_;
+  Importer importer_;
   Outputs outputs_;
   bool has_outputs_ = true;
   std::deque<std::string> pending_;
@@ -75,14 +86,13 @@ class Term {
   base::Incarnation incarnation_;     // of the agent
   base::Time connect_deadline_{};
   std::uint64_t last_part_;
-  Level level_;                        // applied or proposed
-  Version configured_;                 // the last layout proposed; at least the applied one
-  bool moving_;                        // in that layout, slots move from or to this group
+  Level level_;          // applied or proposed
+  Layout configured_;    // the last one proposed, or else the applied one
+  Version skipped_ = 0;  // a later layout that has nothing new for this group
+  Version routed_ = 0;   // the latest layout that has routed an input; the log must reach it
   std::optional<Voters> next_voters_;  // the last entry of the term
   bool closed_ = false;                // it has been proposed
   std::deque<paxos::Slot> recent_;     // the applied slot at the last few ticks
-  std::optional<Download> import_;
-  Version imported_ = 0;  // proposed
   int ticks_ = 0;
 };
 

@@ -1,0 +1,85 @@
+#include "cluster/replica/slot_move.hpp"
+
+#include <utility>
+
+#include "core/base/check.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kPieceOverheadBytes = 16;
+
+}  // namespace
+
+/// The leader, or else a follower that relays to it.
+std::optional<BoxNumber> Importer::source_of(const SlotMove& move) const {
+  const auto leader = leader_of(box_.up, move.from);
+  for (const auto& [box, report] : box_.up) {
+    const ReplicaStatus* status = status_of(box_.up, box, move.from);
+    if (status && status->configured >= move.id && (leader ? box == *leader : status->follows))
+      return box;
+  }
+  return std::nullopt;
+}
+
+void Importer::review() {
+  const std::optional<SlotMove>& move = box_.latest.move;
+  const GroupId group = machine_.wiring().group;
+  const bool is_due = move && move->to == group && move->id != machine_.state().imported;
+  if (download_ && (download_->failed() || !is_due || move->id != download_->move()))
+    download_.reset();
+  if (!is_due || move->id != downloaded_) values_.clear();
+  if (!is_due || download_ || move->id == downloaded_) return;
+  if (const auto source = source_of(*move))
+    download_.emplace(box_, *source, Fetch{move->from, group, move->id});
+}
+
+void Importer::receive(const Chunk& chunk) {
+  auto values = download_ ? download_->receive(chunk) : std::nullopt;
+  if (!values) return;
+  const Version move = download_->move();
+  download_.reset();
+  auto header = values->empty() ? std::nullopt : decode<MoveHeader>(values->front().view());
+  if (!header) return;
+  downloaded_ = move;
+  header_ = *std::move(header);
+  values_ = *std::move(values);
+  next_ = 1;
+}
+
+std::string Importer::take_entry() {
+  base::check(has_entries(), "an import has a next entry");
+  Import entry{.move = downloaded_, .first = next_ == 1, .ports = std::exchange(header_.ports, {})};
+  base::Rope taken;  // owns the pieces until they are encoded
+  for (std::size_t bytes = 0;
+       next_ < values_.size() && bytes < box_.settings.tuning.chunk_bytes / 2; ++next_) {
+    taken.push_back(std::exchange(values_[next_], {}));
+    bytes += taken.back().size() + kPieceOverheadBytes;
+  }
+  for (const base::Bytes& piece : taken) entry.pieces.push_back(piece.view());
+  entry.last = next_ == values_.size();
+  if (entry.last) values_.clear();
+  if (entry.first && !entry.last) box_.count_state("slots imported in several entries");
+  return tagged(entry);
+}
+
+void Importer::retry() {
+  if (!has_entries() && !machine_.state().importing) downloaded_ = 0;
+}
+
+void MoveRelay::forward(BoxNumber from, Fetch fetch) {
+  const auto leader = leader_of(box_.up, group_);
+  if (!leader || fetch.receiver == group_) return;  // a fetch is relayed at most once
+  client_ = from;
+  fetch_ = fetch;
+  fetch.receiver = group_;
+  box_.post(*leader, tagged(fetch));
+}
+
+void MoveRelay::forward(Chunk chunk) {
+  if (!fetch_ || chunk.transfer != fetch_->transfer) return;
+  chunk.group = fetch_->receiver;
+  box_.post(client_, tagged(chunk));
+}
+
+}  // namespace ovid::cluster

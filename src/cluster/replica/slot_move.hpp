@@ -1,0 +1,66 @@
+#pragma once
+
+// Carries the slots of a move from the leader of one shard to the log of another.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+
+#include "cluster/replica/transfer.hpp"
+
+namespace ovid::cluster {
+
+/// The first value of an export. The others are the agent's pieces.
+struct MoveHeader {
+  std::set<std::uint16_t> ports{};  ///< see Import
+
+  static auto fields(auto& self) { return std::tie(self.ports); }
+};
+
+/// The receiving leader's side: downloads the slots, and cuts them into entries of bounded size.
+/// Lives as long as one term. Borrows the committed machine.
+class Importer {
+ public:
+  Importer(Context& box, const Machine& machine) : box_(box), machine_(machine) {}
+
+  /// After reports or the layout have changed.
+  void review();
+  void receive(const Chunk& chunk);
+  bool has_entries() const { return !values_.empty(); }
+  /// The next Import, encoded.
+  std::string take_entry();
+  /// Starts over if all entries were taken and the import has failed.
+  void retry();
+
+ private:
+  std::optional<BoxNumber> source_of(const SlotMove& move) const;
+
+  Context& box_;
+  const Machine& machine_;
+  std::optional<Download> download_;
+  Version downloaded_ = 0;
+  MoveHeader header_;
+  base::Rope values_;     // of that move, until the last entry is taken
+  std::size_t next_ = 0;  // the pieces before it are taken
+};
+
+/// Lets a follower of the sending shard pass a transfer on, if the two leaders are not connected.
+class MoveRelay {
+ public:
+  MoveRelay(Context& box, GroupId group) : box_(box), group_(group) {}
+
+  void forward(BoxNumber from, Fetch fetch);
+  /// Ignores the chunks of other transfers.
+  void forward(Chunk chunk);
+
+ private:
+  Context& box_;
+  GroupId group_;
+  BoxNumber client_ = 0;
+  std::optional<Fetch> fetch_;  // its last one
+};
+
+}  // namespace ovid::cluster
