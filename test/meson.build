@@ -115,6 +115,7 @@ unit_tests = {
     'terminal_test.cpp',
   ],
   'gateways': [
+    'resp_session_test.cpp',
     'zmq_sessions_test.cpp',
   ],
   'kvs': [

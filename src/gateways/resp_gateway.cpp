@@ -21,6 +21,8 @@ constexpr std::size_t kReceiveBytes = std::size_t{64} << 10;
 constexpr std::size_t kRespBufferedBytesMax = std::size_t{256} << 20;
 constexpr int kAcceptsPerTurn = 256;
 constexpr std::chrono::milliseconds kAcceptRetry{100};
+/// A blocked client that reads nothing for this long is taken to be waiting for its write to end.
+constexpr std::chrono::seconds kBlockedTimeMax{2};
 
 }  // namespace
 
@@ -53,7 +55,8 @@ bool RespGateway::watch(int descriptor, Connection* connection) {
 }
 
 net::Source::Wait RespGateway::wait(bool accepts_input) {
-  return {epoll_.number(), accepts_input && !active_.empty() ? base::Time{} : accept_at_};
+  return {epoll_.number(),
+          accepts_input && !active_.empty() ? base::Time{} : std::min(accept_at_, unblock_at_)};
 }
 
 void RespGateway::read(const Turn& turn) {
@@ -68,6 +71,7 @@ void RespGateway::read(const Turn& turn) {
     return true;
   });
   if (accept_at_ <= turn.now) accept_clients(turn.now);
+  if (unblock_at_ <= turn.now) unblock_writers(turn.now);
   server_.connections = connections_.size();
   if (!turn.accepts_input) return;
   for (Connection* const connection : active_) {
@@ -136,36 +140,56 @@ void RespGateway::receive(Connection& connection) {
   if (count >= 0)
     connection.session.receive({scratch_.data(), static_cast<std::size_t>(count)});
   else if (errno != EAGAIN)
-    connection.closing = true;
+    connection.session.receive({});
 }
 
 void RespGateway::send(Connection& connection) {
   const std::string_view output = connection.session.output();
-  if (connection.writable && !output.empty()) {
+  if (connection.writable && !connection.reset && !output.empty()) {
     const ssize_t count =
         ::send(connection.socket.number(), output.data(), output.size(), MSG_NOSIGNAL);
     connection.writable = count >= 0;
-    if (count >= 0)
+    if (count >= 0) {
       connection.session.sent(static_cast<std::size_t>(count));
-    else if (errno != EAGAIN)
-      connection.closing = true;
+      connection.unblock_at = base::kNever;
+    } else if (errno != EAGAIN) {
+      connection.reset = connection.hung_up = connection.readable = true;
+    }
   }
+  if (connection.reset) connection.session.sent(output.size());
   connection.closing |= connection.session.finished();
   buffered_ -= connection.buffered;
   connection.buffered = connection.closing ? 0 : connection.session.buffered_bytes();
   buffered_ += connection.buffered;
 }
 
-void RespGateway::flush(base::Time /*now*/) {
-  std::erase_if(active_, [this](Connection* connection) {
+void RespGateway::flush(base::Time now) {
+  std::erase_if(active_, [this, now](Connection* connection) {
     send(*connection);
     const RespSession& session = connection->session;
+    if (connection->readable && session.is_blocked()) {
+      connection->unblock_at = std::min(connection->unblock_at, now + kBlockedTimeMax);
+      unblock_at_ = std::min(unblock_at_, connection->unblock_at);
+    }
     connection->active = connection->closing || session.can_run() ||
                          (connection->readable && session.wants_input()) ||
                          (connection->writable && !session.output().empty());
     return !connection->active;
   });
   while (buffered_ > kRespBufferedBytesMax) evict_largest();
+}
+
+/// Their input then grows until they read, or until evict_largest() disconnects them.
+void RespGateway::unblock_writers(base::Time now) {
+  unblock_at_ = base::kNever;
+  for (auto& [descriptor, connection] : connections_) {
+    if (connection.unblock_at <= now) {
+      connection.unblock_at = base::kNever;
+      connection.closing |= !connection.session.unblock();
+      activate(connection);
+    }
+    unblock_at_ = std::min(unblock_at_, connection.unblock_at);
+  }
 }
 
 void RespGateway::evict_largest() {

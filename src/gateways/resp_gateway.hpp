@@ -41,7 +41,9 @@ class RespGateway final : public net::Source {
     bool readable = false;
     bool writable = true;
     bool hung_up = false;  // the end of its input is waiting to be read
+    bool reset = false;    // replies are discarded, but what has arrived is still executed
     bool closing = false;
+    base::Time unblock_at = base::kNever;  // unless the client reads before
   };
 
   bool watch(int descriptor, Connection* connection);
@@ -50,6 +52,7 @@ class RespGateway final : public net::Source {
   void activate(Connection& connection);
   void receive(Connection& connection);
   void send(Connection& connection);
+  void unblock_writers(base::Time now);
   void evict_largest();
 
   const disk::Descriptor listener_;
@@ -59,6 +62,7 @@ class RespGateway final : public net::Source {
   int& connections_left_;
   const Warn warn_;
   base::Time accept_at_ = base::kNever;
+  base::Time unblock_at_ = base::kNever;  // not later than that of any connection
   std::uint64_t accepted_ = 0;
   std::size_t buffered_ = 0;
   std::vector<char> scratch_;

@@ -38,12 +38,20 @@ void get(const Arguments& args, Transaction& txn) {
   txn.reply_value(txn.table().find(args[1]));
 }
 
-void set(const Arguments& args, Transaction& txn) {
+constexpr std::string_view kNoExpiry = "-ERR key expiry is not supported\r\n";
+
+struct SetOptions {
   bool if_absent = false;
   bool if_present = false;
   bool returns_old = false;
-  std::optional<std::string_view> expected;
-  for (std::size_t i = 3; i < args.size(); ++i) {
+  std::optional<std::string_view> expected{};
+  std::string_view error{};
+};
+
+SetOptions parse_set_options(const Arguments& args) {
+  SetOptions options;
+  auto& [if_absent, if_present, returns_old, expected, error] = options;
+  for (std::size_t i = 3; i < args.size() && error.empty(); ++i) {
     const bool has_operand = i + 1 < args.size();
     if (is_keyword(args[i], "nx") && !if_present && !expected)
       if_absent = true;
@@ -54,10 +62,20 @@ void set(const Arguments& args, Transaction& txn) {
     else if (is_keyword(args[i], "get"))
       returns_old = true;
     else if (has_operand && is_one_of(args[i], "ex px exat pxat"))
-      return txn.reply(resp::error("ERR key expiry is not supported"));
+      error = kNoExpiry;
     else if (!is_keyword(args[i], "keepttl"))
-      return txn.reply(resp::kSyntaxError);
+      error = resp::kSyntaxError;
   }
+  return options;
+}
+
+std::string_view unsupported_set(const Arguments& args) {
+  return parse_set_options(args).error == kNoExpiry ? kNoExpiry : "";
+}
+
+void set(const Arguments& args, Transaction& txn) {
+  const auto [if_absent, if_present, returns_old, expected, error] = parse_set_options(args);
+  if (!error.empty()) return txn.reply(error);
   const auto old = args.size() > 3 ? txn.table().find(args[1]) : std::nullopt;
   const bool applies = expected ? old == expected : old ? !if_absent : !if_present;
   if (returns_old)
@@ -217,6 +235,8 @@ struct Command {
   Keys keys;
   Access access;
   void (*run)(const Arguments&, Transaction&);
+  /// The error for a form that Redis accepts and `run` refuses; otherwise empty.
+  std::string_view (*unsupported)(const Arguments&) = nullptr;
 
   bool accepts(const Arguments& args) const {
     return arity < 0 ? std::ssize(args) >= -arity : std::ssize(args) == arity;
@@ -225,7 +245,7 @@ struct Command {
 
 constexpr auto kCommands = std::to_array<Command>({
     {"get", 2, Keys::First, Access::Read, get},
-    {"set", -3, Keys::First, Access::Write, set},
+    {"set", -3, Keys::First, Access::Write, set, unsupported_set},
     {"setnx", 3, Keys::First, Access::Write, setnx},
     {"getdel", 2, Keys::First, Access::Write, getdel},
     {"del", -2, Keys::Each, Access::Write, count_existing<true>},
@@ -299,14 +319,21 @@ void include_keys(std::optional<agent::SlotRange>& slots, Keys which, const Argu
   }
 }
 
+/// The error reply for an unknown command or a wrong number of arguments.
+std::optional<std::string> check_arity(const Command* command, const Arguments& args) {
+  if (!command) return unknown_command(args);
+  if (!command->accepts(args)) return resp::arity_error(command->name);
+  return std::nullopt;
+}
+
 }  // namespace redis
 }  // namespace
 
-std::optional<std::string> check_redis_command(const resp::Arguments& arguments) {
+CheckedCommand check_redis_command(const resp::Arguments& arguments) {
   const redis::Command* const command = redis::find_command(arguments[0]);
-  if (!command) return redis::unknown_command(arguments);
-  if (!command->accepts(arguments)) return resp::arity_error(command->name);
-  return std::nullopt;
+  if (auto error = redis::check_arity(command, arguments)) return {*std::move(error)};
+  return {std::string(command->unsupported ? command->unsupported(arguments) : ""),
+          command->access == redis::Access::Write};
 }
 
 agent::Scope redis_scope(std::string_view message) {
@@ -334,7 +361,8 @@ std::string execute_redis(std::string_view message, Transaction transaction) {
   for (std::string_view left = message; !left.empty(); ++commands) {
     if (!resp::take_command(left, args) || (alone && !left.empty()))
       return resp::error("ERR Protocol error: expected one command, or MULTI ... EXEC");
-    if (auto error = check_redis_command(args)) return *std::move(error);
+    if (auto error = redis::check_arity(redis::find_command(args[0]), args))
+      return *std::move(error);
   }
   if (!alone) {
     transaction.enable_rollback();

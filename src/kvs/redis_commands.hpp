@@ -4,7 +4,6 @@
 // array, or a transaction from MULTI to EXEC. Replies are in RESP2. Any bytes are accepted as a
 // message.
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,8 +13,12 @@
 
 namespace ovid::agents {
 
-/// The error reply for an unknown command or a wrong number of arguments.
-std::optional<std::string> check_redis_command(const resp::Arguments& arguments);
+struct CheckedCommand {
+  std::string error{};  ///< for an unknown command, a wrong arity or an unsupported option
+  bool writes = false;
+};
+/// For a gateway, so that a transaction with such a command is refused as a whole.
+CheckedCommand check_redis_command(const resp::Arguments& arguments);
 
 agent::Scope redis_scope(std::string_view message);
 std::string execute_redis(std::string_view message, Transaction transaction);

@@ -78,7 +78,7 @@ class RedisClient:
     """Connects to the gateway of a box from that box's machine, so also from within a minority."""
 
     VERBS = {**TerminalClient.VERBS, "incr": 6}
-    ERRORS = {"CLUSTERDOWN": NotExecuted, "TIMEOUT": OutcomeUnknown}
+    ERRORS = {"CLUSTERDOWN": NotExecuted, "NOTEXECUTED": NotExecuted, "TIMEOUT": OutcomeUnknown}
     PADDING = "." * 4000  # so that logs are truncated, and snapshots have several chunks
 
     def __init__(self, cluster, box, address, password=None):

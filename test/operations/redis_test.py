@@ -8,7 +8,7 @@ import socket
 import subprocess
 import unittest
 
-from cluster import TIMEOUT, isolate
+from cluster import TIMEOUT, isolate, wait_until
 from configurations import store_service
 from resp import ReplyError
 from service import Service
@@ -111,6 +111,21 @@ class OneGrid(unittest.TestCase):
             self.assertEqual((self.client.receive(), len(self.client.receive())), (i + 1, 20_000))
         self.assertEqual(self.client.replies.read(), b"")
 
+    def test_commands_that_have_arrived_are_executed_after_the_client_has_gone(self):
+        sender = self.connect()
+        sender.send(*[["INCR", "n"]] * 500)
+        sender.close()
+        wait_until(lambda: self.client("GET", "n") == "500", "all increments")
+
+    def test_a_client_may_write_a_very_long_pipeline_before_it_reads(self):
+        self.client.send(*[["ECHO", "x" * 500_000]] * 120)
+        self.assertEqual([len(self.client.receive()) for _ in range(120)], [500_000] * 120)
+
+    def test_a_client_that_never_reads_is_disconnected(self):
+        with self.assertRaises(ConnectionError):
+            for _ in range(600):
+                self.client.send(["ECHO", "x" * 1_000_000])
+
     def test_a_thousand_idle_clients(self):
         _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
         if limit < 4096:
@@ -148,6 +163,10 @@ class OtherGrids(unittest.TestCase):
                 self.assertRaisesRegex(ReplyError, "^WRONGPASS", client, "AUTH", wrong)
             for command in (["SET", "k", 1], ["MULTI"], ["INFO"], ["HELLO"], ["AUTH", "x" * MIB]):
                 self.assertRaisesRegex(ReplyError, "^NOAUTH", client, *command)
+            with self.assertRaises(ConnectionError):  # instead of blocking for ever
+                stranger = service.redis("a")
+                for _ in range(1000):
+                    stranger.socket.sendall(b"PING\r\n" * 10_000)
             self.assertEqual(client.pipeline([["AUTH", "secret"], ["DBSIZE"]]), ["OK", 0])
             self.assertIn("proto", service.redis("a")("HELLO", 2, "AUTH", "default", "secret"))
 
@@ -163,6 +182,21 @@ class OtherGrids(unittest.TestCase):
             for _ in range(999):  # they failed with the first, instead of waiting for their turn
                 self.assertRegex(str(client.receive()), "^CLUSTERDOWN")
             self.assertEqual(client("GET", "k"), "v")
+
+    def test_a_dead_shard_fails_only_its_own_commands(self):
+        with Service(store_service(shards=3, replicas=1)) as service:
+            service.start_all()
+            service.kill("c")
+            probes = {f"k{i}": service.redis("a") for i in range(8)}
+            for key, probe in probes.items():
+                probe.send(["GET", key])
+            keys = {probe.receive() is None: key for key, probe in probes.items()}
+            dead, healthy = keys[False], keys[True]
+            replies = service.redis("a").pipeline(
+                [["GET", dead], ["INCR", healthy], ["INCR", dead], ["GET", healthy]] * 100)
+            self.assertEqual(replies[1::4], list(range(1, 101)))
+            self.assertEqual(replies[3::4], [str(i) for i in range(1, 101)])
+            self.assertRegex(str(replies[0]), "^NOTEXECUTED")
 
     def test_shards(self):
         with Service(store_service(shards=3)) as service:

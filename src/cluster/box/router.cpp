@@ -179,7 +179,9 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
     return true;
   }
   // Otherwise each window of a long pipeline would wait for its own timeout.
-  if (box_.now() < client.failing_until && !leader_of(box_.up, owner.group)) {
+  if (box_.now() < client.failing_until &&
+      (!leader_of(box_.up, owner.group) ||
+       box_.now() < client.stuck_until[owner.moving ? 0 : owner.group])) {
     if (client.calls.size() > 1) client.failing_until = box_.now() + kTick;
     finish(call, {Outcome::NotExecuted, unavailability(box_, owner.group, client.agent)});
     return true;
@@ -263,6 +265,10 @@ void Router::expire(Forwarder::Ticket ticket, Client& client) {
                               : client.agent + (via && via->is_executed(call.number)
                                                     ? " got the request, but did not reply in time"
                                                     : " did not reply in time");
+  if (is_stuck) client.stuck_until[call.group] = client.failing_until;
+  // The calls that have waited behind this one may be for a healthy shard.
+  for (Call& later : client.calls)
+    if (via && later.group == 0) later.started = box_.now();
   complete(ticket,
            {via && via->withdraw(call.number) ? Outcome::Unknown : Outcome::NotExecuted, why});
 }

@@ -65,6 +65,8 @@ class Router final : public Calls {
     Version routed = 0;  // of all those
     base::Time progress_at{};
     base::Time failing_until{};  // until then, calls do not wait for an election
+    // Nor for a group on which one has timed out although it has a leader. 0: for moving slots.
+    std::map<GroupId, base::Time> stuck_until{};
   };
 
   const Kind* kind_of(const Client& client) const;

@@ -24,6 +24,7 @@ class RespParser {
   Status parse(std::string_view& input, std::size_t limit);
   /// The command as a RESP array, or why the stream is invalid. Valid until the next parse().
   const std::string& text() const { return text_; }
+  bool is_inside_command() const { return arguments_left_ > 0; }
 
  private:
   Status parse_line(std::string_view line, std::size_t limit);
