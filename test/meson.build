@@ -67,6 +67,8 @@ unit_tests = {
     'codec_test.cpp',
     'crashes_test.cpp',
     'damage_test.cpp',
+    'mark_test.cpp',
+    'salvage_test.cpp',
     'group_commit_test.cpp',
     'log_test.cpp',
     'recovery_test.cpp',

@@ -105,7 +105,9 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   NodeStore store(agents, options, {process.signals, stream},
                   [&](const std::string& what) { process.warn(what); });
   if (!store.reserve()) return true;
+  std::optional<Readiness> readiness;
   if (supervisor) {  // its node id is in the store
+    readiness.emplace();
     if (!store.open(process.random)) return true;
     process.known.recover(*store.driver());
     assume_id(options, process);
@@ -120,8 +122,8 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   if (!store.open(process.random)) return true;
   std::optional<ServiceBox> service;
   if (supervisor)
-    service.emplace(
-        ServiceBox::Parts{options, process.known, *supervisor, loop, context, stream, process.log});
+    service.emplace(ServiceBox::Parts{options, process.known, *supervisor, loop, context, stream,
+                                      process.log, *readiness});
   stream.tell(observe::NodeStarted{static_cast<int>(box.grid.boxes.size()),
                                    net::address_of(options.mesh, options.mesh.self).port,
                                    options.door.port});

@@ -14,6 +14,7 @@ namespace {
 /// So small that a simulated node fills many segments.
 constexpr store::Settings kSettings{.segment_bytes = 2048, .ahead_bytes = 512};
 constexpr std::size_t kSectorBytes = 512;
+constexpr int kCommitsPerMarkSync = 8;
 constexpr std::uint64_t kEverywhere = std::numeric_limits<std::uint64_t>::max();
 
 store::AgentNumber number_of(agent::AgentId agent) {
@@ -53,6 +54,7 @@ std::optional<std::string> Disk::open() {
     return failure;
   }
   last_transaction_at_ = kEverywhere;  // the log knows what was there when it was opened
+  last_file_.clear();
   recovered_ = std::move(contents);
   commit_.emplace(std::move(log));
   return std::nullopt;
@@ -60,14 +62,47 @@ std::optional<std::string> Disk::open() {
 
 void Disk::damage(Files& files) {
   // Unfinished files mean nothing.
-  std::erase_if(files, [](const auto& file) { return !store::segment_of(file.first); });
-  auto& [name, bytes] = files[random_.below(files.size())];
-  const bool last = name == files.back().first;
+  std::erase_if(files, [](const auto& file) { return file.first.ends_with(".new"); });
+  const std::size_t segments = files.size() - 1;  // the mark comes last
+  if (segments == 0) return;
+  const std::size_t index = random_.below(segments);
+  std::string& bytes = files[index].second;
+  const bool last = index + 1 == segments;
   const std::uint64_t end = last ? std::min(last_transaction_at_, bytes.size()) : bytes.size();
   if (end < kSectorBytes) return;
   const std::size_t begin = random_.below(end / kSectorBytes) * kSectorBytes;
   for (std::size_t i = begin; i < begin + kSectorBytes; ++i)
     bytes[i] = static_cast<char>(random_.next());
+}
+
+bool Disk::can_cut_log() const {
+  std::string last;
+  for (const store::File& file : folder_.files())
+    if (store::segment_of(file.name)) last = file.name;
+  return !last.empty() && last == last_file_;
+}
+
+void Disk::cut_log() {
+  base::check(can_cut_log(), "the log has a tail");
+  folder_.sync_all();  // no later power failure takes the mark back
+  folder_.truncate(std::exchange(last_file_, {}), random_.below(last_transaction_at_ + 1));
+  last_transaction_at_ = 0;
+}
+
+std::optional<std::string> Disk::checkpoint_of(agent::AgentId agent, bool of_copy) const {
+  const std::vector<store::File> files = (of_copy ? copy_ : folder_).files();
+  if (!store::has_store(files)) return std::nullopt;
+  const auto read = store::read(files);
+  const auto* const contents = std::get_if<store::Contents>(&read);
+  const auto bytes =
+      contents ? contents->values_of(number_of(agent)).checkpoint_bytes() : std::nullopt;
+  return bytes ? std::optional<std::string>(*bytes) : std::nullopt;
+}
+
+void Disk::exchange_with_copy() {
+  folder_.exchange_files(copy_);
+  last_transaction_at_ = 0;
+  last_file_.clear();
 }
 
 /// The log of a node that has kept nothing yet is made when it is needed.
@@ -123,6 +158,7 @@ std::optional<std::string> Disk::read(const std::string& name) {
 
 void Disk::begin(store::Plan plan) {
   plan_ = std::move(plan);
+  if (++commits_ % kCommitsPerMarkSync == 0) plan_.push_back(commit_->sync_mark());
   readable_after_ = making_.size() + readable_after(plan_);
   plan_.insert(plan_.begin(), std::make_move_iterator(making_.begin()),
                std::make_move_iterator(making_.end()));
@@ -136,6 +172,7 @@ std::optional<Disk::Done> Disk::report() {
   if (auto failure = carry_out(plan, plan.size())) return Done{.failure = std::move(*failure)};
   const auto* const write = std::get_if<store::WriteBytes>(&plan.front());
   last_transaction_at_ = write ? write->offset : kEverywhere;
+  last_file_ = write ? write->name : "";
   const auto synced = commit_->plan_done();
   if (auto failure = go_on()) return Done{.failure = std::move(*failure)};
   return synced ? std::optional(Done{synced->number, synced->values}) : std::nullopt;

@@ -66,14 +66,31 @@ class Disk final : public node::Store {
   void end() { crash(); }
 
   /// The machine crashes; the process has ended.
-  void lose_power() { folder_.crash(random_); }
+  void lose_power() {
+    folder_.crash(random_);
+    last_file_.clear();
+  }
   /// Removes all files; the process has ended.
-  void wipe() { folder_.wipe(); }
+  void wipe() {
+    folder_.wipe();
+    last_file_.clear();
+  }
   /// What goes wrong from now on.
   void set_fault(DiskFault fault) { folder_.set_fault(fault); }
   /// The next process that starts reads one sector with wrong bytes. Later ones do not: somebody
   /// has repaired the disk.
   void damage() { damaged_ = true; }
+  /// The log loses its tail, with at least one transaction that was reported as durable. The
+  /// process has ended, without a power failure.
+  void cut_log();
+  /// Whether the last file has such a tail.
+  bool can_cut_log() const;
+  /// Copies the files, also those of a running process.
+  void take_copy() { copy_ = folder_.copy(); }
+  /// The copy becomes the disk, and the disk the copy. The process has ended.
+  void exchange_with_copy();
+  /// What a process would recover; nothing if the store is damaged.
+  std::optional<std::string> checkpoint_of(agent::AgentId agent, bool of_copy) const;
 
  private:
   /// Copies, because recovered values are used while the files change.
@@ -94,11 +111,14 @@ class Disk final : public node::Store {
   SyncTime time_;
   base::Duration least_{};
   Folder folder_{512};
+  Folder copy_{512};
   bool damaged_ = false;
+  int commits_ = 0;
   /// Damage of the last transaction alone looks like the torn end of a crash, and is allowed to
   /// lose it. So only what comes before it is ever damaged: this is where it begins in the last
   /// file.
   std::uint64_t last_transaction_at_ = 0;
+  std::string last_file_;  // of that transaction; empty unless the last process has appended it
 
   // The process.
   std::optional<store::GroupCommit> commit_;

@@ -24,7 +24,7 @@ class Survival {
   std::uint64_t of_four_;
 };
 
-void copy(const std::string& from, std::string& to, std::size_t begin, std::size_t end) {
+void copy_range(const std::string& from, std::string& to, std::size_t begin, std::size_t end) {
   if (to.size() < end) to.resize(end);
   std::copy(from.begin() + static_cast<std::ptrdiff_t>(begin),
             from.begin() + static_cast<std::ptrdiff_t>(end),
@@ -89,6 +89,30 @@ void Folder::wipe() {
   unsynced_names_.clear();
 }
 
+Folder Folder::copy() const {
+  Folder other(sector_bytes_);
+  for (const auto& [name, file] : names_)
+    other.names_[name] = std::make_shared<Contents>(Contents{file->readable, file->readable});
+  other.names_on_disk_ = other.names_;
+  return other;
+}
+
+void Folder::exchange_files(Folder& other) {
+  std::swap(*this, other);
+  std::swap(fault_, other.fault_);
+}
+
+void Folder::sync_all() {
+  Folder durable = copy();
+  exchange_files(durable);
+}
+
+void Folder::truncate(std::string_view file, std::size_t size) {
+  Contents& cut = *names_.find(file)->second;
+  cut.readable.resize(std::min(size, cut.readable.size()));
+  cut = {cut.readable, cut.readable};
+}
+
 void Folder::damage(std::string_view file, std::uint64_t offset, SeededRandom& random) {
   Contents& damaged = *names_.find(file)->second;
   const std::size_t begin = offset / sector_bytes_ * sector_bytes_;
@@ -115,7 +139,8 @@ bool Folder::write(const store::WriteBytes& write) {
 
 bool Folder::sync(Contents& file, SeededRandom& random) const {
   if (fault_ != DiskFault::Error) {
-    for (const auto& [begin, end] : file.unsynced) copy(file.readable, file.on_disk, begin, end);
+    for (const auto& [begin, end] : file.unsynced)
+      copy_range(file.readable, file.on_disk, begin, end);
     file.unsynced.clear();
     return true;
   }
@@ -127,7 +152,7 @@ bool Folder::sync(Contents& file, SeededRandom& random) const {
   readable.resize(file.readable.size());
   for (const auto& [begin, end] : unsynced)
     for (std::size_t at = begin; at < end; at += sector_bytes_)
-      if (survives()) copy(file.readable, readable, at, std::min(at + sector_bytes_, end));
+      if (survives()) copy_range(file.readable, readable, at, std::min(at + sector_bytes_, end));
   file.readable = std::move(readable);
   return false;
 }
@@ -139,7 +164,7 @@ void Folder::write_some(Contents& file, SeededRandom& random) const {
       const std::size_t next = std::min((at / sector_bytes_ + 1) * sector_bytes_, end);
       const bool torn = random.chance(1, 16);
       if (survives())
-        copy(file.readable, file.on_disk, at, torn ? at + random.below(next - at) : next);
+        copy_range(file.readable, file.on_disk, at, torn ? at + random.below(next - at) : next);
       at = next;
     }
   }

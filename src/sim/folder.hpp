@@ -47,6 +47,14 @@ class Folder {
   /// Removes all files, durably.
   void wipe();
 
+  /// What a process can read now, as durable files that share nothing with these.
+  Folder copy() const;
+  /// Each folder keeps its fault.
+  void exchange_files(Folder& other);
+  void sync_all();
+  /// The file loses everything from this offset on, durably.
+  void truncate(std::string_view file, std::size_t size);
+
   /// This sector reads back with other bytes from now on.
   void damage(std::string_view file, std::uint64_t offset, SeededRandom& random);
 
@@ -72,7 +80,7 @@ class Folder {
   void write_some(Contents& file, SeededRandom& random) const;
   static void apply(const NameChange& change, Names& names);
 
-  const std::size_t sector_bytes_;
+  std::size_t sector_bytes_;
   DiskFault fault_ = DiskFault::None;
   Names names_;
   Names names_on_disk_;

@@ -1,5 +1,7 @@
 #include "drivers/disk/durable_log.hpp"
 
+#include <algorithm>
+
 #include "temporary_folder.hpp"
 #include <gtest/gtest.h>
 #include <poll.h>
@@ -112,6 +114,34 @@ TEST_F(ALog, OfAnotherNodeIsRefusedByName) {
   }
 }
 
+TEST_F(ALog, ThatHasLostItsLastTransactionIsRefused) {
+  {
+    auto log = open();
+    log->append(kAgent, "the last value");
+    log->sync(1);
+    expect_synced(*log, 1);
+  }
+  const std::string name = store::file_name(1);
+  std::filesystem::resize_file(temporary_.path() + "/" + name,
+                               temporary_.contents_of(name).find("the last value"));
+  EXPECT_THROW(open(), DamagedStore);
+}
+
+TEST_F(ALog, RecoversMoreThanItKeepsResident) {
+  const std::string value(std::size_t{1} << 20, 'x');
+  {
+    auto log = open();
+    for (std::uint64_t number = 1; number <= 12; ++number) {
+      log->append(kAgent, value);
+      log->sync(number);
+      expect_synced(*log, number);
+    }
+  }
+  const auto log = open();
+  const auto values = log->recovered(kAgent).appended_bytes();
+  EXPECT_EQ(std::ranges::count(values, value), 12);
+}
+
 TEST_F(ALog, FreesObsoleteValuesWhileItRuns) {
   const store::Settings small{.segment_bytes = 4096, .ahead_bytes = 512};
   auto log = open(kNode, small);
@@ -124,7 +154,7 @@ TEST_F(ALog, FreesObsoleteValuesWhileItRuns) {
   log.reset();
   std::size_t bytes = 0;
   for (const FileBytes& each : Folder(temporary_.path()).read_all()) bytes += each.size;
-  EXPECT_LT(bytes, 6 * small.segment_bytes);
+  EXPECT_LT(bytes, 7 * small.segment_bytes);
   log = open(kNode, small);
   EXPECT_EQ(recovered(*log, kAgent), std::string(300, 'x') + "200");
   EXPECT_EQ(recovered(*log, kOther), "|kept");
@@ -140,7 +170,7 @@ TEST_F(ALog, CommitsACheckpointBeforeItHasRemovedAllObsoleteSegments) {
   }
   const Folder folder(temporary_.path());
   EXPECT_GT(folder.names().size(), 15U);
-  while (folder.names().size() > 1) {
+  while (folder.names().size() > 2) {
     pollfd news{log->descriptor(), POLLIN, 0};
     ASSERT_EQ(poll(&news, 1, 20000), 1);
     EXPECT_FALSE(log->take_news());

@@ -20,7 +20,8 @@ class Startup(ServiceCase):
             service.environment["NOTIFY_SOCKET"] = "@notify"
             service.environment["WATCHDOG_USEC"] = "60000000"
             service.start("a")
-            self.assertEqual(systemd.recv(100), b"READY=1")
+            while (notice := systemd.recv(100)) != b"READY=1":
+                self.assertIn(b"EXTEND_TIMEOUT_USEC=", notice)
             self.assertEqual(systemd.recv(100), b"WATCHDOG=1")
             systemd.close()
             service.check("status", service.file, "--box", "a", "--probe", "live")

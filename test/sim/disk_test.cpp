@@ -185,10 +185,36 @@ TEST_F(ADisk, SaysWhyItFails) {
   disk_.append(kFirstOwner, "b");
   disk_.set_fault(DiskFault::Error);
   EXPECT_EQ(sync(disk_), "sync 0000000001.log: Input/output error");
-  EXPECT_EQ(kept(disk_), "sync 0000000001.new: Input/output error");
+  EXPECT_EQ(kept(disk_), "sync mark.new: Input/output error");
   disk_.set_fault(DiskFault::None);
   const std::string found = kept(disk_);
   EXPECT_TRUE(found == "a" || found == "a,b") << found;
+}
+
+TEST_F(ADisk, RefusesALogThatIsCutShort) {
+  for (int values = 2; values < 40; ++values) {
+    Disk disk(agenda_, random_);
+    for (int i = 0; i < values; ++i) {
+      disk.append(kFirstOwner, "value");
+      EXPECT_EQ(sync(disk), "");
+    }
+    disk.crash();
+    disk.cut_log();
+    EXPECT_EQ(kept(disk).find("0000000001.log is damaged at byte "), 0u) << values;
+  }
+}
+
+TEST_F(ADisk, CanBeExchangedWithAnOlderCopy) {
+  disk_.append(kFirstOwner, "a");
+  EXPECT_EQ(sync(disk_), "");
+  disk_.take_copy();
+  disk_.append(kFirstOwner, "b");
+  EXPECT_EQ(sync(disk_), "");
+  for (const char* const expected : {"a", "a,b"}) {
+    disk_.crash();
+    disk_.exchange_with_copy();
+    EXPECT_EQ(kept(disk_), expected);
+  }
 }
 
 TEST_F(ADisk, GivesNoDamagedValue) {

@@ -48,7 +48,7 @@ class ADamagedLog : public testing::Test {
 };
 
 TEST_F(ADamagedLog, IsRefusedWithTheFirstDamagedValueIfAnyIsBehindIt) {
-  ASSERT_EQ(files_.size(), 2u);
+  ASSERT_EQ(machine_.segments().size(), 2u);
   for (std::size_t file = 0; file < 2; ++file) {
     const std::string& good = files_[file].second;
     const std::size_t a = place_of(file, file == 0 ? 'a' : 'd');

@@ -77,7 +77,7 @@ TEST(ALog, BeginsASegmentWhenATransactionDoesNotFit) {
   EXPECT_EQ(machine.names(), "0000000001.log 0000000002.log");
   EXPECT_EQ(machine.kept(),
             "a" + kLongValue + ",b" + kLongValue + ",c" + kLongValue + ",d" + kLongValue);
-  for (const store::File& file : machine.folder.files()) EXPECT_LE(file.bytes.size(), 1024u);
+  for (const store::File& file : machine.segments()) EXPECT_LE(file.bytes.size(), 1024u);
 }
 
 TEST(ALog, HasALargerSegmentForALargerTransaction) {
@@ -98,7 +98,7 @@ TEST(ALog, RemovesSegmentsWithoutLiveValuesWhenTheNextOneBegins) {
   for (int i = 0; i < 20; ++i) {
     machine.checkpoint(std::to_string(i) + kLongValue);
     ASSERT_TRUE(machine.sync());
-    EXPECT_LE(machine.folder.files().size(), 2u);
+    EXPECT_LE(machine.segments().size(), 2u);
   }
   EXPECT_EQ(machine.kept(), "19" + kLongValue + "|");
 }
@@ -140,12 +140,12 @@ void move(Machine& machine, Gain gain) {
 TEST(ALog, WantsToMoveALiveValueThatKeepsManyObsoleteOnes) {
   Machine machine;
   pin(machine, 20);
-  const std::size_t files = machine.folder.files().size();
+  const std::size_t files = machine.segments().size();
   EXPECT_GT(files, 5u);
   ASSERT_EQ(machine.log->wanted(), "0000000001.log");
   machine.append("later", kSecond);
   move(machine, Gain::Much);
-  EXPECT_LE(machine.folder.files().size(), 3u);
+  EXPECT_LE(machine.segments().size(), 3u);
   machine.append("and later", kSecond);
   ASSERT_TRUE(machine.sync());
   EXPECT_EQ(machine.kept(), "19" + kLongValue + "|");

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "core/base/check.hpp"
 #include "core/store/log.hpp"
@@ -87,9 +88,15 @@ class Machine {
     return agents.contains(agent) ? text_of(agents.at(agent)) : "";
   }
 
+  std::vector<store::File> segments() const {
+    std::vector<store::File> files = folder.files();
+    std::erase_if(files, [](const store::File& file) { return file.name == store::kMarkFile; });
+    return files;
+  }
+
   std::string names() const {
     std::string names;
-    for (const store::File& file : folder.files()) names += (names.empty() ? "" : " ") + file.name;
+    for (const store::File& file : segments()) names += (names.empty() ? "" : " ") + file.name;
     return names;
   }
 

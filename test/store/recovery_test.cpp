@@ -3,6 +3,7 @@
 #include "core/store/recovery.hpp"
 
 #include <algorithm>
+#include <span>
 #include <string>
 
 #include "machine.hpp"
@@ -85,8 +86,9 @@ TEST(AProcess, WritesTheLastSegmentAnewBeforeItUsesIt) {
   Machine machine;
   fill(machine, 2);
   const auto opened = store::open(kIdentity, machine.folder.files(), {}, 1);
-  const store::Plan& plan = std::get<store::Opened>(opened).plan;
-  ASSERT_EQ(plan.size(), 5u);
+  const auto plan =
+      std::span(std::get<store::Opened>(opened).plan).subspan(store::create_mark({}).size());
+  ASSERT_EQ(plan.size(), 6u);
   EXPECT_EQ(plan[0], store::Step(store::CreateFile{"0000000002.new"}));
   EXPECT_TRUE(std::holds_alternative<store::WriteBytes>(plan[1]));
   EXPECT_EQ(plan[2], store::Step(store::SyncFile{"0000000002.new"}));
@@ -125,7 +127,7 @@ TEST(AStore, IsRefusedIfAnyOfItsFilesIsMissing) {
   Machine machine;
   fill(machine, 4);
   const std::vector<store::File> files = machine.folder.files();
-  ASSERT_EQ(files.size(), 4u);
+  ASSERT_EQ(files.size(), 5u);
   for (std::size_t i = 0; i < files.size(); ++i) {
     std::vector<store::File> others = files;
     others.erase(others.begin() + static_cast<std::ptrdiff_t>(i));

@@ -29,7 +29,9 @@ TEST(ATornTransaction, IsThereEntirelyOrNotAtAllWhateverSectorsAreLost) {
         for (std::size_t at = i * kSector; (lost >> i & 1) != 0 && at < end; ++at)
           bytes[at] = at < before.size() ? before[at] : '\0';
       }
-      const auto read = store::read(std::vector<store::File>{{"0000000001.log", bytes}});
+      std::vector<store::File> files = machine.folder.files();
+      files[0].bytes = bytes;
+      const auto read = store::read(files);
       const auto* const contents = std::get_if<store::Contents>(&read);
       ASSERT_NE(contents, nullptr) << std::get<store::Refusal>(read).why;
       ASSERT_EQ(text_of(contents->agents.at(kFirst)), lost == 0 ? whole : "a") << lost;
@@ -72,7 +74,7 @@ TEST(ACrashWhileASegmentBegins, LosesNothingThatWasSynced) {
 
 TEST(ACrashWhileAStoreIsOpened, LosesNothing) {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
-    for (std::size_t steps = 0; steps <= 7; ++steps) {
+    for (std::size_t steps = 0; steps <= 12; ++steps) {
       Machine machine({.segment_bytes = 1024, .ahead_bytes = 100}, seed);
       const store::Plan plan = third_value(machine);
       machine.carry_out(plan, 6);  // the mark that closes the former segment is missing
@@ -89,7 +91,7 @@ TEST(ACrashWhileAStoreIsOpened, LosesNothing) {
 
 TEST(ACrashWhileAStoreIsMade, LeavesNoneOrAnEmptyOne) {
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
-    for (std::size_t steps = 0; steps <= 5; ++steps) {
+    for (std::size_t steps = 0; steps <= 11; ++steps) {
       Machine machine({}, seed);
       auto opened = store::open(kIdentity, {}, machine.settings, 1);
       machine.carry_out(std::get<store::Opened>(opened).plan, steps);

@@ -147,7 +147,7 @@ std::variant<SegmentHeader, BadSegment> decode_segment(std::string_view file) {
   file = file.substr(0, bytes);
   if (get<std::uint64_t>(file.data() + kChecksumAt) != header_checksum(file))
     return BadSegment::Damaged;
-  if (get<std::uint32_t>(file.data() + kVersionAt) != kVersion) return BadSegment::OtherVersion;
+  if (version_of(file) < 1 || version_of(file) > kVersion) return BadSegment::OtherVersion;
   if (bytes < kBeginningBytes + kFieldsBytes) return BadSegment::Damaged;
   SegmentHeader header;
   std::uint16_t grid_bytes = 0;
@@ -162,6 +162,15 @@ std::variant<SegmentHeader, BadSegment> decode_segment(std::string_view file) {
   header.identity.agents = texts.substr(grid_bytes, agents_bytes);
   if (encoded_bytes(header) != bytes) return BadSegment::Damaged;
   return header;
+}
+
+std::uint32_t version_of(std::string_view file) {
+  return get<std::uint32_t>(file.data() + kVersionAt);
+}
+
+std::uint64_t salt_in(std::string_view file) {
+  constexpr std::size_t kSaltAt = kBeginningBytes + 2 * 8;
+  return file.size() < kSaltAt + 8 ? 0 : get<std::uint64_t>(file.data() + kSaltAt);
 }
 
 std::uint32_t checksum_of(std::string_view value) {

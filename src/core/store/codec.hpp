@@ -19,7 +19,8 @@
 
 namespace ovid::store {
 
-inline constexpr std::uint32_t kVersion = 1;
+/// Version 2 has the same bytes as version 1, and requires a mark (mark.hpp) beside it.
+inline constexpr std::uint32_t kVersion = 2;
 inline constexpr std::size_t kValueHeaderBytes = 32;
 /// Values begin at multiples of this.
 inline constexpr std::size_t kValueStep = 4;
@@ -55,6 +56,10 @@ enum class BadSegment {
   OtherVersion,  ///< the header is as another version of Ovid has written it
 };
 std::variant<SegmentHeader, BadSegment> decode_segment(std::string_view file);
+/// Of a file whose header is intact.
+std::uint32_t version_of(std::string_view file);
+/// The salt in a header that may be damaged.
+std::uint64_t salt_in(std::string_view file);
 
 enum class Kind : std::uint8_t {
   Append = 1,

@@ -1,5 +1,7 @@
 #include "core/store/group_commit.hpp"
 
+#include <algorithm>
+
 #include "core/base/check.hpp"
 
 namespace ovid::store {
@@ -29,7 +31,18 @@ std::optional<Work> GroupCommit::next_work() {
   busy_ = true;
   sealed_ = wanted_;
   under_way_ = std::exchange(waiting_, 0);
-  return log_.seal();
+  Plan plan = log_.seal();
+  const auto removals = std::ranges::find_if(
+      plan, [](const Step& step) { return std::holds_alternative<RemoveFile>(step); });
+  plan.insert(removals, write_mark(log_.mark(), second_slot_));
+  mark_unsynced_ = true;
+  return plan;
+}
+
+Step GroupCommit::sync_mark() {
+  mark_unsynced_ = false;
+  second_slot_ = !second_slot_;
+  return SyncFile{kMarkFile};
 }
 
 std::optional<GroupCommit::Synced> GroupCommit::plan_done() {

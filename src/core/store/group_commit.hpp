@@ -55,6 +55,11 @@ class GroupCommit {
   /// The file that was to be read. Refuses damaged bytes.
   std::optional<Refusal> file_read(const File& file);
 
+  /// Every plan writes the mark (mark.hpp), and none syncs it.
+  bool is_mark_unsynced() const { return mark_unsynced_; }
+  /// To be carried out after the plans so far, and before the next one.
+  Step sync_mark();
+
   /// Number of values that are not durable.
   std::size_t unsynced() const { return in_turn_ + waiting_ + under_way_; }
   /// Number of those that the present plan makes durable.
@@ -63,6 +68,8 @@ class GroupCommit {
  private:
   Log log_;
   bool busy_ = false;                   // the disk has work
+  bool mark_unsynced_ = true;           // open() writes the first slot
+  bool second_slot_ = false;            // of the mark; the other one is durable
   std::optional<std::string> to_read_;  // a segment whose live values are to be moved
   std::size_t in_turn_ = 0;             // values since the last sync(), which may have to be lost
   std::size_t waiting_ = 0;             // values before it that no plan contains

@@ -11,7 +11,7 @@ namespace ovid::store {
 
 namespace {
 
-/// Obsolete bytes that the disk bears in addition to as many as there are live ones. Two segments
+/// Obsolete bytes that the disk bears in addition to half of the live ones. Two segments
 /// are the normal case: one that is being filled, and one whose last live value was just replaced.
 constexpr std::size_t kSegmentsBorne = 2;
 /// Zeros are written for at least so many transactions.
@@ -163,7 +163,7 @@ std::size_t zeros_ahead(const Settings& settings, std::uint64_t end) {
 std::optional<std::string> Log::wanted(Gain gain) const {
   base::check(!sealed_ && !moving_, "a segment is moved when nothing else is going on");
   const std::uint64_t borne =
-      gain == Gain::Any ? 0 : segments_.live_bytes() + kSegmentsBorne * settings_.segment_bytes;
+      gain == Gain::Any ? 0 : segments_.live_bytes() / 2 + kSegmentsBorne * settings_.segment_bytes;
   if (segments_.obsolete_bytes() <= borne) return {};
   return file_name(segments_.first_needed().number);
 }

@@ -18,6 +18,7 @@
 #include "core/store/codec.hpp"
 #include "core/store/contents.hpp"
 #include "core/store/identity.hpp"
+#include "core/store/mark.hpp"
 #include "core/store/refusal.hpp"
 #include "core/store/segments.hpp"
 #include "core/store/steps.hpp"
@@ -38,7 +39,7 @@ std::size_t zeros_ahead(const Settings& settings, std::uint64_t end);
 
 /// What a rewriting of old segments must be worth.
 enum class Gain {
-  Much,  ///< the disk has many more obsolete bytes than live ones
+  Much,  ///< the obsolete bytes exceed half of the live ones
   Any,   ///< any obsolete byte
 };
 
@@ -68,6 +69,9 @@ class Log {
   Plan seal();
   /// The plan has been carried out.
   void done();
+
+  /// The mark of everything sealed. To be written only after the plans that made it durable.
+  Mark mark() const { return {segments_.last().number, last_.transaction, salt_}; }
 
   /// Only the log's beginning is ever removed, so a few live values can keep many obsolete ones on
   /// the disk. If there is that much to gain, this is the name of a segment: read the whole file,

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "core/base/check.hpp"
+#include "core/store/recovery.hpp"
 
 namespace ovid::store {
 
@@ -42,12 +43,28 @@ Behind behind(std::string_view file, const ValueReader& reader) {
 std::optional<Refusal> Reading::run() {
   for (std::size_t i = 0; i < files_.size(); ++i)
     if (const auto segment = segment_of(files_[i].name)) parts_.push_back({*segment, i});
-  base::check(!parts_.empty(), "there is a store");
+  base::check(has_store(files_), "there is a store");
+  if (parts_.empty()) return check_mark();
   std::ranges::sort(parts_, {}, &Part::segment);
   if (auto refusal = read_headers()) return refusal;
   for (std::size_t i = 0; i < parts_.size(); ++i)
     if (auto refusal = read_values(i)) return refusal;
-  return {};
+  return check_mark();
+}
+
+std::optional<Refusal> Reading::check_mark() const {
+  const std::optional<Mark> mark = mark_in(files_);
+  if (!mark) {
+    if (std::ranges::count(files_, kMarkFile, &File::name) > 0) return damage(kMarkFile, 0);
+    if (version_of(file(last()).bytes) == 1) return {};
+    return Refusal{std::string(kMarkFile) + " is missing"};
+  }
+  if (parts_.empty() || last().segment < mark->segment)
+    return Refusal{file_name(mark->segment) + " is missing"};
+  if (last().segment > mark->segment || end_.transaction >= mark->transaction) return {};
+  return Refusal{damage(file(last()).name, torn_ ? torn_->offset : last().end).why + ": only " +
+                 std::to_string(end_.transaction) + " of " + std::to_string(mark->transaction) +
+                 " durable transactions remain"};
 }
 
 std::optional<Refusal> Reading::read_headers() {
@@ -68,7 +85,7 @@ std::optional<Refusal> Reading::read_header(Part& part) const {
   const auto decoded = decode_segment(file(part).bytes);
   if (const auto* const bad = std::get_if<BadSegment>(&decoded)) {
     if (*bad == BadSegment::Damaged) return damage(name, 0);
-    return Refusal{name + " was written by another version of Ovid"};
+    return Refusal{name + " was written by another version of Ovid", false};
   }
   part.header = std::get<SegmentHeader>(decoded);
   if (part.header.segment != part.segment)

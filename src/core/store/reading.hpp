@@ -43,6 +43,7 @@ class Reading {
   std::optional<Refusal> read_header(Part& part) const;
   std::optional<Refusal> read_values(std::size_t index);
   std::optional<Refusal> check_next(const Part& part, const Part& next, const ValueReader& reader);
+  std::optional<Refusal> check_mark() const;
   std::optional<Refusal> check_end(const Part& part, const ValueReader& reader);
   Segments segments_of(const std::map<AgentNumber, AgentValues>& agents) const;
 

@@ -10,15 +10,24 @@ namespace ovid::store {
 
 namespace {
 
-/// Writes a segment that replaces the file of this name only when it is complete.
-Plan write_segment(const SegmentHeader& header, std::string_view values, const Settings& settings,
-                   Contents& contents) {
+/// Writes a segment that replaces the file of this name only when it is complete. The mark is
+/// rewritten first, because a failed sync may have left it unreadable on the disk, and is advanced
+/// only when the segment is durable.
+Plan write_segment(std::span<const File> files, const SegmentHeader& header,
+                   std::string_view values, const Settings& settings, Contents& contents) {
+  const std::optional<Mark> mark = mark_in(files);
+  Plan plan = create_mark(mark.value_or(Mark()));
+  if (!mark) plan.push_back(SyncFolder{});  // a segment never exists without it
   const std::string name = new_file_name(header.segment);
   std::string bytes = encode(header).append(values);
   const std::size_t zeros = zeros_ahead(settings, bytes.size());
   contents.last_file_bytes = bytes.size() + zeros;
-  return {CreateFile{name}, WriteBytes{name, 0, std::move(bytes), zeros}, SyncFile{name},
-          RenameFile{name, file_name(header.segment)}, SyncFolder{}};
+  plan.push_back(CreateFile{name});
+  plan.push_back(WriteBytes{name, 0, std::move(bytes), zeros});
+  plan.insert(plan.end(),
+              {SyncFile{name}, RenameFile{name, file_name(header.segment)}, SyncFolder{},
+               write_mark({header.segment, header.complete, header.salt}, false)});
+  return plan;
 }
 
 /// Files that a crash has left: not complete, or not needed any more.
@@ -36,7 +45,7 @@ Opened make(const Identity& identity, std::span<const File> files, const Setting
             std::uint64_t salt) {
   const SegmentHeader header{.identity = identity, .segment = 1, .needed = 1, .salt = salt};
   Contents contents{.identity = identity, .last_salt = salt};
-  Plan plan = write_segment(header, {}, settings, contents);
+  Plan plan = write_segment(files, header, {}, settings, contents);
   remove_leftovers(files, header.needed, header.segment, plan);
   Log log(contents, settings, salt);
   return {std::move(contents), std::move(plan), std::move(log)};
@@ -45,8 +54,14 @@ Opened make(const Identity& identity, std::span<const File> files, const Setting
 }  // namespace
 
 bool has_store(std::span<const File> files) {
-  return std::ranges::any_of(files,
-                             [](const File& file) { return segment_of(file.name).has_value(); });
+  return std::ranges::any_of(files, [](const File& file) {
+    return segment_of(file.name) || (file.name == kMarkFile && decode_mark(file.bytes) != Mark());
+  });
+}
+
+std::optional<Mark> mark_in(std::span<const File> files) {
+  const auto file = std::ranges::find(files, kMarkFile, &File::name);
+  return file == files.end() ? std::nullopt : decode_mark(file->bytes);
 }
 
 std::variant<Contents, Refusal> read(std::span<const File> files) {
@@ -62,14 +77,15 @@ std::variant<Opened, Refusal> open(const Identity& identity, std::span<const Fil
   if (auto refusal = reading.run()) return *std::move(refusal);
   Contents contents = reading.contents();
   if (contents.identity != identity)
-    return Refusal{"the store belongs to " + text_of(contents.identity) + ", not to " +
-                   text_of(identity)};
+    return Refusal{
+        "the store belongs to " + text_of(contents.identity) + ", not to " + text_of(identity),
+        false};
 
   const Reading::Part& last = reading.last();
   SegmentHeader header = last.header;
   header.complete = contents.last.transaction;
   const std::size_t begin = encoded_bytes(header);
-  Plan plan = write_segment(header, files[last.file].bytes.substr(begin, last.end - begin),
+  Plan plan = write_segment(files, header, files[last.file].bytes.substr(begin, last.end - begin),
                             settings, contents);
   if (const auto& mark = reading.unmarked()) {
     plan.push_back(*mark);
@@ -97,7 +113,8 @@ Plan replace(std::span<const File> files, const Identity& identity,
     header.complete = 1;
     transaction = std::move(std::get<WriteBytes>(log.seal().front()).bytes);
   }
-  Plan plan = write_segment(header, transaction, {}, empty);
+  Plan plan = write_segment(files, header, transaction, {}, empty);
+  plan.push_back(SyncFile{kMarkFile});
   remove_leftovers(files, next, next, plan);
   return plan;
 }

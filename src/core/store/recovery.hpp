@@ -1,12 +1,14 @@
 #pragma once
 // What earlier processes have left in a store's folder. A crash can only have torn the last
 // transaction: it is then dropped as a whole, and nothing that was ever reported as durable was in
-// it. Any other damage is recognized by the valid values behind it, and the store is refused: it
-// must not be taken for a torn end (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based
-// Storage", FAST'18). Damage of the last transaction cannot be told from a torn write.
+// it. Any other damage is recognized by the valid values behind it or by the mark (mark.hpp), and
+// the store is refused: it must not be taken for a torn end (Alagappan et al., "Protocol-Aware
+// Recovery for Consensus-Based Storage", FAST'18). A lost tail beyond the mark cannot be told from
+// a torn write.
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <variant>
 
@@ -19,8 +21,10 @@
 namespace ovid::store {
 
 /// Whether there is a store in the folder that has these files. (One whose making was interrupted
-/// is none: it has never contained a value.)
+/// is none: it has never contained a value. One that has lost its log is one.)
 bool has_store(std::span<const File> files);
+/// Nothing if it is missing or damaged.
+std::optional<Mark> mark_in(std::span<const File> files);
 
 /// Reads a store, whosever it is. `files` are all files of its folder, in any order; those that are
 /// none of a store's, such as a lock, are ignored. There must be a store.

@@ -11,6 +11,7 @@ namespace ovid::store {
 /// add. docs/operating/durability.md explains each of these lines.
 struct Refusal {
   std::string why;
+  bool is_damage = true;  ///< false if the store is intact, but not for this node or program
   bool operator==(const Refusal&) const = default;
 };
 

@@ -46,7 +46,9 @@ void make_folder(const std::string& path) {
 }
 
 /// `name` is relative to the folder, and `path` is for people.
-FileBytes read_in(int folder, const std::string& name, const std::string& path) {
+FileBytes read_in(int folder, const std::string& name, const std::string& path,
+                  Unreadable unreadable = Unreadable::Throws) {
+  constexpr std::size_t kPageBytes = 4096;
   const Descriptor from(openat(folder, name.c_str(), O_RDONLY | O_CLOEXEC));
   struct stat status {};
   if (from.number() < 0 || fstat(from.number(), &status) != 0) fail("open " + path);
@@ -54,6 +56,13 @@ FileBytes read_in(int folder, const std::string& name, const std::string& path) 
   read.bytes = std::make_unique_for_overwrite<char[]>(read.size);
   for (std::size_t at = 0; at < read.size;) {
     const ssize_t got = ::read(from.number(), read.bytes.get() + at, read.size - at);
+    if (got < 0 && errno == EIO && unreadable == Unreadable::Zeros) {
+      const std::size_t lost = std::min(kPageBytes - at % kPageBytes, read.size - at);
+      std::fill_n(read.bytes.get() + at, lost, '\0');
+      at += lost;
+      if (lseek(from.number(), static_cast<off_t>(at), SEEK_SET) < 0) fail("seek in " + path);
+      continue;
+    }
     if (got < 0) fail(fmt::format("read {} at byte {}", path, at));
     if (got == 0) read.size = at;  // somebody has made it shorter
     at += static_cast<std::size_t>(got);
@@ -125,8 +134,8 @@ std::vector<FileBytes> Folder::read_all() const {
   return files;
 }
 
-FileBytes Folder::read(const std::string& name) const {
-  return read_in(folder_.number(), name, path_ + "/" + name);
+FileBytes Folder::read(const std::string& name, Unreadable unreadable) const {
+  return read_in(folder_.number(), name, path_ + "/" + name, unreadable);
 }
 
 FileBytes read_file(const std::string& path) {

@@ -31,6 +31,8 @@ struct FileBytes {
 };
 
 enum class Access { Read, Write };
+/// What becomes of a sector that cannot be read.
+enum class Unreadable { Throws, Zeros };
 
 /// An open folder. Used by one thread at a time.
 class Folder {
@@ -54,7 +56,7 @@ class Folder {
   std::vector<std::string> names() const;
   /// All files in it, read from beginning to end, in order of their names.
   std::vector<FileBytes> read_all() const;
-  FileBytes read(const std::string& name) const;
+  FileBytes read(const std::string& name, Unreadable unreadable = Unreadable::Throws) const;
 
  private:
   std::string path_;

@@ -16,13 +16,21 @@ Folder locked(Folder folder, Access access) {
   return folder;
 }
 
+std::vector<FileBytes> read_store_files(const Folder& folder, Unreadable unreadable) {
+  std::vector<FileBytes> files;
+  if (std::ranges::count(folder.names(), store::kMarkFile) > 0)
+    files.push_back(folder.read(store::kMarkFile, unreadable));
+  for (const std::string& name : folder.names())
+    if (name != store::kMarkFile) files.push_back(folder.read(name, unreadable));
+  return files;
+}
+
 LoadedStore load_store(const Folder& folder) {
-  LoadedStore loaded{folder.path(), folder.read_all()};
+  LoadedStore loaded{folder.path(), read_store_files(folder, Unreadable::Throws)};
   const auto files = views_of(loaded.files);
   if (!store::has_store(files)) return loaded;
   auto contents = store::read(files);
-  if (const auto* refusal = std::get_if<store::Refusal>(&contents))
-    throw base::CannotStart(folder.path() + ": " + refusal->why);
+  if (const auto* refusal = std::get_if<store::Refusal>(&contents)) refuse(folder, *refusal);
   loaded.contents = std::get<store::Contents>(std::move(contents));
   return loaded;
 }

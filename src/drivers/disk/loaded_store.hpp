@@ -20,7 +20,9 @@ struct LoadedStore {
 
 /// Throws base::CannotStart if another process has locked the folder.
 Folder locked(Folder folder, Access access = Access::Write);
-/// Throws base::CannotStart if the store is damaged.
+/// Reads the mark first, so that it is not ahead of the log of a running node.
+std::vector<FileBytes> read_store_files(const Folder& folder, Unreadable unreadable);
+/// Throws like refuse() (durable_log.hpp).
 LoadedStore load_store(const Folder& folder);
 /// Reads only the last header and needs no lock. Empty if there is no readable store.
 store::Identity peek_identity(const std::string& path);

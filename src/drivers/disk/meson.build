@@ -2,6 +2,7 @@ drivers_disk_files = files(
   'durable_log.cpp',
   'folder.cpp',
   'loaded_store.cpp',
+  'mapped_store.cpp',
   'mapped_write.cpp',
   'recordings.cpp',
   'tape.cpp',

@@ -3,11 +3,14 @@
 #include <cerrno>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
+
+#include "core/store/mark.hpp"
 
 namespace ovid::disk {
 namespace {
@@ -22,19 +25,20 @@ void Writer::carry_out(const store::Plan& plan) {
 }
 
 void Writer::perform(const store::CreateFile& step) {
-  file_ = Descriptor(openat(folder_.descriptor(), step.name.c_str(),
-                            O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kSegmentMode));
-  name_ = step.name;
-  if (file_.number() < 0) fail(step);
+  // A leftover would keep its mode and its owner.
+  if (unlinkat(folder_.descriptor(), step.name.c_str(), 0) != 0 && errno != ENOENT) fail(step);
+  OpenFile& file = slot_of(step.name);
+  file = {step.name, Descriptor(openat(folder_.descriptor(), step.name.c_str(),
+                                       O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kSegmentMode))};
+  if (!file.descriptor) fail(step);
 }
 
 void Writer::perform(const store::WriteBytes& step) {
-  use(step.name, step);
+  const int file = use(step.name, step);
   std::uint64_t at = step.offset;
   const auto write = [&](std::string_view bytes) {
     while (!bytes.empty()) {
-      const ssize_t written =
-          pwrite(file_.number(), bytes.data(), bytes.size(), static_cast<off_t>(at));
+      const ssize_t written = pwrite(file, bytes.data(), bytes.size(), static_cast<off_t>(at));
       if (written <= 0) fail(step);
       bytes.remove_prefix(static_cast<std::size_t>(written));
       at += static_cast<std::uint64_t>(written);
@@ -45,11 +49,11 @@ void Writer::perform(const store::WriteBytes& step) {
 }
 
 void Writer::perform(const store::SyncFile& step) {
-  use(step.name, step);
-  if (fdatasync(file_.number()) != 0) fail(step);
+  if (fdatasync(use(step.name, step)) != 0) fail(step);
   // Syncing a deleted file succeeds, but its contents are lost when the process exits.
-  if (faccessat(folder_.descriptor(), name_.c_str(), F_OK, 0) != 0 && errno == ENOENT)
-    disk::fail(fmt::format("sync {}/{}, which was deleted while in use", folder_.path(), name_));
+  if (faccessat(folder_.descriptor(), step.name.c_str(), F_OK, 0) != 0 && errno == ENOENT)
+    disk::fail(
+        fmt::format("sync {}/{}, which was deleted while in use", folder_.path(), step.name));
 }
 
 void Writer::perform(const store::SyncFolder& step) {
@@ -59,22 +63,29 @@ void Writer::perform(const store::SyncFolder& step) {
 void Writer::perform(const store::RenameFile& step) {
   const int folder = folder_.descriptor();
   if (renameat(folder, step.from.c_str(), folder, step.to.c_str()) != 0) fail(step);
-  if (name_ == step.from)
-    name_ = step.to;
-  else if (name_ == step.to)
-    name_.clear();
+  OpenFile& from = slot_of(step.from);
+  OpenFile& to = slot_of(step.to);
+  if (from.name == step.from)
+    to = {step.to, std::exchange(from, {}).descriptor};
+  else if (to.name == step.to)
+    to = {};
 }
 
 void Writer::perform(const store::RemoveFile& step) {
   if (unlinkat(folder_.descriptor(), step.name.c_str(), 0) != 0) fail(step);
-  if (name_ == step.name) name_.clear();
+  if (OpenFile& file = slot_of(step.name); file.name == step.name) file = {};
 }
 
-void Writer::use(const std::string& name, const store::Step& step) {
-  if (name_ == name) return;
-  file_ = Descriptor(openat(folder_.descriptor(), name.c_str(), O_WRONLY | O_CLOEXEC));
-  name_ = name;
-  if (file_.number() < 0) fail(step);
+Writer::OpenFile& Writer::slot_of(const std::string& name) {
+  return name == store::kMarkFile ? mark_ : last_;
+}
+
+int Writer::use(const std::string& name, const store::Step& step) {
+  OpenFile& file = slot_of(name);
+  if (file.name != name)
+    file = {name, Descriptor(openat(folder_.descriptor(), name.c_str(), O_WRONLY | O_CLOEXEC))};
+  if (!file.descriptor) fail(step);
+  return file.descriptor.number();
 }
 
 void Writer::fail(const store::Step& step) const {

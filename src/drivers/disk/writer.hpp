@@ -26,16 +26,21 @@ class Writer {
   void perform(const store::RenameFile& step);
   void perform(const store::RemoveFile& step);
 
-  /// Opens the file, unless it is open.
-  void use(const std::string& name, const store::Step& step);
+  /// It stays open: a sync reports the failure of an earlier write for certain only where the file
+  /// was open all the time.
+  struct OpenFile {
+    std::string name{};
+    Descriptor descriptor{};
+  };
+  OpenFile& slot_of(const std::string& name);
+  /// Opens the file, unless it is open. Returns its descriptor.
+  int use(const std::string& name, const store::Step& step);
   /// Names the step and the reason, which is in errno.
   [[noreturn]] void fail(const store::Step& step) const;
 
   const Folder& folder_;
-  // The file that was used last. It stays open: a sync reports the failure of an earlier write for
-  // certain only where the file was open all the time.
-  std::string name_;
-  Descriptor file_;
+  OpenFile mark_;
+  OpenFile last_;  // of all other files
 };
 
 }  // namespace ovid::disk

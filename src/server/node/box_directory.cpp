@@ -10,6 +10,8 @@
 #include <fmt/format.h>
 
 #include "core/base/numbers.hpp"
+#include "core/store/mark.hpp"
+#include "drivers/disk/durable_log.hpp"
 #include "drivers/disk/loaded_store.hpp"
 
 namespace ovid::app {
@@ -44,7 +46,10 @@ std::vector<std::string> stores_in(const std::string& data) {
     if (rank(name).first == base::kNodesMax && name.find(':') == std::string::npos &&
         !is_box_directory(each.path()))
       continue;
-    if (disk::last_segment_in(each.path(), error) > 0 || error) names.push_back(std::move(name));
+    if (disk::last_segment_in(each.path(), error) > 0 || error ||
+        std::filesystem::exists(each.path() / store::kMarkFile, error) ||
+        is_box_directory(each.path()))
+      names.push_back(std::move(name));
   }
   std::ranges::sort(names, {}, rank);
   return names;
@@ -54,6 +59,13 @@ bool is_box_directory(const std::string& path) {
   std::error_code ignored;
   return std::filesystem::exists(std::filesystem::path(path) / kAppliedFileName, ignored) ||
          is_service_store(disk::peek_identity(path));
+}
+
+void require_log(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::exists(std::filesystem::path(path) / kAppliedFileName, error) &&
+      disk::last_segment_in(path, error) == 0 && !error)
+    throw disk::DamagedStore(path + ": the log is missing");
 }
 
 void publish_applied_file(const NodeOptions& options, std::uint64_t version,

@@ -24,6 +24,10 @@ std::vector<std::string> stores_in(const std::string& data);
 /// Also if the store in it is damaged.
 bool is_box_directory(const std::string& path);
 
+/// Throws disk::DamagedStore if applied.toml is there without a log. That reveals a deleted log
+/// even if there is no mark.
+void require_log(const std::string& path);
+
 /// Best effort, and without a sync: the store has the authoritative copy.
 void publish_applied_file(const NodeOptions& options, std::uint64_t version,
                           const std::string& text);

@@ -96,13 +96,22 @@ bool NodeStore::reserve() {
   return predecessor_.gives_way([this] { return taken_port(options_); });
 }
 
-bool NodeStore::open(base::RandomSource& random) {
+bool NodeStore::open(base::RandomSource& random) try {
   if (!needed_ || log_) return true;
   if (!folder_ && !lock()) return false;
-  if (is_service_store(owner_)) require_own_store(path_, owner_);
+  if (is_service_store(owner_)) {
+    require_log(path_);
+    require_own_store(path_, owner_);
+  }
   if (adapt_) adapt_(*folder_, owner_, random.next());
   driver_.attach(log_.emplace(std::move(*folder_), owner_, random.next()));
   return true;
+} catch (const disk::DamagedStore& damage) {
+  if (!is_service_store(owner_)) throw;
+  throw base::CannotStart(fmt::format(
+      "{}. Move the directory aside and start the box again, to be repaired from the other "
+      "replicas. If no majority is intact, `ovid restore` salvages the directories that were moved",
+      damage.what()));
 }
 
 }  // namespace ovid::app

@@ -1,15 +1,28 @@
 #include "server/service/readiness.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdlib>
 #include <string_view>
+#include <utility>
 
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
 #include "drivers/disk/descriptor.hpp"
 
 namespace ovid::app {
+namespace {
+
+/// Grows while recovery reads files or builds state, and not while an agent hangs.
+long recovery_progress() {
+  rusage usage{};
+  getrusage(RUSAGE_SELF, &usage);
+  return usage.ru_minflt + usage.ru_majflt + usage.ru_inblock;
+}
+
+}  // namespace
 
 void notify_systemd(std::string_view message) {
   const char* variable = std::getenv("NOTIFY_SOCKET");
@@ -24,6 +37,28 @@ void notify_systemd(std::string_view message) {
   sendto(sender.number(), message.data(), message.size(), flags,
          reinterpret_cast<const sockaddr*>(&address),
          static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size()));
+}
+
+Readiness::Readiness() {
+  if (!std::getenv("NOTIFY_SOCKET")) return;
+  thread_ = std::thread([ended = ended_.get_future()] {
+    long progress = recovery_progress();
+    while (ended.wait_for(std::chrono::seconds(2)) == std::future_status::timeout)
+      if (const long now = recovery_progress(); std::exchange(progress, now) != now)
+        notify_systemd("WATCHDOG=1\nEXTEND_TIMEOUT_USEC=60000000");
+  });
+}
+
+void Readiness::stop() {
+  if (!thread_.joinable()) return;
+  ended_.set_value();
+  thread_.join();
+}
+
+void Readiness::announce() {
+  if (std::exchange(announced_, true)) return;
+  stop();
+  notify_systemd("READY=1");
 }
 
 }  // namespace ovid::app

@@ -89,7 +89,6 @@ ServiceBox::ServiceBox(const Parts& parts)
     probe_socket_.emplace(parts_.loop, path, [this] { return operators_.probe({}).obstacle; });
   parts_.loop.on_request(std::bind_front(&OperatorServer::handle, &operators_));
   parts_.loop.add(*this);
-  notify_systemd("READY=1");
 }
 
 ServiceBox::~ServiceBox() {
@@ -97,6 +96,7 @@ ServiceBox::~ServiceBox() {
 }
 
 void ServiceBox::flush(base::Time now) {
+  parts_.readiness.announce();
   if (parts_.supervisor.layout().version != followed_) follow_layout();
   if (now < next_tick_) return;
   next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);

@@ -16,6 +16,7 @@
 #include "server/service/member_discovery.hpp"
 #include "server/service/operator_server.hpp"
 #include "server/service/probe_socket.hpp"
+#include "server/service/readiness.hpp"
 
 namespace ovid::app {
 
@@ -45,6 +46,7 @@ class ServiceBox final : private net::Source {
     zmq::context_t& context;
     observe::Stream& stream;
     Log& log;
+    Readiness& readiness;
   };
 
   /// Opens the gateways, or throws base::CannotStart.

@@ -112,6 +112,7 @@ void compact(const disk::Folder& folder, const LoadedStore& found) {
     writer.carry_out(log.seal());
     log.done();
   }
+  writer.carry_out({store::write_mark(log.mark(), false), store::SyncFile{store::kMarkFile}});
   print_result(fmt::format("{}: {} on disk before, {} now\n", folder.path(),
                            base::counted(size_of(found.files), "byte"),
                            base::counted(size_of(folder.read_all()), "byte")));
@@ -121,6 +122,8 @@ void carry_out(Task task, const std::string& path) {
   const auto access = task == Task::Compact ? disk::Access::Write : disk::Access::Read;
   const disk::Folder folder = locked(disk::Folder(path), access);
   const LoadedStore found = load_store(folder);
+  require_log(path);
+  if (found.contents.identity == store::Identity()) throw base::CannotStart(path + " has no log");
   switch (task) {
     case Task::List:
       return print_result(summary_of(found));
@@ -137,7 +140,7 @@ void carry_out(Task task, const std::string& path) {
 
 void declare_data(CLI::App& data, RawData& raw) {
   add_text(data, "dir", "DIR", raw.folder, "the data directory (--data of node or run)").required();
-  add_flag(data, "--verify", raw.verify, "verify all checksums");
+  add_flag(data, "--verify", raw.verify, "verify all checksums, and that no log is cut short");
   add_flag(data, "--dump", raw.dump, "print every live value with its file and offset");
   add_flag(data, "--compact", raw.compact, "reclaim the disk space of obsolete values");
   add_text(data, "--move", "BOX/AGENT", raw.move,

@@ -1,0 +1,32 @@
+#pragma once
+// Finds every intact value of a store that may be damaged. Each value has its own checksums, so
+// reading resumes after a damaged region. Obsolete values are included while they are on the disk.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "core/store/contents.hpp"
+
+namespace ovid::store {
+
+struct Salvaged {
+  std::uint64_t number = 0;  ///< as in Value; for a gap, that of the value after it
+  bool is_checkpoint = false;
+  /// Nothing: the value is damaged, or an unknown number of values may be missing here.
+  std::optional<std::string_view> bytes{};
+};
+
+/// Valid as long as the bytes of the files.
+struct Salvage {
+  Identity identity{};                                    ///< empty if no segment header is intact
+  std::map<AgentNumber, std::vector<Salvaged>> agents{};  ///< in the order of writing
+};
+
+/// Accepts any files. Transactions are not atomic here.
+Salvage salvage(std::span<const File> files);
+
+}  // namespace ovid::store
