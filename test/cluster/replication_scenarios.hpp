@@ -77,6 +77,59 @@ inline void an_older_copy_of_a_disk_is_refused() {
   contains(error_of([&] { grid.run(1000); }), "older copy");
 }
 
+inline void restarts_do_not_outgrow_the_evidence_of_a_copy() {
+  ProbeGrid grid;
+  const TestBox::Disk copy = grid['c'].disk;
+  grid.call('a', "count");
+  grid.run(2000);
+  grid.kill("abc");
+  grid['c'].disk = copy;
+  for (int i = 0; i < 30; ++i) {
+    grid.start("c");
+    grid.run(1100);
+    grid.kill("c");
+  }
+  grid.start("ac");
+  contains(error_of([&] { grid.run(100); }), "box c is an older copy");
+}
+
+inline void restarts_without_a_witness_are_no_rollback() {
+  ProbeGrid grid;
+  grid.kill("a");
+  for (int i = 0; i < 20; ++i) {
+    grid.kill("c");
+    grid.start("c");
+    grid.run(i * 10);
+  }
+  grid.start("a");
+  grid.kill("b");
+  same(grid.call('c', "count"), "1");
+}
+
+inline void a_clone_is_refused_by_a_box_that_never_met_its_twin() {
+  ProbeGrid grid;
+  grid.run(2000);
+  grid.kill("c");
+  const TestBox::Disk clone = grid['c'].disk;
+  grid.apart = {{'b', 'c'}};
+  grid.start("c");
+  grid.run(2000);
+  grid.kill("abc");
+  grid.apart = {};
+  grid['c'].disk = clone;
+  grid.start("bc");
+  contains(error_of([&] { grid.run(100); }), "box a has seen");
+}
+
+inline void an_idle_grid_writes_nothing() {
+  ProbeGrid grid;
+  grid.call('a', "count");
+  grid.run(4000);
+  const std::uint64_t syncs = grid['a'].syncs + grid['b'].syncs;
+  grid.run(5000);
+  require(grid['a'].syncs + grid['b'].syncs == syncs, "the generations keep advancing");
+}
+
 inline void a_write_needs_one_sync_on_a_majority() {
   ProbeGrid grid;
   grid.call('a', "total");

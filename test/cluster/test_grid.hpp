@@ -2,6 +2,7 @@
 
 // Supervisors on a scripted network and disks, for situations that random faults do not produce.
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <memory>
@@ -94,6 +95,7 @@ class TestGrid {
   cluster::FindKind kinds;
   cluster::Tuning tuning{.chunk_bytes = 4096, .snapshot_bytes = 4096, .retained_bytes = 2048};
   char stepping = 0;
+  std::set<std::pair<char, char>> apart;  // boxes that do not connect when one of them starts
 
   TestBox& operator[](char name) { return boxes_[name]; }
   const cluster::Layout& layout(char name = 'a') { return boxes_[name].supervisor->layout(); }
@@ -105,6 +107,7 @@ class TestGrid {
       box.supervisor->attach(box);
       box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});
       for (const char other : running_) {
+        if (apart.contains(std::minmax(name, other))) continue;
         box.step(agent::PeerUp{id(other)});
         boxes_[other].step(agent::PeerUp{id(name)});
       }

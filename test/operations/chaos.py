@@ -3,7 +3,7 @@
 
 modes:
   json     a JSON configuration and its terminals: kills, pauses and partitions
-  calls    a service file and `ovid call`: also wiped disks
+  calls    a service file and `ovid call`: also wiped disks and logs that are cut short
   redis    the same with Redis clients, which also increment counters
   hosts    redis on five named hosts with keys and 50 ms of delay in each direction: also
            changing addresses and hanging name servers

@@ -2,6 +2,7 @@
 import collections
 import datetime
 import json
+import os
 import shutil
 import signal
 import time
@@ -109,7 +110,7 @@ class Nemesis:
 class ServiceNemesis(Nemesis):
     """For a service.Service. Its steps may block, so the workload needs a thread of its own."""
 
-    WEIGHTS = {**Nemesis.WEIGHTS, "wipe": 2}
+    WEIGHTS = {**Nemesis.WEIGHTS, "wipe": 2, "cut_log": 1}
 
     def interval(self):
         """Some faults outlast the timeout of a call."""
@@ -124,7 +125,20 @@ class ServiceNemesis(Nemesis):
         self.settle()
         self._wipe_if_redundant()
 
-    def _wipe_if_redundant(self):
+    def cut_log(self):
+        self.settle()
+        self._wipe_if_redundant(self._cut_log)
+
+    def _cut_log(self, box):
+        """The box must refuse to start. The manual then advises an empty directory."""
+        self._stop([box], signal.SIGKILL, "kills")
+        log = max(self.cluster.data(box).glob("*.log"))
+        os.truncate(log, self.random.randrange(len(log.read_bytes().rstrip(b"\0")) // 2))
+        self._start([box])
+        assert self.cluster.processes[box].wait(TIMEOUT) == 1, f"{box} runs on a cut log"
+        self.counts["cut logs"] += 1
+
+    def _wipe_if_redundant(self, before=lambda box: None):
         """Stays within the guarantee: every group keeps the disks of a majority."""
         result = self.cluster.run("status", self.cluster.file, "--json")
         if result.returncode != 0:
@@ -134,6 +148,7 @@ class ServiceNemesis(Nemesis):
                for group in status["groups"]):
             box = self.random.choice(status["boxes"])["name"]
             self._log(f"wiping {box}")
+            before(box)
             self.cluster.wipe(box)
             self.counts["wipes"] += 1
             if self.random.random() < 0.7:

@@ -37,10 +37,12 @@ void Box::step(const agent::Event& event, agent::Effects& effects) {
                  [&](const agent::Message& e) { receive(e.from.node.value, e.contents); },
                  [&](const agent::PeerUp& e) {
                    peers_.up(e.peer.value);
+                   generations_->up(e.peer.value);
                    needs_report_ = true;
                  },
                  [&](const agent::PeerDown& e) {
                    peers_.down(e.peer.value);
+                   generations_->down(e.peer.value);
                    router_.review();  // now, because the peer may be back within this turn
                    needs_review_ = true;
                  },
@@ -67,7 +69,7 @@ void Box::start(const agent::Start& start) {
   place_ = start.self.agent;
   incarnation = start.incarnation.value;
   Layout stored = read_layout(*platform);
-  generations_.emplace(static_cast<Context&>(*this));
+  generations_.emplace(static_cast<Context&>(*this), stored);
   if (stored.grid == 0) return;
   if (const std::string missing = missing_type(stored.spec); !missing.empty())
     throw std::runtime_error(missing);
@@ -112,10 +114,7 @@ void Box::receive(BoxNumber from, std::string_view text) {
                                "dropped a malformed message from box " + latest.box_name(from)});
   if (from != self && !peers_.is_compatible(from, *message)) return;
   if (auto* report = std::get_if<Report>(&*message)) {
-    if (generations_->accept(*report))
-      peers_.hear(from, std::move(*report));
-    else
-      stale_stores_[from] = report->stamp.store;
+    peers_.hear(from, std::move(*report));
     needs_review_ = true;
   } else if (auto* configure = std::get_if<Configure>(&*message)) {
     const Layout& next = configure->layout;
@@ -123,9 +122,8 @@ void Box::receive(BoxNumber from, std::string_view text) {
       adopt(std::move(configure->layout));
   } else if (const auto* fragment = std::get_if<Fragment>(&*message)) {
     if (const auto whole = peers_.join(from, *fragment)) receive(from, *whole);
-  } else if (const auto* verdict = std::get_if<RolledBack>(&*message)) {
-    if (verdict->store == generations_->store())
-      generations_->record_rollback(latest.box_name(from));
+  } else if (const auto* sightings = std::get_if<Sightings>(&*message)) {
+    generations_->receive(from, *sightings);
   } else if (from == self || up.contains(from)) {
     receive_for_group(from, *std::move(message), text);
   }
@@ -167,6 +165,7 @@ void Box::adopt(Layout next) {
   layout_mark_ = platform->written();
   if (before == 0) warn_of_file();
   peers_.review();
+  generations_->review();
   if (platform->durable() >= fallback_mark_)
     peers_.spread_layout();  // before any call that it routes
   replicas_.update(before, generations_->store());
@@ -182,6 +181,7 @@ void Box::end_turn() {
   if (now() >= tick_at_) tick();
   int rounds = 0;
   while (rounds < kRoundsPerTurn && work(*stamp)) ++rounds;
+  generations_->persist();
   base::Time next = rounds == kRoundsPerTurn ? now() : std::min(tick_at_, router_.deadline());
   for (const auto& [group, replica] : replicas_.all()) next = std::min(next, replica.deadline());
   if (next >= wake_at_) return;
@@ -210,6 +210,7 @@ bool Box::work(const StoreStamp& stamp) {
     needs_report_ = true;
   }
   if (needs_report_) publish(stamp);
+  generations_->send();
   if (needs_review_) review();
   if (!typed_.empty()) feed_terminal();
   for (auto& [group, replica] : replicas_.all()) needs_report_ |= replica.turn();
@@ -243,8 +244,6 @@ void Box::publish(const StoreStamp& stamp) {
 void Box::review() {
   needs_review_ = false;
   peers_.spread_layout();
-  for (const auto& [box, store] : std::exchange(stale_stores_, {}))
-    post(box, tagged(RolledBack{store}));
   for (auto& [group, replica] : replicas_.all()) replica.review();
   router_.review();
   if (Term* term = replicas_.term(latest.controller()))

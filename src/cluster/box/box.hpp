@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/box/box_store.hpp"
+#include "cluster/box/generations.hpp"
 #include "cluster/box/peers.hpp"
 #include "cluster/box/replicas.hpp"
 #include "cluster/box/router.hpp"
@@ -76,7 +76,6 @@ class Box final : public Supervisor, private Context {
   std::deque<std::string> typed_;  // entries for the interactive agent
   // Decided by this box alone, because there is no controller: at founding, or to rebuild it.
   std::optional<Layout> fallback_layout_;
-  std::map<BoxNumber, std::uint64_t> stale_stores_;  // peers to be told of their rollback
   std::uint64_t layout_mark_ = 0;
   // No log has the fallback layout, so no peer may see it before the store is durable up to here.
   std::uint64_t fallback_mark_ = 0;

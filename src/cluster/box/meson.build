@@ -2,8 +2,10 @@ cluster_box_files = files(
   'box.cpp',
   'box_store.cpp',
   'forwarder.cpp',
+  'generations.cpp',
   'peers.cpp',
   'replicas.cpp',
   'router.cpp',
+  'salvage.cpp',
   'supervisor.cpp',
 )

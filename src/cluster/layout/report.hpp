@@ -52,12 +52,13 @@ struct ReplicaStatus {
   bool votes(BoxNumber box) const { return voters.contains(box) && voters.at(box) == id; }
 };
 
-/// Detects a data directory that was replaced by an older copy.
+/// Names the data directory and the process of a box.
 struct StoreStamp {
   std::uint64_t store = 0;  ///< random id
   std::uint64_t incarnation = 0;
-  std::uint64_t recovered = 0;   ///< the generation that this incarnation started from
-  std::uint64_t generation = 0;  ///< durable; grows at each start, and while the box writes
+  // Only in the reports and stores of level 1:
+  std::uint64_t recovered = 0;
+  std::uint64_t generation = 0;
 
   static auto fields(auto& self) {
     return std::tie(self.store, self.incarnation, self.recovered, self.generation);

@@ -6,6 +6,7 @@ cluster_replica_files = files(
   'replica.cpp',
   'replica_store.cpp',
   'slot_move.cpp',
+  'salvaged_log.cpp',
   'term.cpp',
   'transfer.cpp',
   'transmitter.cpp',

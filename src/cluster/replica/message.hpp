@@ -2,7 +2,9 @@
 
 // What the supervisors of boxes send to each other. Views borrow from the encoded message.
 
+#include <compare>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -87,12 +89,30 @@ struct Chunk {
   }
 };
 
-/// The sender has seen a later generation of the receiver's store.
-struct RolledBack {
-  static constexpr std::string_view kName = "rolled-back";
-  std::uint64_t store = 0;
+/// A state of a store, as far as one of its peers can verify it (box/generations.hpp).
+struct Generation {
+  std::uint64_t count = 0;
+  std::uint64_t writer = 0;  ///< the incarnation that has advanced it; 0: none
 
-  static auto fields(auto& self) { return std::tie(self.store); }
+  static auto fields(auto& self) { return std::tie(self.count, self.writer); }
+  bool operator==(const Generation&) const = default;
+};
+
+struct SightingKey {
+  BoxNumber subject = 0;
+  std::uint64_t store = 0;  ///< of the subject
+  BoxNumber witness = 0;
+
+  static auto fields(auto& self) { return std::tie(self.subject, self.store, self.witness); }
+  auto operator<=>(const SightingKey&) const = default;
+};
+
+/// The latest generations that witnesses have seen or, from a subject, those that it offers.
+struct Sightings {
+  static constexpr std::string_view kName = "sightings";
+  std::map<SightingKey, Generation> all{};
+
+  static auto fields(auto& self) { return std::tie(self.all); }
 };
 
 /// Of a message that is too long for a node.
@@ -105,7 +125,7 @@ struct Fragment {
 };
 
 using Message = std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet,
-                             Report, Configure, Fetch, Chunk, RolledBack, Fragment>;
+                             Report, Configure, Fetch, Chunk, Sightings, Fragment>;
 
 /// Encodes an alternative of Message or Entry, without copying it into the variant.
 template <typename Alternative>

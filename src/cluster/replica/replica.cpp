@@ -1,6 +1,7 @@
 #include "cluster/replica/replica.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -48,7 +49,10 @@ void Replica::found(const Voters& voters, const Image& image) {
 
 void Replica::recover() {
   recovering_ = true;
-  load(store_.read_snapshot());
+  // An agent that builds its own state needs no copy of the snapshot; any other keeps the values.
+  const auto borrowers = std::make_shared<char>();
+  load(store_.read_snapshot(borrowers));
+  if (borrowers.use_count() > 1) load(store_.read_snapshot(nullptr));
   for (const std::string_view records : store_.read_journal()) {
     member_.recover(records);
     apply_decided();
@@ -61,19 +65,6 @@ void Replica::recover() {
 void Replica::retire() {
   end_term();
   if (logged_) store_.erase();
-}
-
-Image Replica::salvage() {
-  const auto& accepted = member_.acceptor().accepted();
-  const LogPosition& at = applier_->position();
-  while (at.epoch == member_.journal().epoch()) {
-    const paxos::Command* decided = member_.learner().decision(at.next);
-    if (!decided && !accepted.contains(at.next)) break;
-    applier_->apply(decided ? *decided : accepted.at(at.next).command, nullptr, true);
-  }
-  Image image = applier_->image();
-  image.slots = applier_->machine().state().held;  // the former owner may have dropped an import
-  return image;
 }
 
 void Replica::load(base::Rope snapshot) {

@@ -16,6 +16,7 @@
 #include "cluster/replica/log_tail.hpp"
 #include "cluster/replica/replica_store.hpp"
 #include "cluster/replica/term.hpp"
+#include "cluster/replica/transfer.hpp"
 #include "paxos/member.hpp"
 
 namespace ovid::cluster {
@@ -29,8 +30,6 @@ class Replica final : private paxos::Outside {
   void recover();
   /// The layout no longer has it. Deletes its data.
   void retire();
-  /// After recover(): also applies what it has accepted without knowing the decision.
-  Image salvage();
 
   void receive(BoxNumber from, const Consensus& message);
   void receive(BoxNumber from, const Confirm& message);

@@ -2,16 +2,20 @@
 
 // The durable state of one replica, in five streams of its box's store: a manifest, two snapshots
 // and two Paxos journals. A snapshot is written in the background, and the manifest switches to it
-// only when it is complete.
+// only when it is complete. Its chunks have the format of transfer.hpp, but are small and end with
+// a value, so that damage affects few values and recovery need not copy them.
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
-#include "cluster/replica/transfer.hpp"
+#include "cluster/replica/context.hpp"
 
 namespace ovid::cluster {
 
@@ -27,6 +31,25 @@ struct Manifest {
   }
 };
 
+/// Reads the chunks of a stored snapshot.
+class SnapshotReader {
+ public:
+  /// With an owner, the values borrow from the chunks where they can, and share that owner.
+  explicit SnapshotReader(std::shared_ptr<void> owner) : owner_(std::move(owner)) {}
+  void add(std::string_view chunk);
+  /// Chunks are missing here. The next value is dropped too, because it may have begun in them.
+  void gap() { drops_value_ = true; }
+  bool ended() const { return ended_; }
+
+  base::Rope values;
+
+ private:
+  std::shared_ptr<void> owner_;
+  std::string partial_;
+  bool drops_value_ = false;
+  bool ended_ = false;
+};
+
 class ReplicaStore {
  public:
   static constexpr agent::StreamId kStreams = 5;
@@ -39,7 +62,8 @@ class ReplicaStore {
   agent::StreamId first() const { return first_; }
 
   // Only while the box starts.
-  base::Rope read_snapshot();
+  /// See SnapshotReader for the owner.
+  base::Rope read_snapshot(std::shared_ptr<void> owner);
   std::vector<std::string_view> read_journal();
 
   void append(std::string_view records);
@@ -51,8 +75,9 @@ class ReplicaStore {
   void rotate(std::string_view records);
 
   void begin_snapshot(base::Rope values);
-  bool is_writing() const { return chunker_.has_value(); }
-  /// Writes a chunk if the last one is durable. True if that was the final one.
+  bool is_writing() const { return unwritten_.has_value(); }
+  /// Writes about so many bytes if the last ones are durable, or more to stay ahead of the journal.
+  /// True if the snapshot is complete.
   bool write_chunk(std::size_t bytes);
   void commit_snapshot();
 
@@ -66,6 +91,7 @@ class ReplicaStore {
   agent::StreamId journal(bool which) const {
     return static_cast<agent::StreamId>(first_ + (which ? 4 : 3));
   }
+  std::string next_chunk(std::size_t bytes);
 
   agent::Platform& platform_;
   agent::StreamId first_;
@@ -73,7 +99,10 @@ class ReplicaStore {
   std::size_t journal_bytes_ = 0;
   std::uint64_t backlog_mark_ = 0;
   std::size_t backlog_bytes_ = 0;  // appended since that mark was set
-  std::optional<Chunker> chunker_;
+  std::optional<base::Rope>
+      unwritten_;  // the snapshot; its values are released as they are written
+  std::size_t next_value_ = 0;
+  std::size_t paced_bytes_ = 0;  // of the journal, since the last part of the snapshot
   std::uint64_t chunk_mark_ = 0;
 };
 

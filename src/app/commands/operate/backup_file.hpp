@@ -57,6 +57,7 @@ class BackupWriter {
 struct Backup {
   BackupHeader header{};
   std::vector<cluster::Image> images{};
+  bool is_salvaged = false;  ///< from a damaged source
 };
 
 /// Verifies the whole file and shows progress. Throws like BackupWriter.

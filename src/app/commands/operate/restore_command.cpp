@@ -67,7 +67,8 @@ int run_restore(const OperatorOptions& options) {
   const std::string size = format_size(bytes_in(backup));
   if (options.dry_run) {
     require_target_type(backup, options);
-    print_result(fmt::format("the source is intact: {} in {}\n", size,
+    print_result(fmt::format("{}: {} in {}\n",
+                             backup.is_salvaged ? "salvaged" : "the source is intact", size,
                              base::counted(backup.images.size(), "shard")));
     return 0;
   }

@@ -2,17 +2,24 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <list>
+#include <optional>
 #include <stdexcept>
+#include <system_error>
 #include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "cli/results.hpp"
-#include "cluster/box/supervisor.hpp"
+#include "cluster/box/salvage.hpp"
 #include "compat/json/interface.hpp"
+#include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "core/store/recovery.hpp"
+#include "drivers/disk/durable_log.hpp"
+#include "drivers/disk/loaded_store.hpp"
 #include "kinds/service_spec.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/options/configuration_file.hpp"
@@ -21,54 +28,63 @@
 namespace ovid::app {
 namespace {
 
-using disk::LoadedStore;
+/// The built-in store, whose canonical type is named like its protocol.
+constexpr const char* kDivisibleType = config::kStoreProtocol;
+
+/// The directory of a box. The values are views into the files.
+struct Survivor {
+  disk::LoadedStore loaded;  // without contents if it is damaged
+  cluster::SalvagedStore salvaged{};
+  std::string damage{};
+
+  bool is_of_service() const {
+    const store::Salvage& found = salvaged.contents;
+    if (!found.identity.agents.empty()) return is_service_store(found.identity);
+    return found.agents.lower_bound({agent::kFirstStream}) != found.agents.end();
+  }
+};
+
+void warn_of_loss(const std::string& text) {
+  print_error(fmt::format("warning: {}\n", base::on_one_line(text)));
+}
+
+Survivor read_survivor(const disk::Folder& folder) {
+  Survivor survivor{{folder.path(), read_store_files(folder, disk::Unreadable::Zeros)}};
+  const auto files = disk::views_of(survivor.loaded.files);
+  if (!store::has_store(files)) {
+    if (is_box_directory(folder.path())) survivor.damage = "the log is missing";
+  } else if (auto read = store::read(files);
+             const auto* refusal = std::get_if<store::Refusal>(&read)) {
+    if (!refusal->is_damage) disk::refuse(folder, *refusal);
+    survivor.damage = refusal->why;
+  } else {
+    survivor.loaded.contents = std::get<store::Contents>(std::move(read));
+  }
+  survivor.salvaged = {store::salvage(files), !survivor.damage.empty()};
+  return survivor;
+}
 
 /// The box of a service may keep running, because the restore needs its grid. A read that races
 /// with it yields a prefix of its log, or fails verification and is repeated.
-LoadedStore load_survivor(const std::string& path) {
+Survivor load_survivor(const std::string& path) {
   disk::Folder folder(path);
-  const store::Identity identity = disk::peek_identity(path);
-  if (identity.agents.empty())
-    throw base::CannotStart(path +
-                            " has no readable store; expected the directory of one box, such as "
-                            "ovid-data/NAME/BOX");
   const auto process = folder.lock(disk::Access::Read);
-  if (process && !is_service_store(identity))
+  if (!process) return read_survivor(folder);
+  if (!is_box_directory(path))
     throw base::CannotStart(disk::in_use(path, *process) + "; stop it first");
-  for (int attempt = 1;; ++attempt) {
-    try {
-      return load_store(folder);
-    } catch (const std::runtime_error& error) {
-      if (!process) throw;
-      if (attempt == 3)
-        throw base::CannotStart(fmt::format(
-            "{}; its box is running, so stop it and restore from a copy", error.what()));
+  std::string error;
+  for (int attempt = 0; attempt < 3; ++attempt) try {
+      Survivor survivor = read_survivor(folder);
+      if (survivor.damage.empty()) return survivor;
+      error = path + ": " + survivor.damage;
+    } catch (const std::system_error& failure) {
+      error = failure.what();
     }
-  }
+  throw base::CannotStart(error + "; its box is running, so stop it and restore from a copy");
 }
 
 const std::string& source_agent(const OperatorOptions& options) {
   return options.from_agent.empty() ? options.agent : options.from_agent;
-}
-
-/// Advances `newest` if the directory has a later layout of the same grid.
-Backup salvage_service(const LoadedStore& loaded, const OperatorOptions& options,
-                       cluster::Layout& newest) try {
-  const std::string& agent = source_agent(options);
-  const auto read = [&loaded](agent::StreamId stream) {
-    const store::AgentValues& values = loaded.contents.values_of({stream});
-    return agent::Recovery{values.checkpoint_bytes(), values.appended_bytes()};
-  };
-  const cluster::Layout layout = cluster::stored_layout(read);
-  if (newest.grid == 0 || (layout.grid == newest.grid && layout.version > newest.version))
-    newest = layout;
-  const cluster::Spec& spec = layout.spec;
-  if (!spec.agents.contains(agent))
-    throw std::runtime_error(fmt::format("no data of agent {}; see --from-agent", agent));
-  return {{.type = spec.agents.at(agent).type},
-          cluster::salvage(read, agent, kind_finder(options.kinds))};
-} catch (const std::runtime_error& error) {
-  throw base::CannotStart(fmt::format("{}: {}", loaded.path, error.what()));
 }
 
 std::string target_type(const OperatorOptions& options) {
@@ -80,7 +96,30 @@ std::string target_type(const OperatorOptions& options) {
   throw base::CannotStart(fmt::format("{} has no agent {}", options.file, options.agent));
 }
 
-Backup salvage_json(const LoadedStore& loaded, const OperatorOptions& options) {
+/// For each agent, its last intact checkpoint and the values up to the next loss.
+store::Contents intact_prefix(const store::Salvage& salvage) {
+  store::Contents contents{salvage.identity};
+  for (const auto& [number, found] : salvage.agents) {
+    store::AgentValues& values = contents.agents[number];
+    bool has_gap = false;
+    for (const store::Salvaged& each : found) {
+      if (each.bytes && each.is_checkpoint) {
+        values = {store::Value{each.number, 0, *each.bytes}, {}};
+        has_gap = false;
+      } else if (has_gap |= !each.bytes; !has_gap) {
+        values.appended.push_back({each.number, 0, *each.bytes});
+      }
+    }
+  }
+  return contents;
+}
+
+Backup salvage_json(Survivor& survivor, const OperatorOptions& options) {
+  disk::LoadedStore& loaded = survivor.loaded;
+  if (!survivor.damage.empty()) {
+    loaded.contents = intact_prefix(survivor.salvaged.contents);
+    warn_of_loss(loaded.path + ": the writes from the first damaged one on are missing");
+  }
   const std::string type = target_type(options);
   const store::AgentValues values = compat::stored_values(loaded, type, options.from_agent);
   cluster::Image image{{agent::SlotRange{}}, values.checkpoint.has_value()};
@@ -126,26 +165,55 @@ void prefer_latest_owners(std::vector<cluster::Image>& images, const cluster::La
   }
 }
 
-/// Each shard comes from the first directory that has it. The images may still overlap.
+Backup salvage_service(const std::vector<cluster::SalvagedStore>& stores,
+                       const OperatorOptions& options) try {
+  const std::string& agent = source_agent(options);
+  cluster::SalvagedAgent found =
+      cluster::salvage_agent(stores, agent, kind_finder(options.kinds), kDivisibleType);
+  if (found.type.empty())
+    throw std::runtime_error(fmt::format("no data of agent {}; see --from-agent", agent));
+  for (const std::string& loss : found.losses) warn_of_loss(loss);
+  prefer_latest_owners(found.images, found.layout, agent);
+  return {{.type = found.type}, std::move(found.images)};
+} catch (const std::runtime_error& error) {
+  throw base::CannotStart(fmt::format("{}: {}", options.sources.front(), error.what()));
+}
+
+/// The images may overlap; earlier ones take precedence.
 Backup salvage_directories(const std::vector<std::string>& paths, const OperatorOptions& options) {
-  Backup all;
-  cluster::Layout newest;
+  std::list<Survivor> survivors;
+  std::vector<cluster::SalvagedStore> stores;
+  std::optional<Backup> json;  // the first intact one, or else the largest
+  bool is_damaged = false;
   for (const std::string& path : paths) {
     if (!std::filesystem::is_directory(path))
       throw base::CannotStart(path + " is not a directory; only the last source may be a backup");
     print_error(fmt::format("reading {}\n", base::on_one_line(path)));
-    const LoadedStore loaded = load_survivor(path);
-    Backup found = is_service_store(loaded.contents.identity)
-                       ? salvage_service(loaded, options, newest)
-                       : salvage_json(loaded, options);
-    if (!all.images.empty() && found.header.type != all.header.type)
-      throw base::CannotStart("the directories hold agents of different types");
-    all.header = found.header;
-    for (cluster::Image& image : found.images)
-      if (std::ranges::count(all.images, image.slots, &cluster::Image::slots) == 0)
-        all.images.push_back(std::move(image));
+    Survivor& survivor = survivors.emplace_back(load_survivor(path));
+    const bool is_intact = survivor.damage.empty();
+    const bool has_identity = !survivor.salvaged.contents.identity.agents.empty();
+    if (is_intact && !has_identity)
+      throw base::CannotStart(path +
+                              " has no readable store; expected the directory of one box, such as "
+                              "ovid-data/NAME/BOX");
+    if (!is_intact) warn_of_loss(path + ": " + survivor.damage + "; using its intact parts");
+    is_damaged |= !is_intact;
+    if (survivor.is_of_service()) {
+      stores.push_back(std::move(survivor.salvaged));
+    } else if (has_identity && (!json || json->is_salvaged)) {
+      Backup found = salvage_json(survivor, options);
+      found.is_salvaged = !is_intact;
+      if (!json || is_intact ||
+          base::size_of(found.images[0].values) > base::size_of(json->images[0].values))
+        json = std::move(found);
+    }
   }
-  prefer_latest_owners(all.images, newest, source_agent(options));
+  if (json && !stores.empty())
+    throw base::CannotStart("the directories belong to a service and to a JSON configuration");
+  Backup all = json             ? *std::move(json)
+               : stores.empty() ? Backup{{.type = target_type(options)}}
+                                : salvage_service(stores, options);
+  all.is_salvaged = is_damaged;
   return all;
 }
 
@@ -186,9 +254,10 @@ Backup read_restore_source(const OperatorOptions& options) {
         fmt::format("no data for {} of {} hash slots; list a surviving directory for every shard, "
                     "or a backup last",
                     cluster::count_of(missing), agent::kHashSlots));
-  print_error(
-      "warning: a single replica may be missing the latest acknowledged writes, and may contain "
-      "writes that were never acknowledged\n");
+  warn_of_loss(
+      fmt::format("{} may be missing the latest acknowledged writes, and may contain writes that "
+                  "were never acknowledged",
+                  directories.size() == 1 ? "a single replica" : "these directories"));
   return all;
 }
 

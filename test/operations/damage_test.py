@@ -1,0 +1,140 @@
+"""Damaged, cut and copied data directories, damaged backups, and the cost of a restart."""
+import os
+import pathlib
+import re
+import unittest
+
+from cluster import isolate, wait_until
+from configurations import store_service
+from service import Service
+from service_case import ServiceCase
+
+
+def value_of(number, size=100):
+    return f"<{number}>".ljust(size, "v")
+
+
+def fill(service, count, size=100, box="a"):
+    redis = service.redis(box)
+    for number in range(count):
+        assert redis("SET", f"k{number}", value_of(number, size)) == "OK"
+
+
+def missing(service, count, size=100):
+    redis = service.redis("a")
+    return [number for number in range(count)
+            if redis("GET", f"k{number}") != value_of(number, size)]
+
+
+def flip(paths, number):
+    """Changes a bit in every copy of this value."""
+    hits = 0
+    for path in paths:
+        data = bytearray(path.read_bytes())
+        for found in list(re.finditer(f"<{number}>".encode(), data)):
+            data[found.start()] ^= 1
+            hits += 1
+        path.write_bytes(data)
+    assert hits > 0
+
+
+def logs(service, box):
+    return sorted(service.data(box).glob("*.log"))
+
+
+class Detection(ServiceCase):
+    def assert_refused(self, service, box, pattern):
+        verified = service.run("data", str(service.data(box)), "--verify")
+        self.assertEqual(verified.returncode, 1, verified)
+        self.assertRegex(verified.stderr, pattern)
+        self.assert_fails(service, pattern + ".*Move the directory aside", "run", box)
+
+    def test_a_cut_log_is_refused_and_repaired_from_the_others(self):
+        with self.store() as service:
+            fill(service, 20, box="b")
+            service.kill("b")
+            log = logs(service, "b")[-1]
+            os.truncate(log, log.read_bytes().index(b"<10>"))
+            self.assert_refused(service, "b", r"log is damaged at byte \d+: only \d+ of \d+")
+            service.wipe("b")
+            service.start_all()
+            self.assertEqual(missing(service, 20), [])
+
+    def test_a_deleted_log_is_no_new_store(self):
+        with self.store("a") as service:
+            service.stop("a")
+            logs(service, "a")[0].unlink()
+            self.assert_refused(service, "a", "log is missing")
+            (service.data("a") / "mark").unlink()
+            self.assert_refused(service, "a", "log is missing")
+
+
+class Salvage(ServiceCase):
+    def restore_directories(self, service, boxes):
+        saved = [str(service.data(box).rename(service.directory / box)) for box in boxes]
+        service.start_all()
+        result = service.run("restore", service.file, "kv", *saved)
+        self.assertEqual(result.returncode, 0, result)
+        return result.stderr
+
+    def filled(self, service, count, size=100):
+        def applied():
+            return {replica["lag"] for group in service.status()["groups"]
+                    for replica in group["replicas"]} == {0}
+
+        fill(service, count, size)
+        wait_until(applied, "all replicas to catch up")
+
+    def test_each_write_comes_from_a_replica_that_has_it_intact(self):
+        with self.store(shards=2) as service:
+            self.filled(service, 40)
+            service.stop(*"abc")
+            for box, number in zip("abc", (5, 20, 30)):
+                flip(logs(service, box), number)
+            with open(logs(service, "b")[0], "r+b") as log:
+                log.write(bytes(4096))
+            self.assertIn("using its intact parts", self.restore_directories(service, "abc"))
+            self.assertEqual(missing(service, 40), [])
+
+    def test_a_write_that_nobody_has_is_reported_and_later_ones_are_kept(self):
+        with self.store("a") as service:
+            fill(service, 40)
+            service.stop("a")
+            flip(logs(service, "a"), 7)
+            self.assertRegex(self.restore_directories(service, "a"),
+                             r"kv: 1 of \d+ log entries are in no directory")
+            self.assertEqual(missing(service, 40), [7])
+
+    def test_damaged_snapshots_are_merged_by_key(self):
+        with self.store() as service:
+            self.filled(service, 250, 100_000)
+            service.stop(*"abc")
+            for box, number in zip("abc", (3, 10, 17)):
+                service.check("data", str(service.data(box)), "--compact")
+                flip(logs(service, box), number)
+            self.assertIn("no replica has an intact snapshot",
+                          self.restore_directories(service, "abc"))
+            self.assertEqual(missing(service, 250, 100_000), [])
+
+
+@unittest.skipIf(os.environ.get("OVID_SANITIZED") == "1", "a sanitizer keeps freed memory")
+class Restart(ServiceCase):
+    def test_a_restart_needs_little_more_memory_than_running(self):
+        def peak(service):
+            status = pathlib.Path(f"/proc/{service.processes['a'].pid}/status").read_text()
+            return int(re.search(r"VmHWM:\s*(\d+)", status)[1])
+
+        with Service(store_service("a")) as service:
+            service.start_all()
+            for _ in range(2):
+                fill(service, 120, 400_000)
+            running = peak(service)
+            service.stop("a")
+            service.start_all()
+            self.assertLess(peak(service), 1.5 * running)
+            self.assertEqual(missing(service, 120, 400_000), [])
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
