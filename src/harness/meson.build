@@ -2,6 +2,7 @@ harness_files = files(
   'caller.cpp',
   'campaign.cpp',
   'change_stress.cpp',
+  'disk_losses.cpp',
   'group_checker.cpp',
   'operator.cpp',
   'redis_clients.cpp',

@@ -7,6 +7,7 @@
 #include "config/topology.hpp"
 #include "harness/caller.hpp"
 #include "harness/change_stress.hpp"
+#include "harness/disk_losses.hpp"
 #include "harness/judged.hpp"
 #include "harness/operator.hpp"
 #include "harness/redis_clients.hpp"
@@ -37,6 +38,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
     ids_[plan.name] = id;
     add_kind(plan.type, kind_of(id));
   }
+  plugins_.push_back(make_disk_losses(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
   plugins_.push_back(make_change_stress(*this));
@@ -106,12 +108,15 @@ void ServiceRun::check_invariants(const std::string& name, const agent::Event& e
 bool ServiceRun::permit_wipe(base::NodeId box) {
   for (const auto& plugin : plugins_)
     if (const auto permitted = plugin->permit_wipe(box.value)) return *permitted;
+  return permit_redundant_wipe(box.value);
+}
+
+bool ServiceRun::permit_redundant_wipe(cluster::BoxNumber box) {
   // Boxes that are all empty cannot know of a grid beyond their file, and would found one.
   const auto remembers = [&](const auto& other) {
-    return other.second != box.value && groups.has_joined(other.second);
+    return other.second != box && groups.has_joined(other.second);
   };
-  return std::ranges::any_of(scenario.specs.front().boxes, remembers) &&
-         groups.permit_wipe(box.value);
+  return std::ranges::any_of(scenario.specs.front().boxes, remembers) && groups.permit_wipe(box);
 }
 
 bool ServiceRun::is_deployed(config::PhysicalId agent) const {

@@ -44,6 +44,8 @@ class ServiceRun final : public Run {
     return nullptr;
   }
   std::string describe() const override;
+  /// Permits a wipe, and remembers it, if the grid survives it.
+  bool permit_redundant_wipe(cluster::BoxNumber box);
 
   const Scenario scenario;
   const app::RandomBelow random;

@@ -2,10 +2,25 @@
 
 // The world as simulated clients and operators see it. The code under test never gets it.
 
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
 #include "ovid/base/time.hpp"
 #include "sim/faults/action.hpp"
 
 namespace ovid::sim {
+
+/// A node is about to lose the tail of its log, or to get an older copy of its disk.
+struct DiskLoss {
+  base::NodeId node;
+  /// The checkpoint of a stream. Nothing for another node that is down.
+  std::function<std::optional<std::string>(base::NodeId, std::uint16_t stream)> read;
+  /// The same for the copy; empty if the log is to be cut.
+  std::function<std::optional<std::string>(std::uint16_t stream)> read_copy{};
+};
+using PermitLoss = std::function<bool(const DiskLoss&)>;
 
 class Control {
  public:
@@ -18,6 +33,8 @@ class Control {
   virtual void inject(Action action) = 0;
   /// A long task that the run waits for has advanced, so the wait begins anew.
   virtual void note_progress() {}
+  /// Without a call, `disk_cut` and `disk_rollback` are mere crashes.
+  virtual void restrict_losses(const PermitLoss& /*permit*/) {}
 };
 
 }  // namespace ovid::sim

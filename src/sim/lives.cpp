@@ -1,5 +1,7 @@
 #include "sim/lives.hpp"
 
+#include <string>
+
 #include <fmt/format.h>
 
 namespace ovid::sim {
@@ -32,12 +34,24 @@ void Lives::kill(Host& host) {
 bool Lives::wipe(Host& host) {
   if (permit_wipe_ && !permit_wipe_(host.id())) return false;
   host.disk().wipe();
+  damaged_.erase(host.id());
   checkers_.contract.wiped(host.id());
   return true;
 }
 
+bool Lives::lose(Host& host, const DiskLoss& loss) {
+  Disk& disk = host.disk();
+  if (!permit_loss_ || !(loss.read_copy || disk.can_cut_log()) || !permit_loss_(loss)) return false;
+  loss.read_copy ? disk.exchange_with_copy() : disk.cut_log();
+  damaged_.insert(host.id());
+  return true;
+}
+
 void Lives::ended_by_itself(Host& host) {
-  if (!host.failure().empty())
+  const bool was_damaged = damaged_.erase(host.id()) > 0;
+  if (was_damaged) host.disk().wipe();
+  const bool refuses_copy = was_damaged && host.failure().find("older copy") != std::string::npos;
+  if (!host.failure().empty() && !refuses_copy)
     return checkers_.findings.broken(
         fmt::format("{}: {}", checkers_.findings.names().title(host.id()), host.failure()));
   checkers_.ended(host.id());

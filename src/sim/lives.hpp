@@ -3,12 +3,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "ovid/base/time.hpp"
 #include "sim/checkers/checkers.hpp"
 #include "sim/checkers/limits.hpp"
 #include "sim/checkers/liveness_checker.hpp"
+#include "sim/control.hpp"
 #include "sim/host.hpp"
 
 namespace ovid::sim {
@@ -36,6 +38,10 @@ class Lives {
   }
   /// Empties the disk of a node without a process. False if that is not permitted.
   bool wipe(Host& host);
+  void restrict_losses(const PermitLoss& permit) { permit_loss_ = permit; }
+  /// The disk of a node without a process loses data, if that is permitted. When the node refuses
+  /// to run on it, it gets an empty one, as the manual advises.
+  bool lose(Host& host, const DiskLoss& loss);
   /// The process has just ended without being killed.
   void ended_by_itself(Host& host);
   /// Handles the agenda's Again.
@@ -49,6 +55,8 @@ class Lives {
   Checkers& checkers_;
   LivenessChecker& liveness_;
   std::function<bool(base::NodeId)> permit_wipe_;
+  PermitLoss permit_loss_;
+  std::set<base::NodeId> damaged_;  // by lose()
 };
 
 }  // namespace ovid::sim

@@ -107,6 +107,7 @@ class World final : private Processes, private Control {
   bool idle() override { return now() >= base::Time(options_.broadcasts_until); }
   void inject(Action action) override { injected_.push_back(std::move(action)); }
   void note_progress() override { last_progress_ = now().time_since_epoch(); }
+  void restrict_losses(const PermitLoss& permit) override { lives_.restrict_losses(permit); }
 
   void begin_injected();
   void check_links();

@@ -66,6 +66,8 @@ base::Duration LivenessChecker::effects_last(Verb verb) const {
     case Verb::Crash:
     case Verb::PowerCut:
     case Verb::DiskWipe:
+    case Verb::DiskCut:
+    case Verb::DiskRollback:
     case Verb::Restart:
     case Verb::Pause:
     case Verb::Continue:
@@ -83,6 +85,7 @@ base::Duration LivenessChecker::effects_last(Verb verb) const {
     case Verb::DiskFull:
     case Verb::DiskError:
     case Verb::DiskDamage:
+    case Verb::DiskCopy:
       break;
   }
   return {};

@@ -57,6 +57,9 @@ constexpr std::array kGrammar{
     Grammar{Verb::DiskError, "disk_error", Form::Node},
     Grammar{Verb::DiskWipe, "disk_wipe", Form::Node},
     Grammar{Verb::DiskDamage, "disk_damage", Form::Node, "", 0, 0, 0, false},
+    Grammar{Verb::DiskCut, "disk_cut", Form::Node},
+    Grammar{Verb::DiskCopy, "disk_copy", Form::Node, "", 0, 0, 0, false},
+    Grammar{Verb::DiskRollback, "disk_rollback", Form::Node},
 };
 
 const Grammar& grammar_of(Verb verb) {

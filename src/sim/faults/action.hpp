@@ -35,6 +35,9 @@
 //   t=1.0 disk_error 3 for_ms=900       syncs fail; the node ends at the next one
 //   t=1.0 disk_damage 3                 the next process reads one sector with wrong bytes
 //   t=1.0 disk_wipe 3 for_ms=300        crash; the node restarts with an empty disk
+//   t=1.0 disk_cut 3 for_ms=300         crash; a box of a service restarts with its log cut short
+//   t=1.0 disk_copy 3                   copies the disk
+//   t=1.0 disk_rollback 3 for_ms=300    crash; a box of a service restarts with that copy
 //   t=1.0 duplicate per_thousand=20 for_ms=900    20 of 1000 messages arrive twice
 //   t=1.0 corrupt per_thousand=20 for_ms=900      20 of 1000 messages have one wrong byte, but
 //                                       not in the contents of records
@@ -91,16 +94,19 @@ enum class Verb : std::uint8_t {
   DiskFull,
   DiskError,
   DiskDamage,
+  DiskCopy,
   DiskWipe,
+  DiskCut,
+  DiskRollback,
 };
 
 /// Whether the action kills a process.
 constexpr bool kills(Verb verb) {
-  return verb == Verb::Crash || verb == Verb::PowerCut || verb == Verb::DiskWipe;
+  return verb == Verb::Crash || verb == Verb::PowerCut || verb >= Verb::DiskWipe;
 }
 /// Whether the action concerns disks, and only nodes whose agents need a store notice it.
 constexpr bool is_of_disks(Verb verb) {
-  return verb >= Verb::DiskSlow && verb <= Verb::DiskDamage;
+  return verb >= Verb::DiskSlow && verb <= Verb::DiskCopy;
 }
 
 struct Action {

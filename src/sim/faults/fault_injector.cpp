@@ -94,6 +94,9 @@ void FaultInjector::begin(std::size_t index) {
     case Verb::Line:
     case Verb::PowerCut:
     case Verb::DiskWipe:
+    case Verb::DiskCut:
+    case Verb::DiskRollback:
+    case Verb::DiskCopy:
     case Verb::DiskSlow:
     case Verb::DiskFull:
     case Verb::DiskError:
@@ -112,10 +115,13 @@ void FaultInjector::begin_at_node(std::size_t index, Host& host) {
   const bool running = host.condition() == Condition::Running;
   switch (action.verb) {
     case Verb::Crash:
+    case Verb::DiskCut:
+    case Verb::DiskRollback:
       state.on = host.condition() != Condition::Gone;
       if (!state.on) break;
       state.gone = host.incarnation();
       lives_.kill(host);
+      if (action.verb != Verb::Crash) lose_data(host, action.verb == Verb::DiskRollback);
       break;
     case Verb::PowerCut:
     case Verb::DiskWipe:
@@ -133,8 +139,9 @@ void FaultInjector::begin_at_node(std::size_t index, Host& host) {
       serve_disk(host);
       break;
     case Verb::DiskDamage:
+    case Verb::DiskCopy:
       state.on = false;
-      host.disk().damage();
+      action.verb == Verb::DiskCopy ? host.disk().take_copy() : host.disk().damage();
       break;
     case Verb::Restart:
       state.on = false;
@@ -165,6 +172,21 @@ void FaultInjector::begin_at_node(std::size_t index, Host& host) {
       if (running) host.line(action.text);
   }
   state.life = host.life();
+}
+
+void FaultInjector::lose_data(Host& loser, bool to_copy) {
+  DiskLoss loss{loser.id(), [&](NodeId node, std::uint16_t stream) {
+                  // The files of a node that is down may not be durable.
+                  const bool is_known =
+                      node == loser.id() || host(node).condition() != Condition::Gone;
+                  return is_known ? host(node).disk().checkpoint_of({stream}, false) : std::nullopt;
+                }};
+  if (to_copy)
+    loss.read_copy = [&](std::uint16_t stream) {
+      return loser.disk().checkpoint_of({stream}, true);
+    };
+  if (!lives_.lose(loser, loss))
+    witness_.tell("the disk is kept: no detection or repair is promised");
 }
 
 void FaultInjector::end(std::size_t index) {
@@ -203,6 +225,8 @@ void FaultInjector::end_at_node(std::size_t index, Host& host) {
     case Verb::Crash:
     case Verb::PowerCut:
     case Verb::DiskWipe:
+    case Verb::DiskCut:
+    case Verb::DiskRollback:
       if (host.condition() == Condition::Gone && host.life() == state.life) lives_.start(host);
       return;
     case Verb::Pause:

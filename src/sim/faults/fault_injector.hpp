@@ -66,6 +66,7 @@ class FaultInjector {
   void release(const Action& action);
   void forget_pauses(const Host& host);
   void serve(Host& host);
+  void lose_data(Host& loser, bool to_copy);
   void serve_disk(Host& host);
   Host& host(base::NodeId id) const { return *hosts_[id.value]; }
 

@@ -16,7 +16,7 @@ constexpr std::array kFaults{Verb::Crash, Verb::Pause,     Verb::Partition, Verb
                              Verb::Cut,   Verb::Refuse,    Verb::Slow,      Verb::Late,
                              Verb::Drift, Verb::Duplicate, Verb::Corrupt,   Verb::Forge};
 /// Faults that have to be asked for by name.
-constexpr std::array kNamedFaults{Verb::Poor, Verb::DiskWipe};
+constexpr std::array kNamedFaults{Verb::Poor, Verb::DiskWipe, Verb::DiskCut, Verb::DiskCopy};
 /// The faults that `disk` stands for.
 constexpr std::array kDiskFaults{Verb::PowerCut, Verb::DiskSlow, Verb::DiskFull, Verb::DiskError,
                                  Verb::DiskDamage};
@@ -106,7 +106,8 @@ Action make_fault(Verb verb, const ScheduleOptions& options, SeededRandom& rando
     action.right = {id(other)};
   if (verb == Verb::Poor) action.quality = poor_quality(random);
   action.amount = amount(verb, random, options.nodes);
-  if (verb != Verb::Cut && verb != Verb::Drift && verb != Verb::DiskDamage)
+  if (verb != Verb::Cut && verb != Verb::Drift && verb != Verb::DiskDamage &&
+      verb != Verb::DiskCopy)
     action.lasting = lasting(random, std::max<base::Duration>(1ms, quiet - action.at));
   // Often the new process starts before any peer has noticed the end of the old one.
   if (kills(verb) && random.chance(2, 3))
@@ -165,6 +166,40 @@ void add_outages(std::vector<Action>& schedule, const ScheduleOptions& options,
       schedule.push_back(outage);
     }
   }
+}
+
+/// The copy replaces the disk some seconds later. Either it first restarts several times in
+/// isolation, or it is a clone: original and copy reach different peers.
+void add_rollback(std::vector<Action>& schedule, const Action& copy, const ScheduleOptions& options,
+                  SeededRandom& random) {
+  const base::Duration age = whole_ms(random.between(1s, 4s));
+  const base::Duration apart = whole_ms(random.between(200ms, 2s));
+  const base::Duration back = copy.at + age;
+  if (options.nodes < kNodesMin || back + apart >= quiet_from(options.length)) return;
+  const auto add = [&](Verb verb, base::Duration at, base::Duration length,
+                       std::vector<base::NodeId> peers = {}) {
+    if (verb == Verb::Partition && peers.empty()) return;
+    Action action = copy;
+    action.verb = verb;
+    action.at = at;
+    action.lasting = length;
+    action.right = std::move(peers);
+    schedule.push_back(std::move(action));
+  };
+  std::vector<base::NodeId> peers;
+  for (std::uint16_t id = 0; id < options.nodes; ++id)
+    if (id != copy.node().value) peers.push_back({id});
+  if (random.chance(1, 2)) {
+    std::swap(peers[random.below(peers.size())], peers.back());
+    add(Verb::Partition, copy.at, age, {peers.back()});
+    add(Verb::Crash, copy.at, 1ms);
+    peers.pop_back();
+  } else {
+    const auto restarts = static_cast<int>(random.below(9));
+    for (int i = 1; i <= restarts; ++i) add(Verb::Crash, back + whole_ms(apart * i / 10), 1ms);
+  }
+  add(Verb::Partition, back, apart, std::move(peers));
+  add(Verb::DiskRollback, back, 1ms);
 }
 
 /// Lets one crash or partition never end, if there is one. (If the same node is to be crashed
@@ -228,6 +263,8 @@ std::vector<Action> make_schedule(const ScheduleOptions& options, std::uint64_t 
       join(fault, schedule.back(), options.length, random);
     schedule.push_back(std::move(fault));
   }
+  for (const Action& fault : std::vector(schedule))
+    if (fault.verb == Verb::DiskCopy) add_rollback(schedule, fault, options, random);
   if (options.swarm && options.count == 0 && random.chance(2, 3))
     add_outages(schedule, options, random);
   if (options.permanent) last_for_ever(schedule, random);

@@ -16,7 +16,8 @@ namespace ovid::sim {
 using Faults = std::vector<Verb>;
 
 /// Reads "none", or names of faults separated by commas; "all" stands for all but `poor`,
-/// `disk_wipe` and those of disks, "disk" for the latter. Returns the faults, or what is wrong.
+/// `disk_wipe`, `disk_cut`, `disk_copy` and those of disks, "disk" for the latter. Returns the
+/// faults, or what is wrong.
 std::variant<Faults, std::string> parse_faults(std::string_view text);
 
 struct ScheduleOptions {

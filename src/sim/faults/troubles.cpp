@@ -27,6 +27,8 @@ void Troubles::add(const Action& action, const std::vector<Action>& all, base::T
     case Verb::Crash:
     case Verb::PowerCut:
     case Verb::DiskWipe:
+    case Verb::DiskCut:
+    case Verb::DiskRollback:
     case Verb::Pause:
     case Verb::Late:
       return add(action.node(), until);
@@ -71,6 +73,7 @@ void Troubles::add(const Action& action, const std::vector<Action>& all, base::T
     case Verb::DiskFull:  // the end of a process by itself is told separately
     case Verb::DiskError:
     case Verb::DiskDamage:
+    case Verb::DiskCopy:
       return;  // no session may end because of these
   }
 }

@@ -153,7 +153,11 @@ std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options)
   }
   if (const std::string why = harness::rehearsal_obstacle(files); !why.empty())
     return "--apply: " + why;
+  const bool is_service = files.front().is_service();
   options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign);
+  if (is_service && raw.faults == "all" && !raw.healthy)
+    for (const sim::Verb loss : {sim::Verb::DiskCut, sim::Verb::DiskCopy})
+      options.campaign.faults.push_back(loss);
   return std::nullopt;
 }
 
@@ -301,9 +305,9 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
   add_text(sim, "--faults", "LIST", raw.faults,
            "all, none, or some of: crash pause partition block cut refuse slow late drift "
            "duplicate corrupt forge poor power_cut disk_slow disk_full disk_error disk_damage "
-           "disk_wipe, "
+           "disk_wipe disk_cut disk_copy, "
            "separated by commas; disk: power_cut to disk_damage; all: crash to forge and, with a "
-           "configuration, disk and wipes of redundant disks");
+           "configuration, disk and wipes of redundant disks; with a service file, all but poor");
   add_integer(sim, "--fault-count", raw.fault_count, 0, kFaultsMax,
               "faults per run; 0: random, 1 to 12");
   add_text(sim, "--only-faults", "LIST", raw.only_faults,
