@@ -31,6 +31,22 @@ groups:
         annotations:
           summary: Group {{ $labels.group }} has no leader
 
+      - alert: DiskSlow
+        expr: max without (group) (ovid_disk_state) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Syncs on box {{ $labels.node }} take more than 0.6 s
+
+      - alert: DiskBlocked
+        expr: max without (group) (ovid_disk_state) == 2
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Syncs on box {{ $labels.node }} take more than 2 s
+
       # Without a survivor, no node reports an outage. A frozen node keeps its last uptime.
       - alert: AllNodesDown
         expr: >-

@@ -95,7 +95,8 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   GrowingMemory memory(agents::ChatLog::kChunkBytesMax);  // outlives replies in the context
   sim::SeededRandom disturbing(box.seed ? *box.seed : process.random.next());
   std::vector<node::Hosted> agents = agents_of(options, memory, disturbing);
-  cluster::Supervisor* supervisor = box.grid.is_service() ? &add_supervisor(agents, box) : nullptr;
+  cluster::Supervisor* supervisor =
+      box.grid.is_service() ? &add_supervisor(agents, options) : nullptr;
   if (!process.terminal && (supervisor || !box.grid.agents.empty()))  // they may print
     process.terminal.emplace(box.typed ? reader_of_terminal(box.kinds, box.grid, box.box)
                                        : std::nullopt);

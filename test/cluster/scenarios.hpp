@@ -4,6 +4,7 @@
 // a.
 
 #include "change_scenarios.hpp"
+#include "progress_scenarios.hpp"
 #include "replication_scenarios.hpp"
 #include "resharding_scenarios.hpp"
 
@@ -45,6 +46,18 @@ inline const std::map<std::string, void (*)()> kAll{
     {"calls_wait_for_the_routes_of_a_restarted_agent",
      calls_wait_for_the_routes_of_a_restarted_agent},
     {"a_long_pipeline_times_out_only_once", a_long_pipeline_times_out_only_once},
+    {"a_slow_disk_neither_leads_nor_deposes_leaders",
+     a_slow_disk_neither_leads_nor_deposes_leaders},
+    {"a_campaign_deposes_nobody_before_it_is_durable",
+     a_campaign_deposes_nobody_before_it_is_durable},
+    {"equally_slow_disks_still_serve", equally_slow_disks_still_serve},
+    {"the_repair_of_many_shards_shares_a_narrow_link",
+     the_repair_of_many_shards_shares_a_narrow_link},
+    {"catching_up_fetches_each_slot_once", catching_up_fetches_each_slot_once},
+    {"an_agent_that_kills_its_box_is_held_back_until_it_is_changed",
+     an_agent_that_kills_its_box_is_held_back_until_it_is_changed},
+    {"a_held_back_replica_keeps_its_log_and_retries",
+     a_held_back_replica_keeps_its_log_and_retries},
     {"a_newcomer_votes_only_with_durable_data", a_newcomer_votes_only_with_durable_data},
     {"harmful_changes_are_refused", harmful_changes_are_refused},
     {"a_dead_box_is_replaced_and_leaders_spread", a_dead_box_is_replaced_and_leaders_spread},

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/box/supervisor.hpp"
+#include "cluster/machine/quarantine.hpp"
 #include "ovid/agent/effect.hpp"
 
 namespace ovid::test {
@@ -60,10 +61,22 @@ struct TestBox final : agent::Platform, agent::AsValues {
   }
 
   void sync() {
-    if (disk_hangs) return;
+    if (disk_hangs || (!unsynced.empty() && ++rounds_waited < sync_rounds)) return;
+    rounds_waited = 0;
     syncs = written();
     for (auto& [id, replaces, value] : std::exchange(unsynced, {}))
       replaces ? void(disk[id] = {value}) : disk[id].appended.push_back(value);
+  }
+  std::vector<agent::Send> transmit() {
+    if (bytes_per_round == 0) return std::exchange(sent, {});
+    credit += bytes_per_round;
+    auto end = sent.begin();
+    for (; end != sent.end() && end->contents.size() <= credit; ++end)
+      credit -= end->contents.size();
+    std::vector<agent::Send> arrived(sent.begin(), end);
+    sent.erase(sent.begin(), end);
+    if (sent.empty()) credit = 0;
+    return arrived;
   }
   void step(const agent::Event& event) { supervisor->step(event, *this); }
   std::size_t disk_bytes() const {
@@ -78,6 +91,10 @@ struct TestBox final : agent::Platform, agent::AsValues {
   std::vector<std::tuple<agent::StreamId, bool, std::string>> unsynced;
   std::uint64_t syncs = 0;
   bool disk_hangs = false;
+  int sync_rounds = 1;
+  int rounds_waited = 0;
+  std::size_t bytes_per_round = 0;  // that it can send; 0: unlimited
+  std::size_t credit = 0;
   bool muted = false;      // its messages are lost in both directions, and it does not notice
   base::Duration delay{};  // of the messages from and to it
   base::Time time;
@@ -96,6 +113,7 @@ class TestGrid {
   cluster::Tuning tuning{.chunk_bytes = 4096, .snapshot_bytes = 4096, .retained_bytes = 2048};
   char stepping = 0;
   std::set<std::pair<char, char>> apart;  // boxes that do not connect when one of them starts
+  std::map<char, std::shared_ptr<cluster::DeathRecord>> deaths;
 
   TestBox& operator[](char name) { return boxes_[name]; }
   const cluster::Layout& layout(char name = 'a') { return boxes_[name].supervisor->layout(); }
@@ -103,7 +121,8 @@ class TestGrid {
   void start(std::string_view names) {
     for (const char name : names) {
       TestBox& box = boxes_[stepping = name];
-      box.supervisor = cluster::make_supervisor({{name}, spec, kinds, tuning});
+      box.supervisor = cluster::make_supervisor(
+          {{name}, spec, kinds, tuning, nullptr, [this, name] { return deaths[name]; }});
       box.supervisor->attach(box);
       box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});
       for (const char other : running_) {
@@ -200,7 +219,7 @@ class TestGrid {
   void deliver() {
     now_ += std::chrono::milliseconds(10);
     for (const char from : running_)
-      for (agent::Send& send : std::exchange(boxes_[from].sent, {})) {
+      for (agent::Send& send : boxes_[from].transmit()) {
         const auto to = static_cast<char>('a' + std::get<agent::Address>(send.to).node.value);
         if (!running_.contains(to)) continue;
         in_flight_.emplace(now_ + boxes_[from].delay + boxes_[to].delay,

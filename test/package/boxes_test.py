@@ -48,6 +48,35 @@ def test_a_blocked_handler_is_named_and_its_box_can_be_stopped(service, expressi
     assert service.processes["a"].wait(TIMEOUT) == 1
 
 
+def test_an_agent_that_kills_its_box_is_held_back_until_it_is_changed(service):
+    def define(fatal):
+        service.define("Fatal", {"kv": {"type": "kvs", "replicas": 3}}, replicas=3,
+                       attrs={"fatal": fatal})
+
+    def restart_boxes():
+        for box in "abc":
+            if service.processes[box].poll() is not None:
+                service.stop(box)
+                service.start(box)
+
+    def is_held_back():
+        restart_boxes()
+        return "is held back on box" in service.run("status", service.file).stdout
+
+    define(False)
+    service.start_all()
+    service.call("kv", "put colour blue")
+    define(True)
+    service.spawn("apply", "apply", service.file, "--yes")
+    wait_until(is_held_back, "a box to hold the agent back")
+    define(False)
+    wait_until(lambda: restart_boxes() or
+               service.run("apply", service.file, "--yes").returncode == 0, "the former file")
+    wait_until(lambda: restart_boxes() or service.healthy(), "a healthy grid")
+    assert service.call("kv", "get colour") == "blue"
+    assert service.call("it", "1 + 1") == "2"
+
+
 def test_a_python_agent_calls_a_cpp_agent_under_grid(service):
     service.define("Proxy", {"kv": {"type": "kvs", "routes": {1: "it"}}}, routes={"store": "kv"})
     service.spawn("grid", "grid", service.file)

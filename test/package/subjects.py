@@ -1,4 +1,5 @@
 """Agents for the tests, most of them with a defect."""
+import os
 import random
 import sys
 import time
@@ -38,6 +39,16 @@ class Evaluator(ovid.Agent):
     @staticmethod
     def is_read_only(request):
         return request.text.endswith("# read")
+
+
+class Fatal(Evaluator):
+    def __init__(self, fatal: bool):
+        self.fatal = fatal
+
+    def on_start(self, saved):
+        if self.fatal:
+            os._exit(70)
+        super().on_start(saved)
 
 
 class Proxy(ovid.Agent):

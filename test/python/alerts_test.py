@@ -69,6 +69,12 @@ class AlertsTest(unittest.TestCase):
         self.assert_firing(isolated, "NoLeader")
         self.assert_firing(isolated + [series("ovid_has_leader", "1x10", node="b", group="kv")])
 
+    def test_a_slow_or_blocked_disk_is_reported(self):
+        for values, alerts in (("0x10", ()), ("0x4 1x5", ("DiskSlow",)),
+                               ("0x4 2x5", ("DiskBlocked",))):
+            disks = [series("ovid_disk_state", values, node="a", group=group) for group in "xy"]
+            self.assert_firing(grid() + disks, *alerts)
+
     def test_a_frozen_grid_is_reported(self):
         self.assert_firing(grid(uptime="0+60x4 240x5"), "AllNodesDown")
 

@@ -111,6 +111,9 @@ _IMPURE_NAMES = re.compile(
     r"|fopen|freopen|tmpfile|popen|system)\s*[(:{;]"
     r"|\bthread_local\b|\bstd::(jthread|thread|mutex)\b")
 
+# Keeps a trap for each thread, so that a failed check ends one seed of a parallel campaign.
+_CHECKS = "src/core/base/check.hpp"
+
 # Where these may be included; everywhere else they are out of place.
 _ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "drivers/net",
             re.compile(r"xxh[a-z0-9]+\.h$"): "core/store"}
@@ -138,7 +141,7 @@ def check(root: pathlib.Path) -> List[Finding]:
         found += _misplaced(root, name)
         for line, target, angled in cpp_text.includes(source):
             found += (Finding(name, line, what) for what in _wrong(layer, target, angled))
-        if layer in _PURE:
+        if layer in _PURE and name != _CHECKS:
             code = cpp_text.code(source)
             found += (Finding(name, cpp_text.line_of(code, hit.start()),
                               f"`{hit.group().rstrip('(:{; ')}` in {layer}, which is below the "

@@ -210,6 +210,8 @@ void Metrics::add_groups(std::vector<Family>& families) const {
   add({"ovid_replication_lag_slots", "Log slots behind the most advanced reachable replica"},
       &GroupFigures::lag);
   add({"ovid_state_bytes", "Size of the agent's durable state"}, &GroupFigures::bytes);
+  add({"ovid_disk_state", "The disk of the replica's box: 0 healthy, 1 slow, 2 blocked"},
+      &GroupFigures::disk);
   add({"ovid_leader_changes_total", "Leader changes that the replica has seen",
        MetricType::Counter},
       &GroupFigures::leader_changes);

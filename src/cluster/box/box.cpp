@@ -43,6 +43,7 @@ void Box::step(const agent::Event& event, agent::Effects& effects) {
                  [&](const agent::PeerDown& e) {
                    peers_.down(e.peer.value);
                    generations_->down(e.peer.value);
+                   transfers.disconnect(e.peer.value);
                    router_.review();  // now, because the peer may be back within this turn
                    needs_review_ = true;
                  },
@@ -68,6 +69,7 @@ void Box::start(const agent::Start& start) {
   self = start.self.node.value;
   place_ = start.self.agent;
   incarnation = start.incarnation.value;
+  if (settings.open_death_record) quarantine.open(settings.open_death_record());
   Layout stored = read_layout(*platform);
   generations_.emplace(static_cast<Context&>(*this), stored);
   if (stored.grid == 0) return;
@@ -113,7 +115,13 @@ void Box::receive(BoxNumber from, std::string_view text) {
     return perform(agent::Note{base::Severity::Warning,
                                "dropped a malformed message from box " + latest.box_name(from)});
   if (from != self && !peers_.is_compatible(from, *message)) return;
+  if (const auto* chunk = std::get_if<Chunk>(&*message)) transfers.receive(from, *chunk, now());
+  if (const auto* fetch = std::get_if<Fetch>(&*message)) {
+    transfers.record_request(from, now());
+    if (!up.contains(from) || !replicas_.find(fetch->group)) return post(from, refusal_of(*fetch));
+  }
   if (auto* report = std::get_if<Report>(&*message)) {
+    peers_.complete(from, *report);
     peers_.hear(from, std::move(*report));
     needs_review_ = true;
   } else if (auto* configure = std::get_if<Configure>(&*message)) {
@@ -214,15 +222,28 @@ bool Box::work(const StoreStamp& stamp) {
   if (needs_review_) review();
   if (!typed_.empty()) feed_terminal();
   for (auto& [group, replica] : replicas_.all()) needs_report_ |= replica.turn();
+  for (const auto& [peer, fetch] : transfers.take_requests(now())) post(peer, tagged(fetch));
   router_.flush();
   return needs_report_ || fallback_layout_ || !local_.empty() || router_.has_work() ||
          can_release();
+}
+
+void Box::watch_disk() {
+  const DiskHealth before = disk_.health();
+  disk_.tick(platform->written(), platform->durable());
+  if (disk_.needs_probe()) platform->replace(kProbeStream, {});
+  if (disk_.health() == before) return;
+  count_state("disk changed its health");
+  perform(agent::Note{disk_.health() > before ? base::Severity::Warning : base::Severity::Info,
+                      text_of(disk_.health())});
 }
 
 void Box::tick() {
   tick_at_ = now() + kTick;
   generations_->tick();
   router_.tick();
+  transfers.expire(now());
+  watch_disk();
   for (auto& [group, replica] : replicas_.all()) replica.tick();
   needs_report_ = true;
   if (latest.grid != 0 || ++ticks_ <= kQuietTicks) return;
@@ -236,6 +257,7 @@ void Box::publish(const StoreStamp& stamp) {
   for (auto& [group, replica] : replicas_.all()) own.replicas[group] = replica.report();
   if (latest.change) own.objection = missing_type(latest.change->target);
   own.levels = kLevels;
+  own.disk = disk_.health();
   peers_.publish(own);
   needs_report_ = false;
   needs_review_ = true;

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/box/disk_monitor.hpp"
 #include "cluster/box/generations.hpp"
 #include "cluster/box/peers.hpp"
 #include "cluster/box/replicas.hpp"
@@ -58,6 +59,7 @@ class Box final : public Supervisor, private Context {
   /// False once there is nothing more to do in this turn.
   bool work(const StoreStamp& stamp);
   void tick();
+  void watch_disk();
   void review();
   void publish(const StoreStamp& stamp);
   void feed_terminal();
@@ -70,6 +72,7 @@ class Box final : public Supervisor, private Context {
   Peers peers_;
   Replicas replicas_{*this};
   Router router_{*this};
+  DiskMonitor disk_;
   std::optional<Generations> generations_;
   std::deque<std::string> local_;  // messages to this box
   std::deque<Held> held_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -12,6 +13,17 @@ namespace ovid::cluster {
 namespace {
 
 constexpr std::size_t kFragmentBytes = agent::kContentsBytesMax - 64;
+
+/// Leaves out the unchanged replicas, so that a change costs only the groups that it touches.
+Report changes_since(const Report& before, Report now) {
+  now.partial = std::ranges::all_of(
+      before.replicas, [&](const auto& each) { return now.replicas.contains(each.first); });
+  std::erase_if(now.replicas, [&](const auto& each) {
+    const auto old = before.replicas.find(each.first);
+    return now.partial && old != before.replicas.end() && old->second == each.second;
+  });
+  return now;
+}
 
 }  // namespace
 
@@ -74,14 +86,24 @@ void Peers::post(BoxNumber peer, std::string_view message) {
                                 message.substr(at, kFragmentBytes)}));
 }
 
+void Peers::complete(BoxNumber peer, Report& report) {
+  std::map<GroupId, ReplicaStatus>& known = sessions_.at(peer).replicas;
+  if (std::exchange(report.partial, false)) report.replicas.merge(known);
+  known = report.replicas;
+}
+
 void Peers::publish(const Report& own) {
-  const bool has_changed = box_.up[box_.self] != own;
-  if (has_changed) box_.up[box_.self] = own;
-  std::string text;
+  Report& published = box_.up[box_.self];
+  std::string update;
+  if (published != own) {
+    update = tagged(changes_since(published, own));
+    published = own;
+  }
   for (auto& [peer, session] : sessions_) {
-    if (std::exchange(session.greeted, true) && (!has_changed || session.incompatible)) continue;
-    if (text.empty()) text = tagged(own);
-    post(peer, text);
+    if (!std::exchange(session.greeted, true))
+      post(peer, tagged(own));
+    else if (!update.empty() && !session.incompatible)
+      post(peer, update);
   }
 }
 

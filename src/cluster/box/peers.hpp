@@ -25,6 +25,8 @@ class Peers {
   /// False for all messages of a peer that shares no level with this program. Logs why, once for
   /// each session.
   bool is_compatible(BoxNumber peer, const Message& message);
+  /// Adds the replicas that a partial report leaves out. Must see every report of the session.
+  void complete(BoxNumber peer, Report& report);
   void hear(BoxNumber peer, Report report);
   /// The message, after its last fragment.
   std::optional<std::string> join(BoxNumber peer, const Fragment& fragment);
@@ -43,6 +45,7 @@ class Peers {
  private:
   struct Session {
     std::optional<Report> report{};
+    std::map<GroupId, ReplicaStatus> replicas{};
     bool greeted = false;
     Version layout_sent = 0;
     std::string fragments{};

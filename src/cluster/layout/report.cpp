@@ -5,6 +5,23 @@
 
 namespace ovid::cluster {
 
+std::string text_of(DiskHealth health) {
+  switch (health) {
+    case DiskHealth::Slow:
+      return "the disk is slow: syncs take more than 0.6 s";
+    case DiskHealth::Blocked:
+      return "the disk is blocked: syncs take more than 2 s";
+    case DiskHealth::Healthy:
+      break;
+  }
+  return "the disk is healthy";
+}
+
+Reports with_working_disks(Reports reports) {
+  std::erase_if(reports, [](const auto& each) { return each.second.disk == DiskHealth::Blocked; });
+  return reports;
+}
+
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group) {
   const auto report = reports.find(box);
   if (report == reports.end()) return nullptr;
@@ -63,6 +80,11 @@ bool is_lost(const Layout& layout, const Reports& reports, GroupId group) {
     const ReplicaStatus* status = status_of(reports, box, group);
     return status && (!voters.contains(box) || voters.at(box) != status->id);
   };
+  const auto is_held_back = [&](BoxNumber box) {
+    const ReplicaStatus* status = status_of(reports, box, group);
+    return status && status->epoch == 0 && !status->problem.empty();
+  };
+  if (std::ranges::any_of(plan->second.hosts(), is_held_back)) return false;  // it has its data
   if (!best) return std::ranges::all_of(plan->second.hosts(), is_new);
   return 2 * std::ranges::count_if(boxes_of(voters), is_new) >= std::ssize(voters);
 }

@@ -66,6 +66,13 @@ struct StoreStamp {
   bool operator==(const StoreStamp&) const = default;
 };
 
+enum class DiskHealth : std::uint8_t {
+  Healthy,
+  Slow,     ///< a sync has recently taken more than 0.6 s
+  Blocked,  ///< more than 2 s, so calls that need this disk time out
+};
+std::string text_of(DiskHealth health);
+
 struct Report {
   static constexpr std::string_view kName = "report";
   std::string box;
@@ -78,18 +85,22 @@ struct Report {
   std::map<GroupId, ReplicaStatus> replicas{};
   std::string objection{};  ///< why its program cannot run the target of the change
   Levels levels{};          ///< that its program supports
+  DiskHealth disk = DiskHealth::Healthy;
+  bool partial = false;  ///< only in transit: the replicas that it leaves out are unchanged
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
                     self.replicas, self.objection);
   }
-  static auto added(auto& self) { return std::tie(self.levels); }
+  static auto added(auto& self) { return std::tie(self.levels, self.disk, self.partial); }
   bool operator==(const Report&) const = default;
 };
 
 /// Of the boxes that are up.
 using Reports = std::map<BoxNumber, Report>;
 
+/// Of the boxes whose disks are not blocked.
+Reports with_working_disks(Reports reports);
 /// Null if the box is down or has no such replica.
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group);
 std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group);

@@ -35,6 +35,7 @@ struct Tuning {
 };
 
 class Observer;
+struct DeathRecord;
 
 struct Settings {
   std::string box;
@@ -42,6 +43,8 @@ struct Settings {
   FindKind find_kind;
   Tuning tuning{};
   Observer* observer = nullptr;  ///< for the simulator
+  /// Called when the box starts. Without a record, no agent is ever held back.
+  std::function<std::shared_ptr<DeathRecord>()> open_death_record{};
 };
 
 /// The durable state of one shard of an agent, as Start::recovered presents it.

@@ -3,5 +3,6 @@ cluster_machine_files = files(
   'channels.cpp',
   'instance.cpp',
   'machine.cpp',
+  'quarantine.cpp',
   'wiring.cpp',
 )

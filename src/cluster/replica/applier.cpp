@@ -51,11 +51,30 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
   if (!warm()) throw std::runtime_error(plan().agent + " cannot start from its own snapshot");
 }
 
+Step Applier::step_agent(const Input& input) {
+  const GroupId group = machine_->wiring().group;
+  const auto* boot = std::get_if<Boot>(&input);
+  if (boot && plan().logging != Logging::Inputs) {
+    attributes_ = base::text_hash(encode(boot->attributes));
+    is_held_back_ = box_.hold(group, attributes_) > base::Duration();
+    if (is_held_back_) {
+      instance_->discard();
+      return {{},
+              Step::End::Failure,
+              held_back_text(box_.settings.box) + "; `ovid apply` can change its attributes"};
+    }
+  }
+  box_.quarantine.enter({group, attributes_, machine_->state().steps});
+  Step step = instance_->run(input);
+  box_.quarantine.leave();
+  return step;
+}
+
 void Applier::resume() {
   base::check(!warm() && !is_ahead(), "only a discarded agent is resumed");
-  instance_->run(machine_->boot());
+  step_agent(machine_->boot());
   for (const auto& [route, agents] : machine_->state().channels.reach())
-    if (agents > 0 && warm()) instance_->run(agent::Reach{{route}, agents});
+    if (agents > 0 && warm()) step_agent(agent::Reach{{route}, agents});
 }
 
 void Applier::apply(std::string_view command, Outputs* out, bool recovering) {
@@ -83,7 +102,7 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
   base::FieldReader transcript({});
   const Machine::RunStep run = [&](const Input& input) {
     Step step = plan().logging == Logging::Effects ? follow(input, transcript, runs_agent)
-                                                   : instance_->run(input);
+                                                   : step_agent(input);
     track_timers(input, step);
     if (step.end == Step::End::Failure &&
         (std::holds_alternative<const Import*>(input) || std::holds_alternative<Drop>(input)))
@@ -109,8 +128,8 @@ Step Applier::follow(const Input& input, base::FieldReader& transcript, bool run
   codec::take(transcript, logged);
   if (!transcript.ok()) throw std::runtime_error("the log of " + plan().agent + " lacks a step");
   if (!runs_agent || !(warm() || std::holds_alternative<Boot>(input))) return logged;
-  const Step own = instance_->run(input);
-  if (own.digest() == logged.digest()) return logged;
+  const Step own = step_agent(input);
+  if (is_held_back_ || own.digest() == logged.digest()) return logged;
   instance_->discard();
   if (divergence_.empty()) {
     divergence_ = fmt::format(

@@ -76,6 +76,8 @@ class Applier {
   /// The latest version of the layout that has nothing new for this group.
   Version configured() const;
   bool settled() const { return position_.next > position_.epoch; }
+  /// Every step of this copy of the agent goes through here, so that deaths can be attributed.
+  Step step_agent(const Input& input);
   Instance& instance() { return *instance_; }
   bool warm() const { return instance_->warm(); }
   Image image() const;
@@ -110,6 +112,8 @@ class Applier {
   std::deque<std::uint64_t> ahead_;      // the last parts of batches that the agent has run early
   base::Timers<agent::TimerId> timers_;  // kept by followers too, so a failover does not delay them
   std::set<agent::TimerId> firing_;      // proposed, but not applied
+  std::uint64_t attributes_ = kLoggedAttributes;  // their hash, as of the last Boot
+  bool is_held_back_ = false;                     // that Boot was refused
   std::string divergence_;
   std::string move_failure_;
   Version move_failed_in_ = 0;

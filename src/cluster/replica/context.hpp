@@ -9,7 +9,9 @@
 #include <utility>
 
 #include "cluster/machine/machine.hpp"
+#include "cluster/machine/quarantine.hpp"
 #include "cluster/replica/message.hpp"
+#include "cluster/replica/transfer_budget.hpp"
 #include "core/agent/platform.hpp"
 #include "core/base/random.hpp"
 #include "core/base/text_hash.hpp"
@@ -46,12 +48,20 @@ class Context : public base::RandomSource {
   std::uint64_t next() final { return base::text_hash("random number", incarnation + ++draws_); }
   base::Time now() const { return platform->now(); }
 
+  /// See Quarantine::hold.
+  base::Duration hold(GroupId group, std::uint64_t attributes) {
+    return quarantine.hold(group, attributes, now(),
+                           [this](base::Duration least) { return between(least, 2 * least); });
+  }
+
   const Settings settings;
   agent::Platform* platform = nullptr;
   BoxNumber self = 0;
   std::uint64_t incarnation = 0;
   Layout latest;
   Reports up;
+  TransferBudget transfers;
+  Quarantine quarantine;
 
  private:
   std::uint64_t draws_ = 0;

@@ -34,10 +34,19 @@ void Election::postpone() {
   latest_ = box_.now() + box_.between(kElectionTimeout, 2 * kElectionTimeout) * (1 << campaigns_);
 }
 
+/// Unless the healthier voters are a majority, every commit and every election needs a slow disk
+/// anyway. A leader waits a little, because disks that slow down together are not noticed together.
+bool Election::yields_to_disks(const ReplicaStatus& own, std::size_t healthier) {
+  const bool is_worse = 2 * healthier > own.voters.size();
+  worse_since_ = is_worse ? std::min(worse_since_, box_.now()) : base::kNever;
+  return is_worse && (!own.leads || box_.now() > worse_since_ + kElectionTimeout);
+}
+
 Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate) {
   std::map<BoxNumber, const ReplicaStatus*> peers;
   bool lags = false;
   bool has_leader = own.leads;
+  std::size_t healthier = 0;  // voters with a better disk that can lead at once
   own.follows = false;
   for (const auto& [box, id] : own.voters) {
     const ReplicaStatus* peer = status_of(box_.up, box, group_);
@@ -46,9 +55,11 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
     own.follows |= peer->leads;
     has_leader |= peer->leads || peer->follows;
     lags |= peer->applied > own.applied + kCandidateLagMax;
+    if (peer->priority > 1 && box_.up.at(box).disk < box_.up.at(box_.self).disk) ++healthier;
   }
-  const bool eligible =
-      candidate.fit && own.votes(box_.self) && 2 * (peers.size() + 1) > own.voters.size();
+  const bool stands_back = yields_to_disks(own, healthier);
+  const bool eligible = candidate.fit && !stands_back && own.votes(box_.self) &&
+                        2 * (peers.size() + 1) > own.voters.size();
   own.priority = !eligible ? 0 : lags ? 1 : priority_of(candidate);
 
   eligible_since_ = eligible ? std::min(eligible_since_, box_.now()) : base::kNever;

@@ -4,6 +4,7 @@
 // group sends nothing, and a replica that returns does not depose a working leader. Safety never
 // depends on any of this.
 
+#include <cstddef>
 #include <cstdint>
 
 #include "cluster/replica/context.hpp"
@@ -28,6 +29,7 @@ class Election {
  private:
   std::uint32_t priority_of(const Candidate& candidate) const;
   bool is_preferred() const;
+  bool yields_to_disks(const ReplicaStatus& own, std::size_t healthier);
   void postpone();
 
   Context& box_;
@@ -37,7 +39,8 @@ class Election {
   base::Time latest_ = base::kNever;  // when it stops waiting for a better candidate
   base::Time steady_since_{};         // all voters have been up under one leader
   base::Time eligible_since_ = base::kNever;
-  int campaigns_ = 0;  // since there was a leader
+  base::Time worse_since_ = base::kNever;  // its disk is worse than those of a majority
+  int campaigns_ = 0;                      // since there was a leader
 };
 
 }  // namespace ovid::cluster

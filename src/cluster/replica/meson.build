@@ -9,5 +9,6 @@ cluster_replica_files = files(
   'salvaged_log.cpp',
   'term.cpp',
   'transfer.cpp',
+  'transfer_budget.cpp',
   'transmitter.cpp',
 )

@@ -63,7 +63,8 @@ struct ReadResults {
   static auto fields(auto& self) { return std::tie(self.group, self.batch, self.results); }
 };
 
-/// Asks for a chunk of a snapshot, or of the slots of a move. Index 0 opens the transfer.
+/// Asks for a chunk of a snapshot, of log slots, or of the hash slots of a move. Index 0 opens the
+/// transfer.
 struct Fetch {
   static constexpr std::string_view kName = "fetch";
   GroupId group = 0;
@@ -71,22 +72,29 @@ struct Fetch {
   Version move = 0;
   std::uint64_t transfer = 0;
   std::uint64_t index = 0;
+  paxos::Slot log_first = 0;
+  paxos::Slot log_end = 0;  ///< 0 unless it asks for log slots
 
   static auto fields(auto& self) {
     return std::tie(self.group, self.receiver, self.move, self.transfer, self.index);
   }
+  static auto added(auto& self) { return std::tie(self.log_first, self.log_end); }
 };
 
+/// The reply to every Fetch. Without bytes, it is a refusal.
 struct Chunk {
   static constexpr std::string_view kName = "chunk";
   GroupId group = 0;
   std::uint64_t transfer = 0;
   std::uint64_t index = 0;
   std::string_view bytes{};
+  std::uint64_t remaining = 0;  ///< chunks: an estimate, but 0 only in the last one
+  std::uint64_t checksum = 0;   ///< of the lengths and bytes of all chunks so far
 
   static auto fields(auto& self) {
     return std::tie(self.group, self.transfer, self.index, self.bytes);
   }
+  static auto added(auto& self) { return std::tie(self.remaining, self.checksum); }
 };
 
 /// A state of a store, as far as one of its peers can verify it (box/generations.hpp).

@@ -74,7 +74,7 @@ Result ReadQueue::read(const Request& call) {
   agent::Port port{agent::kFirstCallPort};
   while (machine.wiring().reserved_ports.contains(port.value)) ++port.value;
   const Input input = agent::Delivery{port, call.text};
-  Step step = applier_.instance().run(input);
+  Step step = applier_.step_agent(input);
   std::erase_if(step.operations,
                 [](const Operation& each) { return each.kind == Operation::Kind::Note; });
   const bool replies = step.operations.size() == 1 &&

@@ -16,6 +16,8 @@ namespace {
 
 using LeaderPhase = paxos::Leader::Phase;
 
+/// A page of log slots is applied in one turn.
+constexpr std::size_t kLogPageChunks = 4;
 constexpr std::size_t kNoLimit = std::size_t{1} << 60;
 /// A new journal begins with the slots that are not applied, so there must be few.
 constexpr paxos::Slot kUnappliedSlotsMax = 64;
@@ -48,12 +50,27 @@ void Replica::found(const Voters& voters, const Image& image) {
 }
 
 void Replica::recover() {
+  if (is_held_back()) {
+    const std::vector<std::string_view> journal = store_.read_journal();
+    dormant_ = {store_.read_snapshot(nullptr), {journal.begin(), journal.end()}};
+    return box_.perform(agent::Note{base::Severity::Error,
+                                    box_.latest.group_name(group_) + ": " + report().problem});
+  }
   recovering_ = true;
   // An agent that builds its own state needs no copy of the snapshot; any other keeps the values.
   const auto borrowers = std::make_shared<char>();
   load(store_.read_snapshot(borrowers));
   if (borrowers.use_count() > 1) load(store_.read_snapshot(nullptr));
-  for (const std::string_view records : store_.read_journal()) {
+  replay(store_.read_journal());
+}
+
+/// An agent whose inputs are logged cannot skip a step, so its whole replica has to wait.
+bool Replica::is_held_back() const {
+  return !applier_ && box_.hold(group_, kLoggedAttributes) > base::Duration();
+}
+
+void Replica::replay(const std::vector<std::string_view>& journal) {
+  for (const std::string_view records : journal) {
     member_.recover(records);
     apply_decided();
     truncate();
@@ -133,7 +150,10 @@ void Replica::set(paxos::Alarm alarm, base::Duration min, base::Duration max) {
 }
 
 void Replica::send(const std::vector<paxos::MemberId>& to, const paxos::Message& message) {
-  if (std::holds_alternative<paxos::Heartbeat>(message)) return;  // reports say that
+  // Reports say who leads, and who has the slots that are missing here.
+  if (std::holds_alternative<paxos::Heartbeat>(message) ||
+      std::holds_alternative<paxos::Ask>(message))
+    return;
   std::set<BoxNumber> receivers;
   for (const paxos::MemberId each : to) receivers.insert(each.value);
   if (std::holds_alternative<paxos::Decision>(message)) {
@@ -141,13 +161,7 @@ void Replica::send(const std::vector<paxos::MemberId>& to, const paxos::Message&
     receivers.erase(box_.self);
   }
   if (receivers.empty()) return;
-  paxos::Letter letter{{box_.self}, message};
-  if (auto* told = std::get_if<paxos::Told>(&letter.message)) {
-    // Only applied decisions are valid in every epoch.
-    told->end = applier_->position().next;
-    std::erase_if(told->decisions,
-                  [&](const paxos::Decision& each) { return each.slot >= told->end; });
-  }
+  const paxos::Letter letter{{box_.self}, message};
   const std::string text =
       tagged(Consensus{group_, status_.id, member_.journal().epoch(), paxos::encode(letter)});
   const bool is_vote = std::holds_alternative<paxos::P1a>(message) ||
@@ -172,8 +186,8 @@ void Replica::receive(BoxNumber from, const Consensus& message) {
   if (!letter || letter->from.value != from || store_.is_backlogged()) return;
   const bool counts = std::visit(
       base::Match{
-          [&](const paxos::Ask& ask) { return ask.first >= member_.learner().first(); },
-          [](const paxos::Told&) { return true; },
+          [](const paxos::Ask&) { return false; },
+          [](const paxos::Told&) { return false; },
           [&](const paxos::Decision&) { return message.epoch == applier_->position().epoch; },
           [&](const auto&) { return shares_epoch(from, message.sender, message.epoch); },
       },
@@ -192,10 +206,23 @@ void Replica::receive(BoxNumber from, const Confirm& message) {
   }
 }
 
+/// Only applied decisions are valid in every epoch.
+base::Rope Replica::applied_slots(const Fetch& fetch) const {
+  base::Rope commands;
+  if (fetch.log_first < member_.learner().first()) return commands;
+  const paxos::Slot end = std::min(fetch.log_end, applier_->position().next);
+  std::size_t bytes = 0;
+  for (paxos::Slot slot = fetch.log_first;
+       slot < end && bytes < kLogPageChunks * box_.settings.tuning.chunk_bytes; ++slot)
+    bytes += commands.emplace_back(base::Bytes::of(*member_.learner().decision(slot))).size() +
+             sizeof(paxos::Decision);
+  return commands;
+}
+
 void Replica::receive(BoxNumber from, const Fetch& fetch) {
   if (fetch.move > 0 && !term_) return relay_.forward(from, fetch);
   if (fetch.index == 0 && fetch.move == 0 && applier_)
-    uploads_.open(from, fetch, applier_->snapshot());
+    uploads_.open(from, fetch, fetch.log_end > 0 ? applied_slots(fetch) : applier_->snapshot());
   if (fetch.index == 0 && fetch.move > 0 && term_)
     if (auto pieces = term_->export_move(fetch.move))
       uploads_.open(from, fetch, *std::move(pieces));
@@ -205,6 +232,8 @@ void Replica::receive(BoxNumber from, const Fetch& fetch) {
 void Replica::receive(BoxNumber /*from*/, const Chunk& chunk) {
   if (term_) term_->receive(chunk);
   relay_.forward(chunk);
+  if (const auto commands = log_download_ ? log_download_->receive(chunk) : std::nullopt)
+    learn(*commands);
   auto snapshot = download_ ? download_->receive(chunk) : std::nullopt;
   if (!snapshot) return;
   download_.reset();
@@ -214,6 +243,20 @@ void Replica::receive(BoxNumber /*from*/, const Chunk& chunk) {
   count_state(applier_ ? "lagging replica got a snapshot" : "empty replica got a snapshot");
   incoming_ = *std::move(snapshot);
   store_.begin_snapshot(incoming_);
+}
+
+void Replica::learn(const base::Rope& commands) {
+  const paxos::MemberId source{log_download_->source()};
+  paxos::Slot slot = log_download_->request().log_first;
+  const paxos::Slot wanted = log_download_->request().log_end;
+  log_download_.reset();
+  for (const base::Bytes& each : commands)
+    member_.receive({source, paxos::Decision{slot++, std::string(each.view())}}, *this);
+  update_term();
+  if (commands.empty() || slot == wanted) return;
+  count_state("catch-up in pages");
+  asked_ = false;
+  catch_up();
 }
 
 void Replica::update_term() {
@@ -236,6 +279,7 @@ void Replica::end_term() {
 
 void Replica::catch_up() {
   if (download_ && download_->failed()) download_.reset();
+  if (log_download_ && log_download_->failed()) log_download_.reset();
   const paxos::Slot next = applier_ ? applier_->position().next : 0;
   std::optional<BoxNumber> donor;
   std::pair<bool, paxos::Slot> best;  // whether its log suffices, and how far it is
@@ -249,9 +293,24 @@ void Replica::catch_up() {
       donor = box;
     }
   }
-  if (best.first && !std::exchange(asked_, true)) send({{*donor}}, paxos::Ask{next});
-  if (best.first || !donor) donor = tail_.outvoted_by();
-  if (!donor || download_ || !incoming_.empty()) return;
+  if (download_ || log_download_ || !incoming_.empty() || store_.is_backlogged() || dormant_ ||
+      is_held_back())
+    return;
+  const auto majority = tail_.outvoted_by();
+  if (majority && (best.first || !donor)) {
+    donor = majority;
+    best.first = false;
+  }
+  if (!donor || std::exchange(asked_, true)) return;
+  if (best.first) {
+    // Decisions keep arriving meanwhile, so only the gap before them is needed.
+    const auto known = member_.learner().decided().upper_bound(next);
+    const paxos::Slot end = known == member_.learner().decided().end()
+                                ? best.second
+                                : std::min(best.second, known->first);
+    log_download_.emplace(box_, *donor, Fetch{group_, group_, 0, 0, 0, next, end});
+    return;
+  }
   incoming_min_ = next;
   download_.emplace(box_, *donor, Fetch{group_, group_});
 }
@@ -276,6 +335,12 @@ bool Replica::is_campaign_stale() const {
   });
 }
 
+/// Reporting its own ballot would depose the leader, while the campaign still waits for the disk.
+bool Replica::is_ballot_pending() const {
+  return logged_ && member_.highest().leader.value == box_.self &&
+         box_.platform->durable() < campaign_mark_;
+}
+
 void Replica::update_status() {
   base::check(has_durable_state(), "a replica reports only durable state");
   const LogPosition& at = applier_->position();
@@ -287,7 +352,7 @@ void Replica::update_status() {
              .settled = applier_->settled(),
              .retained = tail_.first(),
              .applied = at.next,
-             .ballot = member_.highest(),
+             .ballot = is_ballot_pending() ? status_.ballot : member_.highest(),
              .leads = term_.has_value(),
              .follows = status_.follows,
              .priority = status_.priority,
@@ -305,6 +370,9 @@ void Replica::update_status() {
 
 const ReplicaStatus& Replica::report() {
   if (has_durable_state()) update_status();
+  if (is_held_back())
+    status_.problem =
+        held_back_text(box_.settings.box) + "; correct the program and restart the box";
   return status_;
 }
 
@@ -337,6 +405,7 @@ void Replica::review() {
     if (action == Election::Action::Campaign) {
       campaign_first_ = member_.learner().next();
       member_.campaign(*this);
+      campaign_mark_ = box_.platform->written();
     }
     if (action == Election::Action::Resign) member_.resign();
   }
@@ -346,6 +415,12 @@ void Replica::review() {
 void Replica::tick() {
   asked_ = false;
   uploads_.expire();
+  if (dormant_ && !is_held_back()) {
+    Dormant stored = *std::exchange(dormant_, std::nullopt);
+    recovering_ = true;
+    load(std::move(stored.snapshot));
+    replay({stored.journal.begin(), stored.journal.end()});
+  }
   if (term_) term_->tick();
   if (!applier_ || std::exchange(beat_at_, applier_->position().next) == applier_->position().next)
     return;

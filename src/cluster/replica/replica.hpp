@@ -52,6 +52,12 @@ class Replica final : private paxos::Outside {
   const Layout* layout() const { return applier_ ? &applier_->machine().wiring().layout : nullptr; }
 
  private:
+  /// What it has read from the store, and not replayed because its agent is held back.
+  struct Dormant {
+    base::Rope snapshot;
+    std::vector<std::string> journal;
+  };
+
   /// What elections, routing or the controller wait for. Other changes wait for the next tick.
   struct UrgentStatus {
     paxos::Slot epoch = 0;
@@ -76,6 +82,8 @@ class Replica final : private paxos::Outside {
   void apply(paxos::Slot /*slot*/, const paxos::Command& /*command*/) override { apply_decided(); }
   void count_state(std::string_view name) override { box_.count_state(name); }
 
+  bool is_held_back() const;
+  void replay(const std::vector<std::string_view>& journal);
   void load(base::Rope snapshot);
   void enter_epoch();
   void apply_decided();
@@ -84,6 +92,9 @@ class Replica final : private paxos::Outside {
   void update_term();
   void end_term();
   void catch_up();
+  base::Rope applied_slots(const Fetch& fetch) const;
+  void learn(const base::Rope& commands);
+  bool is_ballot_pending() const;
   void greet_voters();
   bool is_campaign_stale() const;
   void update_status();
@@ -102,16 +113,19 @@ class Replica final : private paxos::Outside {
   std::optional<Applier> applier_;  // never ahead of the learner
   std::optional<Term> term_;        // only while its ballot is active, and in one epoch
   LogTail tail_;                    // ends where the applier is; the learner has all its slots
+  std::optional<Dormant> dormant_;  // never together with an applier
   Election election_;
   Uploads uploads_;
   MoveRelay relay_{box_, group_};
-  std::optional<Download> download_;
+  std::optional<Download> download_;       // of a snapshot
+  std::optional<Download> log_download_;   // never at the same time
   base::Rope incoming_;                    // a snapshot that is loaded once it is written
   paxos::Slot incoming_min_ = 0;           // the journal may lack the slots after an older one
+  std::uint64_t campaign_mark_ = 0;        // its latest ballot is durable from this mark on
   std::uint64_t first_snapshot_mark_ = 0;  // it reports no state until that is durable
   std::set<std::pair<BoxNumber, std::uint64_t>> greeted_;  // connected voters, and their epoch
   bool recovering_ = false;
-  bool asked_ = false;  // for decisions, since the last tick
+  bool asked_ = false;  // for a transfer, since the last tick
   paxos::Slot beat_at_ = 0;
   paxos::Slot campaign_first_ = 0;    // the first slot of the latest phase 1
   std::optional<Leadership> leader_;  // the last one

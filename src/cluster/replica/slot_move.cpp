@@ -69,7 +69,8 @@ void Importer::retry() {
 
 void MoveRelay::forward(BoxNumber from, Fetch fetch) {
   const auto leader = leader_of(box_.up, group_);
-  if (!leader || fetch.receiver == group_) return;  // a fetch is relayed at most once
+  // A fetch is relayed at most once.
+  if (!leader || fetch.receiver == group_) return box_.post(from, refusal_of(fetch));
   client_ = from;
   fetch_ = fetch;
   fetch.receiver = group_;

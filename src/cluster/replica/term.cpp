@@ -199,7 +199,7 @@ bool Term::add(Batch& batch, std::string_view entry) {
   base::check(!closed_, "a change of voters is the last entry of a term");
   base::FieldWriter transcript;
   const auto run = [&](const Input& input) {
-    Step step = applier_.instance().run(input);
+    Step step = applier_.step_agent(input);
     codec::put(transcript, step);
     return step;
   };

@@ -1,15 +1,19 @@
 #include "cluster/replica/transfer.hpp"
 
 #include <algorithm>
-#include <chrono>
+
+#include "core/base/text_hash.hpp"
 
 namespace ovid::cluster {
 namespace {
 
-constexpr int kChunksAhead = 4;
-constexpr base::Duration kTransferTimeout = std::chrono::seconds(4);
+constexpr std::size_t kValueOverheadBytes = 4;
 
 }  // namespace
+
+Chunker::Chunker(base::Rope values) : values_(std::move(values)) {
+  for (const base::Bytes& each : values_) cost_ += each.size() + kValueOverheadBytes;
+}
 
 std::string Chunker::next(std::size_t bytes) {
   base::FieldWriter chunk;
@@ -20,7 +24,8 @@ std::string Chunker::next(std::size_t bytes) {
     chunk.word(complete ? "=" : "+").string(value.view().substr(0, size));
     value = complete ? base::Bytes() : value.without_first(size);
     at_ += complete ? 1 : 0;
-    bytes -= std::min(bytes, size + 4);
+    cost_ -= size + (complete ? kValueOverheadBytes : 0);
+    bytes -= std::min(bytes, size + kValueOverheadBytes);
   }
   if (at_ == values_.size()) {
     chunk.word("end");
@@ -40,49 +45,45 @@ std::optional<base::Rope> Assembler::add(std::string_view chunk) {
 }
 
 Download::Download(Context& box, BoxNumber from, Fetch first)
-    : box_(box), from_(from), fetch_(first), progress_at_(box.now()) {
+    : box_(box), from_(from), fetch_(first) {
   fetch_.transfer = box.next();
-  for (int i = 0; i < kChunksAhead; ++i) ask();
-}
-
-void Download::ask() {
-  box_.post(from_, tagged(fetch_));
-  ++fetch_.index;
+  ticket_ = box.transfers.open(from, fetch_);
 }
 
 std::optional<base::Rope> Download::receive(const Chunk& chunk) {
-  if (chunk.transfer != fetch_.transfer || chunk.index != received_) return std::nullopt;
-  ++received_;
-  progress_at_ = box_.now();
+  if (chunk.transfer != fetch_.transfer || failed()) return std::nullopt;
+  checksum_ = base::text_hash(chunk.bytes, checksum_);
+  if (chunk.bytes.empty() || chunk.index != received_++ || chunk.checksum != checksum_) {
+    box_.transfers.close(ticket_);
+    return std::nullopt;
+  }
   auto values = assembler_.add(chunk.bytes);
-  if (!values) ask();
   if (values && received_ > 1) box_.count_state("state transferred in chunks");
   return values;
 }
 
-bool Download::failed() const {
-  return !box_.up.contains(from_) || box_.now() > progress_at_ + kTransferTimeout;
-}
-
 void Uploads::open(BoxNumber to, const Fetch& fetch, base::Rope values) {
   uploads_.insert_or_assign({to, fetch.receiver},
-                            Upload{fetch.transfer, Chunker(std::move(values)), box_.now()});
+                            Upload{fetch.transfer, Chunker(std::move(values))});
 }
 
 void Uploads::serve(BoxNumber to, const Fetch& fetch) {
   const auto found = uploads_.find({to, fetch.receiver});
-  if (found == uploads_.end() || found->second.transfer != fetch.transfer) return;
+  if (found == uploads_.end() || found->second.transfer != fetch.transfer)
+    return box_.post(to, refusal_of(fetch));
   Upload& upload = found->second;
-  upload.asked_at = box_.now();
-  // Small enough to arrive within the timeout on a slow link.
-  const std::string bytes = upload.chunker.next(box_.settings.tuning.chunk_bytes / 4);
-  box_.post(to, tagged(Chunk{fetch.receiver, fetch.transfer, upload.sent++, bytes}));
+  // Small enough not to delay other messages much on a slow link.
+  const std::size_t size = box_.settings.tuning.chunk_bytes / 4;
+  const std::string bytes = upload.chunker.next(size);
+  upload.checksum = base::text_hash(bytes, upload.checksum);
+  box_.post(to, tagged(Chunk{fetch.receiver, fetch.transfer, upload.sent++, bytes,
+                             upload.chunker.remaining(size), upload.checksum}));
   if (upload.chunker.done()) uploads_.erase(found);
 }
 
 void Uploads::expire() {
   std::erase_if(uploads_, [&](const auto& each) {
-    return box_.now() > each.second.asked_at + kTransferTimeout;
+    return !box_.transfers.is_requesting(each.first.first, box_.now());
   });
 }
 

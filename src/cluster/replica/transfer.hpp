@@ -19,14 +19,17 @@ namespace ovid::cluster {
 
 class Chunker {
  public:
-  explicit Chunker(base::Rope values) : values_(std::move(values)) {}
+  explicit Chunker(base::Rope values);
   bool done() const { return at_ > values_.size(); }
   /// Releases the values that it has consumed.
   std::string next(std::size_t bytes);
+  /// About how many more chunks of this size there are; 0 only if it is done.
+  std::uint64_t remaining(std::size_t bytes) const { return done() ? 0 : cost_ / bytes + 1; }
 
  private:
   base::Rope values_;
   std::size_t at_ = 0;
+  std::size_t cost_ = 0;  // of the values that are left
 };
 
 class Assembler {
@@ -39,29 +42,39 @@ class Assembler {
   std::string partial_;
 };
 
-/// The receiver asks for each chunk, a few ahead, so a transfer never floods a link.
+/// The receiver asks for each chunk, within the budget of its box.
 class Download {
  public:
   Download(Context& box, BoxNumber from, Fetch first);
+  ~Download() { box_.transfers.close(ticket_); }
+  Download(const Download&) = delete;
+  Download& operator=(const Download&) = delete;
+
   std::optional<base::Rope> receive(const Chunk& chunk);
-  bool failed() const;
+  bool failed() const { return !box_.up.contains(from_) || !box_.transfers.is_open(ticket_); }
   Version move() const { return fetch_.move; }
+  BoxNumber source() const { return from_; }
+  const Fetch& request() const { return fetch_; }
 
  private:
-  void ask();
-
   Context& box_;
   BoxNumber from_;
   Fetch fetch_;
+  TransferBudget::Ticket ticket_;
   std::uint64_t received_ = 0;
-  base::Time progress_at_;
+  std::uint64_t checksum_ = 0;
   Assembler assembler_;
 };
+
+inline std::string refusal_of(const Fetch& fetch) {
+  return tagged(Chunk{fetch.receiver, fetch.transfer, fetch.index});
+}
 
 class Uploads {
  public:
   explicit Uploads(Context& box) : box_(box) {}
   void open(BoxNumber to, const Fetch& fetch, base::Rope values);
+  /// Always replies.
   void serve(BoxNumber to, const Fetch& fetch);
   void expire();
 
@@ -69,7 +82,7 @@ class Uploads {
   struct Upload {
     std::uint64_t transfer;
     Chunker chunker;
-    base::Time asked_at;
+    std::uint64_t checksum = 0;
     std::uint64_t sent = 0;
   };
   Context& box_;

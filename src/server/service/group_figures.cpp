@@ -28,7 +28,8 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
                                       .leader_changes = metrics.leader_changes,
                                       .commits = metrics.commits,
                                       .commit_time = metrics.commit_time,
-                                      .within = metrics.commits_within});
+                                      .within = metrics.commits_within,
+                                      .disk = static_cast<std::uint64_t>(reports.at(self).disk)});
   }
 }
 

@@ -17,6 +17,7 @@
 #include "server/node/box_directory.hpp"
 #include "server/security/credentials.hpp"
 #include "server/security/password_file.hpp"
+#include "server/service/death_record_file.hpp"
 #include "server/service/group_figures.hpp"
 #include "server/service/readiness.hpp"
 #include "server/service/service_files.hpp"
@@ -42,9 +43,15 @@ gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gat
 
 }  // namespace
 
-cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const BoxOptions& box) {
+cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options) {
+  const BoxOptions& box = options.box;
   auto owned =
-      cluster::make_supervisor({box.name(), spec_of(box.grid, box.kinds), kind_finder(box.kinds)});
+      cluster::make_supervisor({.box = box.name(),
+                                .spec = spec_of(box.grid, box.kinds),
+                                .find_kind = kind_finder(box.kinds),
+                                .open_death_record = [directory = options.data + "/" + box.name()] {
+                                  return map_death_record(directory);
+                                }});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});

@@ -21,7 +21,7 @@
 namespace ovid::app {
 
 /// Appends the supervisor to the agents of a node.
-cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const BoxOptions& box);
+cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options);
 
 /// What a box knows of its grid when its node starts. It outlives a restart of the node.
 struct GridKnowledge {

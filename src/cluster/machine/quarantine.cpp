@@ -1,0 +1,62 @@
+#include "cluster/machine/quarantine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ovid::cluster {
+namespace {
+
+/// Long enough for the watchdog to restart one box before the next one tries.
+constexpr base::Duration kFirstBackoff = std::chrono::minutes(1);
+constexpr std::uint64_t kHoldDoublingsMax = 5;
+
+}  // namespace
+
+void Quarantine::open(std::shared_ptr<DeathRecord> kept) {
+  record_ = std::move(kept);
+  if (!record_) return;
+  DeathRecord& record = *record_;
+  if (const Suspect died = std::exchange(record.running, {}); died.group != 0) {
+    auto* entry = std::ranges::find(record.suspects, died.group, &Suspect::group);
+    if (entry == record.suspects.end())
+      entry = std::ranges::min_element(record.suspects, {}, &Suspect::deaths);
+    const bool is_repeated = entry->group == died.group && entry->attributes == died.attributes;
+    *entry = {died.group, died.attributes, died.step, is_repeated ? entry->deaths + 1 : 1};
+  }
+  for (Suspect& each : record.suspects)
+    if (each.group != 0) suspects_[each.group] = &each;
+}
+
+void Quarantine::forgive(DeathRecord& record) {
+  for (Suspect& each : record.suspects) each.deaths = std::min(each.deaths, kDeathsMax - 1);
+}
+
+base::Duration Quarantine::hold(GroupId group, std::uint64_t attributes, base::Time now,
+                                const std::function<base::Duration(base::Duration)>& draw) {
+  const auto found = suspects_.find(group);
+  if (found == suspects_.end()) return {};
+  const Suspect& suspect = *found->second;
+  if (suspect.attributes != attributes || suspect.deaths < kDeathsMax) return {};
+  const auto [retry, is_new] = retry_at_.emplace(group, now);
+  if (is_new)
+    retry->second +=
+        draw(kFirstBackoff * (1 << std::min(suspect.deaths - kDeathsMax, kHoldDoublingsMax)));
+  return std::max(retry->second - now, base::Duration());
+}
+
+void Quarantine::enter(const Suspect& step) {
+  if (record_) record_->running = step;
+}
+
+void Quarantine::leave() {
+  if (!record_) return;
+  const Suspect done = std::exchange(record_->running, {});
+  const auto found = suspects_.find(done.group);
+  // Steps before the fatal one are only a replay of the log.
+  if (found == suspects_.end() || done.step < found->second->step) return;
+  *found->second = {};
+  suspects_.erase(found);
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,156 @@
+#pragma once
+
+// Scenarios in which a healthy majority has to keep serving.
+
+#include "probe.hpp"
+
+#include "cluster/layout/codec.hpp"
+#include "core/base/text_hash.hpp"
+
+namespace ovid::test::scenarios {
+
+/// Three shards with the default thresholds, one led by each box.
+struct ShardedStoreGrid : ProbeGrid {
+  explicit ShardedStoreGrid(std::uint16_t shards = 3) : ProbeGrid(kStore, false, "") {
+    tuning = {};
+    place("abc", 3, shards);
+    start("abc");
+    run(3000);
+  }
+  const cluster::Report& report_of(char box) {
+    return (*this)['b'].supervisor->reports().at(static_cast<cluster::BoxNumber>(box - 'a'));
+  }
+  bool leads(char box) {
+    return std::ranges::any_of(report_of(box).replicas,
+                               [](const auto& each) { return each.second.leads; });
+  }
+  bool votes_everywhere(char box) {
+    const auto number = static_cast<cluster::BoxNumber>(box - 'a');
+    if (!(*this)['b'].supervisor->reports().contains(number)) return false;
+    const auto& replicas = report_of(box).replicas;
+    return !replicas.empty() && std::ranges::all_of(replicas, [&](const auto& each) {
+      return each.second.votes(number) &&
+             lag_of((*this)['b'].supervisor->reports(), each.first, each.second) == 0;
+    });
+  }
+  /// Writes through box b, and requires an answer in time.
+  void put(int key, const std::string& value, int within_ms) {
+    const base::Time began = (*this)['b'].time;
+    same(call('b', "put k" + std::to_string(key) + " " + value), "ok");
+    require((*this)['b'].time - began <= std::chrono::milliseconds(within_ms),
+            "a write has stalled");
+  }
+};
+
+inline void a_slow_disk_neither_leads_nor_deposes_leaders() {
+  ShardedStoreGrid grid;
+  require(grid.leads('a'), "box a leads no shard");
+  grid['a'].sync_rounds = 300;
+  for (int key = 0; key < 300; ++key) grid.put(key, "v", 500);
+  require(!grid.leads('a'), "the box with the slow disk still leads");
+  require(grid.report_of('a').disk == cluster::DiskHealth::Blocked, "the disk is not reported");
+  grid.run(10'000);
+  require(grid.report_of('a').disk == cluster::DiskHealth::Blocked,
+          "idleness has cleared the disk");
+  grid['a'].sync_rounds = 1;
+  grid.until([&] { return grid.leads('a'); });
+}
+
+inline void a_campaign_deposes_nobody_before_it_is_durable() {
+  ShardedStoreGrid grid;
+  grid.kill("a");
+  grid.run(1000);
+  grid.start("a");
+  grid.run(500);
+  grid['a'].disk_hangs = true;  // while it is idle, so that it does not know
+  for (int ms = 0; ms < 3000; ms += 10, grid.run(10))
+    for (const auto& [group, plan] : grid.layout('b').groups)
+      require(leader_of(grid['b'].supervisor->reports(), group).has_value(),
+              "a group has no leader");
+}
+
+inline void equally_slow_disks_still_serve() {
+  ShardedStoreGrid grid;
+  for (const char box : {'a', 'b', 'c'}) grid[box].sync_rounds = 90;
+  for (int key = 0; key < 20; ++key) grid.put(key, "v", 2400);
+  require(grid.report_of('a').disk == cluster::DiskHealth::Slow, "the disk is not reported");
+}
+
+/// Box c gets 4 MB over links of 8 Mbit/s, while a client keeps writing.
+inline void require_cheap_repair(ShardedStoreGrid& grid, bool wipes) {
+  constexpr int kKeys = 200;
+  constexpr std::size_t kValueBytes = 20'000;
+  wipes ? grid.wipe("c") : grid.kill("c");
+  for (int key = 0; key < kKeys; ++key) grid.put(key, std::string(kValueBytes, 'v'), 1000);
+  grid.run(500);
+  for (const char box : {'a', 'b'}) {
+    grid[box].bytes_per_round = 10'000;
+    grid[box].sent_bytes = 0;
+  }
+  grid.start("c");
+  for (int round = 0; !grid.votes_everywhere('c'); ++round, grid.run(500)) {
+    require(round < 40, "the repair does not end");
+    grid.put(kKeys, "v", 800);
+  }
+  const std::size_t bytes = grid['a'].sent_bytes + grid['b'].sent_bytes;
+  require(bytes < kKeys * kValueBytes * 13 / 10, std::to_string(bytes) + " bytes were sent");
+}
+
+inline void the_repair_of_many_shards_shares_a_narrow_link() {
+  ShardedStoreGrid grid(24);
+  require_cheap_repair(grid, true);
+}
+
+inline void catching_up_fetches_each_slot_once() {
+  ShardedStoreGrid grid(1);
+  require_cheap_repair(grid, false);
+}
+
+inline void give_deaths(ProbeGrid& grid, std::uint64_t attributes, std::uint64_t deaths) {
+  const cluster::GroupId group = grid.group('a');
+  grid.kill("abc");
+  for (const char box : {'a', 'b', 'c'}) {
+    grid.deaths[box] = std::make_shared<cluster::DeathRecord>();
+    for (std::uint64_t death = 0; death < deaths; ++death) {
+      cluster::Quarantine process;
+      process.open(grid.deaths[box]);
+      process.enter({group, attributes, 1});
+    }
+  }
+  grid.start("abc");
+  grid.run(1500);
+}
+
+inline void an_agent_that_kills_its_box_is_held_back_until_it_is_changed() {
+  ProbeGrid grid;
+  const std::uint64_t attributes = base::text_hash(cluster::encode(config::Attributes()));
+  grid.call('a', "count");
+  give_deaths(grid, attributes, 2);
+  same(grid.call('b', "total"), "1");
+  require(grid.deaths['a']->suspects[0].deaths == 0, "a completed step has not cleared the agent");
+  give_deaths(grid, attributes, 3);
+  contains(grid.call('b', "total"), "held back");
+  grid.spec.agents["x"].attributes.set("repaired", std::int64_t{1});
+  grid.apply();
+  grid.settle();
+  same(grid.call('b', "total"), "1");
+  same(grid.status('c').problem, "");
+}
+
+inline void a_held_back_replica_keeps_its_log_and_retries() {
+  ProbeGrid grid(kStore);
+  grid.call('a', "put k v");
+  grid.wipe("a");  // so that its id is not that of a founder
+  grid.start("a");
+  grid.run(2000);
+  give_deaths(grid, cluster::kLoggedAttributes, 3);
+  contains(grid.status('a').problem, "held back on box a");
+  const cluster::Reports& reports = grid['a'].supervisor->reports();
+  require(!is_lost(grid.layout(), reports, grid.group('a')), "its data counts as lost");
+  require(leader_of(reports, grid.layout().controller()).has_value(), "the controller has stopped");
+  grid.run(125'000);
+  same(grid.call('b', "get k"), "v");
+  same(grid.status('a').problem, "");
+}
+
+}  // namespace ovid::test::scenarios
