@@ -10,18 +10,21 @@
 #include <string>
 #include <utility>
 
+#include "harness/progress_checker.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
 
-/// Shows every call and its result to the GroupChecker, and shortens the reply timeout to fit a
+/// Shows every call and its result to the checkers, and shortens the reply timeout to fit a
 /// run. Owned by a Client.
 class CheckedCalls final : public cluster::Calls {
  public:
   /// `after_result` may be empty.
   CheckedCalls(ServiceRun& run, SimulatedBox& box, std::function<void()> after_result = {})
-      : groups_(run.groups),
+      : run_(run),
+        box_(box),
         calls_(box.supervisor().calls()),
+        progress_(*run.find<ProgressChecker>()),
         after_result_(std::move(after_result)) {}
 
   /// For the destructor of the owner: the process has ended, so the box learns nothing more.
@@ -31,7 +34,9 @@ class CheckedCalls final : public cluster::Calls {
                          base::Duration /*timeout*/) override {
     Connection& connection = connections_.emplace_back(Connection{agent});
     const auto complete = [this, &connection, then = std::move(on_result)](cluster::Result result) {
-      groups_.returned(connection.agent, connection.requests.front(), result);
+      const auto& [request, called] = connection.requests.front();
+      run_.groups.returned(connection.agent, request, result);
+      progress_.returned(box_, connection.agent, called, result);
       connection.requests.pop_front();
       then(std::move(result));
       if (after_result_) after_result_();
@@ -43,7 +48,8 @@ class CheckedCalls final : public cluster::Calls {
 
   void call(base::ClientId client, std::string request) override {
     Connection& connection = *by_client_.at(client.value);
-    groups_.called(connection.agent, connection.requests.emplace_back(request));
+    connection.requests.emplace_back(request, run_.world().now());
+    run_.groups.called(connection.agent, request);
     calls_.call(client, std::move(request));
   }
 
@@ -56,11 +62,13 @@ class CheckedCalls final : public cluster::Calls {
 
   struct Connection {
     std::string agent;
-    std::deque<std::string> requests{};  // open ones
+    std::deque<std::pair<std::string, base::Time>> requests{};  // open ones, and their times
   };
 
-  GroupChecker& groups_;
+  ServiceRun& run_;
+  SimulatedBox& box_;
   cluster::Calls& calls_;
+  ProgressChecker& progress_;
   const std::function<void()> after_result_;
   std::deque<Connection> connections_;
   std::map<std::uint64_t, Connection*> by_client_;

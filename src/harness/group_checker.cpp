@@ -102,7 +102,7 @@ void GroupChecker::stepped(const cluster::Machine& machine, const cluster::Input
   const cluster::Wiring& wiring = machine.wiring();
   const std::string& name = wiring.plan.agent;
   Group& group = groups_[wiring.group];
-  if (step.end == cluster::Step::End::Failure)
+  if (step.end == cluster::Step::End::Failure && !step.failure.ends_with(kExpectedException))
     return broken(
         fmt::format("agent {} at \"{}\": {}", name, cluster::text_of(input), step.failure));
   if (machine.state().steps == 1 && !is_read && wiring.plan.logging != cluster::Logging::None) {

@@ -18,6 +18,9 @@
 
 namespace ovid::harness {
 
+/// The text of an exception that a test agent throws on purpose. Any other one fails the run.
+inline constexpr const char* kExpectedException = "an exception that the simulator expects";
+
 /// Of one run. Its violation() is the first finding.
 class GroupChecker final : public cluster::Observer, public agent::Promises {
  public:

@@ -42,6 +42,7 @@ class Plugin {
   virtual void stepped(SimulatedBox& /*box*/, const cluster::Machine& /*machine*/,
                        const cluster::Input& /*input*/, const cluster::Step& /*step*/,
                        bool /*is_read*/) {}
+  virtual void applied(const cluster::Machine& /*machine*/) {}
   /// The agent's data is about to be replaced by a backup.
   virtual void restored(const std::string& /*agent*/) {}
   /// Overrides the rule that a disk is wiped only if every group keeps a majority.

@@ -22,6 +22,7 @@ Scenario::Scenario(std::vector<config::Configuration> all_files, const app::Agen
     : files(std::move(all_files)),
       kinds(std::make_shared<const app::AgentKinds>(all_kinds)),
       randomize(campaign.draw),
+      checks_progress(campaign.progress),
       faults(campaign.faults),
       length(campaign.length) {
   for (const config::Configuration& file : files)

@@ -29,6 +29,7 @@ struct Scenario {
   std::map<std::string, cluster::BoxNumber> boxes;  ///< of all files; the numbers are node ids
   std::vector<cluster::Spec> specs;                 ///< by file; none for a JSON configuration
   bool randomize;                                   ///< `--draw all`
+  bool checks_progress;                             ///< `--progress`
   sim::Faults faults;                               ///< those that the campaign may inject
   base::Duration length;
 };

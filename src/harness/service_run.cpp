@@ -9,7 +9,9 @@
 #include "harness/change_stress.hpp"
 #include "harness/disk_losses.hpp"
 #include "harness/judged.hpp"
+#include "harness/message_checker.hpp"
 #include "harness/operator.hpp"
+#include "harness/progress_checker.hpp"
 #include "harness/redis_clients.hpp"
 #include "kinds/service_spec.hpp"
 #include "labs/chatroom/chatroom.hpp"
@@ -41,7 +43,9 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_disk_losses(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
+  plugins_.push_back(make_message_checker(*this));
   plugins_.push_back(make_change_stress(*this));
+  plugins_.push_back(std::make_unique<ProgressChecker>(*this));
   plugins_.push_back(make_operator(*this));
 }
 

@@ -96,6 +96,9 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
   void tick();
   void stepped(const cluster::Machine& machine, const cluster::Input& input,
                const cluster::Step& step, bool is_read) override;
+  void applied(const cluster::Machine& machine) override {
+    for (const auto& plugin : run_.plugins_) plugin->applied(machine);
+  }
   void decided(cluster::GroupId group, paxos::Slot slot, std::string_view command) override {
     run_.groups.decided(group, slot, command);
   }

@@ -80,6 +80,7 @@ struct CampaignOptions {
   bool service = false;
   bool broadcasts = true;       ///< see OutsiderOptions
   bool wipes_any_disk = false;  ///< ignore Cast::permit_wipe
+  bool progress = false;        ///< the cast also checks that no minority stalls it
   observe::Names names{};       ///< of the boxes of a service
 };
 

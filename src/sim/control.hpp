@@ -31,6 +31,10 @@ class Control {
   virtual bool idle() = 0;
   /// Begins an unscheduled action after the current turn. Its `at` is ignored.
   virtual void inject(Action action) = 0;
+  /// When the node last had a fault or was starting; now() if that is still so.
+  virtual base::Time last_fault(base::NodeId /*node*/) const { return now(); }
+  /// The same for the path between two nodes, in either direction. A poor one counts as healthy.
+  virtual base::Time last_path_fault(base::NodeId /*a*/, base::NodeId /*b*/) const { return now(); }
   /// A long task that the run waits for has advanced, so the wait begins anew.
   virtual void note_progress() {}
   /// Without a call, `disk_cut` and `disk_rollback` are mere crashes.

@@ -52,8 +52,10 @@ World::World(const WorldOptions& options, std::vector<Action> actions, Trace tra
                 outsiders_, witness_),
       sequence_(actions_, agenda_, injector_, checkers_.findings) {
   checkers_.findings.set_names(options.names);
+  started_at_.resize(static_cast<std::size_t>(options.nodes));
   const auto make_agents = [this](Birth birth) {
     birth.control = this;
+    started_at_[birth.node.value] = now();
     return options_.make_agents(birth);
   };
   for (int id = 0; id < options.nodes; ++id) {
@@ -91,6 +93,31 @@ void World::run(base::Duration end) {
     happen(agenda_.pop());
     sequence_.look();
   }
+}
+
+base::Time World::last_action(const std::function<bool(const Action&)>& matches) const {
+  base::Time last{};
+  for (std::size_t i = 0; i < sequence_.begun(); ++i)
+    if (matches(actions_[i])) last = std::max(last, states_[i].on ? now() : states_[i].changed);
+  return last;
+}
+
+base::Time World::last_fault(NodeId node) const {
+  if (condition(node) != Condition::Running) return now();
+  return std::max(started_at_[node.value], last_action([node](const Action& action) {
+                    return action.left == std::vector{node} && action.right.empty() &&
+                           action.verb != Verb::Drift && action.verb != Verb::Line;
+                  }));
+}
+
+base::Time World::last_path_fault(NodeId a, NodeId b) const {
+  return last_action([a, b](const Action& action) {
+    const auto leads = [&](NodeId from, NodeId to) {
+      return std::ranges::count(action.left, from) > 0 && std::ranges::count(action.right, to) > 0;
+    };
+    return action.verb == Verb::Corrupt ||
+           (action.verb != Verb::Poor && (leads(a, b) || leads(b, a)));
+  });
 }
 
 void World::begin_injected() {

@@ -106,9 +106,12 @@ class World final : private Processes, private Control {
   base::Time now() const override { return agenda_.now(); }
   bool idle() override { return now() >= base::Time(options_.broadcasts_until); }
   void inject(Action action) override { injected_.push_back(std::move(action)); }
+  base::Time last_fault(base::NodeId node) const override;
+  base::Time last_path_fault(base::NodeId a, base::NodeId b) const override;
   void note_progress() override { last_progress_ = now().time_since_epoch(); }
   void restrict_losses(const PermitLoss& permit) override { lives_.restrict_losses(permit); }
 
+  base::Time last_action(const std::function<bool(const Action&)>& matches) const;
   void begin_injected();
   void check_links();
   void finish_scenario();
@@ -137,6 +140,7 @@ class World final : private Processes, private Control {
   Sequence sequence_;
   std::vector<Action> injected_;  // not yet in actions_
   base::Duration last_progress_{};
+  std::vector<base::Time> started_at_;  // by node: its latest process
 };
 
 }  // namespace ovid::sim

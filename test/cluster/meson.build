@@ -7,11 +7,13 @@ endif
 
 tickets = executable('tickets', meson.project_source_root() / 'examples/tickets/main.cpp',
   link_args: test_linker, link_whole: libraries, dependencies: app_dep)
-simulators = {'tickets': tickets}
+stream = executable('stream', 'stream_main.cpp',
+  override_options: cold, link_args: test_linker, dependencies: app_dep)
+simulators = {'tickets': tickets, 'stream': stream}
 foreach line : import('fs').read('campaigns.ini').split('\n')
   if line.startswith('[')
     name = line.strip('[]')
-    args = ['-B', files('campaign_test.py'), simulators.get(name, ovid), name]
+    args = ['-B', files('campaign_test.py'), simulators.get(name.split()[0], ovid), name]
     test('campaign ' + name, python, args: [args, '40'], suite: 'sim', timeout: 600)
     test('campaign @0@ long'.format(name), python, args: [args, '10000'], kwargs: long_test)
   endif

@@ -10,6 +10,7 @@
 
 #include "../planted/bugs.hpp"
 #include "scenarios.hpp"
+#include "stream_kinds.hpp"
 
 #include "app/commands/sim/sim_command.hpp"
 
@@ -18,11 +19,17 @@ namespace {
 ovid::sim::CampaignOptions campaign_of(const std::string& arguments) {
   ovid::app::RawSim raw;
   raw.kinds = ovid::app::kinds_of_ovid();
+  for (const auto& kind : ovid::test::stream::kinds()) raw.kinds.push_back(kind);
   const std::map<std::string, std::string*> options{{"--apply", &raw.apply},
                                                     {"--faults", &raw.faults}};
   std::istringstream words(arguments);
   words >> raw.file;
-  for (std::string option; words >> option;) words >> *options.at(option);
+  for (std::string option; words >> option;) {
+    if (option == "--progress")
+      raw.progress = true;
+    else
+      words >> *options.at(option);
+  }
   return std::get<ovid::app::SimOptions>(sim_options_of(raw)).campaign;
 }
 

@@ -114,6 +114,7 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
     const auto entry = decode_stored<Entry>(from.string());
     transcript = base::FieldReader(from.string());
     machine_->apply(entry, run, out);
+    if (box_.settings.observer) box_.settings.observer->applied(*machine_);
     if (const auto* change = std::get_if<ChangeVoters>(&entry)) {
       position_.voters = change->voters;
       base::check(position_.epoch < position_.next, "an epoch has at least one slot");

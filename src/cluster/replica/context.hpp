@@ -28,6 +28,8 @@ class Observer {
   /// A replica applies step number `machine.state().steps`, or a leader serves a read.
   virtual void stepped(const Machine& machine, const Input& input, const Step& step,
                        bool is_read) = 0;
+  /// A replica has applied an entry, with or without steps.
+  virtual void applied(const Machine& /*machine*/) {}
   virtual void decided(GroupId group, paxos::Slot slot, std::string_view command) = 0;
   virtual void proposed(GroupId group, const Voters& voters) = 0;
 };

@@ -151,6 +151,7 @@ std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options)
     if (std::holds_alternative<Unusable>(file)) return path + " cannot be used";
     files.push_back(std::get<config::Configuration>(std::move(file)));
   }
+  if (raw.progress && files.front().name.empty()) return "--progress needs a service file";
   if (const std::string why = harness::rehearsal_obstacle(files); !why.empty())
     return "--apply: " + why;
   const bool is_service = files.front().is_service();
@@ -346,6 +347,8 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
   add_text(sim, "--record", "FILE", raw.record,
            "record the scenario, the first seed, or the first failing seed (which is always "
            "recorded); view it with ovid draw");
+  add_flag(sim, "--progress", raw.progress,
+           "check that a store with a healthy majority answers every request within 3 s");
   add_flag(sim, "--coverage", raw.coverage, "print how often each rare state was reached");
   add_flag(sim, "--trace", raw.trace, "print every event of the first seed");
 }
@@ -367,10 +370,12 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   sim::CampaignOptions& campaign = options.campaign;
   if (const auto wrong = choose_faults(raw, campaign)) return *wrong;
   const bool grid = !raw.file.empty();
+  if (!grid && raw.progress) return "--progress needs a service file";
   if (!grid && !raw.apply.empty()) return "--apply needs the FILE that the grid starts with";
   campaign.nodes = raw.nodes == 0 && !raw.script.empty() ? kScriptNodes : raw.nodes;
   campaign.length = std::chrono::microseconds(static_cast<std::int64_t>(raw.seconds * 1e6));
   campaign.draw = raw.draw;
+  campaign.progress = raw.progress;
   if (const auto error = grid ? simulate_file(raw, options) : std::nullopt) return *error;
   campaign.fault_count = raw.fault_count;
   const double broadcasts = raw.broadcasts_per_s >= 0 ? raw.broadcasts_per_s
@@ -409,6 +414,7 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   if (!raw.path.empty()) options.command += " --path " + raw.path;
   if (!raw.apply.empty()) options.command += " --apply " + replay_argument(raw.apply);
   if (raw.healthy) options.command += " --healthy";
+  if (raw.progress) options.command += " --progress";
   return options;
 }
 

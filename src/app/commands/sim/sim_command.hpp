@@ -39,6 +39,7 @@ struct RawSim {
   int silence_ms_max = 0;        // 0: 3000 on poor paths, else nothing is learned
   double broadcasts_per_s = -1;  // negative: not given
   bool coverage = false;
+  bool progress = false;
   int unacked_kib_max = 0;
   int long_text_bytes = sim::kLongTextBytes;
   int jobs = default_jobs();
