@@ -10,6 +10,7 @@ import socket
 import unittest
 
 from cluster import OPERATOR, ROOT, TIMEOUT, isolate, wait_until
+from configurations import store_service
 from guide import BOXES, STORE
 from hosts import Hosts, require_hosts
 from manifests import files_of, needs_yaml, objects_in
@@ -62,6 +63,18 @@ class Commands(unittest.TestCase):
         command = re.search("ExecStart=(.*)", unit)[1].replace("%d", "out/metrics/etc").split()
         self.check_exporter(lambda: self.service.spawn("metrics", *command[1:]))
 
+    def test_a_probe_socket_replaces_neither_a_file_nor_that_of_a_running_box(self):
+        self.service = self.enterContext(Service(store_service("ab")))
+        self.service.spawn("a", "run", SERVICE, "a", "--probe-socket", "a.socket")
+        wait_until(lambda: self.service.run("probe", "a.socket", "--live").returncode == 0, "a")
+        for path in ("a.socket", SERVICE, "missing/b.socket", "b" * 200):
+            result = self.service.run("run", SERVICE, "b", "--probe-socket", path)
+            self.assertEqual(result.returncode, 1, result)
+            self.assertIn("cannot listen on the probe socket", result.stderr)
+        self.assertEqual(self.service.settings(), store_service("ab"))
+        self.assertRegex(self.service.run("probe", "a.socket").stdout, "^not ready: .*found")
+        self.assertEqual(self.service.run("probe", SERVICE, "--live").returncode, 1)
+
     def project(self, name):
         """Like the kubelet, fills the volume of a pod's original spec from the current objects."""
         objects = objects_in(self.home / "out")
@@ -80,6 +93,9 @@ class Commands(unittest.TestCase):
         template = objects_in(self.home / "out")[kind, f"store-{name}"]["spec"]["template"]
         self.pods[name] = template["spec"]
         self.project(name)
+        self.start_container(name)
+
+    def start_container(self, name):
         self.service.spawn(name, *self.arguments(name, self.pods[name]["containers"][0]["command"]))
 
     def probe(self, box, kind):
@@ -142,6 +158,8 @@ class Commands(unittest.TestCase):
             del gateway["listen"]["gamma"]
         self.update_manifests(settings)
         self.assertTrue(self.probe("gamma", "liveness"))
+        self.service.kill("gamma")
+        self.start_container("gamma")
         self.wait_ready()
 
     @needs_yaml
@@ -166,7 +184,7 @@ class Commands(unittest.TestCase):
         wait_until(lambda: not self.probe("alpha", "readiness"), "the loss of readiness")
         self.assertTrue(self.probe("alpha", "liveness"))
         self.assertFalse(self.probe("gamma", "liveness"))
-        self.start_pod("gamma")  # its old socket is still there
+        self.start_container("gamma")  # its old socket is still there
         wait_until(lambda: self.probe("gamma", "readiness"), "readiness after a restart")
         self.service.processes["gamma"].send_signal(signal.SIGSTOP)
         self.assertFalse(self.probe("gamma", "liveness"))

@@ -1,4 +1,5 @@
 """`ovid keys`, and the refusal to start a service that would be unprotected."""
+import os
 import re
 import shutil
 import subprocess
@@ -82,6 +83,16 @@ class Keys(Case):
         self.grid.configure(STYLES)
         self.keys()
         self.assertEqual({path.stat().st_mode & 0o777 for path in secrets}, {0o600})
+
+    def test_data_does_not_inherit_the_mode_of_a_leftover_draft(self):
+        self.addCleanup(os.umask, os.umask(0o077))
+        self.grid.start_all()
+        self.grid.stop("a")
+        draft = self.grid.data("a") / ".applied.new"
+        draft.touch()
+        draft.chmod(0o666)
+        self.grid.start_all()
+        self.assertEqual(draft.with_name("applied.toml").stat().st_mode & 0o777, 0o600)
 
     @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
     def test_the_parent_of_every_new_directory_is_synced(self):

@@ -20,6 +20,7 @@ class Diverted final : public box::Forwarding {
     std::filesystem::create_directories(std::filesystem::path(path_).parent_path(), ignored);
     // Nobody ever reads half a text.
     const std::string unfinished = path_ + ".new";
+    std::filesystem::remove(unfinished, ignored);  // a leftover would keep its mode
     std::ofstream file(unfinished, std::ios::binary | std::ios::trunc);
     file << base::flatten(text);
     file.close();
