@@ -48,6 +48,7 @@ subdir('kvs')
 subdir('labs/chatroom')
 subdir('labs/paxos')
 subdir('labs/three_phase_commit')
+subdir('operator')
 subdir('os')
 subdir('paxos')
 subdir('server/log')
@@ -191,6 +192,9 @@ server = static_library('ovid_server', os_files, server_log_files, server_node_f
   server_options_files, server_terminal_files, kwargs: app_settings)
 security = static_library('ovid_security', server_security_files, app_commands_keys_files,
   override_options: cold, cpp_args: version_args, dependencies: [net_dep, tomlplusplus])
+operator_sources = [operator_files]
+operator = static_library('ovid_operator', operator_sources,
+  override_options: cold, dependencies: core_dep)
 service = static_library('ovid_service', server_service_files,
   override_options: cold, dependencies: net_dep)
 operate = static_library('ovid_operate', app_commands_operate_files,
@@ -215,8 +219,8 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, drivers, paxos, cluster, kvs, sim, history, three_phase_commit, server,
-  gateways, compat, kinds, analysis, config, service_file, security, deploy, service, operate,
-  harness, commands]
+  gateways, compat, kinds, analysis, config, service_file, security, deploy, operator, service,
+  operate, harness, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -11,9 +11,10 @@
 #include <utility>
 #include <vector>
 
+#include "operator/health.hpp"
+#include "operator/requests.hpp"
+
 #include "ovid/config/configuration.hpp"
-#include "server/service/health.hpp"
-#include "server/service/requests.hpp"
 
 namespace ovid::app {
 

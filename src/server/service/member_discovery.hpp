@@ -9,8 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "operator/requests.hpp"
+
 #include "drivers/net/loop.hpp"
-#include "server/service/requests.hpp"
 
 namespace ovid::app {
 

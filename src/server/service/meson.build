@@ -4,13 +4,9 @@ server_service_files = files(
   'gateway_settings.cpp',
   'grid_client.cpp',
   'group_figures.cpp',
-  'health.cpp',
-  'image_chunks.cpp',
   'member_discovery.cpp',
-  'operator_server.cpp',
   'probe_socket.cpp',
   'readiness.cpp',
-  'requests.cpp',
   'service_box.cpp',
   'service_files.cpp',
 )

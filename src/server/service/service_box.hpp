@@ -10,11 +10,12 @@
 #include <string>
 #include <vector>
 
+#include "operator/operator_server.hpp"
+
 #include "gateways/gateways.hpp"
 #include "server/options/node_options.hpp"
 #include "server/service/gateway_settings.hpp"
 #include "server/service/member_discovery.hpp"
-#include "server/service/operator_server.hpp"
 #include "server/service/probe_socket.hpp"
 #include "server/service/readiness.hpp"
 

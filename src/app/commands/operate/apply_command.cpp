@@ -8,9 +8,9 @@
 #include <thread>
 #include <utility>
 
+#include "operator/changes.hpp"
 #include <fmt/format.h>
 
-#include "app/commands/operate/changes.hpp"
 #include "app/commands/operate/file_differences.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"

@@ -5,18 +5,18 @@
 #include <map>
 #include <set>
 
+#include "operator/changes.hpp"
+#include "operator/image_chunks.hpp"
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "app/commands/operate/backup_file.hpp"
-#include "app/commands/operate/changes.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
-#include "server/service/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

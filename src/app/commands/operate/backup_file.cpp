@@ -7,6 +7,7 @@
 #include <fstream>
 #include <utility>
 
+#include "operator/image_chunks.hpp"
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
@@ -16,7 +17,6 @@
 #include "core/base/cannot_start.hpp"
 #include "core/store/codec.hpp"
 #include "drivers/disk/folder.hpp"
-#include "server/service/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

@@ -3,7 +3,6 @@ app_commands_operate_files = files(
   'backup_command.cpp',
   'backup_file.cpp',
   'call_command.cpp',
-  'changes.cpp',
   'file_differences.cpp',
   'operator_commands.cpp',
   'progress.cpp',

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/changes.hpp"
+#include "operator/image_chunks.hpp"
 #include <fmt/format.h>
 
-#include "app/commands/operate/changes.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "app/commands/operate/restore_source.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
-#include "server/service/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "operator/health.hpp"
 #include <fmt/format.h>
 
 #include "cli/results.hpp"
@@ -23,7 +24,6 @@
 #include "kinds/service_spec.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/options/configuration_file.hpp"
-#include "server/service/health.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "server/service/requests.hpp"
+#include "operator/requests.hpp"
 
 namespace ovid::app {
 

@@ -7,10 +7,11 @@
 #include <map>
 #include <string>
 
+#include "operator/health.hpp"
+#include "operator/image_chunks.hpp"
+#include "operator/requests.hpp"
+
 #include "cluster/box/supervisor.hpp"
-#include "server/service/health.hpp"
-#include "server/service/image_chunks.hpp"
-#include "server/service/requests.hpp"
 
 namespace ovid::app {
 

@@ -1,4 +1,4 @@
-#include "server/service/operator_server.hpp"
+#include "operator/operator_server.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "app/commands/operate/changes.hpp"
+#include "operator/changes.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "server/service/health.hpp"
+#include "operator/health.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,4 +1,4 @@
-#include "server/service/requests.hpp"
+#include "operator/requests.hpp"
 
 namespace ovid::app::rpc {
 

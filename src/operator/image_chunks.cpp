@@ -1,4 +1,4 @@
-#include "server/service/image_chunks.hpp"
+#include "operator/image_chunks.hpp"
 
 #include <algorithm>
 #include <cstdint>
