@@ -1,33 +1,52 @@
 #pragma once
 
-// Submits a change to the controller and follows it, across failures of any box. These functions
-// throw base::CannotStart if they give up.
+// Submits a change to the controller and follows it, across failures of any box: `ovid apply`, its
+// abort, and what a restore shares with them.
 
-#include <cstdint>
 #include <functional>
 #include <string>
 
-#include "server/service/grid_client.hpp"
+#include "operator/session.hpp"
 
 namespace ovid::app {
 
-/// Waits briefly for a grid that is starting or electing leaders. The result has a layout.
-Survey find_grid(GridClient& grid);
+using OnSurvey = OperatorSession::OnSurvey;
+using OnLayout = std::function<void(const cluster::Layout&)>;
+/// Gets a transient error, or an empty string.
+using OnAttempt = std::function<void(const std::string& error)>;
 
-/// Random, and never 0.
-std::uint64_t new_token();
-
-/// Throws if there are any.
+/// Throws base::CannotStart if there are any.
 void refuse_on(const rpc::Errors& objections);
 
-/// Sends a request to the coordinating box. Returns a transient error, or an empty string.
-using SubmitChange = std::function<std::string(const Survey&, const std::string& box)>;
-/// Repeats `submit` until the layout is `accepted`, and returns that layout.
-cluster::Layout submit_change(GridClient& grid, const SubmitChange& submit,
-                              const std::function<bool(const cluster::Layout&)>& accepted);
+/// Waits briefly for a grid that is starting or electing leaders. The survey has a layout.
+void find_grid(OperatorSession& session, const OnSurvey& done);
 
-/// Shows progress until the change of this layout has ended on every reachable box.
-Survey follow_change(GridClient& grid, const cluster::Layout& begun);
+/// Sends a request to the coordinating box, which runs the layout of the survey.
+using SubmitChange = std::function<void(const Survey&, const std::string& box, const OnAttempt&)>;
+/// Repeats `submit` until the change with this token has begun. Gives up if another one begins
+/// after `compared`, the layout on which the operator has decided.
+void begin_change(OperatorSession& session, const cluster::Layout& compared, std::uint64_t token,
+                  const SubmitChange& submit, const OnLayout& begun);
+
+/// Shows progress until the change of this layout has ended on every reachable box. Gives up, and
+/// names the way out, if it cannot end by itself.
+void follow_change(OperatorSession& session, const cluster::Layout& begun, const OnSurvey& ended);
+
+enum class ApplyStart : std::uint8_t {
+  Plan,     ///< no change is running
+  Follow,   ///< this file is being applied
+  Rebuild,  ///< the controller was lost during a change, which must be aborted first
+};
+/// Throws base::CannotStart if another change is in the way.
+ApplyStart start_of_apply(const Survey& survey, const cluster::Spec& target);
+/// Why the change must not begin; empty if it may.
+rpc::Errors apply_objections(const Survey& survey, const cluster::Change& change, bool delete_data);
+
+/// The layout of the final survey says whether the change was aborted.
+void apply_file(OperatorSession& session, const cluster::Layout& compared,
+                const cluster::Spec& target, bool delete_data, const OnSurvey& ended);
+/// Also rebuilds a lost controller. The change may still complete first.
+void abort_change(OperatorSession& session, const cluster::Layout& running, const OnSurvey& ended);
 
 inline constexpr const char* kChangeInProgress =
     "another change is in progress; wait for it, or stop it with `ovid apply --abort`";

@@ -18,9 +18,13 @@ bool GridHealth::votes(cluster::GroupId group, cluster::BoxNumber box) const {
          latest->voters.contains(box) && latest->voters.at(box) == replica->id;
 }
 
+bool GridHealth::has_lost_controller() const {
+  return cluster::is_lost(layout, reports, layout.controller());
+}
+
 std::optional<cluster::BoxNumber> GridHealth::coordinator() const {
   if (layout.grid == 0 || reports.empty()) return std::nullopt;
-  if (cluster::is_lost(layout, reports, layout.controller())) return reports.begin()->first;
+  if (has_lost_controller()) return reports.begin()->first;
   return cluster::leader_of(reports, layout.controller());
 }
 
@@ -87,15 +91,32 @@ std::string GridHealth::restore_objection(const rpc::Restore& restore) const {
   if (std::string unknown = unknown_agent(restore.agent); !unknown.empty()) return unknown;
   const std::string& type = layout.spec.agents.at(restore.agent).type;
   if (type != restore.type) return type_mismatch(restore.type, restore.agent, type);
-  if (restore.delete_data) return {};
   for (const auto& [group, plan] : layout.groups) {
-    if (plan.agent != restore.agent || cluster::is_lost(layout, reports, group)) continue;
-    const auto* latest = cluster::most_advanced(reports, group);
-    const bool was_restored = plan.restored || plan.founders.empty();
-    const bool used = was_restored || (latest && (latest->deliveries > 0 || latest->imported > 0));
-    if (used || !cluster::leader_of(reports, group))
-      return fmt::format("{} {} data that the restore would replace; pass --delete-data to do so",
-                         layout.group_name(group), used ? "has" : "is unavailable and may have");
+    if (plan.agent != restore.agent) continue;
+    if (std::string why = cluster::fence_objection(layout, reports, group); !why.empty())
+      return why;
+    if (!restore.delete_data && cluster::holds_data(layout, reports, group))
+      return layout.group_name(group) +
+             " has data that the restore would replace; pass --delete-data to do so";
+  }
+  return {};
+}
+
+std::string GridHealth::impasse() const {
+  if (!layout.change) return {};
+  if (has_lost_controller())
+    return "the controller has lost the data of a majority of its replicas, so the change cannot "
+           "continue; `ovid apply --abort` rebuilds it and ends the change";
+  if (layout.aborted) return {};
+  for (const auto& [group, plan] : layout.groups) {
+    const auto goal = layout.change->goals.find(group);
+    const bool is_needed = layout.change->placing.contains(group) ||
+                           (goal == layout.change->goals.end() ? !plan.slots.empty()
+                                                               : goal->second.slots != plan.slots);
+    if (is_needed && !plan.fenced && !plan.restored && cluster::is_lost(layout, reports, group))
+      return layout.group_name(group) +
+             " has lost the data of a majority of its replicas, so the change cannot continue; end "
+             "it with `ovid apply --abort`, then recover the agent with `ovid restore`";
   }
   return {};
 }

@@ -18,6 +18,7 @@ struct GridHealth {
 
   /// Whether the replica is up and a voter in the latest known membership.
   bool votes(cluster::GroupId group, cluster::BoxNumber box) const;
+  bool has_lost_controller() const;
   /// The box that accepts changes: the controller's leader, or the one that would rebuild it.
   std::optional<cluster::BoxNumber> coordinator() const;
 
@@ -28,6 +29,8 @@ struct GridHealth {
   std::string agent_outage(const std::string& agent) const;
   std::string readiness_obstacle(cluster::BoxNumber box) const;
   std::string restore_objection(const rpc::Restore& restore) const;
+  /// Why the running change cannot end without an operator, even with all boxes up.
+  std::string impasse() const;
 };
 
 /// Why data of one type cannot be restored into an agent of another; empty if they are equal.

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <set>
-#include <tuple>
 
 #include "cluster/layout/codec.hpp"
 #include "core/store/codec.hpp"
@@ -12,50 +10,36 @@
 namespace ovid::app {
 namespace {
 
-constexpr std::size_t kImageChunkBytes = std::size_t{1} << 20;
 constexpr std::size_t kFragmentOverheadBytes = 16;
-
-struct ValueFragment {
-  std::string_view bytes{};
-  bool ends_value = false;
-};
-
-/// Backup files depend on these fields.
-struct ImageChunk {
-  std::vector<ValueFragment> fragments{};
-  bool ends_image = false;
-  cluster::SlotSet slots{};
-  bool has_checkpoint = false;
-  cluster::Level level = cluster::kFirstLevel;
-  std::set<std::uint16_t> ports{};  ///< only in the last chunk
-
-  static auto fields(auto& self) {
-    return std::tie(self.fragments, self.ends_image, self.slots, self.has_checkpoint);
-  }
-  static auto added(auto& self) { return std::tie(self.level, self.ports); }
-};
 
 struct SealedChunk {
   std::uint32_t checksum = 0;
   std::string_view chunk{};
 };
 
-std::optional<ImageChunk> unseal(std::string_view bytes) {
+}  // namespace
+
+std::optional<ImageChunk> decode_chunk(std::string_view bytes) {
   const auto sealed = cluster::decode<SealedChunk>(bytes);
   if (!sealed || sealed->checksum != store::checksum_of(sealed->chunk)) return std::nullopt;
-  return cluster::decode<ImageChunk>(sealed->chunk);
+  auto chunk = cluster::decode<ImageChunk>(sealed->chunk);
+  if (chunk) chunk->checksum = sealed->checksum;
+  return chunk;
 }
 
-}  // namespace
+ImageSplitter::ImageSplitter(cluster::Image image, std::size_t chunk_bytes)
+    : image_(std::move(image)),
+      chunk_bytes_(chunk_bytes),
+      position_{.image_bytes = base::size_of(image_.values)} {}
 
 std::string ImageSplitter::next() {
   if (finished_) return {};
   ImageChunk chunk{
       .slots = image_.slots, .has_checkpoint = image_.has_checkpoint, .level = image_.level};
   base::Rope consumed;  // owns the fragments until they are encoded
-  for (std::size_t used = 0; used < kImageChunkBytes && value_ < image_.values.size();) {
+  for (std::size_t used = 0; used < chunk_bytes_ && value_ < image_.values.size();) {
     base::Bytes& value = image_.values[value_];
-    const std::string_view part = value.view().substr(0, kImageChunkBytes - used);
+    const std::string_view part = value.view().substr(0, chunk_bytes_ - used);
     chunk.fragments.push_back({part, part.size() == value.size()});
     used += part.size() + kFragmentOverheadBytes;
     if (part.size() == value.size()) {
@@ -67,12 +51,30 @@ std::string ImageSplitter::next() {
   }
   chunk.ends_image = finished_ = value_ == image_.values.size();
   if (finished_) chunk.ports = image_.ports;
+  chunk.position = position_;
   const std::string bytes = cluster::encode(chunk);
-  return cluster::encode(SealedChunk{store::checksum_of(bytes), bytes});
+  ++position_.index;
+  position_.previous = store::checksum_of(bytes);
+  return cluster::encode(SealedChunk{position_.previous, bytes});
+}
+
+std::optional<ImageChunk> ChunkVerifier::add(std::string_view bytes) {
+  auto chunk = decode_chunk(bytes);
+  if (!chunk) return std::nullopt;
+  for (const ValueFragment& fragment : chunk->fragments) received_ += fragment.bytes.size();
+  if (const auto& position = chunk->position) {
+    if (!is_inside_image()) expected_.image_bytes = position->image_bytes;
+    if (*position != expected_ || (chunk->ends_image && received_ != expected_.image_bytes))
+      return std::nullopt;
+  }
+  ++expected_.index;
+  expected_.previous = chunk->checksum;
+  if (chunk->ends_image) *this = {};
+  return chunk;
 }
 
 bool ImageAssembler::add(std::string_view chunk) {
-  const auto contents = unseal(chunk);
+  const auto contents = verifier_.add(chunk);
   if (!contents) return false;
   for (const ValueFragment& fragment : contents->fragments) {
     partial_value_ += fragment.bytes;
@@ -83,10 +85,6 @@ bool ImageAssembler::add(std::string_view chunk) {
   images_.push_back({contents->slots, contents->has_checkpoint, std::exchange(values_, {}),
                      contents->level, contents->ports});
   return true;
-}
-
-bool is_intact_chunk(std::string_view chunk) {
-  return unseal(chunk).has_value();
 }
 
 bool partition_all_slots(const std::vector<cluster::Image>& images) {

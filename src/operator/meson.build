@@ -1,7 +1,12 @@
 operator_files = files(
+  'backup.cpp',
   'changes.cpp',
+  'discovery.cpp',
   'health.cpp',
   'image_chunks.cpp',
   'operator_server.cpp',
   'requests.cpp',
+  'restore.cpp',
+  'session.cpp',
+  'sizes.cpp',
 )

@@ -2,10 +2,12 @@
 
 // Executes the requests of operators' commands in a box.
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "operator/health.hpp"
 #include "operator/image_chunks.hpp"
@@ -20,26 +22,44 @@ class OperatorServer {
  public:
   /// Of the box, apart from its replicas.
   struct Condition {
-    rpc::Errors problems;
-    rpc::Errors warnings;
-    bool serves;  ///< despite the problems
+    rpc::Errors problems{};
+    rpc::Errors warnings{};
+    bool serves = true;    ///< despite the problems
+    bool forwards = true;  ///< calls; if not, the first problem is the reason
   };
   struct Host {
     std::string service;
     std::string box;
-    std::function<void(const net::ReplyTo&, const std::string&)> respond;
+    std::function<base::Time()> now;
     std::function<Condition()> condition;
+    std::function<bool(const std::string& file)> can_parse;
+    std::size_t chunk_bytes = kImageChunkBytes;
+  };
+  /// Whose key the sender holds.
+  enum class Role : std::uint8_t { Operator, Observer, Box };
+  struct Sender {
+    Role role = Role::Operator;
+    std::string connection{};  ///< opaque; equal for the requests of one connection
+    /// Called at most once, during handle() or any later turn.
+    std::function<void(const std::string& response)> respond{};
   };
 
   OperatorServer(cluster::Supervisor& supervisor, Host host);
 
-  void handle(const net::OperatorRequest& request);
-  rpc::Probe::Reply probe(const rpc::Probe& probe) const;
-  /// Frees the images of finished or abandoned backups and restores. False if there were none.
-  bool expire_transfers(base::Time now);
+  void handle(std::string_view request, const Sender& sender);
+  rpc::Probe::Reply probe(const rpc::Probe& request) const;
+  /// About once a second. Ends the calls whose callers have gone, and frees the images of finished
+  /// or abandoned transfers. False if there were no such images.
+  bool tick();
 
  private:
+  struct OpenCall {
+    base::ClientId client{};
+    Sender sender{};
+    base::Time heard_at{};  // of its connection
+  };
   struct Transfer {
+    std::uint64_t attempt = 0;
     base::Time expires{};
     std::map<cluster::GroupId, ImageSplitter> downloads{};
     ImageAssembler upload{};
@@ -47,27 +67,29 @@ class OperatorServer {
   };
 
   // Each returns the response, or an empty string if it responds later.
-  std::string execute(const rpc::Join& join, const net::ReplyTo& to);
-  std::string execute(const rpc::Probe& probe, const net::ReplyTo& to);
-  std::string execute(const rpc::Status& status, const net::ReplyTo& to);
-  std::string execute(const rpc::Call& call, const net::ReplyTo& to);
-  std::string execute(const rpc::BeginBackup& begin, const net::ReplyTo& to);
-  std::string execute(const rpc::Download& download, const net::ReplyTo& to);
-  std::string execute(const rpc::Upload& upload, const net::ReplyTo& to);
-  std::string execute(const rpc::Restore& restore, const net::ReplyTo& to);
-  std::string execute(const rpc::Apply& apply, const net::ReplyTo& to);
-  std::string execute(const rpc::Abort& abort, const net::ReplyTo& to);
+  std::string execute(const rpc::Join& join, const Sender& sender);
+  std::string execute(const rpc::Probe& request, const Sender& sender);
+  std::string execute(const rpc::Status& status, const Sender& sender);
+  std::string execute(const rpc::Call& call, const Sender& sender);
+  std::string execute(const rpc::BeginBackup& begin, const Sender& sender);
+  std::string execute(const rpc::Download& download, const Sender& sender);
+  std::string execute(const rpc::Upload& upload, const Sender& sender);
+  std::string execute(const rpc::Restore& restore, const Sender& sender);
+  std::string execute(const rpc::Apply& apply, const Sender& sender);
+  std::string execute(const rpc::Abort& abort, const Sender& sender);
 
-  std::string dispatch(const net::OperatorRequest& request);
+  std::string dispatch(std::string_view request, const Sender& sender);
   GridHealth health() const { return {supervisor_.layout(), supervisor_.reports()}; }
   bool is_coordinator() const;
-  Transfer* use_transfer(std::uint64_t id, bool create);
+  void finish_call(std::uint64_t number, cluster::Result result);
+  Transfer* use_transfer(const rpc::TransferId& id, bool create);
+  bool expire_transfers();
 
   cluster::Supervisor& supervisor_;
   const Host host_;
-  std::map<std::uint64_t, base::ClientId> calls_;  // open ones, by sequence number
+  std::map<std::uint64_t, OpenCall> calls_;  // by sequence number
   std::uint64_t last_call_ = 0;
-  std::map<std::uint64_t, Transfer> transfers_;
+  std::map<std::uint64_t, Transfer> transfers_;  // by command
 };
 
 }  // namespace ovid::app

@@ -14,8 +14,7 @@
 
 #include "cluster/layout/calls.hpp"
 #include "cluster/layout/codec.hpp"
-#include "cluster/layout/report.hpp"
-#include "drivers/net/operator_client.hpp"
+#include "cluster/layout/fence.hpp"
 
 namespace ovid::app::rpc {
 
@@ -76,31 +75,46 @@ struct Call {
   static auto fields(auto& self) { return std::tie(self.agent, self.text, self.timeout_ms); }
 };
 
-/// Takes an image of a group that the box leads. `transfer` is random, and names one command.
+/// Names one attempt at a backup or restore. A box keeps only the latest attempt of a command, and
+/// rejects the requests of earlier ones.
+struct TransferId {
+  std::uint64_t command = 0;  ///< random
+  std::uint64_t attempt = 0;
+  static auto fields(auto& self) { return std::tie(self.command, self.attempt); }
+};
+
+/// Takes an image of a group that the box leads.
 struct BeginBackup {
   static constexpr std::string_view kName = "begin-backup";
   struct Reply {
-    cluster::SlotSet slots{};
+    cluster::Coverage coverage{};
     std::uint64_t bytes = 0;
+    static auto fields(auto& self) { return std::tie(self.coverage, self.bytes); }
   };
-  std::uint64_t transfer = 0;
+  TransferId transfer{};
   cluster::GroupId group = 0;
+  static auto fields(auto& self) { return std::tie(self.transfer, self.group); }
 };
 
-/// The next chunk of that image (image_chunks.hpp). Empty after the last one, and for group 0,
-/// which only keeps the transfer from expiring.
+/// A chunk of that image (image_chunks.hpp). Each can be asked for once, in order. Group 0 only
+/// keeps the transfer from expiring.
 struct Download {
   static constexpr std::string_view kName = "download";
   using Reply = std::string;
-  std::uint64_t transfer = 0;
+  TransferId transfer{};
   cluster::GroupId group = 0;
+  std::uint64_t index = 0;
+  cluster::SlotSet slots{};  ///< that the chunks are to claim
+  static auto fields(auto& self) {
+    return std::tie(self.transfer, self.group, self.index, self.slots);
+  }
 };
 
 struct Upload {
   static constexpr std::string_view kName = "upload";
   using Reply = Errors;
-  std::uint64_t transfer = 0;
-  std::uint64_t index = 0;  ///< 0 begins the transfer anew
+  TransferId transfer{};
+  std::uint64_t index = 0;  ///< counts the chunks of all images
   std::string chunk{};
   static auto fields(auto& self) { return std::tie(self.transfer, self.index, self.chunk); }
 };
@@ -110,12 +124,13 @@ struct Upload {
 struct Restore {
   static constexpr std::string_view kName = "restore";
   using Reply = Errors;
-  std::uint64_t transfer = 0;  ///< also the token of the change
+  TransferId transfer{};  ///< its command is the token of the change
   std::string agent{};
   std::string type{};
   bool delete_data = false;
+  cluster::Version seen = 0;
   static auto fields(auto& self) {
-    return std::tie(self.transfer, self.agent, self.type, self.delete_data);
+    return std::tie(self.transfer, self.agent, self.type, self.delete_data, self.seen);
   }
 };
 
@@ -153,6 +168,16 @@ struct Request {
 /// Announces the levels of this program.
 std::string encode(Request request);
 
+/// What the transport has got back for a request.
+struct Delivery {
+  std::uint64_t id = 0;
+  std::string box{};
+  std::string body{};
+  std::string error{};  ///< why there is no body
+  bool key_rejected = false;
+  bool maybe_executed = true;
+};
+
 /// Either the reply to a command, or the reason why there is none.
 template <typename Sent>
 struct Response {
@@ -177,8 +202,8 @@ inline constexpr const char* kFirstLevelRejection =
     "malformed request; is the box a different version?";
 
 template <typename Sent>
-Response<Sent> decode(const net::Response& response) {
-  if (!response.ok()) return {.error = net::text_of(response.error)};
+Response<Sent> decode(const Delivery& response) {
+  if (!response.error.empty()) return {.error = response.error};
   auto decoded = cluster::decode<Response<Sent>>(response.body)
                      .value_or(Response<Sent>{.error = kMalformedReply});
   if (decoded.error == kFirstLevelRejection) decoded.error = cluster::incompatibility("it", {});

@@ -71,7 +71,7 @@ inline void agents_lost_during_a_change_can_be_restored() {
   const auto restore = [&](const char* agent, const char* checkpoint) {
     const cluster::Image image{cluster::SlotSet(1), true, {base::Bytes::of(checkpoint)}};
     grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-      return box.restore(agent, {image}, token);
+      return box.restore(agent, {image}, true, token);
     });
     grid.settle();
     return grid.call('a', "total", agent);
@@ -87,9 +87,67 @@ inline void agents_lost_during_a_change_can_be_restored() {
   grid.run(500);
   grid['d'].disk_hangs = true;
   grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.restore("x", {{cluster::SlotSet(1)}}, token);
+    return box.restore("x", {{cluster::SlotSet(1)}}, true, token);
   });
   same(grid.call('a', "count"), "not executed: x is being restored");
+}
+
+/// The only replica of x is on box c.
+inline void place_on_c(ProbeGrid& grid) {
+  grid.place("abc", 1);
+  grid.spec.agents["x"].boxes = {"c"};
+  grid.apply();
+  grid.settle();
+  grid.spec.agents["x"].boxes = {"a", "b", "c"};
+  grid.apply();
+  grid.settle();
+}
+
+inline void a_restore_waits_until_the_old_group_has_stopped() {
+  ProbeGrid grid;
+  place_on_c(grid);
+  const cluster::GroupId old = grid.group('a');
+  grid.mute('c');
+  grid.run(1000);
+  grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.restore("x", {{cluster::SlotSet(1)}}, true, token);
+  });
+  grid.run(3000);
+  same(grid.call('c', "count"), "1");
+  require(grid.layout().groups.contains(old), "a group that still serves was replaced");
+  contains(progress_of(grid.layout(), grid['a'].supervisor->reports()), "to stop serving; start");
+}
+
+inline void an_unreachable_agent_is_not_deleted() {
+  ProbeGrid grid;
+  place_on_c(grid);
+  grid.mute('c');
+  grid.run(1000);
+  grid.spec.agents["x"].type = kStore;
+  grid.spec.agents["x"].boxes = {"a"};
+  const auto apply = [&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.apply(grid.spec, box.layout().version, true, token);
+  };
+  contains(error_of([&] { grid.operate(apply); }), "may still be serving");
+  grid.wipe("c");
+  grid.start("c");
+  grid.run(1000);
+  grid.operate(apply);
+  grid.settle();
+  same(grid.call('c', "put k v"), "ok");
+}
+
+inline void a_first_write_aborts_a_restore_that_may_delete_nothing() {
+  ProbeGrid grid;
+  const TestGrid::Pending write = grid.begin('b', "count");
+  grid.run(30);  // it is in the log, but no report shows it yet
+  grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.restore("x", {{cluster::SlotSet(1), true, {base::Bytes::of("7")}}}, false, token);
+  });
+  same(grid.await(write), "1");
+  grid.settle();
+  require(grid.layout().aborted, "the restore has completed");
+  same(grid.call('a', "total"), "1");
 }
 
 inline void a_box_without_a_new_type_delays_only_the_change() {

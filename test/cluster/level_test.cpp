@@ -147,7 +147,7 @@ TEST(CallTable, AnInheritedPortThatIsInUseTakesBothAnswers) {
 TEST(Levels, ALeaderRaisesTheLevelBeforeItServes) {
   ProbeGrid grid(kStore);
   std::optional<cluster::Image> image;
-  grid['a'].supervisor->backup(grid.group('a'), [&](auto taken) { image = std::move(taken); });
+  grid['a'].supervisor->backup(grid.group('a'), [&](auto taken) { image = taken->image; });
   grid.until([&] { return image.has_value(); });
   EXPECT_EQ(image->level, cluster::kLevels.max);
 }

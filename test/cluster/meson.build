@@ -1,5 +1,6 @@
 if gtest.found()
-  program = executable('unit_cluster', 'level_test.cpp', 'scaling_test.cpp', 'scenarios_test.cpp',
+  program = executable('unit_cluster', 'level_test.cpp', 'operator_test.cpp',
+    'scaling_test.cpp', 'scenarios_test.cpp',
     override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest])
   test('unit cluster', program, args: '--gtest_filter=-Scaling.*', suite: 'unit', timeout: 600)
   test('cluster scaling', program, args: '--gtest_filter=Scaling.*', suite: 'sim', timeout: 600)

@@ -39,7 +39,7 @@ inline void a_lost_majority_stops_until_a_restore() {
   const auto images =
       cluster::salvage([&](agent::StreamId id) { return grid['c'].recover(id); }, "x", grid.kinds);
   grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.restore("x", images, token);
+    return box.restore("x", images, false, token);
   });
   grid.settle();
   require(grid.group('a') != lost, "the group has kept its id");

@@ -123,7 +123,7 @@ struct KeyedGrid : ProbeGrid {
   cluster::Image backup(std::uint16_t slot) {
     std::optional<cluster::Image> image;
     (*this)[leader(owner(slot))].supervisor->backup(owner(slot),
-                                                    [&](auto taken) { image = std::move(taken); });
+                                                    [&](auto taken) { image = taken->image; });
     until([&] { return image.has_value(); });
     return *image;
   }
@@ -196,7 +196,7 @@ inline void a_restore_keeps_the_ports_of_open_calls() {
   grid.run(200);
   const cluster::Image image = grid.backup(1);
   grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.restore("x", {image}, token);
+    return box.restore("x", {image}, true, token);
   });
   grid.settle();
   require(image.ports.size() == 1 && grid.backup(1).ports == image.ports,

@@ -5,6 +5,7 @@ import unittest
 from cluster import TIMEOUT, isolate, wait_until
 from configurations import store_service
 from resp import ReplyError
+from service import Service
 from service_case import ServiceCase, apply, groups_of, wait_for_log
 
 
@@ -109,6 +110,62 @@ class Apply(ServiceCase):
             service.configure(store_service("a"))
             service.start_all()  # with the first file, it must not found a second grid
             self.assertEqual(service.call("kv", "get colour"), "blue")
+
+    def test_boxes_that_were_removed_together_exit_although_they_see_each_other(self):
+        with self.store("abcde") as service:
+            service.configure(service.settings(), "old.toml")
+            service.kill("d", "e")
+            apply(service, store_service("abc"))
+            service.kill(*"abc")
+            elsewhere = service.directory / "volume"  # like a mount point, it cannot be renamed
+            service.data("e").rename(elsewhere)
+            service.data("e").symlink_to(elsewhere)
+            for box in "de":
+                service.spawn(box, "run", "old.toml", box)
+            wait_until(lambda: "box d: not connected" not in (
+                status := service.run("status", "old.toml").stdout)
+                and "box e: not connected" not in status and "revision 1" in status, "d and e")
+            service.start(*"abc")
+            for box in "de":
+                self.assert_exits(service, box, 0, "was removed")
+            self.assertEqual([each.name for each in elsewhere.iterdir()], ["removed-1"])
+            service.configure(store_service("abce"))
+            service.start("e")
+            service.check("apply", service.file, "--yes")
+
+    def test_a_removed_box_whose_key_is_rejected_stops_serving_an_agent_that_has_moved(self):
+        settings = store_service(replicas=1, box="a", routes={"1": "user"})
+        settings["agents"].update(user={"type": "tty", "box": "c", "routes": {"1": "kv"}})
+        with Service(settings) as service:
+            service.check("keys", service.file)
+            service.start_all()
+            settings = service.settings()
+            service.configure(settings, "old.toml")
+            service.kill("c")
+            del settings["boxes"]["c"], settings["gateways"]["redis"]["listen"]["c"]
+            settings["agents"]["user"]["box"] = "a"
+            apply(service, settings)
+            service.spawn("c", "run", "old.toml", "c")
+            wait_for_log(service, "c", "if the box was removed, stop it")
+            wait_until(lambda: not is_listening(6383), "the gateway to close")
+            result = service.run("call", "old.toml", "kv", "get colour", "--box", "c")
+            self.assertIn("rejects the key of box c", result.stderr)
+
+    def test_apply_rebuilds_a_controller_that_was_lost_during_a_change(self):
+        with self.store("abc", replicas=1, box="c") as service:
+            service.configure(store_service("abcd", replicas=1, box="c"))
+            service.spawn("apply", "apply", service.file, "--yes")
+            wait_until(lambda: "box d" in (service.status()["change"] or ""), "the change")
+            service.wipe("a", "b")
+            service.start("a", "b")
+            self.assert_exits(service, "apply", 1, "`ovid apply --abort` rebuilds it")
+            self.assert_fails(service, "rebuilding it needs box d", "apply", "--yes")
+            service.start("d")
+            wait_until(lambda: not any(each.startswith("box ")
+                                       for each in service.status()["problems"]), "d to connect")
+            self.assertIn("rebuild the controller", service.check("apply", service.file, "--yes"))
+            service.wait_healthy()
+            self.assertEqual(service.redis("d")("GET", "colour"), "blue")
 
     def test_a_change_that_would_cut_off_a_box_or_a_majority_is_refused(self):
         with self.store() as service:

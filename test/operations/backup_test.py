@@ -94,6 +94,24 @@ class Restore(ServiceCase):
             service.wipe("c")
             self.assertEqual(service.call("kv", "get colour"), "blue")
 
+    def test_data_that_may_still_be_served_is_neither_replaced_nor_deleted(self):
+        with self.store(replicas=1, box="c") as service:
+            apply(service, store_service(replicas=1))  # it stays on c, but would be restored on a
+            service.check("backup", service.file, "kv", "-o", "backup")
+            service.kill("c")
+            wait_until(lambda: not groups_of(service)[0]["leader"], "c to fail")
+            restore = "restore", "kv", "backup", "--delete-data"
+            self.assert_fails(service, "may still be serving.*empty boxes", *restore)
+            service.configure({**store_service(), "agents": {"new": {"type": "kvs"}},
+                               "gateways": {}})
+            self.assert_fails(service, "may still be serving", "apply", "--yes", "--delete-data")
+            service.configure(store_service(replicas=1))
+            service.wipe("c")
+            service.start("c")
+            wait_until(lambda: groups_of(service)[0]["lost"], "the loss")
+            service.check("restore", service.file, "kv", "backup")
+            self.assertEqual(service.call("kv", "get colour"), "blue")
+
     def test_shards_are_collected_from_several_directories(self):
         with self.store("ab", replicas=1, shards=2) as service:
             write(service.redis("a"), batch(0))
@@ -179,7 +197,9 @@ class Restore(ServiceCase):
         with self.store("a") as service:
             service.check("backup", service.file, "kv", "-o", "good")
             self.assert_fails(service, "not an Ovid backup", "backup", "kv", "-o", service.file)
+            (service.directory / "good.partial").touch(0o666)
             service.check("backup", service.file, "kv", "-o", "good")
+            self.assertEqual((service.directory / "good").stat().st_mode & 0o777, 0o600)
             good = (service.directory / "good").read_bytes()
             self.assert_fails(service, "unknown agent", "backup", "vk", "-o", "good")
             self.assert_fails(service, "cannot write", "backup", "kv", "-o", "absent/good")

@@ -37,6 +37,7 @@ _PURE: Dict[str, Set[str]] = {
     "cluster/replica": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine"},
     "cluster/box": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine", "cluster/replica"},
     "config": {"core/config"},
+    "operator": {*_CLUSTER, "core/store", "cluster/layout", "cluster/box", "config"},
     "config/service": {*_KIND, "cluster/layout", "config"},
     "gateways/protocol": {*_AGENT, "cluster/layout", "kvs"},
     "labs/chatroom": _AGENT,

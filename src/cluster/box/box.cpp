@@ -286,6 +286,7 @@ void Box::feed_terminal() {
     const auto spec = latest.spec.agents.find(latest.groups.at(group).agent);
     if (spec == latest.spec.agents.end() || !settings.find_kind(spec->second.type)->interactive)
       continue;
+    if (latest.groups.at(group).fenced) return;
     for (; replica.term() && !typed_.empty(); typed_.pop_front())
       replica.term()->propose(std::move(typed_.front()));
     return;
@@ -298,9 +299,13 @@ std::map<GroupId, GroupMetrics> Box::metrics() const {
   return all;
 }
 
-void Box::backup(GroupId group, std::function<void(std::optional<Image>)> done) {
+void Box::backup(GroupId group, std::function<void(std::optional<Capture>)> done) {
   Term* term = group == latest.controller() ? nullptr : replicas_.term(group);
-  term ? term->reads().add(std::move(done)) : done(std::nullopt);
+  if (!term) return done(std::nullopt);
+  term->reads().add([this, group, done = std::move(done)](std::optional<Image> image) {
+    if (!image) return done(std::nullopt);
+    done(Capture{*std::move(image), coverage_of(*replicas_.find(group)->layout(), group)});
+  });
 }
 
 Term* Box::controller(Refusal& refusal) {
@@ -341,7 +346,7 @@ Box::Refusal Box::abort() {
 }
 
 Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& shards,
-                          std::uint64_t token) {
+                          bool delete_data, std::uint64_t token) {
   Refusal refusal;
   Term* term = controller(refusal);
   if (!term || latest.token == token || (latest.change && latest.aborted)) return refusal;
@@ -352,7 +357,8 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
     refusal.push_back(
         fmt::format("the data is of a higher level than the grid ({})", latest.level));
   if (!refusal.empty()) return refusal;
-  const Layout next = begin_restore(latest, agent, slots, {{self, generations_->store()}}, token);
+  const Layout next =
+      begin_restore(latest, agent, slots, {{self, generations_->store()}}, delete_data, token);
   for (const auto& [group, goal] : next.change->goals)
     for (const BoxNumber box : goal.boxes)
       if (goal.agent == agent && !up.contains(box))

@@ -31,10 +31,10 @@ class Box final : public Supervisor, private Context {
   const Layout& layout() const override { return latest; }
   const Reports& reports() const override { return up; }
   std::map<GroupId, GroupMetrics> metrics() const override;
-  void backup(GroupId group, std::function<void(std::optional<Image>)> done) override;
+  void backup(GroupId group, std::function<void(std::optional<Capture>)> done) override;
   Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) override;
   Refusal abort() override;
-  Refusal restore(const std::string& agent, const std::vector<Image>& shards,
+  Refusal restore(const std::string& agent, const std::vector<Image>& shards, bool delete_data,
                   std::uint64_t token) override;
 
  private:

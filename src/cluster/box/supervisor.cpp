@@ -1,11 +1,13 @@
 #include "cluster/box/supervisor.hpp"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
 #include "cluster/box/box.hpp"
 #include "cluster/box/offline_box.hpp"
 #include "cluster/box/salvage.hpp"
+#include "cluster/layout/planner.hpp"
 
 namespace ovid::cluster {
 
@@ -27,6 +29,27 @@ std::vector<Image> salvage(const ReadStream& read, const std::string& agent,
     auto& values = whole.contents.agents[{stream}] = {{1, true, kept.checkpoint}};
     for (const std::string_view each : kept.appended) values.push_back({1, false, each});
   }
+}
+
+std::string rehearse_start(const Spec& spec, const std::string& agent,
+                           const std::vector<Image>& images, const FindKind& find_kind) {
+  std::vector<SlotSet> slots(images.size());
+  std::ranges::transform(images, slots.begin(), &Image::slots);
+  const auto objections = objections_to_restore({.spec = spec}, agent, slots);
+  if (!objections.empty()) return objections.front();
+  const AgentSpec& wanted = spec.agents.at(agent);
+  GroupPlan plan{agent, 1, wanted.logging};
+  for (const Image& image : images) {
+    Instance instance(plan, find_kind(wanted.type), [](std::string_view) {});
+    if (plan.logging == Logging::Inputs) instance.load(image);
+    Step step = instance.run(Boot{wanted.attributes, image, {1}, image.level});
+    for (const agent::SlotRange foreign : without(SlotSet(1), image.slots))
+      if (step.end == Step::End::Normal) step = instance.run(Drop{foreign});
+    if (step.end != Step::End::Normal)
+      return agent + " " + kCannotStart + (step.failure.empty() ? "crashed" : step.failure);
+    ++plan.shard;
+  }
+  return {};
 }
 
 }  // namespace ovid::cluster

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cluster/layout/calls.hpp"
-#include "cluster/layout/report.hpp"
+#include "cluster/layout/fence.hpp"
 #include "cluster/layout/settings.hpp"
 #include "core/agent/platform.hpp"
 
@@ -33,8 +33,12 @@ class Supervisor : public agent::Agent {
   virtual const Reports& reports() const = 0;
   virtual std::map<GroupId, GroupMetrics> metrics() const = 0;
 
+  struct Capture {
+    Image image;
+    Coverage coverage;
+  };
   /// On the group's leader: a linearizable image, or nullopt if this box does not lead.
-  virtual void backup(GroupId group, std::function<void(std::optional<Image>)> done) = 0;
+  virtual void backup(GroupId group, std::function<void(std::optional<Capture>)> done) = 0;
 
   // Requests to the leader of the controller group. Each returns the reasons for a refusal. An
   // empty result promises nothing: repeat the request, at the current leader, until the layout
@@ -45,9 +49,10 @@ class Supervisor : public agent::Agent {
   virtual Refusal apply(const Spec& target, Version seen, bool delete_data,
                         std::uint64_t token) = 0;
   virtual Refusal abort() = 0;
-  /// Replaces the agent's data. The images must cover each slot once.
+  /// Replaces the agent's data. The images must cover each slot once. Without `delete_data`, the
+  /// change aborts if the agent has been used by the time that it stops.
   virtual Refusal restore(const std::string& agent, const std::vector<Image>& shards,
-                          std::uint64_t token) = 0;
+                          bool delete_data, std::uint64_t token) = 0;
 };
 
 std::unique_ptr<Supervisor> make_supervisor(Settings settings);
@@ -62,5 +67,9 @@ Layout stored_layout(const ReadStream& read);
 /// may contain writes that were never acknowledged.
 std::vector<Image> salvage(const ReadStream& read, const std::string& agent,
                            const FindKind& find_kind);
+
+/// Starts the agent from each image, as a restore would. Returns the failure, if any.
+std::string rehearse_start(const Spec& spec, const std::string& agent,
+                           const std::vector<Image>& images, const FindKind& find_kind);
 
 }  // namespace ovid::cluster

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/layout/fence.hpp"
 #include "cluster/layout/planner.hpp"
 #include "core/base/check.hpp"
 
@@ -36,7 +37,7 @@ std::string awaited_box(const Layout& layout, const Reports& reports) {
   for (const auto& [box, report] : reports)
     if (report.version < layout.version)
       return "waiting for box " + report.box + " to accept the file";
-  return {};
+  return awaited_fence(layout, reports);
 }
 
 std::string awaited_replicas(const Layout& layout, const Reports& reports) {
@@ -266,6 +267,8 @@ Layout begin_change(Layout layout, Change change, std::uint64_t token) {
   layout.spec.boxes.insert(change.target.boxes.begin(), change.target.boxes.end());
   if (change.has_file)
     layout.earlier_files.push_back(std::exchange(layout.spec.file, change.target.file));
+  for (const auto& [name, agent] : layout.spec.agents)
+    if (is_dropped(layout, change, name)) fence_agent(layout, name, layout.version);
   layout.last_group = std::max(layout.last_group, change.goals.rbegin()->first);
   layout.change = std::move(change);
   return layout;
@@ -300,7 +303,7 @@ Layout abort_change(Layout layout) {
 }
 
 Layout begin_restore(Layout layout, const std::string& agent, const std::vector<SlotSet>& shards,
-                     const Voters& founder, std::uint64_t token) {
+                     const Voters& founder, bool delete_data, std::uint64_t token) {
   GroupPlans restored;
   std::uint16_t shard = 0;
   for (const SlotSet& slots : shards)
@@ -320,12 +323,10 @@ Layout begin_restore(Layout layout, const std::string& agent, const std::vector<
   std::erase_if(change.goals, [&](const auto& goal) { return goal.second.agent != agent; });
   std::erase_if(change.placing, [&](GroupId id) { return !change.goals.contains(id); });
   change.has_file = false;
-  for (auto& [id, plan] : layout.groups) {
-    if (plan.agent == agent)
-      plan.resharded = layout.version + 1;
-    else
-      change.goals[id] = plan;
-  }
+  change.delete_data = delete_data;
+  fence_agent(layout, agent, layout.version + 1);
+  for (const auto& [id, plan] : layout.groups)
+    if (plan.agent != agent) change.goals[id] = plan;
   for (auto& [id, plan] : restored) {
     // A shard that is to be merged is replicated too, because it serves until then.
     plan.boxes = change.goals.at(change.goals.contains(id) ? id : restored.begin()->first).boxes;
@@ -350,6 +351,10 @@ std::optional<Layout> advance(const Layout& layout, const Reports& reports,
                               std::size_t move_bytes) {
   if (!layout.change) return std::nullopt;
   for (const auto& [id, plan] : layout.groups) {
+    // The report that confirms a fence also counts every write before it.
+    if (plan.fenced && !layout.change->delete_data && layout.change->stage == Stage::AdmitBoxes &&
+        holds_data(layout, reports, id))
+      return abort_change(layout);
     if (!plan.restored) continue;
     const ReplicaStatus* status = most_advanced(reports, id);
     if (is_lost(layout, reports, id) || (status && status->problem.starts_with(kCannotStart)))

@@ -23,7 +23,7 @@ Layout abort_change(Layout layout);
 
 /// Replaces the groups of an agent by new ones with these slots, whose data `founder` has.
 Layout begin_restore(Layout layout, const std::string& agent, const std::vector<SlotSet>& shards,
-                     const Voters& founder, std::uint64_t token);
+                     const Voters& founder, bool delete_data, std::uint64_t token);
 
 /// Replaces a controller group that has lost its data. All boxes must be up.
 Layout replace_controller(Layout layout, const Reports& reports);

@@ -142,12 +142,14 @@ struct Change {
   std::set<std::string> added_boxes{};
   std::set<GroupId> placing{};  ///< groups that are new or get other voters
   Stage stage = Stage::AdmitBoxes;
-  bool has_file = true;  ///< false for a restore
+  bool has_file = true;     ///< false for a restore
+  bool delete_data = true;  ///< false: it aborts if a fenced group turns out to hold data
 
   static auto fields(auto& self) {
     return std::tie(self.target, self.goals, self.added_boxes, self.placing, self.stage,
                     self.has_file);
   }
+  static auto added(auto& self) { return std::tie(self.delete_data); }
   bool operator==(const Change&) const = default;
 };
 

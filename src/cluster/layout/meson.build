@@ -1,5 +1,6 @@
 cluster_layout_files = files(
   'controller.cpp',
+  'fence.cpp',
   'layout.cpp',
   'level.cpp',
   'planner.cpp',

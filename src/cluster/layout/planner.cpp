@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "cluster/layout/codec.hpp"
+#include "cluster/layout/fence.hpp"
 #include "core/base/text_hash.hpp"
 
 namespace ovid::cluster {
@@ -117,12 +118,6 @@ std::string box_list(const Layout& layout, const GroupPlan& plan) {
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
-bool is_dropped(const Layout& layout, const Change& change, const std::string& agent) {
-  const auto& wanted = change.target.agents;
-  return agent != kController &&
-         (!wanted.contains(agent) || wanted.at(agent).type != layout.spec.agents.at(agent).type);
-}
-
 void describe_agent(const std::string& name, const AgentSpec& now, const AgentSpec& then,
                     std::vector<std::string>& steps) {
   if (now.attributes != then.attributes)
@@ -165,6 +160,12 @@ Change plan_change(const Layout& layout, Spec target) {
       change.placing.insert(id);
   }
   return change;
+}
+
+bool is_dropped(const Layout& layout, const Change& change, const std::string& agent) {
+  const auto& wanted = change.target.agents;
+  return agent != kController &&
+         (!wanted.contains(agent) || wanted.at(agent).type != layout.spec.agents.at(agent).type);
 }
 
 std::vector<std::string> describe(const Layout& layout, const Change& change) {
@@ -221,7 +222,9 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
             "the data of " + layout.group_name(id) + " would be deleted" +
             (change.target.agents.contains(plan.agent) ? " because its type changes" : "") +
             "; confirm with --delete-data");
-    } else if (!leader_of(reports, id) && plan.agent != kController &&
+      if (std::string why = fence_objection(layout, reports, id); !why.empty())
+        found.push_back(std::move(why));
+    } else if (!has_majority(layout, reports, id) && plan.agent != kController &&
                (change.placing.contains(id) || !change.goals.contains(id) ||
                 change.goals.at(id).slots != plan.slots)) {
       found.push_back(layout.group_name(id) +

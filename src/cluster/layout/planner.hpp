@@ -20,6 +20,9 @@ Layout initial_layout(const Spec& spec);
 /// Places `target` so that as little as possible moves.
 Change plan_change(const Layout& layout, Spec target);
 
+/// Whether the change deletes the agent with its data.
+bool is_dropped(const Layout& layout, const Change& change, const std::string& agent);
+
 /// One line for each step. Empty if boxes and agents stay as they are.
 std::vector<std::string> describe(const Layout& layout, const Change& change);
 

@@ -74,6 +74,15 @@ struct CloseFolder {
   void operator()(DIR* folder) const { closedir(folder); }
 };
 
+/// Such as lost+found on a mount point. Leaves errno as it was.
+bool is_subdirectory(int folder, const char* name) {
+  const int before = errno;
+  struct stat status {};
+  const bool found = fstatat(folder, name, &status, 0) == 0 && S_ISDIR(status.st_mode);
+  errno = before;
+  return found && !std::string_view(name).ends_with(".log");  // that one is an unreadable segment
+}
+
 }  // namespace
 
 void fail(const std::string& what) {
@@ -121,7 +130,8 @@ std::vector<std::string> Folder::names() const {
   const std::unique_ptr<DIR, CloseFolder> folder(opendir(path_.c_str()));
   if (!folder) fail("read the directory " + path_);
   for (errno = 0; const dirent* each = readdir(folder.get()); errno = 0)
-    if (each->d_name != std::string_view(kLockName) && each->d_name[0] != '.')
+    if (each->d_name != std::string_view(kLockName) && each->d_name[0] != '.' &&
+        !is_subdirectory(folder_.number(), each->d_name))
       names.emplace_back(each->d_name);
   if (errno != 0) fail("read the directory " + path_);
   std::sort(names.begin(), names.end());

@@ -94,12 +94,25 @@ std::string newest_applied_file(const std::string& service_directory) {
 std::string retire_box_directory(const NodeOptions& options) {
   const auto directory = box_directory_of(options);
   std::filesystem::remove(directory / kAppliedFileName);
-  for (int number = 1;; ++number) {
-    std::string retired = fmt::format("{}.removed-{}", directory.string(), number);
-    if (std::filesystem::exists(retired)) continue;
-    std::filesystem::rename(directory, retired);
-    return retired;
+  const auto unused = [](const std::string& stem) {
+    for (int number = 1;; ++number)
+      if (std::string path = stem + std::to_string(number); !std::filesystem::exists(path))
+        return path;
+  };
+  std::string retired = unused(directory.string() + ".removed-");
+  std::error_code error;
+  if (!std::filesystem::is_symlink(directory)) {
+    std::filesystem::rename(directory, retired, error);
+    if (!error) return retired;
   }
+  // A mount point cannot be renamed, and a link must stay for the box's successor.
+  const std::vector<std::filesystem::directory_entry> entries(
+      std::filesystem::directory_iterator(directory), {});
+  retired = unused((directory / "removed-").string());
+  std::filesystem::create_directory(retired);
+  for (const std::filesystem::directory_entry& each : entries)
+    if (each.is_regular_file()) std::filesystem::rename(each, retired / each.path().filename());
+  return retired;
 }
 
 }  // namespace ovid::app

@@ -88,20 +88,20 @@ cluster::Result CallClient::call_box(const std::string& agent, const std::string
                                         milliseconds(rpc::Call::kTimeoutMsMax));
   const std::uint64_t id =
       grid_->send(box_, rpc::Call{agent, request, static_cast<std::uint32_t>(limit.count())},
-                  limit + GridClient::kRequestTimeout);
+                  limit + kRequestTimeout);
   for (std::uint64_t ping = 0;;) {
     const auto response = grid_->receive(net::now() + kCallPingInterval);
     if (!response) {
-      if (ping == 0) ping = grid_->send(box_, rpc::Probe{agent}, GridClient::kStatusTimeout);
+      if (ping == 0) ping = grid_->send(box_, rpc::Probe{agent}, kStatusTimeout);
     } else if (response->id == id) {
       auto [reply, error] = rpc::decode<rpc::Call>(*response);
       if (reply) return *std::move(reply);
       const bool unknown =
-          response->ok() ? error == rpc::kMalformedReply : response->maybe_delivered();
+          response->error.empty() ? error == rpc::kMalformedReply : response->maybe_executed;
       return {unknown ? cluster::Outcome::Unknown : cluster::Outcome::NotExecuted,
               fmt::format("box {}: {}", box_, error)};
     } else if (response->id == ping) {
-      if (!response->ok())
+      if (!response->error.empty())
         return {cluster::Outcome::Unknown, fmt::format("box {} has stopped responding", box_)};
       ping = 0;
     }

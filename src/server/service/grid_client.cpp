@@ -1,61 +1,33 @@
 #include "server/service/grid_client.hpp"
 
 #include <algorithm>
-#include <set>
 
 #include <fmt/format.h>
 
 #include "core/base/cannot_start.hpp"
-#include "core/base/shown.hpp"
+#include "drivers/net/loop.hpp"
 #include "drivers/net/now.hpp"
 #include "server/options/box_options.hpp"
 #include "server/security/credentials.hpp"
 #include "server/service/service_files.hpp"
 
 namespace ovid::app {
-namespace {
 
-void merge_replies(Survey& survey) {
-  if (survey.replies.empty()) return;
-  const auto best = std::ranges::max_element(survey.replies, {}, [](const auto& each) {
-    return std::pair(each.second.layout.version, each.second.reports.size());
-  });
-  survey.layout = best->second.layout;
-  survey.reports = best->second.reports;
-  for (auto& [number, report] : survey.reports)
-    if (const auto own = survey.replies.find(report.box);
-        own != survey.replies.end() && own->second.reports.contains(number))
-      report = own->second.reports.at(number);
+rpc::Delivery delivery_of(net::Response response) {
+  const bool maybe_executed = response.maybe_delivered();
+  std::string error = response.ok() ? "" : net::text_of(response.error);
+  return {response.id,
+          std::move(response.box),
+          std::move(response.body),
+          std::move(error),
+          response.error == net::RequestError::KeyRejected,
+          maybe_executed};
 }
 
-}  // namespace
-
-std::string summarize(const BoxErrors& errors) {
-  std::map<std::string, std::vector<std::string>> boxes_by_error;
-  for (const auto& [box, error] : errors) boxes_by_error[error].push_back(box);
-  std::set<std::string> parts;
-  for (const auto& [error, boxes] : boxes_by_error)
-    parts.insert(fmt::format("{}: {}", fmt::join(boxes, ", "), error));
-  return fmt::format("{}", fmt::join(parts, "; "));
-}
-
-std::string Survey::obstacle() const {
-  if (replies.empty()) return fmt::format("no box is reachable ({})", summarize(errors));
-  return health().founding_obstacle();
-}
-
-rpc::Errors Survey::collect(rpc::Errors rpc::Status::Reply::*field) const {
-  rpc::Errors lines;
-  for (const auto& [box, reply] : replies)
-    if (layout.spec.boxes.contains(box))
-      for (const std::string& line : reply.*field)
-        lines.push_back(fmt::format("box {}: {}", box, base::on_one_line(line)));
-  return lines;
-}
-
-GridClient::GridClient(const std::string& file, const std::string& key)
+GridClient::GridClient(const std::string& file, const std::string& key, OnProgress on_progress)
     : service_(load_service(file)),
       key_(operator_key(service_, {file, key})),
+      on_progress_(std::move(on_progress)),
       context_(net::make_context()),
       channel_(context_, key_) {
   for (const config::Box& each : service_.boxes) boxes_.emplace(each.name, member_of(each));
@@ -74,48 +46,40 @@ std::uint64_t GridClient::send(const std::string& box, rpc::Command command,
                        timeout);
 }
 
-std::optional<net::Response> GridClient::receive(base::Time deadline) {
-  return channel_.receive(std::max(base::Duration{}, deadline - net::now()));
+std::optional<rpc::Delivery> GridClient::receive(base::Time deadline) {
+  auto response = channel_.receive(std::max(base::Duration{}, deadline - now()));
+  return response ? std::optional(delivery_of(*std::move(response))) : std::nullopt;
 }
 
-net::Response GridClient::await(std::uint64_t id) {
-  for (;;) {
-    auto response = channel_.receive(kRequestTimeout);
-    if (!response || response->id != id) continue;
-    if (response->body == rpc::rejection(rpc::kNotPermitted))
-      throw base::CannotStart(fmt::format("box {}: {}", response->box, rpc::kNotPermitted));
-    return *std::move(response);
-  }
+void GridClient::advance(OperatorSession& session) {
+  if (const auto delivery = receive(std::min(session.deadline(), now() + kRequestTimeout)))
+    session.receive(*delivery);
+  else
+    session.tick();
 }
 
 Survey GridClient::survey(base::Duration grace) {
-  Survey survey;
-  std::set<std::uint64_t> open;
-  const auto ask_box = [&](const std::string& name) {
-    open.insert(send(name, rpc::Status{}, kStatusTimeout));
-    survey.errors[name] = "no reply";
-  };
-  for (const auto& [name, member] : boxes_) ask_box(name);
-  base::Time deadline = net::now() + 2 * kStatusTimeout;
-  while (!open.empty()) {
-    const auto response = receive(deadline);
-    if (!response) break;
-    if (open.erase(response->id) == 0) continue;
-    auto [reply, error] = rpc::decode<rpc::Status>(*response);
-    survey.errors[response->box] = error;
-    if (response->error == net::RequestError::KeyRejected)
-      survey.key_rejected_by.insert(response->box);
-    if (!reply) continue;
-    if (reply->layout.grid != 0) deadline = std::min(deadline, net::now() + grace);
-    for (const std::string& name : discover(reply->layout)) ask_box(name);
-    survey.errors.erase(response->box);
-    survey.replies[response->box] = *std::move(reply);
-  }
-  merge_replies(survey);
-  return survey;
+  return await<Survey>([&](OperatorSession& session, auto done) { session.survey(done, grace); });
 }
 
-/// Adds the boxes that the local file lacks, and returns their names.
+std::uint64_t GridClient::next() {
+  return net::SystemRandom().next();
+}
+
+base::Time GridClient::now() const {
+  return net::now();
+}
+
+void GridClient::show(const std::string& line) {
+  if (on_progress_) on_progress_(line);
+}
+
+std::vector<std::string> GridClient::box_names() const {
+  std::vector<std::string> names;
+  for (const auto& [name, member] : boxes_) names.push_back(name);
+  return names;
+}
+
 std::vector<std::string> GridClient::discover(const cluster::Layout& layout) {
   std::vector<std::string> added;
   for (const auto& [name, number] : layout.spec.boxes) {

@@ -1,7 +1,10 @@
 #include "server/service/member_discovery.hpp"
 
-#include <chrono>
 #include <utility>
+
+#include "operator/discovery.hpp"
+
+#include "server/service/grid_client.hpp"
 
 namespace ovid::app {
 
@@ -15,26 +18,13 @@ MemberDiscovery::~MemberDiscovery() {
   loop_.remove(*this);
 }
 
-void MemberDiscovery::ask(const std::string& service, const std::vector<net::Member>& boxes) {
-  if (round_.pending > 0) return;
-  round_ = {boxes.size()};
-  for (const net::Member& box : boxes)
-    client_.send(box, rpc::encode({service, box.name, rpc::Join{}}), std::chrono::seconds(5));
+void MemberDiscovery::ask(const std::string& service, const net::Member& box) {
+  client_.send(box, rpc::encode({service, box.name, rpc::Join{}}), Discovery::kTimeout);
 }
 
 void MemberDiscovery::read(const Turn& turn) {
   if (!turn.readable && turn.now < client_.deadline()) return;
-  while (const auto response = client_.receive({})) {
-    --round_.pending;
-    if (response->error == net::RequestError::KeyRejected) round_.rejected_by = response->box;
-    if (auto members = rpc::decode<rpc::Join>(*response).reply) {
-      if (members->grid == 0)
-        ++round_.unfounded;
-      else if (members->version >= round_.newest.version)
-        round_.newest = *std::move(members);
-    }
-    on_reply_(round_);
-  }
+  while (auto response = client_.receive({})) on_reply_(delivery_of(*std::move(response)));
 }
 
 }  // namespace ovid::app

@@ -27,12 +27,12 @@ namespace {
 
 constexpr std::chrono::milliseconds kJoiningTick{100};
 constexpr std::chrono::milliseconds kServiceTick{1000};
-constexpr std::chrono::milliseconds kDiscoveryPausePerBox{50};
 constexpr std::uint64_t kTrimBytesMin = std::uint64_t{16} << 20;
-/// Any member can answer, and asking all would double the connections of a grid that starts.
-constexpr std::size_t kDiscoverySample = 4;
-/// Long enough for the last layout to reach a removed box, or to leave it.
-constexpr std::chrono::seconds kDepartureDelay{2};
+
+OperatorServer::Role operator_role(net::Role role) {
+  if (role == net::Role::Observer) return OperatorServer::Role::Observer;
+  return role == net::Role::Operator ? OperatorServer::Role::Operator : OperatorServer::Role::Box;
+}
 
 gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gateway) {
   const auto directory = std::filesystem::absolute(box.file).parent_path();
@@ -86,15 +86,18 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .secrets = std::bind_front(read_secrets, std::cref(parts.options.box)),
                  .connections_max = net::connections_for_clients(cluster::kBoxesMax)}),
       operators_(parts.supervisor,
-                 {local_.name, name_, std::bind_front(&net::Loop::respond, &parts.loop),
-                  [this] { return condition(); }}) {
-  reconfigure();
+                 {local_.name, name_, net::now, [this] { return condition(); },
+                  [](const std::string& file) { return !parse_applied({file}).empty(); }}),
+      discovery_({local_.name, name_, parts.options.mesh.self.value}, parts.known, parts.supervisor,
+                 *this) {
+  applied_ = parse_applied(parts_.known.members.files);
+  discovery_.start();
   // A member starts without its gateway, because the grid may need its vote to correct the file.
   if (!gateway_errors_.empty() && parts_.known.members.grid == 0)
     throw base::CannotStart(fmt::format("{}", fmt::join(gateway_errors_, "\n")));
   if (const std::string& path = parts_.options.box.probe_socket; !path.empty())
     probe_socket_.emplace(parts_.loop, path, [this] { return operators_.probe({}).obstacle; });
-  parts_.loop.on_request(std::bind_front(&OperatorServer::handle, &operators_));
+  parts_.loop.on_request(std::bind_front(&ServiceBox::serve, this));
   parts_.loop.add(*this);
 }
 
@@ -102,21 +105,24 @@ ServiceBox::~ServiceBox() {
   parts_.loop.remove(*this);
 }
 
+void ServiceBox::serve(const net::OperatorRequest& request) {
+  const auto respond = [this, to = request.reply_to](const std::string& response) {
+    parts_.loop.respond(to, response);
+  };
+  operators_.handle(request.body,
+                    {operator_role(request.role), request.reply_to.connection, respond});
+}
+
 void ServiceBox::flush(base::Time now) {
   parts_.readiness.announce();
-  if (parts_.supervisor.layout().version != followed_) follow_layout();
+  if (discovery_.follow_layout()) follow_layout();
   if (now < next_tick_) return;
   next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);
   if (std::getenv("WATCHDOG_USEC")) notify_systemd("WATCHDOG=1");
   publish_group_figures(parts_.supervisor, parts_.options.mesh.self.value, parts_.stream);
-  if (now >= departures_due_) {
-    if (state_ == State::Removed) return parts_.loop.stop();
-    departures_due_ = base::kNever;
-    peers_.clear();
-    update_peers();
-  }
+  discovery_.tick();
+  if (!discovery_.is_asking()) inquiries_.reset();
   if (!gateway_errors_.empty()) update_gateways();
-  discover_members(now);
   release_memory(now);
 }
 
@@ -130,7 +136,7 @@ void ServiceBox::release_memory(base::Time now) {
   state_bytes_peak_ = std::max(state_bytes_peak_, bytes);
   if (state_bytes_peak_ > 2 * bytes + kTrimBytesMin)
     trim_due_ = std::min(trim_due_, now + kServiceTick);
-  if (!operators_.expire_transfers(now) && now < trim_due_) return;
+  if (!operators_.tick() && now < trim_due_) return;
   malloc_trim(0);
   trim_due_ = base::kNever;
   state_bytes_peak_ = bytes;
@@ -138,68 +144,45 @@ void ServiceBox::release_memory(base::Time now) {
 
 void ServiceBox::follow_layout() {
   const cluster::Layout& layout = parts_.supervisor.layout();
-  if (layout.grid == 0) return;
-  followed_ = layout.version;
-  parts_.known.joined = true;
   if (!layout.change) trim_due_ = net::now() + kServiceTick;
   const std::set<std::string> before = std::exchange(agents_, {});
   for (const auto& [name, agent] : layout.spec.agents) agents_.insert(name);
-  learn(rpc::Members::of(layout));
-  if (agents_ != before && state_ == State::Connecting) update_gateways();
+  if (agents_ != before && state() == State::Connecting) update_gateways();
 }
 
-/// Asks the boxes that are not connected, until the box has joined and whenever it is isolated.
-void ServiceBox::discover_members(base::Time now) {
-  const cluster::Reports& reports = parts_.supervisor.reports();
-  if (parts_.known.joined && reports.size() > 1) return discovery_.reset();
-  if (now < next_discovery_) return;
-  std::map<std::string, net::Member> candidates;
-  if (!parts_.known.joined || peers_.size() > 1)
-    for (const config::Box& box : local_.boxes) candidates[box.name] = member_of(box);
-  for (const auto& [id, peer] : peers_) candidates[peer.name] = peer;
-  candidates.erase(name_);
-  for (const auto& [number, report] : reports) candidates.erase(report.box);
-  if (candidates.empty()) return;
-  std::vector<net::Member> boxes;
-  for (const auto& [name, box] : candidates) boxes.push_back(box);
-  next_discovery_ = now + std::ssize(boxes) * kDiscoveryPausePerBox;
-  if (boxes.size() > kDiscoverySample && (parts_.known.joined || parts_.known.members.grid == 0)) {
-    const auto first = static_cast<std::ptrdiff_t>(net::SystemRandom().next() % boxes.size());
-    std::rotate(boxes.begin(), boxes.begin() + first, boxes.end());
-    boxes.resize(kDiscoverySample);
-  }
-  if (!discovery_)
-    discovery_.emplace(parts_.loop, parts_.context, parts_.options.mesh.key,
-                       std::bind_front(&ServiceBox::hear, this));
-  discovery_->ask(local_.name, boxes);
+std::uint64_t ServiceBox::next() {
+  return net::SystemRandom().next();
 }
 
-void ServiceBox::hear(const MemberDiscovery::Round& round) {
-  const GridKnowledge& known = parts_.known;
-  if (known.joined && round.newest.grid != known.members.grid) return;
-  if (round.newest.grid != 0) return learn(round.newest);
-  if (round.pending > 0) return;
-  if (round.unfounded + 1 == std::max(local_.boxes.size(), peers_.size())) learn({});
-  if (known.members.grid != 0 || state_ == State::Renumbered) return;
-  const State next = round.rejected_by.empty() ? State::Connecting : State::Excluded;
-  if (next == state_) return;
-  enter(next,
-        next == State::Connecting
-            ? ""
-            : fmt::format("waiting to be admitted: box {} rejects the key of box {}; "
-                          "add it with `ovid apply`, or restart it with the current file and key",
-                          round.rejected_by, name_));
-  update_peers();
+base::Time ServiceBox::now() const {
+  return net::now();
 }
 
-void ServiceBox::learn(rpc::Members members) {
-  rpc::Members& known = parts_.known.members;
-  if (members.grid == known.grid && members.version <= known.version) return;
-  const bool differs = members.boxes != known.boxes || members.files != known.files;
-  known = std::move(members);
-  if (!differs) return;
+std::vector<std::string> ServiceBox::file_boxes() const {
+  std::vector<std::string> names;
+  for (const config::Box& box : local_.boxes) names.push_back(box.name);
+  return names;
+}
+
+cluster::BoxNumber ServiceBox::number() const {
+  return parts_.known.node_id(parts_.options.box).value;
+}
+
+void ServiceBox::ask(const std::string& box) {
+  if (!inquiries_)
+    inquiries_.emplace(parts_.loop, parts_.context, parts_.options.mesh.key,
+                       std::bind_front(&Discovery::hear, &discovery_));
+  const auto peer =
+      std::ranges::find_if(peers_, [&](const auto& each) { return each.second.name == box; });
+  const config::Box* listed = box_named(local_, box);
+  if (peer == peers_.end() && !listed)
+    return discovery_.hear({.box = box, .error = "no readable file has its address"});
+  inquiries_->ask(local_.name, peer != peers_.end() ? peer->second : member_of(*listed));
+}
+
+void ServiceBox::reload() {
   reload_local_file();
-  reconfigure();
+  applied_ = parse_applied(parts_.known.members.files);
 }
 
 /// So that addresses which were edited in place take effect when the file is applied.
@@ -216,49 +199,23 @@ void ServiceBox::reload_local_file() try {
 }
 
 void ServiceBox::reconfigure() {
-  const GridKnowledge& known = parts_.known;
-  const bool is_member = known.members.boxes.contains(name_);
-  applied_ = parse_applied(known.members.files);
-  if (known.joined && !is_member) {
-    enter(State::Removed, fmt::format("box {} was removed from {}; exiting", name_, local_.name));
-    departures_due_ = net::now() + kDepartureDelay;
-    return;
-  }
-  if (known.node_id(parts_.options.box) != parts_.options.mesh.self) {
-    enter(State::Renumbered);
-    return parts_.loop.stop();
-  }
-  if (is_member) {
-    enter(State::Connecting);
-    publish_applied_file(parts_.options, known.members.version, known.members.files.back());
-  } else if (known.members.grid != 0) {
-    enter(State::Excluded,
-          fmt::format("waiting to be admitted: {} is running without box {}; add it with "
-                      "`ovid apply`",
-                      local_.name, name_));
-  }
-  update_peers();
+  const rpc::Members& known = parts_.known.members;
+  if (known.boxes.contains(name_))
+    publish_applied_file(parts_.options, known.version, known.files.back());
+  if (state() != State::Removed) update_peers();
   update_gateways();
 }
 
-void ServiceBox::enter(State state, const std::string& reason) {
-  state_ = state;
-  if (std::exchange(reason_, reason) != reason && !reason.empty())
-    parts_.log.write(observe::OptionRemark{reason});
+void ServiceBox::log(const std::string& text) {
+  parts_.log.write(observe::OptionRemark{text});
 }
 
 void ServiceBox::update_peers() {
-  std::map<std::string, cluster::BoxNumber> numbers{{name_, parts_.options.mesh.self.value}};
-  if (state_ == State::Connecting) {
-    const rpc::Members& known = parts_.known.members;
-    numbers = known.grid != 0 ? known.boxes : parts_.supervisor.layout().spec.boxes;
-  }
+  const std::map<std::string, cluster::BoxNumber>& numbers = discovery_.peers();
   net::Membership membership =
       membership_of(local_, applied_, numbers, parts_.options.box.trust_local_keys);
-  if (parts_.known.joined)
-    for (const auto& [id, peer] : peers_)
-      if (!numbers.contains(peer.name) && membership.members.emplace(id, peer).second)
-        departures_due_ = net::now() + kDepartureDelay;
+  for (const auto& [id, peer] : peers_)
+    if (discovery_.departing().contains(peer.name)) membership.members.emplace(id, peer);
   peers_ = membership.members;
   observe::Names names = parts_.stream.names();  // a removed peer has events until it is gone
   for (const auto& [name, number] : numbers) names.set({number}, name);
@@ -268,6 +225,11 @@ void ServiceBox::update_peers() {
 }
 
 void ServiceBox::update_gateways() {
+  if (!discovery_.may_serve()) {
+    gateway_errors_ = gateways_.configure({});
+    return;
+  }
+  if (state() == State::Removed) return;
   const bool is_member = parts_.known.members.boxes.contains(name_);
   auto wanted = is_member ? applied_gateways(applied_, agents_) : local_.gateways;
   gateway_warnings_ = is_member ? local_gateways_.overlay(wanted, local_) : rpc::Errors{};
@@ -278,7 +240,8 @@ void ServiceBox::update_gateways() {
 }
 
 OperatorServer::Condition ServiceBox::condition() const {
-  if (!reason_.empty()) return {{reason_}, {}, false};
+  if (!discovery_.reason().empty())
+    return {{discovery_.reason()}, {}, false, discovery_.may_serve()};
   return {gateway_errors_, gateway_warnings_, gateways_.all_open()};
 }
 

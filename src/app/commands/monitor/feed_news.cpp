@@ -4,7 +4,7 @@
 
 #include "cli/results.hpp"
 #include "server/security/credentials.hpp"
-#include "server/service/requests.hpp"
+#include "server/service/grid_client.hpp"
 #include "server/service/service_files.hpp"
 
 namespace ovid::app {
@@ -16,7 +16,7 @@ class ServiceBoxes {
   explicit ServiceBoxes(const config::Configuration& local) : local_(local) {}
 
   std::optional<std::vector<net::Member>> operator()(const net::Response& response) {
-    const auto members = rpc::decode<rpc::Join>(response).reply;
+    const auto members = rpc::decode<rpc::Join>(delivery_of(response)).reply;
     if (!members || members->grid == 0 || (members->grid == grid_ && members->version <= version_))
       return std::nullopt;
     grid_ = members->grid;

@@ -23,6 +23,7 @@
 #include "kvs/key_value_store.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
+#include "server/service/grid_client.hpp"
 #include "server/service/service_files.hpp"
 
 namespace ovid::app {
@@ -31,19 +32,11 @@ namespace {
 /// A gateway may need a few attempts, while its port is released or its host name is resolved.
 constexpr std::chrono::seconds kGatewayOpenTimeout{4};
 
-template <typename Sent>
-std::string send_change(GridClient& grid, const std::string& box, Sent request) {
-  const auto response = grid.ask(box, std::move(request), GridClient::kStatusTimeout);
-  if (response.reply) refuse_on(*response.reply);
-  return response.error;
-}
-
 std::vector<std::string> steps_to(const config::Configuration& target, const Survey& survey,
                                   const cluster::Change& change) {
   const cluster::Layout& layout = survey.layout;
   std::vector<std::string> steps = cluster::describe(layout, change);
-  if (cluster::is_lost(layout, survey.reports, layout.controller()))
-    steps.insert(steps.begin(), "rebuild the controller");
+  if (survey.health().has_lost_controller()) steps.insert(steps.begin(), "rebuild the controller");
   for (const config::Configuration& file : parse_applied(rpc::Members::of(layout).files))
     for (const std::string& step : file_differences(file, target))
       if (std::ranges::count(steps, step) == 0) steps.push_back(step);
@@ -109,18 +102,6 @@ void confirm_steps() {
     throw base::CannotStart("not confirmed, so nothing was changed; --yes skips the prompt");
 }
 
-cluster::Layout submit_file(GridClient& grid, const cluster::Layout& compared, rpc::Apply request) {
-  const auto submit = [&](const Survey& survey, const std::string& box) -> std::string {
-    if (survey.layout.version < compared.version) return "the reachable boxes are out of date";
-    if (survey.layout.token != compared.token)
-      refuse_on({"another change has begun in the meantime; run the command again"});
-    request.seen = survey.layout.version;  // rebuilding the controller advances it
-    return send_change(grid, box, request);
-  };
-  return submit_change(grid, submit,
-                       [&](const cluster::Layout& now) { return now.token == request.token; });
-}
-
 /// Throws if a box cannot put the applied file into effect.
 void verify_boxes(GridClient& grid, Survey survey) {
   using Reply = rpc::Status::Reply;
@@ -128,7 +109,7 @@ void verify_boxes(GridClient& grid, Survey survey) {
   const base::Time deadline = net::now() + kGatewayOpenTimeout;
   while (!survey.collect(&Reply::problems).empty() && net::now() < deadline) {
     std::this_thread::sleep_for(kGridPollInterval);
-    survey = grid.survey(GridClient::kStatusTimeout);
+    survey = grid.survey(kStatusTimeout);
   }
   for (const std::string& warning : survey.collect(&Reply::warnings))
     print_error(fmt::format("warning: {}\n", warning));
@@ -138,8 +119,14 @@ void verify_boxes(GridClient& grid, Survey survey) {
                     fmt::join(problems, "\n  ")));
 }
 
-int await_applied(GridClient& grid, const cluster::Layout& begun) {
-  const Survey survey = follow_change(grid, begun);
+cluster::Layout abort_and_wait(GridClient& grid, const cluster::Layout& running) {
+  const auto start = [&](OperatorSession& session, const OnSurvey& done) {
+    abort_change(session, running, done);
+  };
+  return grid.await<Survey>(start).layout;
+}
+
+int report_applied(GridClient& grid, const Survey& survey) {
   if (survey.layout.aborted) throw base::CannotStart("the change was aborted");
   print_result(fmt::format("applied revision {}\n", survey.layout.revision));
   verify_boxes(grid, survey);
@@ -147,17 +134,10 @@ int await_applied(GridClient& grid, const cluster::Layout& begun) {
 }
 
 int abort_running_change(const OperatorOptions& options) {
-  GridClient grid(options.file, options.key);
-  const cluster::Layout running = find_grid(grid).layout;
+  GridClient grid(options.file, options.key, ProgressLog());
+  const cluster::Layout running = grid.await<Survey>(find_grid).layout;
   if (!running.change) throw base::CannotStart("no change is in progress");
-  const auto submit = [&](const Survey&, const std::string& box) {
-    return send_change(grid, box, rpc::Abort{running.token});
-  };
-  submit_change(grid, submit, [&](const cluster::Layout& now) {
-    return now.version >= running.version &&
-           (now.aborted || !now.change || now.token != running.token);
-  });
-  const cluster::Layout ended = follow_change(grid, running).layout;
+  const cluster::Layout ended = abort_and_wait(grid, running);
   if (!ended.aborted) throw base::CannotStart("the change completed before it could be aborted");
   const auto was_discarded = [&](const auto& group) {
     return group.second.restored && !ended.groups.contains(group.first);
@@ -178,16 +158,26 @@ int run_apply(const OperatorOptions& options) {
   const auto file = read_configuration(options.file, options.kinds);
   if (const auto* unusable = std::get_if<Unusable>(&file)) return unusable->exit_status;
   const auto& service = std::get<config::Configuration>(file);
-  GridClient grid(options.file, options.key);
+  GridClient grid(options.file, options.key, ProgressLog());
   refuse_on(security_objections(service, options.file));
   const cluster::Spec target = spec_of(service, options.kinds);
-  const Survey survey = find_grid(grid);
+  Survey survey = grid.await<Survey>(find_grid);
+  if (start_of_apply(survey, target) == ApplyStart::Rebuild) {
+    print_result("first, rebuild the controller, which aborts the running change\n");
+    std::fflush(stdout);
+    if (options.dry_run) return 0;
+    if (!options.yes) confirm_steps();
+    abort_and_wait(grid, survey.layout);
+    survey = grid.await<Survey>(find_grid);
+  }
   const cluster::Layout& layout = survey.layout;
-  if (layout.change) {
-    if (layout.aborted || layout.change->target.file != target.file) refuse_on({kChangeInProgress});
+  if (start_of_apply(survey, target) != ApplyStart::Plan) {
     print_result("this file is already being applied\n");
     std::fflush(stdout);
-    return options.dry_run ? 0 : await_applied(grid, layout);
+    const auto follow = [&](OperatorSession& session, const OnSurvey& done) {
+      follow_change(session, layout, done);
+    };
+    return options.dry_run ? 0 : report_applied(grid, grid.await<Survey>(follow));
   }
   const cluster::Change change = cluster::plan_change(layout, target);
   const std::vector<std::string> steps = steps_to(service, survey, change);
@@ -201,13 +191,13 @@ int run_apply(const OperatorOptions& options) {
   std::fflush(stdout);
   warn_about_capacity(survey, change);
   refuse_on(lockouts(grid, survey));
-  refuse_on(cluster::objections(layout, change, survey.reports, options.delete_data));
-  if (!survey.health().coordinator())
-    refuse_on({survey.health().group_outage(layout.controller())});
+  refuse_on(apply_objections(survey, change, options.delete_data));
   if (options.dry_run) return 0;
   if (!options.yes) confirm_steps();
-  return await_applied(
-      grid, submit_file(grid, layout, {target, layout.version, options.delete_data, new_token()}));
+  const auto apply = [&](OperatorSession& session, const OnSurvey& done) {
+    apply_file(session, layout, target, options.delete_data, done);
+  };
+  return report_applied(grid, grid.await<Survey>(apply));
 }
 
 }  // namespace ovid::app

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 
 #include "app/commands/operate/progress.hpp"
 #include "cluster/layout/codec.hpp"
@@ -56,10 +57,27 @@ BackupWriter::BackupWriter(std::string path)
         !start.empty() && start != kBackupMagic)
       throw base::CannotStart(fmt::format("refusing to overwrite {}: not an Ovid backup", path_));
   }
-  file_ = disk::Descriptor(
-      open(partial_path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  if (!file_) disk::fail("write " + path_);
-  if (flock(file_.number(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+  // A file that a killed backup has left may have any owner and mode, so it is not reused.
+  disk::Descriptor leftover(
+      open(partial_path_.c_str(), O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
+  if (leftover) {
+    claim(leftover);
+    if (unlink(partial_path_.c_str()) != 0) disk::fail("write " + path_);
+  }
+  disk::Descriptor created(
+      open(partial_path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!created) disk::fail("write " + path_);
+  claim(created);
+  file_ = std::move(created);
+}
+
+/// Locks the file, which another backup may have renamed or deleted since it was opened.
+void BackupWriter::claim(const disk::Descriptor& file) const {
+  struct stat opened {};
+  struct stat named {};
+  if ((flock(file.number(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) ||
+      fstat(file.number(), &opened) != 0 || lstat(partial_path_.c_str(), &named) != 0 ||
+      opened.st_ino != named.st_ino)
     throw base::CannotStart("another backup is being written to " + path_);
 }
 

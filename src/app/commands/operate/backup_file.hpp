@@ -7,7 +7,7 @@
 //
 // The header record is a BackupHeader, chunks are those of image_chunks.hpp, and the end record is
 // empty. Each checksum also covers the previous one, so missing or reordered records are detected.
-// Version 1 differs only in that its records are of level 1.
+// Version 1 differs in that its records are of level 1, and its chunks are not numbered.
 
 #include <cstdint>
 #include <string>
@@ -46,6 +46,7 @@ class BackupWriter {
   void commit();
 
  private:
+  void claim(const disk::Descriptor& file) const;
   void write(std::string_view bytes);
 
   const std::string path_;

@@ -92,7 +92,7 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group, rpc::E
 }
 
 StatusJson grid_status(GridClient& grid) {
-  const Survey survey = grid.survey(GridClient::kStatusTimeout);
+  const Survey survey = grid.survey(kStatusTimeout);
   const cluster::Layout& layout = survey.layout;
   const bool founded = layout.grid != 0;
   rpc::Errors problems;
@@ -169,7 +169,7 @@ void print_status(const StatusJson& status) {
 int probe_box(GridClient& grid, const OperatorOptions& options, base::Time deadline) {
   const bool liveness = options.probe == ProbeKind::Live;
   for (;; std::this_thread::sleep_for(kGridPollInterval)) {
-    auto [reply, error] = grid.ask(options.box, rpc::Probe{}, GridClient::kStatusTimeout);
+    auto [reply, error] = grid.ask(options.box, rpc::Probe{}, kStatusTimeout);
     if (reply && !liveness) error = reply->obstacle;
     if (!error.empty() && net::now() < deadline) continue;
     const char* state = liveness ? "live" : "ready";
