@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -99,6 +100,11 @@ std::string Child::why_gone() const {
   return process_.wait_for(kEnding) ? ": " + *ended() : "";
 }
 
+void Child::terminate() const {
+  send_signal(SIGTERM);
+  if (!process_.wait_for(kPatience)) throw BenchError("a measured process does not exit");
+}
+
 std::string Child::last_output() const {
   const off_t size = lseek(errors_.number(), 0, SEEK_END);
   std::string text(kOutputBytes, '\0');
@@ -153,12 +159,12 @@ Seconds Child::processor_time() const {
   return std::chrono::nanoseconds(total);
 }
 
-std::uint64_t Child::resident_bytes() const {
-  std::ifstream file(fmt::format("/proc/{}/statm", process_.pid()));
-  std::uint64_t total = 0;
-  std::uint64_t resident = 0;
-  file >> total >> resident;
-  return resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+std::uint64_t Child::status_bytes(const std::string& field) const {
+  std::ifstream status(fmt::format("/proc/{}/status", process_.pid()));
+  std::uint64_t kibibytes = 0;
+  for (std::string word; status >> word;)
+    if (word == field) status >> kibibytes;
+  return kibibytes << 10;
 }
 
 }  // namespace ovid::bench

@@ -68,14 +68,20 @@ class Child {
   /// Whether it has exited with status 0.
   bool succeeded() const;
   void send_signal(int signal) const { process_.send_signal(signal); }
+  /// Sends SIGTERM and waits for the exit. BenchError after kPatience.
+  void terminate() const;
   /// Processor time used so far by all its threads.
   Seconds processor_time() const;
   /// Resident bytes now.
-  std::uint64_t resident_bytes() const;
+  std::uint64_t resident_bytes() const { return status_bytes("VmRSS:"); }
+  /// The most resident bytes since the program started.
+  std::uint64_t peak_resident_bytes() const { return status_bytes("VmHWM:"); }
 
  private:
   Child(Sessions sessions, Channel channel, const std::function<void()>& body);
   std::string last_output() const;
+  /// A size in /proc/PID/status; 0 if the process has exited.
+  std::uint64_t status_bytes(const std::string& field) const;
 
   Channel channel_;
   Descriptor errors_;  // a file in memory: writing to it never makes the child wait

@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 
 #include "bench/etcd_group.hpp"
-#include "bench/loopback.hpp"
+#include "bench/redis_server.hpp"
 #include "bench/resp_clients.hpp"
 #include "bench/service_grid.hpp"
 
@@ -17,30 +17,6 @@ namespace {
 
 constexpr int kManyConnections = 256;
 constexpr std::int64_t kReadKeys = 256;
-constexpr const char* kRedis = "redis-server";
-
-/// Unreplicated, and syncs before each reply.
-struct RedisServer {
-  Folder folder;
-  int port = free_ports(1);
-  Child process;
-
-  explicit RedisServer(const Choice& choice)
-      : folder(choice.folder),
-        process(Child::run({app::program_in_path(kRedis), "--bind", "127.0.0.1", "--port",
-                            std::to_string(port), "--dir", folder.path(), "--save", "",
-                            "--appendonly", "yes", "--appendfsync", "always"},
-                           choice.sessions)) {
-    connect_to(port, process);
-  }
-};
-
-bool has_redis(Table& table) {
-  if (!app::program_in_path(kRedis).empty() && !app::program_in_path("redis-benchmark").empty())
-    return true;
-  table.skip(kRedis, "it or redis-benchmark is not in PATH (Debian package redis-server)");
-  return false;
-}
 
 Commits commits_at_leader(const Choice& choice, const CommitPlan& plan, bool curve) {
   const ServiceGrid grid(choice, {.curve = curve});
@@ -124,7 +100,7 @@ void measure_pipeline(const Choice& choice, Table& table) {
   CommitRows ovid("SET, pipelined", "ovid", "request");
   CommitRows redis("SET, pipelined", kRedis, "request");
   for (int round = 0; round < choice.rounds; ++round) {
-    redis.add(redis_benchmark(RedisServer(choice).port, requests));
+    redis.add(redis_benchmark(RedisServer(choice).port(), requests));
     const ServiceGrid grid(choice, {});
     ovid.add(redis_benchmark(grid.gateway_port(grid.leader()), requests));
   }
@@ -162,9 +138,9 @@ void measure_size(const Choice& choice, Table& table) {
   table.add(rewritten);
   if (!has_redis(table)) return;
   const RedisServer server(choice);
-  RespClients::fill(server.port, many);
+  RespClients::fill(server.port(), many);
   const Row redis =
-      commit_row(filled.figure, kRedis, "MiB", {mebibytes(server.process.resident_bytes())});
+      commit_row(filled.figure, kRedis, "MiB", {mebibytes(server.process().resident_bytes())});
   table.add(redis);
   table.add_ratio(filled, redis);
   table.add_ratio(rewritten, redis);

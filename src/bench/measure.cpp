@@ -13,6 +13,7 @@
 #include "bench/gateway_figures.hpp"
 #include "bench/grid_figures.hpp"
 #include "bench/node_latency.hpp"
+#include "bench/recovery_figures.hpp"
 #include "bench/service_figures.hpp"
 #include "bench/store_figures.hpp"
 #include "bench/tcp_mesh.hpp"
@@ -216,6 +217,9 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Curve)) measure_curve(choice, table);
   if (choice.figures.contains(Figure::Changes)) measure_changes(choice, table);
   if (choice.figures.contains(Figure::Shards)) measure_shards(choice, table);
+  if (choice.figures.contains(Figure::Slow)) measure_slow_disk(choice, table);
+  if (choice.figures.contains(Figure::Repair)) measure_repair(choice, table);
+  if (choice.figures.contains(Figure::Restart)) measure_box_restart(choice, table);
   if (choice.figures.contains(Figure::Latency)) measure_latency(choice, table);
   for (const int nodes : choice.nodes) measure_grids(choice, nodes, table);
   if (choice.figures.contains(Figure::Get)) measure_log(choice, table);

@@ -32,7 +32,10 @@ enum class Figure : std::uint8_t {
   Size,
   Curve,
   Changes,
-  Shards
+  Shards,
+  Slow,
+  Repair,
+  Restart
 };
 
 struct Choice {

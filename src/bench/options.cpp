@@ -24,7 +24,8 @@ const std::map<std::string, Figure> kFigures{
     {"watch", Figure::Watch},       {"service", Figure::Service}, {"commits", Figure::Commits},
     {"failover", Figure::Failover}, {"absent", Figure::Absent},   {"resp", Figure::Resp},
     {"pipeline", Figure::Pipeline}, {"size", Figure::Size},       {"curve", Figure::Curve},
-    {"changes", Figure::Changes},   {"shards", Figure::Shards}};
+    {"changes", Figure::Changes},   {"shards", Figure::Shards},   {"slow", Figure::Slow},
+    {"repair", Figure::Repair},     {"restart", Figure::Restart}};
 
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
@@ -84,7 +85,7 @@ void declare(CLI::App& command, Choice& choice) {
       .shown_default("10");
   app::add(command, "--keys", fmt::format("{}..{}", kKeysMin, kKeysMax),
            app::take_integer(choice.keys, kKeysMin, kKeysMax),
-           "keys in `changes` and `shards`; `size` and `absent` scale with it")
+           "keys in `changes`, `shards` and `repair`; `size`, `absent` and `restart` scale with it")
       .shown_default(fmt::format("{}", choice.keys));
   app::add(command, "--sessions", "own|shared",
            app::take_choice(choice.sessions, app::Choices<Sessions>{{"own", Sessions::Own},
@@ -111,8 +112,8 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       command, "figures", "NAME", figures,
       "benchmarks to run (default: every one). one, all: broadcasts from one node or from all; "
       "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
-      "services; failover, absent, resp, pipeline, size, curve, changes, shards: the store of a "
-      "service file; also latency, start, crash, stop, idle, get, store");
+      "services; failover, absent, resp, pipeline, size, curve, changes, shards, slow, repair, "
+      "restart: the store of a service file; also latency, start, crash, stop, idle, get, store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");

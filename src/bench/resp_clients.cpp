@@ -55,13 +55,13 @@ Commits RespClients::run_until(const std::function<bool(std::int64_t)>& done) {
   return times.summary();
 }
 
+Commits RespClients::run_for(Clock::duration length) {
+  return run_until([end = Clock::now() + length](std::int64_t) { return Clock::now() >= end; });
+}
+
 Commits RespClients::run() {
-  const auto run_for = [this](Clock::duration length) {
-    return require_success(
-        run_until([end = Clock::now() + length](std::int64_t) { return Clock::now() >= end; }));
-  };
-  run_for(plan_.warm_up());
-  return run_for(plan_.length);
+  require_success(run_for(plan_.warm_up()));
+  return require_success(run_for(plan_.length));
 }
 
 Commits RespClients::fill(int port, std::int64_t keys, int passes) {

@@ -19,6 +19,7 @@ class RespClients {
   /// Sends until `done`, which is polled with the number of commands sent so far, and then waits
   /// for the remaining replies. Error replies are counted.
   Commits run_until(const std::function<bool(std::int64_t)>& done);
+  Commits run_for(Clock::duration length);
   /// For the plan's length, after a warm-up. Throws BenchError if a command fails.
   Commits run();
   /// Writes each of `keys` keys at least `passes` times. Throws BenchError if a command fails.

@@ -8,16 +8,10 @@
 
 #include "bench/boxes.hpp"
 #include "bench/loopback.hpp"
+#include "bench/slow_disk.hpp"
 #include "os/files.hpp"
 
 namespace ovid::bench {
-namespace {
-
-std::string box_letter(int box) {
-  return {static_cast<char>('a' + box)};
-}
-
-}  // namespace
 
 ServiceGrid::ServiceGrid(const Choice& choice, const StoreShape& shape)
     : choice_(choice), folder_(choice.folder), port_(free_ports(2 * kShapeBoxesMax)) {
@@ -27,40 +21,54 @@ ServiceGrid::ServiceGrid(const Choice& choice, const StoreShape& shape)
 }
 
 void ServiceGrid::configure(const StoreShape& shape) {
+  shape_ = shape;
   app::write_file(file(), text_for(shape));
   if (shape.curve) output_of({choice_.program, "keys", file()});
   for (int box = 0; box < shape.boxes; ++box)
-    if (!boxes_.contains(box)) boxes_.emplace(box, start(box, shape));
+    if (!boxes_.contains(box)) boxes_.emplace(box, spawn(box));
+}
+
+void ServiceGrid::start(int box) {
+  boxes_.emplace(box, spawn(box));
+  connect_to(gateway_port(box), process(box));
+}
+
+void ServiceGrid::stop(int box) {
+  process(box).terminate();
+  boxes_.erase(box);
 }
 
 std::string ServiceGrid::text_for(const StoreShape& shape) const {
   std::string boxes, listeners, hosts;
   for (int box = 0; box < shape.boxes; ++box) {
-    boxes += fmt::format("{} = '{}'\n", box_letter(box), box_at(port_ + box));
-    listeners += fmt::format("listen.{} = '{}'\n", box_letter(box), box_at(gateway_port(box)));
-    if (box + 1 < shape.boxes) hosts += fmt::format("'{}',", box_letter(box));
+    boxes += fmt::format("{} = '{}'\n", name(box), box_at(port_ + box));
+    listeners += fmt::format("listen.{} = '{}'\n", name(box), box_at(gateway_port(box)));
+    if (box + 1 < shape.boxes) hosts += fmt::format("'{}',", name(box));
   }
   std::string text = fmt::format(
       "name = 'store'\n[boxes]\n{}"
       "[gateways.redis]\nprotocol = 'resp'\nto = 'kv'\n{}"
       "[agents.kv]\ntype = 'kvs'\nreplicas = {}\nshards = {}\n",
       boxes, listeners, shape.replicas, shape.shards);
+  if (shape.capacity > 0) text += fmt::format("attrs.capacity = {}\n", shape.capacity);
   if (shape.client)
     text += fmt::format(
         "boxes = [{}]\nroutes.1 = 'clients:1'\n"
         "[agents.clients]\ntype = 'clients'\nbox = '{}'\nroutes.1 = 'kv:1'\n",
-        hosts, box_letter(shape.boxes - 1));
+        hosts, name(shape.boxes - 1));
   return text;
 }
 
-Child ServiceGrid::start(int box, const StoreShape& shape) const {
-  if (!shape.client)
-    return Child::run({choice_.program, "run", file(), box_letter(box), "--data", folder_.path()},
+Child ServiceGrid::spawn(int box) const {
+  if (!shape_.client && !shape_.slow_disks)
+    return Child::run({choice_.program, "run", file(), name(box), "--data", folder_.path()},
                       choice_.sessions);
   return Child::run(
       [&](const Channel& parent) {
-        run_box(file(), box_letter(box), folder_.path(),
-                {app::kind_of_ovid("kvs"), shape.client(parent)});
+        app::AgentKinds kinds{app::kind_of_ovid("kvs")};
+        if (shape_.client) kinds.push_back(shape_.client(parent));
+        if (shape_.slow_disks) delay_syncs_on_request(parent);
+        run_box(file(), name(box), folder_.path(), kinds);
       },
       choice_.sessions);
 }
@@ -88,8 +96,7 @@ Seconds ServiceGrid::processor_time() const {
 
 std::uint64_t ServiceGrid::disk_bytes(int box) const {
   std::uint64_t total = 0;
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(
-           folder_.path() + "/store/" + box_letter(box))) {
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory(box))) {
     std::error_code removed;
     const auto size = entry.file_size(removed);
     if (!removed) total += size;

@@ -16,7 +16,9 @@ struct StoreShape {
   int boxes = 3;  ///< at most 5
   int replicas = 3;
   int shards = 1;
+  std::int64_t capacity = 0;  ///< of a shard, in bytes; 0: the default
   bool curve = false;
+  bool slow_disks = false;  ///< the boxes obey delay_syncs_on_request()
   /// If set, the last box hosts only an agent of this kind, whose route 1 leads to the store.
   std::function<app::AgentKind(const Channel& parent)> client{};
 };
@@ -29,6 +31,12 @@ class ServiceGrid {
 
   /// Rewrites the file and starts its new boxes, in preparation for `ovid apply`.
   void configure(const StoreShape& shape);
+  /// Starts a stopped box. Returns once its gateway listens.
+  void start(int box);
+  void stop(int box);
+
+  static std::string name(int box) { return {static_cast<char>('a' + box)}; }
+  std::string directory(int box) const { return folder_.path() + "/store/" + name(box); }
   std::string file() const { return folder_.path() + "/store.toml"; }
   /// The box that leads the first shard. Waits until the grid is healthy.
   int leader() const;
@@ -41,11 +49,12 @@ class ServiceGrid {
  private:
   static constexpr int kShapeBoxesMax = 5;
   std::string text_for(const StoreShape& shape) const;
-  Child start(int box, const StoreShape& shape) const;
+  Child spawn(int box) const;
 
   const Choice& choice_;
   const Folder folder_;
   const int port_;
+  StoreShape shape_;
   std::map<int, Child> boxes_;
 };
 

@@ -104,6 +104,37 @@ class BenchTest(unittest.TestCase):
                 self.assertEqual([row for row in rows if row["of"] == "failed" and row["max"]], [])
                 self.assertEqual(os.listdir(folder), [])
 
+    def store_samples(self, figure: str) -> "dict[tuple[str, str], float]":
+        """One round on a tiny store, by figure and contender."""
+        with tempfile.TemporaryDirectory() as folder:
+            done = self.bench(figure, "--json", "--rounds", "1", "--seconds", "1", "--keys", "2000",
+                              "--data", folder)
+            self.assertEqual(os.listdir(folder), [])
+        return {(row["figure"], row["of"]): row["median"] for row in json.loads(done.stdout)}
+
+    def test_a_slow_disk_is_compared_with_a_healthy_one(self) -> None:
+        of = self.store_samples("slow")
+        self.assertEqual(of["SET, 4 shards", "slow disk / healthy"],
+                         of["SET, 4 shards", "slow disk"] / of["SET, 4 shards", "healthy"])
+        for figure in ("slow disk, onset", "slow disk"):
+            self.assertGreater(of[figure, "slowest request"], 0)
+
+    @unittest.skipUnless(LONG, "a store of 128 shards is tested in suite long")
+    def test_the_traffic_of_a_repair_includes_all_the_data(self) -> None:
+        of = self.store_samples("repair")
+        for figure in ("repair, shards = 1", "repair, shards = 128"):
+            self.assertEqual(of[figure, "data"], 2000 * 112 / 2**20)
+            self.assertGreater(of[figure, "traffic / data"], 1)
+
+    def test_a_restart_is_compared_with_a_running_box_and_with_redis(self) -> None:
+        of = self.store_samples("restart")
+        self.assertGreater(of["restart, memory", "peak"], 20000 * 112 / 2**20)
+        self.assertEqual(of["restart, memory", "peak / running"],
+                         of["restart, memory", "peak"] / of["restart, memory", "running"])
+        self.assertGreater(of["restart, 20000 keys", "ovid"], 0)
+        if shutil.which("redis-server") and shutil.which("redis-benchmark"):
+            self.assertGreater(of["restart, 20000 keys", "ovid / redis-server"], 0)
+
     def test_broadcasts_are_measured_in_turn_and_compared(self) -> None:
         rows = self.rows("one", "all", "--against", OVID, path=self.nats_server())
         for figure in ("broadcast, one sends", "broadcast, all send"):
