@@ -21,10 +21,6 @@
 namespace ovid::bench {
 namespace {
 
-[[noreturn]] void fail(const char* what) {
-  throw BenchError(fmt::format("{}: {}", what, std::strerror(errno)));
-}
-
 constexpr std::size_t kOutputBytes = 2048;
 constexpr std::size_t kLastLines = 3;
 /// Maximum time between a closed connection and the end of its process.
@@ -45,6 +41,10 @@ std::vector<std::string> last_lines(const std::string& text) {
 }
 
 }  // namespace
+
+void fail(const std::string& what) {
+  throw BenchError(fmt::format("{}: {}", what, std::strerror(errno)));
+}
 
 void Channel::say(std::int64_t value) const {
   if (::send(descriptor(), &value, sizeof value, MSG_NOSIGNAL) != sizeof value)

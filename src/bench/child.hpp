@@ -25,6 +25,9 @@ class BenchError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+/// Throws the BenchError for errno: "<what>: <reason>".
+[[noreturn]] void fail(const std::string& what);
+
 /// Longer than everything that is measured.
 inline constexpr std::chrono::seconds kPatience{60};
 

@@ -1,10 +1,8 @@
 #include "bench/keepers.hpp"
 
 #include <cerrno>
-#include <cstring>
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -16,7 +14,7 @@ namespace ovid::bench {
 namespace {
 
 void must(bool holds, const char* what) {
-  if (!holds) throw BenchError(fmt::format("{}: {}", what, std::strerror(errno)));
+  if (!holds) fail(what);
 }
 
 /// As a node does it: append, sync, and wait for reports in a poll. While the disk is busy, the

@@ -3,7 +3,6 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdint>
-#include <cstring>
 #include <random>
 #include <thread>
 
@@ -71,14 +70,13 @@ int free_ports(int count) {
 
 Descriptor listen_on(int port) {
   Descriptor tcp = bound_to(port);
-  if (!tcp || listen(tcp.number(), kBacklog) != 0)
-    throw BenchError(fmt::format("port {}: {}", port, std::strerror(errno)));
+  if (!tcp || listen(tcp.number(), kBacklog) != 0) fail(fmt::format("port {}", port));
   return tcp;
 }
 
 Descriptor accept_from(const Descriptor& listener) {
   Descriptor tcp(accept4(listener.number(), nullptr, nullptr, SOCK_CLOEXEC));
-  if (!tcp) throw BenchError(fmt::format("accept4: {}", std::strerror(errno)));
+  if (!tcp) fail("accept4");
   turn_on(tcp, IPPROTO_TCP, TCP_NODELAY);
   return tcp;
 }

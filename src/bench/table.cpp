@@ -1,9 +1,7 @@
 #include "bench/table.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <cmath>
-#include <cstring>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -42,7 +40,7 @@ void Table::skip(const std::string& of, const std::string& why) {
 /// Lines on standard error only show progress; the result is then printed at the end.
 void Table::print(const std::string& line) {
   if ((std::fputs(line.c_str(), out_) < 0 || std::fflush(out_) != 0) && out_ == stdout)
-    throw BenchError(fmt::format("standard output cannot be written: {}", std::strerror(errno)));
+    fail("standard output cannot be written");
 }
 
 void Table::add_ratio(const Row& of, const Row& against) {

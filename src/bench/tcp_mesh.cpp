@@ -1,11 +1,9 @@
 #include "bench/tcp_mesh.hpp"
 
 #include <array>
-#include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <map>
 #include <optional>
 #include <string>
@@ -90,8 +88,7 @@ class MeshNode {
     epoll_event event{};
     event.events = events;
     event.data.u64 = tag;
-    if (epoll_ctl(epoll_.number(), change, descriptor.number(), &event) != 0)
-      throw BenchError(fmt::format("epoll_ctl: {}", std::strerror(errno)));
+    if (epoll_ctl(epoll_.number(), change, descriptor.number(), &event) != 0) fail("epoll_ctl");
   }
 
   /// Peers with higher ids connect to this one. True if one with a lower id is missing.
