@@ -103,10 +103,6 @@ Clock::time_point Grid::await_alive(const std::vector<int>& at, const std::vecto
   return Clock::now();
 }
 
-void Grid::await_whole() {
-  await_alive(others(), others());
-}
-
 void Grid::await_count(std::int64_t messages) {
   const auto end = Clock::now() + kPatience;
   const std::string expected = fmt::format("count {}", messages);

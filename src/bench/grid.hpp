@@ -47,7 +47,7 @@ class Grid {
   /// did.
   Clock::time_point await_alive(const std::vector<int>& at, const std::vector<int>& shown);
   /// All see all.
-  void await_whole();
+  Clock::time_point await_whole() { return await_alive(others(), others()); }
   /// Asks until every log has so many messages.
   void await_count(std::int64_t messages);
   /// All ids except `without`; -1: all.

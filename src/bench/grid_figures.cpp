@@ -39,7 +39,7 @@ void fill(const Client& client) {
 double startup_ms(const Starter& starter, int nodes) {
   Grid grid(starter, nodes);
   const auto begin = Clock::now();
-  return in_ms(grid.await_alive(grid.others(), grid.others()) - begin);
+  return in_ms(grid.await_whole() - begin);
 }
 
 std::vector<Recovery> crashes(const Starter& starter, int nodes, Trials trials) {
@@ -56,7 +56,7 @@ std::vector<Recovery> crashes(const Starter& starter, int nodes, Trials trials) 
     std::this_thread::sleep_for(kDownFor);
     const auto started = Clock::now();
     grid.start(node);
-    const double back_ms = in_ms(grid.await_alive(grid.others(), grid.others()) - started);
+    const double back_ms = in_ms(grid.await_whole() - started);
     result.push_back({seen_ms, back_ms});
   }
   return result;
@@ -75,7 +75,7 @@ std::vector<Recovery> stops(const Starter& starter, int nodes, Trials trials) {
     std::this_thread::sleep_for(kStoppedFor);
     const auto continued = Clock::now();
     grid.process(node).send_signal(SIGCONT);
-    const double back_ms = in_ms(grid.await_alive(grid.others(), grid.others()) - continued);
+    const double back_ms = in_ms(grid.await_whole() - continued);
     result.push_back({seen_ms, back_ms});
   }
   return result;
@@ -109,12 +109,12 @@ BigLog big_log(const Starter& starter) {
     while (!done) {
       const auto begin = Clock::now();
       other.ask("alive");
-      longest_ms = std::max(longest_ms, Seconds(Clock::now() - begin).count() * 1e3);
+      longest_ms = std::max(longest_ms, in_ms(Clock::now() - begin));
     }
   });
   const auto begin = Clock::now();
   grid.client(1).ask("get");
-  const double get_ms = Seconds(Clock::now() - begin).count() * 1e3;
+  const double get_ms = in_ms(Clock::now() - begin);
   done = true;
   asking.join();
   return {get_ms, longest_ms, (after - before) / kMessages - kMessageBytes};

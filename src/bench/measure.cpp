@@ -126,16 +126,10 @@ void measure_latency(const Choice& choice, Table& table) {
   for (const Row& tail : tails) table.add(tail);
 }
 
-Row seen_by_last(const char* figure, const char* of, int nodes,
-                 const std::vector<Recovery>& recoveries) {
+Row recovery_row(const char* figure, const char* of, int nodes,
+                 const std::vector<Recovery>& recoveries, double Recovery::*time_ms) {
   Row row{figure, of, nodes, 0, "ms", {}};
-  for (const Recovery& each : recoveries) row.samples.push_back(each.seen_ms);
-  return row;
-}
-
-Row back_at_all(const char* figure, int nodes, const std::vector<Recovery>& recoveries) {
-  Row row{figure, "back at all", nodes, 0, "ms", {}};
-  for (const Recovery& each : recoveries) row.samples.push_back(each.back_ms);
+  for (const Recovery& each : recoveries) row.samples.push_back(each.*time_ms);
   return row;
 }
 
@@ -148,18 +142,20 @@ void measure_crashes(const Choice& choice, int nodes, Table& table) {
       const std::vector<Recovery> some = crashes(starters[i], nodes, trials);
       recoveries[i].insert(recoveries[i].end(), some.begin(), some.end());
     }
-  const Row ovid = seen_by_last("crash", "seen by the last", nodes, recoveries[0]);
-  const Row floor = seen_by_last("crash", "seen, TCP mesh", nodes, recoveries[1]);
+  const Row ovid =
+      recovery_row("crash", "seen by the last", nodes, recoveries[0], &Recovery::seen_ms);
+  const Row floor =
+      recovery_row("crash", "seen, TCP mesh", nodes, recoveries[1], &Recovery::seen_ms);
   table.add(ovid);
   table.add(floor);
   table.add_ratio(ovid, floor);
-  table.add(back_at_all("crash", nodes, recoveries[0]));
+  table.add(recovery_row("crash", "back at all", nodes, recoveries[0], &Recovery::back_ms));
 }
 
 void measure_stops(const Starter& starter, int nodes, int trials, Table& table) {
   const std::vector<Recovery> recoveries = stops(starter, nodes, {0, trials});
-  table.add(seen_by_last("stop", "seen by the last", nodes, recoveries));
-  table.add(back_at_all("stop", nodes, recoveries));
+  table.add(recovery_row("stop", "seen by the last", nodes, recoveries, &Recovery::seen_ms));
+  table.add(recovery_row("stop", "back at all", nodes, recoveries, &Recovery::back_ms));
 }
 
 void measure_idle(const Starter& starter, int nodes, Table& table) {
