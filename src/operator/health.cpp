@@ -58,8 +58,17 @@ std::string GridHealth::group_outage(cluster::GroupId group) const {
     return fmt::format("{} has lost the data of a majority of its replicas; {}", name,
                        group == layout.controller() ? "`ovid apply` or `ovid restore` rebuilds it"
                                                     : "recover it with `ovid restore`");
-  if (cluster::leader_of(reports, group)) return {};
   const auto* latest = cluster::most_advanced(reports, group);
+  if (latest && layout.groups.at(group).logging != cluster::Logging::None) {
+    const std::vector<cluster::BoxNumber> voters = cluster::boxes_of(latest->voters);
+    const auto blocked = cluster::blocked_boxes(reports, voters);
+    const auto up = std::ranges::count_if(
+        voters, [&](cluster::BoxNumber box) { return reports.contains(box); });
+    if (!blocked.empty() && 2 * (up - std::ssize(blocked)) <= std::ssize(voters))
+      return fmt::format("{} cannot commit, because the disk is blocked on {} {}", name,
+                         blocked.size() == 1 ? "box" : "boxes", fmt::join(blocked, ", "));
+  }
+  if (cluster::leader_of(reports, group)) return {};
   if (latest && !latest->problem.empty())
     return fmt::format("{} has no leader: {}", name, latest->problem);
   return name + " has no leader; a majority of its replicas must be up and connected" +
@@ -76,6 +85,7 @@ std::string GridHealth::agent_outage(const std::string& agent) const {
 }
 
 std::string GridHealth::readiness_obstacle(cluster::BoxNumber box) const {
+  if (!cluster::blocked_boxes(reports, {box}).empty()) return text_of(cluster::DiskHealth::Blocked);
   for (const auto& [group, plan] : layout.groups) {
     if (std::ranges::count(plan.boxes, box) == 0) continue;
     if (std::string outage = group_outage(group); !outage.empty()) return outage;

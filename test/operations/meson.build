@@ -1,7 +1,7 @@
 # Suite system: services as operators run them.
 held_sync = shared_module('held_sync', 'held_sync.cpp', override_options: ['b_sanitize=none'])
 foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_test',
-    'readme_test', 'simulation_test', 'startup_test',
+    'disks_test', 'readme_test', 'simulation_test', 'startup_test',
     'service_file_test', 'service_grid_test', 'service_monitor_test']
   test('operations ' + name.replace('_test', ''), python, args: ['-B', files(name + '.py')],
     env: {'OVID': ovid.full_path(), 'OVID_HELD_SYNC': held_sync.full_path()},

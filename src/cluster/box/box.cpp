@@ -213,7 +213,10 @@ bool Box::work(const StoreStamp& stamp) {
   if (const Replica* replica = replicas_.find(latest.controller()))
     if (const Layout* decided = replica->layout(); decided && decided->version > latest.version)
       adopt(*decided);
-  if (drained_ < latest.version && platform->durable() >= layout_mark_ && router_.drained()) {
+  // A change waits neither for a box that is down, nor for a disk that is blocked.
+  const bool has_layout =
+      platform->durable() >= layout_mark_ || disk_.health() == DiskHealth::Blocked;
+  if (drained_ < latest.version && has_layout && router_.drained()) {
     drained_ = latest.version;
     needs_report_ = true;
   }

@@ -385,10 +385,14 @@ std::optional<Layout> advance(const Layout& layout, const Reports& reports,
 
 std::string progress_of(const Layout& layout, const Reports& reports) {
   if (!layout.change) return {};
-  const std::string text = awaited(layout, reports);
-  if (!text.empty()) return text;
-  return leader_of(reports, layout.controller()) ? "committing the next step"
-                                                 : "waiting for a majority of the controller";
+  std::string text = awaited(layout, reports);
+  if (text.empty())
+    text = leader_of(reports, layout.controller()) ? "committing the next step"
+                                                   : "waiting for a majority of the controller";
+  for (const auto& [box, report] : reports)
+    if (report.disk == DiskHealth::Blocked)
+      text += "; the disk of box " + report.box + " is blocked";
+  return text;
 }
 
 }  // namespace ovid::cluster

@@ -17,9 +17,13 @@ std::string text_of(DiskHealth health) {
   return "the disk is healthy";
 }
 
-Reports with_working_disks(Reports reports) {
-  std::erase_if(reports, [](const auto& each) { return each.second.disk == DiskHealth::Blocked; });
-  return reports;
+std::vector<std::string> blocked_boxes(const Reports& reports,
+                                       const std::vector<BoxNumber>& boxes) {
+  std::vector<std::string> names;
+  for (const auto& [box, report] : reports)
+    if (report.disk == DiskHealth::Blocked && std::ranges::count(boxes, box) > 0)
+      names.push_back(report.box);
+  return names;
 }
 
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group) {

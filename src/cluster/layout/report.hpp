@@ -99,8 +99,8 @@ struct Report {
 /// Of the boxes that are up.
 using Reports = std::map<BoxNumber, Report>;
 
-/// Of the boxes whose disks are not blocked.
-Reports with_working_disks(Reports reports);
+/// The names of those of `boxes` whose disks are blocked.
+std::vector<std::string> blocked_boxes(const Reports& reports, const std::vector<BoxNumber>& boxes);
 /// Null if the box is down or has no such replica.
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group);
 std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group);

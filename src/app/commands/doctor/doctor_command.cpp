@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <iterator>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
 #include "server/security/node_keys.hpp"
+#include "server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {
@@ -170,7 +172,10 @@ int run_remote_doctor(RemoteGrid plan, const DoctorOptions& options) {
     std::this_thread::sleep_for(kPause);
     boxes = ask_identities(client, plan);
   }
-  const std::vector<Finding> findings = diagnose(plan, boxes);
+  std::vector<Finding> findings = diagnose(plan, boxes);
+  if (plan.grid.is_service() && std::none_of(findings.begin(), findings.end(), is_wrong))
+    std::ranges::move(diagnose_disks(plan, GridClient(plan.file, options.key).survey().reports),
+                      std::back_inserter(findings));
   const bool well = std::none_of(findings.begin(), findings.end(), is_wrong);
   std::string text =
       fmt::format("A grid of {} box{}:\n", boxes.size(), boxes.size() == 1 ? "" : "es");

@@ -1,5 +1,6 @@
 #include "app/commands/doctor/remote_diagnosis.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <utility>
@@ -144,6 +145,21 @@ std::vector<Finding> diagnose(const RemoteGrid& plan, const std::vector<RemoteBo
                          plan.grid.is_service() && uses_keys(plan.grid)
                              ? " (a new key is rejected until `ovid apply`)"
                              : "")});
+  return findings;
+}
+
+std::vector<Finding> diagnose_disks(const RemoteGrid& plan, const cluster::Reports& reports) {
+  std::vector<Finding> findings;
+  const std::vector<config::Box>& boxes = plan.grid.boxes;
+  for (const auto& [number, report] : reports) {
+    const auto box = std::ranges::find(boxes, report.box, &config::Box::name);
+    if (box != boxes.end() && report.disk != cluster::DiskHealth::Healthy)
+      findings.push_back({"slow_disk",
+                          {static_cast<int>(box - boxes.begin())},
+                          fmt::format("On box {}, {}.", report.box, text_of(report.disk)),
+                          "check the disk, or replace the box with `ovid apply`",
+                          report.disk == cluster::DiskHealth::Blocked});
+  }
   return findings;
 }
 

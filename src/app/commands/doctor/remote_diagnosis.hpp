@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "app/commands/doctor/finding.hpp"
+#include "cluster/layout/report.hpp"
 #include "drivers/net/operator_client.hpp"
 #include "ovid/config/configuration.hpp"
 
@@ -27,5 +28,6 @@ struct RemoteBox {
 
 std::vector<RemoteBox> ask_identities(net::OperatorClient& client, const RemoteGrid& plan);
 std::vector<Finding> diagnose(const RemoteGrid& plan, const std::vector<RemoteBox>& boxes);
+std::vector<Finding> diagnose_disks(const RemoteGrid& plan, const cluster::Reports& reports);
 
 }  // namespace ovid::app

@@ -101,6 +101,11 @@ StatusJson grid_status(GridClient& grid) {
   for (const auto& [name, box] : grid.boxes())
     if (!founded || layout.spec.boxes.contains(name))
       boxes.push_back(box_status(survey, box, problems));
+  rpc::Errors warnings = survey.collect(&rpc::Status::Reply::warnings);
+  for (const auto& [number, report] : survey.reports)
+    if (report.disk != cluster::DiskHealth::Healthy)
+      (report.disk == cluster::DiskHealth::Blocked ? problems : warnings)
+          .push_back(fmt::format("box {}: {}", report.box, text_of(report.disk)));
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));
@@ -113,7 +118,7 @@ StatusJson grid_status(GridClient& grid) {
           {"change",
            layout.change ? StatusJson(cluster::progress_of(layout, survey.reports)) : StatusJson()},
           {"problems", problems},
-          {"warnings", survey.collect(&rpc::Status::Reply::warnings)},
+          {"warnings", warnings},
           {"boxes", boxes},
           {"groups", groups}};
 }
