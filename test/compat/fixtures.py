@@ -24,6 +24,11 @@ def start_lab(cluster, agent):
     return masters
 
 
+def start_echo(cluster):
+    cluster.spawn("0", "node", "0", "1", "10000", "--agent", "echo", "--data", "ovid-data")
+    return cluster.connect(10000)
+
+
 def settle(masters):
     harness.wait_until(lambda: all(ask_lab(each, "settled") == "settled 0,1,2" for each in masters),
                        "the nodes to settle")

@@ -4,7 +4,7 @@ import json
 import tarfile
 import unittest
 
-from fixtures import CLIENT, HERE, REPLICAS, ask_lab, harness, start_lab
+from fixtures import CLIENT, HERE, REPLICAS, ask_lab, harness, start_echo, start_lab
 
 
 @contextlib.contextmanager
@@ -40,6 +40,14 @@ class FixturesTest(unittest.TestCase):
             for master in masters:
                 self.assertEqual({each: ask_lab(master, each) for each in expected}, expected)
             self.assertRegex(ask_lab(masters[0], write), acknowledgment)
+
+    def test_a_log_of_version_2_opens_and_its_mark_counts(self):
+        with unpacked("echo") as (cluster, expected):
+            self.assertEqual(start_echo(cluster).ask("x"), expected["x"])
+        with unpacked("echo") as (cluster, _):
+            log = cluster.directory / "ovid-data/0/0000000001.log"
+            log.write_bytes(log.read_bytes().rstrip(b"\0")[:-1])
+            self.assertIn("durable transactions", cluster.run("data", "ovid-data").stderr)
 
     def test_a_store_keeps_quotes_backslashes_and_blanks(self):
         self.check_store("kvs")
