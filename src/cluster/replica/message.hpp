@@ -23,7 +23,7 @@ struct Consensus {
   GroupId group = 0;
   ReplicaId sender = 0;
   std::uint64_t epoch = 0;
-  std::string_view letter{};  ///< services/paxos/message.hpp
+  std::string_view letter{};  ///< paxos/message.hpp
 
   static auto fields(auto& self) {
     return std::tie(self.group, self.sender, self.epoch, self.letter);
