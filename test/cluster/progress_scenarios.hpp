@@ -5,6 +5,7 @@
 #include "probe.hpp"
 
 #include "cluster/layout/codec.hpp"
+#include "cluster/replica/transfer_budget.hpp"
 #include "core/base/text_hash.hpp"
 
 namespace ovid::test::scenarios {
@@ -135,6 +136,37 @@ inline void an_agent_that_kills_its_box_is_held_back_until_it_is_changed() {
   grid.settle();
   same(grid.call('b', "total"), "1");
   same(grid.status('c').problem, "");
+}
+
+/// The fatal attributes are never committed, so every new leader first starts with the old ones.
+inline void starting_with_earlier_attributes_clears_no_suspect() {
+  const auto record = std::make_shared<cluster::DeathRecord>();
+  const auto is_held = [&] {
+    cluster::Quarantine process;
+    process.open(record);
+    process.enter({7, 1, 5});
+    process.leave();
+    if (process.hold(7, 2, {}, [](base::Duration least) { return least; }) > base::Duration())
+      return true;
+    process.enter({7, 2, 5});
+    return false;
+  };
+  for (int death = 0; death < 3; ++death) require(!is_held(), "it is held back too early");
+  require(is_held(), "it is not held back");
+}
+
+inline void a_lost_request_fails_its_transfer_while_others_progress() {
+  cluster::TransferBudget budget;
+  const auto lost = budget.open(1, {.move = 1, .transfer = 1});
+  base::Time now;
+  for (std::uint64_t other = 2; other < 20; ++other, now += std::chrono::seconds(1)) {
+    const auto ticket = budget.open(1, {.transfer = other});
+    budget.take_requests(now);
+    budget.receive(1, {.transfer = other}, now);
+    budget.close(ticket);
+    budget.expire(now);
+  }
+  require(!budget.is_open(lost), "the transfer still waits");
 }
 
 inline void a_held_back_replica_keeps_its_log_and_retries() {

@@ -53,8 +53,10 @@ void Quarantine::leave() {
   if (!record_) return;
   const Suspect done = std::exchange(record_->running, {});
   const auto found = suspects_.find(done.group);
-  // Steps before the fatal one are only a replay of the log.
-  if (found == suspects_.end() || done.step < found->second->step) return;
+  // It is no progress to replay the log, or to start with the attributes before the fatal ones.
+  if (found == suspects_.end() || done.step < found->second->step ||
+      done.attributes != found->second->attributes)
+    return;
   *found->second = {};
   suspects_.erase(found);
 }

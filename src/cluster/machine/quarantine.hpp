@@ -31,9 +31,10 @@ struct DeathRecord {
 /// its log is replayed with the old ones.
 inline constexpr std::uint64_t kLoggedAttributes = 0;
 
+inline constexpr const char* kHeldBack = "is held back on box ";
+
 inline std::string held_back_text(const std::string& box) {
-  return "is held back on box " + box +
-         ", which has repeatedly died or hung in its steps, and will retry later";
+  return kHeldBack + box + ", which has repeatedly died or hung in its steps, and will retry later";
 }
 
 class Quarantine {

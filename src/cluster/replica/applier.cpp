@@ -128,6 +128,10 @@ Step Applier::follow(const Input& input, base::FieldReader& transcript, bool run
   Step logged;
   codec::take(transcript, logged);
   if (!transcript.ok()) throw std::runtime_error("the log of " + plan().agent + " lacks a step");
+  if (logged.failure.starts_with(kHeldBack)) {  // the leader has not run this step either
+    if (runs_agent) instance_->discard();
+    return logged;
+  }
   if (!runs_agent || !(warm() || std::holds_alternative<Boot>(input))) return logged;
   const Step own = step_agent(input);
   if (is_held_back_ || own.digest() == logged.digest()) return logged;

@@ -63,12 +63,12 @@ std::optional<base::Rope> Download::receive(const Chunk& chunk) {
 }
 
 void Uploads::open(BoxNumber to, const Fetch& fetch, base::Rope values) {
-  uploads_.insert_or_assign({to, fetch.receiver},
+  uploads_.insert_or_assign({to, fetch.receiver, fetch.move > 0},
                             Upload{fetch.transfer, Chunker(std::move(values))});
 }
 
 void Uploads::serve(BoxNumber to, const Fetch& fetch) {
-  const auto found = uploads_.find({to, fetch.receiver});
+  const auto found = uploads_.find({to, fetch.receiver, fetch.move > 0});
   if (found == uploads_.end() || found->second.transfer != fetch.transfer)
     return box_.post(to, refusal_of(fetch));
   Upload& upload = found->second;
@@ -83,7 +83,7 @@ void Uploads::serve(BoxNumber to, const Fetch& fetch) {
 
 void Uploads::expire() {
   std::erase_if(uploads_, [&](const auto& each) {
-    return !box_.transfers.is_requesting(each.first.first, box_.now());
+    return !box_.transfers.is_requesting(std::get<BoxNumber>(each.first), box_.now());
   });
 }
 

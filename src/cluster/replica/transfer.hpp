@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "cluster/replica/context.hpp"
@@ -86,7 +87,9 @@ class Uploads {
     std::uint64_t sent = 0;
   };
   Context& box_;
-  std::map<std::pair<BoxNumber, GroupId>, Upload> uploads_;  // by receiver
+  /// The receiver, and whether it is a move: a relay also catches up on its own.
+  using Key = std::tuple<BoxNumber, GroupId, bool>;
+  std::map<Key, Upload> uploads_;
 };
 
 }  // namespace ovid::cluster

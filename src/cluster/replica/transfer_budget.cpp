@@ -40,6 +40,11 @@ void TransferBudget::receive(BoxNumber from, const Chunk& chunk, base::Time now)
   if (!request) return;
   const base::Duration took = now - request.mapped();
   peer.waiting_since = now;
+  // A relay can lose a request. It has then been overtaken by a much later one.
+  if (std::ranges::any_of(peer.open, [&](const auto& each) {
+        return each.second + kSilenceMax < request.mapped();
+      }))
+    return disconnect(from);
   peer.fastest = std::min(peer.fastest, took);
   if (took > peer.fastest + kQueueingDelayMax)
     peer.window = std::max<std::size_t>(peer.window - 1, 1);
