@@ -52,6 +52,7 @@ class Callers::Caller final : public Client {
     if (!open_.empty() || !box_.serves(agent_)) return;
     gateway_.run();  // ends the session
     failed_ = false;
+    began_ = all_.moment;
     if (run_.world().idle()) {
       for (std::string& read : std::exchange(all_.final_reads_[agent_], {}))
         workload_.final_lines.push_back(std::move(read));
@@ -126,7 +127,7 @@ class Callers::Caller final : public Client {
     } else if (done.operation && result.outcome != cluster::Outcome::Unknown) {
       all_.history.fail(*done.operation);
     }
-    failed_ |= !succeeded;
+    failed_ |= !succeeded || all_.restored_at > began_;
     if (!failed_ && !done.expected.empty() && result.text != done.expected)
       run_.fail(fmt::format("{} reordered pipelined calls: \"{}\" returned \"{}\"", agent_,
                             done.request, result.text));
@@ -145,7 +146,8 @@ class Callers::Caller final : public Client {
   CheckedCalls calls_;
   gateways::ZmqSessions gateway_;
   std::deque<Open> open_;
-  bool failed_ = false;  // since the last tick
+  bool failed_ = false;     // since the last tick
+  std::int64_t began_ = 0;  // the moment of that tick
 };
 
 void Callers::started(SimulatedBox& box) {

@@ -25,8 +25,9 @@ class Callers final : public Plugin {
   void started(SimulatedBox& box) override;
   void finish() override;
 
-  history::Recorder history;  ///< its keys are "KEY of AGENT"
-  std::int64_t moment = 0;    ///< the clock of the history: counts invocations and results
+  history::Recorder history;     ///< its keys are "KEY of AGENT"
+  std::int64_t moment = 0;       ///< the clock of the history: counts invocations and results
+  std::int64_t restored_at = 0;  ///< when a restore last replaced the data of a store
 
  private:
   class Caller;

@@ -92,7 +92,7 @@ class ChangeStress final : public Plugin {
       if (std::exchange(membership, Membership::Member) == Membership::Replaced)
         ++run_.coverage.states[kNameReused];
     } else if (membership == Membership::Member) {
-      const bool replaced = run_.random(2) == 0 &&
+      const bool replaced = run_.random(4) == 0 &&
                             inject(sim::Verb::DiskWipe, box, std::chrono::milliseconds(100), 0);
       membership = replaced ? Membership::Replaced : Membership::Outside;
     }

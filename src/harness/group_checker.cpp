@@ -132,8 +132,8 @@ void GroupChecker::stepped(const cluster::Machine& machine, const cluster::Input
     for (const cluster::Operation& each : step.operations) record(wiring, each);
 }
 
-bool GroupChecker::survives(GroupId group, const cluster::GroupPlan& plan, BoxNumber wiped) {
-  if (plan.logging == cluster::Logging::None || !plan.is_on(wiped)) return true;
+bool GroupChecker::survives(GroupId group, const cluster::GroupPlan& plan, BoxNumber victim) {
+  if (plan.logging == cluster::Logging::None || !plan.is_on(victim)) return true;
   std::vector<cluster::Voters> memberships = groups_[group].memberships;
   if (groups_[group].settled_epoch == 0) memberships.push_back(plan.founders);
   cluster::Voters& planned = memberships.emplace_back();
@@ -143,7 +143,7 @@ bool GroupChecker::survives(GroupId group, const cluster::GroupPlan& plan, BoxNu
   }
   return std::ranges::all_of(memberships, [&](const cluster::Voters& voters) {
     const auto intact = std::ranges::count_if(voters, [&](const auto& voter) {
-      return voter.first != wiped && voter.second != 0 && !wiped_.contains(voter.second);
+      return voter.first != victim && voter.second != 0 && !wiped_.contains(voter.second);
     });
     return 2 * intact > std::ssize(voters);
   });
@@ -157,10 +157,14 @@ bool GroupChecker::permit_wipe(BoxNumber box) {
   if (layout_.grid == 0 || !survive(layout_.groups) ||
       (layout_.change && !survive(layout_.change->goals)))
     return false;
+  wiped(box);
+  return true;
+}
+
+void GroupChecker::wiped(BoxNumber box) {
   wiped_.insert(reports_[box].stamp.store);
   for (const auto& [group, status] : reports_[box].replicas) wiped_.insert(status.id);
   reports_.erase(box);
-  return true;
 }
 
 std::optional<std::string> GroupChecker::unsettled() const {

@@ -44,8 +44,10 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   const cluster::Layout& layout() const { return layout_; }
   /// Permits a wipe, and remembers it, if every group keeps a majority with its data.
   bool permit_wipe(cluster::BoxNumber box);
+  void wiped(cluster::BoxNumber box);
   bool has_joined(cluster::BoxNumber box) const {
-    return reports_.contains(box) && reports_.at(box).drained > 0;
+    return reports_.contains(box) && reports_.at(box).drained > 0 &&
+           !wiped_.contains(reports_.at(box).stamp.store);
   }
   /// What a grid without faults should not show for long.
   std::optional<std::string> unsettled() const;
@@ -75,7 +77,7 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   void check_delivery(const cluster::Wiring& wiring, const agent::Delivery& delivery,
                       const cluster::Step& step, bool is_read);
   void record(const cluster::Wiring& wiring, const cluster::Operation& operation);
-  bool survives(cluster::GroupId group, const cluster::GroupPlan& plan, cluster::BoxNumber wiped);
+  bool survives(cluster::GroupId group, const cluster::GroupPlan& plan, cluster::BoxNumber victim);
 
   OnStep on_step_;
   cluster::Layout layout_;

@@ -8,7 +8,8 @@
 
 namespace ovid::harness {
 
-/// Applies the later files of the scenario, at whichever box leads the controller.
+/// Runs the code of the real commands. It applies the later files of the scenario, and draws
+/// backups, restores, aborts and the loss of a majority. Needs the plugins Callers and BoxServices.
 std::unique_ptr<Plugin> make_operator(ServiceRun& run);
 
 }  // namespace ovid::harness

@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "config/topology.hpp"
+#include "harness/box_services.hpp"
 #include "harness/caller.hpp"
 #include "harness/change_stress.hpp"
 #include "harness/disk_losses.hpp"
@@ -40,6 +41,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
     ids_[plan.name] = id;
     add_kind(plan.type, kind_of(id));
   }
+  plugins_.push_back(std::make_unique<BoxServices>(*this));  // first: its wipes are unconditional
   plugins_.push_back(make_disk_losses(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
@@ -164,7 +166,8 @@ SimulatedBox::SimulatedBox(ServiceRun& run, cluster::BoxNumber node)
 
 bool SimulatedBox::serves(const std::string& agent) const {
   const cluster::Layout& layout = supervisor_->layout();
-  return layout.grid != 0 && layout.spec.boxes.contains(name) && layout.spec.agents.contains(agent);
+  return !run_.holds_clients && layout.grid != 0 && layout.spec.boxes.contains(name) &&
+         layout.spec.agents.contains(agent);
 }
 
 void SimulatedBox::step(const agent::Event& event, agent::Effects& effects) {

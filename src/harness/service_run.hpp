@@ -50,6 +50,7 @@ class ServiceRun final : public Run {
   const Scenario scenario;
   const app::RandomBelow random;
   GroupChecker groups;
+  bool holds_clients = false;  ///< no box serves them yet
 
  private:
   friend class SimulatedBox;

@@ -145,6 +145,8 @@ class Apply(ServiceCase):
             del settings["boxes"]["c"], settings["gateways"]["redis"]["listen"]["c"]
             settings["agents"]["user"]["box"] = "a"
             apply(service, settings)
+            service.stop("a", "b")  # for a few seconds, they would still tell c
+            service.start_all()
             service.spawn("c", "run", "old.toml", "c")
             wait_for_log(service, "c", "if the box was removed, stop it")
             wait_until(lambda: not is_listening(6383), "the gateway to close")

@@ -9,6 +9,7 @@ modes:
            changing addresses and hanging name servers
   rolling  three such hosts restart in turn; no request may fail at the other two
   changes  redis while `ovid apply` changes boxes, replicas and shards, and is itself killed
+  backups  changes, and backups that are restored into a second store and read there
 
 Partitions need root; without it they are left out. Hosts need root and $EMULATOR (default:
 build/test/faults/emulator). The seed fixes the sequence of faults, but not their timing relative
@@ -28,11 +29,13 @@ import configurations
 from clients import CallClient, RedisClient, TerminalClient
 from cluster import OPERATOR, ROOT, Cluster, isolate
 from hosts import Hosts, require_hosts
-from nemesis import ChangeNemesis, HostNemesis, Nemesis, RollingRestart, ServiceNemesis
+from nemesis import (BackupNemesis, ChangeNemesis, HostNemesis, Nemesis, RollingRestart,
+                     ServiceNemesis)
 from service import Service
 from workload import Workload, check_counter
 
-RATES = {"json": 100, "calls": 10, "redis": 50, "hosts": 50, "rolling": 50, "changes": 50}
+RATES = {"json": 100, "calls": 10, "redis": 50, "hosts": 50, "rolling": 50, "changes": 50,
+         "backups": 50}
 
 
 def parse_options():
@@ -104,7 +107,10 @@ def run_json(options, stack):
 def on_cables(boxes, options, stack):
     """A store without keys. Returns its nemesis, and a function that makes a client of a box."""
     def settings_of(some, **agent):
-        return {**configurations.store_service(some, **agent), "security": "none",
+        settings = configurations.store_service(some, **agent)
+        if options.mode == "backups":
+            BackupNemesis.add_copy(settings)
+        return {**settings, "security": "none",
                 "boxes": {box: addresses[boxes.index(box)] for box in some}}
 
     def client(box):
@@ -117,8 +123,8 @@ def on_cables(boxes, options, stack):
                      options, stack)
     gateways = {box: cluster.gateway(box) for box in boxes}
     arguments = cluster, boxes, cables, random.Random(options.seed)
-    if options.mode == "changes":
-        return ChangeNemesis(*arguments, settings_of), client
+    if kind := {"changes": ChangeNemesis, "backups": BackupNemesis}.get(options.mode):
+        return kind(*arguments, settings_of), client
     return ServiceNemesis(*arguments), client
 
 
@@ -148,12 +154,13 @@ def run_service(options, stack):
         if concurrent.futures.wait([load], 0.02).done:
             load.result()
 
-    count = max(options.replicas, 5 if options.mode in ("hosts", "changes") else 3)
+    count = max(options.replicas, 5 if options.mode in ("hosts", "changes", "backups") else 3)
     boxes = [chr(ord("a") + index) for index in range(count)]
     set_up = on_hosts if options.mode in ("hosts", "rolling") else on_cables
     nemesis, client = set_up(boxes, options, stack)
     workload = Workload([client(boxes[index % count]) for index in range(options.clients)],
                         random.Random(f"load {options.seed}"), options.rate)
+    nemesis.workload = workload
     nemesis.cluster.start_all()
     while not any(each["operation"] == "put" and "return" in each for each in workload.history):
         assert len(workload.failures) < 100, f"no write succeeds: {workload.failures[-1]}"
@@ -167,6 +174,8 @@ def run_service(options, stack):
         finally:
             stopping.set()
         load.result()
+    if options.mode == "backups":
+        nemesis.finish()
     workload.finish(nemesis.cluster.settings()["boxes"], share_keys=True)
     if options.mode == "rolling":
         failures = [each for each in workload.failures if not nemesis.explains(each)]

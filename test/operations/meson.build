@@ -18,7 +18,7 @@ test('operations simulation long', python, args: ['-B', files('simulation_test.p
   env: {'OVID': ovid.full_path(), 'OVID_LONG': '1'}, depends: ovid, suite: 'long', timeout: 1800)
 
 test('operations workload', python, args: ['-B', files('workload_test.py')], suite: 'system')
-foreach mode : ['calls', 'redis', 'hosts', 'rolling', 'changes']
+foreach mode : ['calls', 'redis', 'hosts', 'rolling', 'changes', 'backups']
   foreach suite, seconds : {'faults': '8', 'long': '120'}
     test('chaos @0@ @1@ s'.format(mode, seconds), python,
       args: ['-B', files('chaos.py'), mode, '--seconds', seconds],

@@ -7,7 +7,9 @@ import shutil
 import signal
 import time
 
+from clients import RedisClient
 from cluster import TIMEOUT, wait_until
+from resp import ReplyError
 
 
 class Nemesis:
@@ -305,3 +307,109 @@ class ChangeNemesis(ServiceNemesis):
             file = self.cluster.file if box in self.current["boxes"] else self.TARGET
             self.cluster.spawn(box, "run", file, box)
         self.counts["starts"] += len(boxes)
+
+
+class BackupNemesis(ChangeNemesis):
+    """Backs up the store among faults and changes, and restores the backup into the store `copy`.
+    What that holds afterwards enters the history of `workload` as reads during the backup."""
+
+    WEIGHTS = {**ChangeNemesis.WEIGHTS, "restore": 4, "backup": 6}
+    KEYS_CHECKED = 40  # the latest ones, and as many others
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.workload = None
+        self.backup_began = None
+        self.latest = None  # of the last good backup: its bytes, its times, and the keys by then
+        self.restoring = None  # the same
+
+    @staticmethod
+    def add_copy(settings):
+        settings["agents"]["copy"] = {"type": "kvs", "replicas": 3, "shards": 2}
+        settings["gateways"]["copy"] = {"protocol": "resp", "to": "copy", "listen": {
+            box: f"127.0.0.1:{6481 + ord(box) - ord('a')}" for box in settings["boxes"]}}
+
+    def backup(self):
+        if self.random.random() < 0.5:
+            self.change()
+            time.sleep(self.interval())
+        if "backup" not in self.cluster.processes:
+            self._start_backup()
+            self.just_applied = True
+
+    def restore(self):
+        if self.random.random() < 0.7:
+            self.settle()  # or else the command refuses, as a rule
+        if self.latest and "restore" not in self.cluster.processes:
+            self._start_restore()
+            self.just_applied = True
+
+    def require_running(self):
+        super().require_running()
+        if (status := self._ended("backup")) is None:
+            return
+        file = self.cluster.directory / "kv.backup"
+        if status == 0:
+            self.latest = (file.read_bytes(), self.backup_began, time.monotonic_ns(),
+                           dict(self.workload.keys))
+        elif self.latest:
+            assert file.read_bytes() == self.latest[0], "a failed backup replaced the last good one"
+
+    def settle(self):
+        self.heal()
+        if "restore" in self.cluster.processes:
+            self.cluster.processes["restore"].wait(3 * TIMEOUT)
+        restored = self._ended("restore") == 0
+        super().settle()
+        if restored:
+            self._read_copy(*self.restoring[1:])
+
+    def finish(self):
+        """Without faults, both commands succeed."""
+        if "backup" in self.cluster.processes:
+            self.cluster.processes["backup"].wait(3 * TIMEOUT)
+            self.require_running()
+        before = self.counts.copy()
+        self._start_backup()
+        self.cluster.processes["backup"].wait(TIMEOUT)
+        self.require_running()
+        self._start_restore()
+        self.settle()
+        assert {"backups", "restores"} <= set(self.counts - before), self.cluster.log("restore")
+
+    def _start_backup(self):
+        self.backup_began = time.monotonic_ns()
+        self.cluster.spawn("backup", "backup", self.cluster.file, "kv", "-o", "kv.backup")
+
+    def _start_restore(self):
+        self.restoring = self.latest
+        (self.cluster.directory / "restored.backup").write_bytes(self.latest[0])
+        self.cluster.spawn("restore", "restore", self.cluster.file, "copy", "restored.backup",
+                           "--delete-data")
+
+    def _ended(self, command):
+        """The exit status, once."""
+        process = self.cluster.processes.get(command)
+        if not process or process.poll() is None:
+            return None
+        self.cluster.kill(command)
+        assert process.returncode in (0, 1), f"ovid {command} exited with {process.returncode}"
+        self.counts[f"failed {command}s" if process.returncode else f"{command}s"] += 1
+        return process.returncode
+
+    def _read_copy(self, began, ended, verbs):
+        def read():
+            replies = redis.pipeline([("GET", key) for key in keys])
+            return not any(isinstance(reply, ReplyError) for reply in replies) and replies
+
+        older = list(verbs)[:-self.KEYS_CHECKED]
+        keys = list(verbs)[-self.KEYS_CHECKED:]
+        keys += self.random.sample(older, min(len(older), self.KEYS_CHECKED))
+        redis = self.cluster.redis(next(iter(self.current["boxes"])), "copy")
+        for key, reply in zip(keys, wait_until(read, "the restored store")):
+            value = int(reply or 0) if verbs[key] == "count" else \
+                reply and reply.removesuffix(RedisClient.PADDING)
+            self.workload.record({"operation": verbs[key], "key": key, "value": value,
+                                  "client": len(self.workload.clients) + self.counts["keys read"],
+                                  "invoke": began, "return": ended})
+            self.counts["keys read"] += 1

@@ -46,7 +46,7 @@ class Workload:
     def abandon(self, box):
         """The outcomes of the box's outstanding requests stay unknown."""
         for client in [client for client in self.pending if client.box == box]:
-            self._record(self.pending.pop(client))
+            self.record(self.pending.pop(client))
 
     def finish(self, boxes, share_keys=False):
         """Once the faults have ended, every request is answered, and each client of these boxes
@@ -97,10 +97,10 @@ class Workload:
                     Failure(client.box, operation["invoke"], time.monotonic_ns(), error))
                 if isinstance(error, NotExecuted):
                     continue
-            self._record(operation)
+            self.record(operation)
         return ended
 
-    def _record(self, operation):
+    def record(self, operation):
         key = operation["key"]
         (self.counters[key] if self.keys[key] == "count" else self.history).append(operation)
         if "value" in operation:
