@@ -39,7 +39,8 @@ std::string awaited_fence(const Layout& layout, const Reports& reports) {
   for (const auto& [id, plan] : layout.groups) {
     if (!plan.fenced || plan.logging == Logging::None || is_lost(layout, reports, id)) continue;
     const ReplicaStatus* status = most_advanced(reports, id);
-    if (status && status->configured >= plan.resharded) continue;
+    // A late founder starts from its box's latest layout, which no log may have yet.
+    if (status && status->settled && status->configured >= plan.resharded) continue;
     return "waiting for " + layout.group_name(id) + " to stop serving" +
            (has_majority(layout, reports, id) ? "" : std::string("; ") + kFenceRemedy);
   }

@@ -21,8 +21,7 @@ std::vector<FileBytes> read_store_files(const Folder& folder, Unreadable unreada
   if (std::ranges::count(folder.names(), store::kMarkFile) > 0)
     files.push_back(folder.read(store::kMarkFile, unreadable));
   for (const std::string& name : folder.names())
-    if (name != store::kMarkFile && !std::filesystem::is_directory(folder.path() + "/" + name))
-      files.push_back(folder.read(name, unreadable));
+    if (name != store::kMarkFile) files.push_back(folder.read(name, unreadable));
   return files;
 }
 
