@@ -101,7 +101,12 @@ class Operator final : public Plugin {
     if (stores_.empty() || !run.scenario.randomize) return;
     for (const char* name : kStoreRareStates) run.coverage.states[name];
     backs_up_ = one_in(2);
-    restores_ = one_in(3);
+    // A restore is a disruption, and would break a user's invariants of the store.
+    const auto has_invariants = [&run](const std::string& store) {
+      return run.kind_of(run.id_of(store)).promises != nullptr;
+    };
+    restores_ =
+        one_in(3) && !run.scenario.faults.empty() && std::ranges::none_of(stores_, has_invariants);
     loses_majority_ =
         restores_ && !run.scenario.checks_progress && may_inject(sim::Verb::DiskWipe) && one_in(2);
     run.holds_clients = restores_ && one_in(2);

@@ -155,6 +155,7 @@ std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options)
   if (const std::string why = harness::rehearsal_obstacle(files); !why.empty())
     return "--apply: " + why;
   const bool is_service = files.front().is_service();
+  if (!raw.script.empty()) options.campaign.faults.clear();  // the harness injects none of its own
   options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign);
   if (is_service && raw.faults == "all" && !raw.healthy)
     for (const sim::Verb loss : {sim::Verb::DiskCut, sim::Verb::DiskCopy})
