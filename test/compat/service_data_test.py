@@ -1,4 +1,6 @@
 """What the services of release 4413bac stored opens whole, and its status fields still exist."""
+import lzma
+import pathlib
 import shutil
 import unittest
 
@@ -66,6 +68,20 @@ class RefusedCommands(unittest.TestCase):
             self.assert_entries(service, "c", entries)
             service.stop(*service.processes)
             self.check_restores([service.data("c")], entries)
+
+
+class NumberedBackup(unittest.TestCase):
+    def test_a_backup_of_version_2_restores(self):
+        packed = pathlib.Path(__file__).with_name("backup-2") / "kv.backup.xz"
+        with Service(configurations.store_service("a")) as service:
+            (service.directory / "kv.backup").write_bytes(lzma.decompress(packed.read_bytes()))
+            service.check("restore", service.file, "kv", "kv.backup", "--dry-run")
+            service.start_all()
+            service.check("restore", service.file, "kv", "kv.backup")
+            redis = service.redis("a")
+            self.assertEqual(redis("DBSIZE"), 300)
+            self.assertEqual([index for index in range(300)
+                              if redis("GET", f"key{index}") != f"{index:04}" * 2500], [])
 
 
 class Keys(unittest.TestCase):
