@@ -20,13 +20,21 @@
 namespace ovid::app {
 namespace {
 
+using ParsedOrError = std::variant<Parsed, std::string>;
+
 struct Command {
   std::string name;
   Help help;
   std::function<void(CLI::App&)> declare;
-  /// After the parser has read the command line; the text is an error.
-  std::function<std::variant<Parsed, std::string>(const CLI::App&)> options;
+  /// After the parser has read the command line.
+  std::function<ParsedOrError(const CLI::App&, const AgentKinds&)> options;
 };
+
+/// Tells a command which agents there are, if it needs to know.
+template <typename Raw>
+void give_kinds([[maybe_unused]] Raw& raw, [[maybe_unused]] const AgentKinds& kinds) {
+  if constexpr (requires { raw.kinds = kinds; }) raw.kinds = kinds;
+}
 
 /// `options_of` makes options, or an error, of what has been typed; it may ask the parser what that
 /// was.
@@ -41,11 +49,10 @@ Command command(const char* name, const Help& help, void (*declare)(CLI::App&, R
       return options_of(*raw);
   };
   return {name, help, [raw, declare](CLI::App& app) { declare(app, *raw); },
-          [options](const CLI::App& app) {
+          [raw, options](const CLI::App& app, const AgentKinds& kinds) {
+            give_kinds(*raw, kinds);
             auto made = options(app);
-            if (auto* what = std::get_if<std::string>(&made))
-              return std::variant<Parsed, std::string>(std::move(*what));
-            return std::variant<Parsed, std::string>(Parsed(std::get<0>(std::move(made))));
+            return std::visit([](auto& one) { return ParsedOrError(std::move(one)); }, made);
           }};
 }
 
@@ -55,22 +62,9 @@ std::variant<Options, std::string> as_typed(const Options& options) {
   return options;
 }
 
-/// Options of a command that needs to know which agents there are.
-template <typename Options>
-auto with_kinds(const Surroundings& surroundings) {
-  return [&surroundings](Options& options) {
-    options.kinds = surroundings.kinds;
-    return as_typed(options);
-  };
-}
-
 std::vector<Command> service_commands(const Surroundings& surroundings) {
-  const auto box_options = [&surroundings](const CLI::App& run,
-                                           RawBox& raw) -> std::variant<Parsed, std::string> {
-    auto made = box_options_of(run, raw, surroundings);
-    if (auto* what = std::get_if<std::string>(&made)) return std::move(*what);
-    if (const auto* answer = std::get_if<Answer>(&made)) return *answer;
-    return std::get<NodeOptions>(std::move(made));
+  const auto box_options = [&surroundings](const CLI::App& run, RawBox& raw) {
+    return box_options_of(run, raw, surroundings);
   };
   return {
       command("new",
@@ -80,7 +74,7 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
       command("grid",
               {"FILE [options] [-- options of run]", "run all local boxes of a configuration",
                "--terminal --restart", "examples/store.toml"},
-              declare_grid_command, with_kinds<GridOptions>(surroundings)),
+              declare_grid_command, as_typed<GridOptions>),
       command("run",
               {"FILE BOX [options]", "run one box of a configuration",
                "--data --log --log-level --record --no-input", "examples/store.toml a"},
@@ -88,23 +82,19 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
       command(
           "check",
           {"FILE [options]", "validate a configuration", "--master-ports", "examples/store.toml"},
-          declare_check, with_kinds<CheckOptions>(surroundings)),
+          declare_check, as_typed<CheckOptions>),
       command("plan",
               {"FILE [options]", "show a configuration as a table and a diagram", "--output",
                "examples/store.toml -o store.svg"},
-              declare_plan, with_kinds<PlanOptions>(surroundings)),
+              declare_plan, as_typed<PlanOptions>),
       command("deploy",
               {"FILE --to systemd|kubernetes [options]", "write the files that deploy a service",
                "--to --output --image", "examples/store.toml --to systemd"},
-              declare_deploy, with_kinds<DeployOptions>(surroundings)),
+              declare_deploy, as_typed<DeployOptions>),
       command("keys",
               {"FILE [options]", "create or rotate the keys of a grid",
                "--rotate --retire --operator --observer --nodes --dir", "store.toml"},
-              declare_keys,
-              [&surroundings](KeysOptions& options) {
-                options.kinds = surroundings.kinds;
-                return keys_options_of(options);
-              }),
+              declare_keys, keys_options_of),
   };
 }
 
@@ -140,7 +130,6 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
 std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
   const auto doctor_options = [&surroundings](const CLI::App& doctor, RawDoctor& raw) {
     complete_node(doctor, surroundings.variable, raw.node);
-    raw.kinds = surroundings.kinds;
     return doctor_options_of(raw);
   };
   const auto watch_options = [&surroundings](const CLI::App& watch, WatchOptions& options) {
@@ -181,13 +170,8 @@ std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
 
 std::vector<Command> testing_commands(const Surroundings& surroundings) {
   const auto sim_options = [&surroundings](RawSim& raw) {
-    raw.kinds = surroundings.kinds;
     raw.program = surroundings.program;
     return sim_options_of(raw);
-  };
-  const auto replay_options = [&surroundings](RawReplay& raw) {
-    raw.kinds = surroundings.kinds;
-    return replay_options_of(raw);
   };
   return {
       command("sim",
@@ -198,11 +182,11 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
       command("replay",
               {"FILE [options]", "replay one simulated node, for debugging", "--node --at",
                "run.ovr --node 2"},
-              declare_replay, replay_options),
+              declare_replay, replay_options_of),
       command("linearizable",
               {"FILE [options]", "check a history for linearizability",
                "--model --config --seconds --output", "history.edn -o violation.svg"},
-              declare_linearizable, with_kinds<LinearizableOptions>(surroundings)),
+              declare_linearizable, as_typed<LinearizableOptions>),
       command<BenchOptions>(
           "bench", {"[figures] [options]", "run the benchmarks (ovid-bench)", "", "latency"},
           [](CLI::App&, BenchOptions&) {}, as_typed<BenchOptions>),
@@ -302,7 +286,7 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
   try {
     app.parse(arguments_of(argc, argv));
     const CLI::App* parser = app.get_subcommands().front();
-    auto options = commands.at(parser->get_name())->options(*parser);
+    auto options = commands.at(parser->get_name())->options(*parser, surroundings.kinds);
     if (const auto* what = std::get_if<std::string>(&options))
       return usage_error("ovid", *what, usage);
     return std::get<Parsed>(std::move(options));
