@@ -182,7 +182,7 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
       command("replay",
               {"FILE [options]", "replay one simulated node, for debugging", "--node --at",
                "run.ovr --node 2"},
-              declare_replay, replay_options_of),
+              declare_replay, as_typed<ReplayOptions>),
       command("linearizable",
               {"FILE [options]", "check a history for linearizability",
                "--model --config --seconds --output", "history.edn -o violation.svg"},

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <csignal>
 #include <cstddef>
+#include <cstdint>
 #include <fstream>
+#include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include <fmt/format.h>
@@ -121,7 +124,7 @@ observe::WallTime last_moment(const record::Process& process) {
 }
 
 base::NodeId node_to_replay(const ReplayOptions& options, const observe::Names& names) {
-  if (options.box.empty()) return options.node;
+  if (options.box.empty()) return {static_cast<std::uint16_t>(options.node)};
   for (const auto& [node, name] : names.all())
     if (name == options.box) return node;
   throw base::CannotStart(fmt::format("{} has no box {}", options.file, options.box));
@@ -129,21 +132,14 @@ base::NodeId node_to_replay(const ReplayOptions& options, const observe::Names& 
 
 }  // namespace
 
-void declare_replay(CLI::App& replay, RawReplay& raw) {
-  add_text(replay, "file", "FILE", raw.file, "recording of a simulated run (*.ovr)").required();
-  add_integer(replay, "--node", raw.node, 0, base::kNodesMax - 1, "node to replay");
-  add_text(replay, "--box", "NAME", raw.box, "box of a service to replay, instead of --node");
-  add_real(replay, "--at", raw.at, 0, kStopAtMax,
+void declare_replay(CLI::App& replay, ReplayOptions& options) {
+  add_text(replay, "file", "FILE", options.file, "recording of a simulated run (*.ovr)").required();
+  add_integer(replay, "--node", options.node, 0, base::kNodesMax - 1, "node to replay");
+  add_text(replay, "--box", "NAME", options.box, "box of a service to replay, instead of --node");
+  add_real(replay, "--at", options.at, 0, kStopAtMax,
            "break into the attached debugger at every event from this timestamp, in seconds "
            "(see ovid show; default: the node's last event)")
       .shown_default("");
-}
-
-std::variant<ReplayOptions, std::string> replay_options_of(const RawReplay& raw) {
-  ReplayOptions options{raw.file, {static_cast<std::uint16_t>(raw.node)}, {}, raw.kinds, raw.box};
-  if (raw.at >= 0)
-    options.at = std::chrono::round<base::Duration>(std::chrono::duration<double>(raw.at));
-  return options;
 }
 
 int run_replay(const ReplayOptions& options) {
@@ -155,8 +151,11 @@ int run_replay(const ReplayOptions& options) {
                     options.file));
   const observe::WallTime beginning = beginning_of(*run);
   const base::NodeId node = node_to_replay(options, run->names());
-  const Chosen chosen =
-      choose(*run, node, options.at ? beginning + *options.at : observe::WallTime::max());
+  const std::chrono::duration<double> seconds(options.at);
+  const observe::WallTime at = options.at < 0
+                                   ? observe::WallTime::max()
+                                   : beginning + std::chrono::round<base::Duration>(seconds);
+  const Chosen chosen = choose(*run, node, at);
   if (!chosen.process)
     throw base::CannotStart(fmt::format("{} has no node {}", options.file, node.value));
   auto repetition = repetition_of(*run->inputs(), options.kinds);
@@ -164,8 +163,7 @@ int run_replay(const ReplayOptions& options) {
     throw base::CannotStart(fmt::format("{} cannot be replayed: {}", options.file, *what));
   const auto& [setting, length] = std::get<Repetition>(repetition);
 
-  const observe::WallTime stop =
-      options.at ? beginning + *options.at - kRounding : last_moment(*chosen.process);
+  const observe::WallTime stop = options.at < 0 ? last_moment(*chosen.process) : at - kRounding;
   Comparison comparison(*chosen.process, beginning, stop, run->names());
   if (run->names().all().empty()) {
     sim::PastLife past = sim::past_life(setting, length, node, chosen.life);
