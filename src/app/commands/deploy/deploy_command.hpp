@@ -4,11 +4,8 @@
 #include <cstdint>
 #include <string>
 
+#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
-
-namespace CLI {
-class App;
-}
 
 namespace ovid::app {
 

@@ -5,9 +5,7 @@
 #include <string>
 #include <variant>
 
-namespace CLI {
-class App;
-}
+#include "cli/arguments.hpp"
 
 namespace ovid::app {
 

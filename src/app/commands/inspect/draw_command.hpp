@@ -7,10 +7,7 @@
 #include <vector>
 
 #include "analysis/view/window.hpp"
-
-namespace CLI {
-class App;
-}
+#include "cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -7,11 +7,8 @@
 #include <vector>
 
 #include "analysis/history/reading.hpp"
+#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
-
-namespace CLI {
-class App;
-}
 
 namespace ovid::app {
 

@@ -6,10 +6,7 @@
 #include <vector>
 
 #include "cli/answer.hpp"
-
-namespace CLI {
-class App;
-}
+#include "cli/arguments.hpp"
 
 namespace ovid::app {
 

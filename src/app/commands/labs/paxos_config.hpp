@@ -5,10 +5,7 @@
 #include <variant>
 
 #include "cli/answer.hpp"
-
-namespace CLI {
-class App;
-}
+#include "cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -5,13 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "cli/arguments.hpp"
 #include "cli/surroundings.hpp"
 #include "ovid/base/ids.hpp"
 #include "server/options/feed_places.hpp"
-
-namespace CLI {
-class App;
-}
 
 namespace ovid::app {
 

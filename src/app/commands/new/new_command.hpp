@@ -7,9 +7,7 @@
 #include <variant>
 #include <vector>
 
-namespace CLI {
-class App;
-}
+#include "cli/arguments.hpp"
 
 namespace ovid::app {
 
