@@ -2,36 +2,17 @@
 
 #include <cstddef>
 
+#include "core/base/base64.hpp"
 #include "core/base/check.hpp"
 
 namespace ovid::view {
-namespace {
-
-/// RFC 4648, section 4.
-std::string in_base64(std::string_view bytes) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  const auto byte = [bytes](std::size_t at) -> unsigned {
-    return at < bytes.size() ? static_cast<unsigned char>(bytes[at]) : 0;
-  };
-  std::string text;
-  text.reserve(bytes.size() / 3 * 4 + 4);
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const unsigned three = byte(at) << 16 | byte(at + 1) << 8 | byte(at + 2);
-    for (int shift = 18; shift >= 0; shift -= 6) text += kDigits[three >> shift & 63];
-  }
-  const std::size_t padding = (3 - bytes.size() % 3) % 3;
-  return text.replace(text.size() - padding, padding, padding, '=');
-}
-
-}  // namespace
 
 std::string page_with(std::string_view data) {
   constexpr std::string_view kBegin = "<script id=\"run\" type=\"text/plain\">";
   const std::size_t at = kPage.find(kBegin);
   base::check(at != std::string_view::npos, "the page has a place for its data");
   std::string page(kPage.substr(0, at + kBegin.size()));
-  page += in_base64(data);
+  page += base::in_base64(data);
   return page += kPage.substr(at + kBegin.size());
 }
 

@@ -133,6 +133,10 @@ bool is_subnet_broadcast(const Address& address) {
   return !connects(0) && errno == EACCES && connects(1);
 }
 
+bool can_listen_on(const std::string& host) {
+  return static_cast<bool>(disk::Descriptor(listen_at({host, 0}, 1, 0)));
+}
+
 bool is_port_taken(const Address& address) {
   return !bind_at(address, 0) && errno == EADDRINUSE;
 }

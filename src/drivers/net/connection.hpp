@@ -40,6 +40,9 @@ int listen_at(const Address& address, int backlog, int number_min);
 /// True for the broadcast address of an attached subnet. Sends nothing.
 bool is_subnet_broadcast(const Address& address);
 
+/// Whether it is an address of this machine: only there can a socket listen.
+bool can_listen_on(const std::string& host);
+
 /// True if some process listens there. False also if the port cannot be bound for another reason,
 /// which binding it will tell.
 bool is_port_taken(const Address& address);

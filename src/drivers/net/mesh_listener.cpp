@@ -37,10 +37,6 @@ constexpr std::chrono::seconds kRequiredNameTimeout{30};
 /// Debian's installer maps the machine's own name to this address in /etc/hosts.
 constexpr std::string_view kDebianOwnAddress = "127.0.1.1";
 
-bool can_listen_on(const std::string& host) {
-  return static_cast<bool>(disk::Descriptor(listen_at({host, 0}, 1, 0)));
-}
-
 bool lists_key(const std::vector<std::string>& keys, std::string_view key) {
   return std::find(keys.begin(), keys.end(), key) != keys.end();
 }

@@ -1,31 +1,20 @@
 #include "kinds/agents/echo_promises.hpp"
 
-#include <charconv>
 #include <string_view>
 
 #include <fmt/format.h>
 
 #include "core/base/match.hpp"
+#include "core/base/numbers.hpp"
 
 namespace ovid::agents {
-namespace {
-
-std::optional<std::uint64_t> number_of(std::string_view text) {
-  std::uint64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, number);
-  if (read.ec != std::errc() || read.ptr != end) return std::nullopt;
-  return number;
-}
-
-}  // namespace
 
 void EchoPromises::event(const agent::Event& event) {
   expected_.reset();
   std::visit(base::Match{
                  [&](const agent::Start& e) {
                    if (!e.recovered) return;
-                   if (e.recovered->checkpoint) keep(number_of(*e.recovered->checkpoint));
+                   if (e.recovered->checkpoint) keep(*e.recovered->checkpoint);
                    kept_ += e.recovered->appended.size();
                    given_ = kept_;
                  },
@@ -37,7 +26,8 @@ void EchoPromises::event(const agent::Event& event) {
              event);
 }
 
-void EchoPromises::keep(std::optional<std::uint64_t> number) {
+void EchoPromises::keep(std::string_view checkpoint) {
+  const auto number = base::numbers::whole<std::uint64_t>(checkpoint);
   if (!number) return broken("a checkpoint is not a number");
   if (*number < kept_)
     broken(fmt::format("a checkpoint of {} forgets that {} numbers were given", *number, kept_));
@@ -46,8 +36,7 @@ void EchoPromises::keep(std::optional<std::uint64_t> number) {
 
 void EchoPromises::effect(const agent::Effect& effect) {
   if (std::holds_alternative<agent::Append>(effect)) ++kept_;
-  if (const auto* checkpoint = std::get_if<agent::Checkpoint>(&effect))
-    keep(number_of(checkpoint->value));
+  if (const auto* checkpoint = std::get_if<agent::Checkpoint>(&effect)) keep(checkpoint->value);
   const auto* reply = std::get_if<agent::Reply>(&effect);
   if (!reply) return;
   if (!expected_) return broken(fmt::format("unexpected effect: {}", text_of(effect)));

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "ovid/agent/promises.hpp"
 
@@ -22,7 +23,7 @@ class EchoPromises final : public agent::Promises {
   void stepped() override;
 
  private:
-  void keep(std::optional<std::uint64_t> number);
+  void keep(std::string_view checkpoint);
 
   std::uint64_t given_ = 0;  // the last number, of an earlier process at first
   std::uint64_t kept_ = 0;   // what a process would begin with that recovers everything

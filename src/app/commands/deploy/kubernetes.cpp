@@ -1,17 +1,16 @@
 #include "app/commands/deploy/kubernetes.hpp"
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <sstream>
-#include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <toml++/toml.h>
 
+#include "core/base/base64.hpp"
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/resolver.hpp"
 #include "ovid/agent/state.hpp"
@@ -205,21 +204,6 @@ std::optional<std::string> yaml_string(const std::string& text) try {
   return std::nullopt;
 }
 
-std::string base64(std::string_view bytes) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string text;
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const std::string_view group = bytes.substr(at, 3);
-    std::uint32_t bits = 0;
-    for (std::size_t i = 0; i < 3; ++i)
-      bits = bits << 8 | (i < group.size() ? static_cast<unsigned char>(group[i]) : 0U);
-    for (std::size_t i = 0; i < 4; ++i)
-      text += i <= group.size() ? kDigits[bits >> (18 - 6 * i) & 0x3f] : '=';
-  }
-  return text;
-}
-
 std::string yaml_block(const std::string& text) {
   std::string block = "|\n";
   std::istringstream lines(text);
@@ -316,7 +300,7 @@ std::string secret_object(const config::Configuration& service, const std::strin
     if (const auto text = yaml_string(contents))
       texts += fmt::format("  \"{}\": {}\n", name, *text);
     else
-      binaries += fmt::format("  \"{}\": \"{}\"\n", name, base64(contents));
+      binaries += fmt::format("  \"{}\": \"{}\"\n", name, base::in_base64(contents));
   return object_header(service, "v1", "Secret", owner) +
          (texts.empty() ? "" : "stringData:\n" + texts) +
          (binaries.empty() ? "" : "data:\n" + binaries);

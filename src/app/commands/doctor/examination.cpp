@@ -35,13 +35,6 @@ std::string name_of(std::uint32_t user) {
   return entry != nullptr ? entry->pw_name : fmt::format("{}", user);
 }
 
-/// Whether it is an address of this machine: only there can a socket listen.
-bool is_here(const std::string& host) {
-  const int descriptor = net::listen_at({host, 0}, 1, 0);
-  if (descriptor >= 0) close(descriptor);
-  return descriptor >= 0;
-}
-
 /// Known only for processes that run the same executable as this one.
 int wire_version_of(const Process& process) {
   std::error_code gone;
@@ -141,7 +134,7 @@ void look_at_ports(Examination& all, Sockets& sockets) {
     MeshPort& port = all.ports[i];
     if (port.unresolved) continue;
     const std::string& host = port.address.host;
-    if (!here.contains(host)) here[host] = is_here(host);
+    if (!here.contains(host)) here[host] = net::can_listen_on(host);
     port.here = here[host];
     port.heard = heard[asked++];
     if (port.here && port.heard != net::Heard::Refused)
