@@ -31,14 +31,6 @@ ENDING_SECONDS_MAX = 2.0
 PICTURE = checkout.REPOSITORY / "build" / "demo.html"
 
 
-class Interrupted(BaseException):
-    """A signal asked the demo to end."""
-
-    def __init__(self, signum: int) -> None:
-        super().__init__(signum)
-        self.signum = signum
-
-
 class Failed(Exception):
     """The demo cannot continue; the text is the reason."""
 
@@ -348,19 +340,13 @@ def parse_arguments() -> argparse.Namespace:
     return options
 
 
-def interrupt(signum: int, _frame: object) -> None:
-    for other in child.ENDING:
-        signal.signal(other, signal.SIG_IGN)
-    raise Interrupted(signum)
-
-
 def main() -> int:
     options = parse_arguments()
     child.adopt_orphans()
-    child.on_ending_signals(interrupt)
+    child.on_ending_signals(child.interrupt)
     try:
         return show(options, Page())
-    except Interrupted as interrupted:
+    except child.Interrupted as interrupted:
         child.end_descendants()
         tool.say("\ndemo", "interrupted; nothing is left running")
         return 128 + interrupted.signum

@@ -43,14 +43,6 @@ _PORT_SECONDS_MAX = 10.0
 _ENDING_SECONDS_MAX = 3.0
 
 
-class Interrupted(BaseException):
-    """A signal asked the grader to end."""
-
-    def __init__(self, signum: int) -> None:
-        super().__init__(signum)
-        self.signum = signum
-
-
 class Grader:
     """Runs one script after the other and leaves no process behind."""
 
@@ -342,22 +334,16 @@ def grade_all(options: argparse.Namespace) -> int:
     return 1 if progress.wrong else 0
 
 
-def interrupt(signum: int, _frame: object) -> None:
-    for other in child.ENDING:
-        signal.signal(other, signal.SIG_IGN)
-    raise Interrupted(signum)
-
-
 def main() -> int:
     options = parse_arguments()
     child.adopt_orphans()
-    child.on_ending_signals(interrupt)
+    child.on_ending_signals(child.interrupt)
     try:
         try:
             return grade_all(options)
         finally:
             child.end_descendants()
-    except Interrupted as interrupted:
+    except child.Interrupted as interrupted:
         child.end_descendants()
         tool.say("\ngrading", "interrupted")
         return 128 + interrupted.signum

@@ -23,6 +23,14 @@ except (AttributeError, OSError):
     _prctl = None
 
 
+class Interrupted(BaseException):
+    """A signal asked the program to end."""
+
+    def __init__(self, signum: int) -> None:
+        super().__init__(signum)
+        self.signum = signum
+
+
 def adopt_orphans() -> None:
     """Become the parent of descendants whose own parents die, so that they can be reaped."""
     if _prctl:
@@ -34,6 +42,13 @@ def on_ending_signals(handler: Callable[[int, object], None]) -> None:
     for signum in ENDING:
         if signal.getsignal(signum) != signal.SIG_IGN:
             signal.signal(signum, handler)
+
+
+def interrupt(signum: int, _frame: object) -> None:
+    """A handler that raises Interrupted, once: further signals cannot disturb the cleanup."""
+    for other in ENDING:
+        signal.signal(other, signal.SIG_IGN)
+    raise Interrupted(signum)
 
 
 def dies_with_parent(signum: int) -> Callable[[], None]:
