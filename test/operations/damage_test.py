@@ -116,6 +116,20 @@ class Salvage(ServiceCase):
                           self.restore_directories(service, "abc"))
             self.assertEqual(missing(service, 250, 100_000), [])
 
+    def test_a_damaged_backup_is_salvaged_only_on_request(self):
+        with self.store("a", shards=2) as service:
+            fill(service, 100, 100_000)
+            service.check("backup", service.file, "kv", "-o", "kv.backup")
+            backup = service.directory / "kv.backup"
+            data = backup.read_bytes()
+            backup.write_bytes(data[:1000] + b"damage" + data[1006:-100])
+            self.assert_fails(service, "damaged.*--salvage", "restore", "kv", "kv.backup")
+            result = service.run("restore", service.file, "kv", "kv.backup", "--salvage",
+                                 "--delete-data")
+            self.assertEqual(result.returncode, 0, result)
+            self.assertEqual(result.stderr.count("is incomplete"), 2, result)
+            self.assertIn(len(missing(service, 100, 100_000)), range(2, 40))
+
 
 @unittest.skipIf(os.environ.get("OVID_SANITIZED") == "1", "a sanitizer keeps freed memory")
 class Restart(ServiceCase):

@@ -7,10 +7,12 @@ foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_te
     env: {'OVID': ovid.full_path(), 'OVID_HELD_SYNC': held_sync.full_path()},
     depends: [ovid, held_sync], suite: 'system', timeout: 300)
 endforeach
-foreach name : ['apply', 'backup', 'gateway_changes', 'damage', 'data_directory', 'growing', 'lifecycle']
+foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing', 'lifecycle']
   test('service ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
 endforeach
+test('service damage', python, args: ['-B', files('damage_test.py')], env: system_env,
+  depends: ovid, suite: 'system', timeout: 300)
 test('service backup of a full store', python, args: ['-B', files('backup_test.py'), 'UnderLoad'],
   env: {'OVID': ovid.full_path(), 'OVID_BACKUP_MIB': '1024'}, depends: ovid, suite: 'long',
   is_parallel: false, timeout: 1800)

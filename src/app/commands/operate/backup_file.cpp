@@ -25,7 +25,6 @@ namespace {
 constexpr std::string_view kBackupMagic = "ovid-backup ";
 constexpr std::string_view kBackupVersion = "2\n";
 constexpr std::string_view kFirstBackupVersion = "1\n";
-constexpr std::size_t kBackupPrefixBytes = 18;
 constexpr std::size_t kBackupRecordBytesMax = std::size_t{8} << 20;
 
 /// The line before a record. Advances the running checksum.
@@ -126,7 +125,8 @@ Backup read_backup(const std::string& path) {
   const auto require = [&](bool condition) {
     if (!condition)
       throw base::CannotStart(
-          fmt::format("{} is {} after byte {}", path, file ? "damaged" : "truncated", offset));
+          fmt::format("{} is {} after byte {}; --salvage restores its intact parts", path,
+                      file ? "damaged" : "truncated", offset));
   };
   const auto next_record = [&] {
     const std::string prefix = read_up_to(file, kBackupPrefixBytes);

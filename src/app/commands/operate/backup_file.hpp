@@ -9,6 +9,7 @@
 // empty. Each checksum also covers the previous one, so missing or reordered records are detected.
 // Version 1 differs in that its records are of level 1, and its chunks are not numbered.
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -19,6 +20,9 @@
 #include "drivers/disk/descriptor.hpp"
 
 namespace ovid::app {
+
+/// Of the line before each record.
+inline constexpr std::size_t kBackupPrefixBytes = 18;
 
 struct BackupHeader {
   std::string service{};

@@ -65,6 +65,8 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
   add_text(command, "--from-agent", "NAME", options.from_agent,
            "the agent's name in the directories, if it differs");
   add_flag(command, "--delete-data", options.delete_data, "replace the data that the agent has");
+  add_flag(command, "--salvage", options.salvage,
+           "use the intact parts of a damaged backup; leave hash slots without data empty");
   add_flag(command, "--dry-run", options.dry_run, "verify the source; do not contact the grid");
 }
 

@@ -38,6 +38,7 @@ struct OperatorOptions {
   bool dry_run = false;
   bool delete_data = false;
   bool abort = false;
+  bool salvage = false;
 };
 
 void declare_call(CLI::App& command, OperatorOptions& options);

@@ -12,6 +12,7 @@
 #include "operator/health.hpp"
 #include <fmt/format.h>
 
+#include "app/commands/operate/backup_salvage.hpp"
 #include "cli/results.hpp"
 #include "cluster/box/salvage.hpp"
 #include "compat/json/interface.hpp"
@@ -130,8 +131,30 @@ Backup salvage_json(Survivor& survivor, const OperatorOptions& options) {
   return {{.type = type}, {std::move(image)}};
 }
 
-Backup load_backup_source(const std::string& path) {
-  Backup backup = read_backup(path);
+Remainder remainder_of(const std::string& type, const OperatorOptions& options) {
+  if (type == kDivisibleType) return Remainder::AnyValues;
+  const auto file = read_configuration(options.file, options.kinds);
+  const cluster::Spec spec = spec_of(std::get<config::Configuration>(file), options.kinds);
+  return spec.agents.at(options.agent).logging == cluster::Logging::Effects ? Remainder::Prefix
+                                                                            : Remainder::Nothing;
+}
+
+Backup read_or_salvage(const std::string& path, const OperatorOptions& options) try {
+  return read_backup(path);
+} catch (const std::runtime_error& error) {
+  if (!options.salvage || !std::filesystem::is_regular_file(path)) throw;
+  const std::string type = target_type(options);
+  auto [backup, losses] = salvage_backup(path, remainder_of(type, options));
+  if (backup.images.empty() && losses.empty())
+    throw base::CannotStart(path + " has no intact part of a backup");
+  if (backup.header.type.empty()) backup.header = {"?", "?", type, "?"};
+  warn_of_loss(path + " is damaged; using its intact parts");
+  for (const std::string& loss : losses) warn_of_loss(loss);
+  return std::move(backup);
+}
+
+Backup load_backup_source(const std::string& path, const OperatorOptions& options) {
+  Backup backup = read_or_salvage(path, options);
   const BackupHeader& header = backup.header;
   print_error(base::on_one_line(fmt::format("{}: agent {} of service {}, taken at {}", path,
                                             header.agent, header.service, header.taken_at)) +
@@ -234,26 +257,33 @@ Backup read_restore_source(const OperatorOptions& options) {
   const std::string& last = options.sources.back();
   const bool has_backup = !std::filesystem::is_directory(last);
   if (has_backup) directories.pop_back();
-  if (directories.empty()) {
-    if (options.from_agent.empty()) return load_backup_source(last);
+  if (directories.empty() && !options.from_agent.empty())
     throw base::CannotStart(last + " is not a directory, as --from-agent requires");
-  }
-  Backup all = salvage_directories(directories, options);
+  Backup all = directories.empty() ? load_backup_source(last, options)
+                                   : salvage_directories(directories, options);
   cluster::SlotSet missing{agent::SlotRange{}};
   fill_missing_slots(all, std::exchange(all.images, {}), missing);
-  if (has_backup) {
-    Backup backup = load_backup_source(last);
+  if (has_backup && !directories.empty()) {
+    Backup backup = load_backup_source(last, options);
     if (backup.header.type != all.header.type)
       throw base::CannotStart("the backup and the directories hold agents of different types");
     print_error(fmt::format("taking {} of {} hash slots from the backup\n",
                             cluster::count_of(missing), agent::kHashSlots));
     fill_missing_slots(all, std::move(backup.images), missing);
+    all.is_salvaged |= backup.is_salvaged;
   }
-  if (!missing.empty())
-    throw base::CannotStart(
-        fmt::format("no data for {} of {} hash slots; list a surviving directory for every shard, "
-                    "or a backup last",
-                    cluster::count_of(missing), agent::kHashSlots));
+  if (!missing.empty()) {
+    const std::string lack = fmt::format("no data for {} of {} hash slots",
+                                         cluster::count_of(missing), agent::kHashSlots);
+    if (!options.salvage || all.images.empty())
+      throw base::CannotStart(lack +
+                              "; list a surviving directory for every shard, or a backup last" +
+                              (all.images.empty() ? "" : ", or leave them empty with --salvage"));
+    warn_of_loss(lack + "; they stay empty");
+    all.images.push_back({missing});
+    all.is_salvaged = true;
+  }
+  if (directories.empty()) return all;
   warn_of_loss(
       fmt::format("{} may be missing the latest acknowledged writes, and may contain writes that "
                   "were never acknowledged",
