@@ -28,6 +28,7 @@ class Keyed final : public agent::Agent, public agent::Shardable {
     const std::string_view verb = words.word();
     const std::string text(words.word());
     if (verb == "send") effects.send(agent::Route{{1}}, text + std::string(100'000, ' '));
+    if (verb == "pass") effects.send(agent::Route{{1}}, text + " add");
     if (verb == "add") values_[slot].push_back(std::string(10'000, 'v'));
     if (verb == "save") effects.checkpoint(std::string(600'000, 's'));
     if (verb == "post") effects.send(agent::Route{{waiting_.at(slot)}}, text);
@@ -74,7 +75,8 @@ class Keyed final : public agent::Agent, public agent::Shardable {
 /// "x" is on boxes a to c, and sends to the probe "y" on box d. With two shards, slot 0 is in the
 /// first and slot 8192 in the second.
 struct KeyedGrid : ProbeGrid {
-  explicit KeyedGrid(std::uint16_t shards) : ProbeGrid("probe", false, "") {
+  explicit KeyedGrid(std::uint16_t shards, cluster::Logging logging = cluster::Logging::Effects)
+      : ProbeGrid("probe", false, "") {
     const auto scope = [](std::string_view request) {
       const std::uint16_t slot = Keyed::slot_of(request);
       return agent::Scope{{slot, static_cast<std::uint16_t>(slot + 1)}};
@@ -89,6 +91,8 @@ struct KeyedGrid : ProbeGrid {
     spec.boxes["d"] = 3;
     spec.agents["x"].type = "keyed";
     spec.agents["x"].routes[1] = {{"y", 1}};
+    spec.agents["x"].logging = logging;
+    if (logging == cluster::Logging::None) spec.agents["x"].replicas = 1;
     spec.agents["y"] = {.type = "probe", .boxes = {"d"}};
     start("abcd");
     run(3000);
@@ -165,6 +169,29 @@ inline void a_removed_agent_delivers_its_messages() {
   });
   grid.run(2000);
   same(grid.received(), sent);
+}
+
+inline void an_agent_without_a_log_delivers_before_it_moves() {
+  KeyedGrid grid(1, cluster::Logging::None);
+  const std::string sent = grid.build_backlog();
+  grid.spec.agents["x"].boxes = {"b"};
+  grid.apply();
+  same(grid.received(), sent);
+}
+
+inline void a_slow_sender_loses_nothing_to_a_retired_shard() {
+  KeyedGrid grid(2);
+  grid.spec.agents["x"].routes.clear();
+  grid.spec.agents["z"] = {.type = "keyed", .routes = {{1, {{"x", 1}}}}, .boxes = {"d"}};
+  grid.apply();
+  grid.settle();
+  grid.reshard(1);
+  grid.until([&] { return grid.owner(12000) == grid.owner(0); });
+  for (int i = 0; i < 150; ++i) grid.begin('d', "0 save", "z");
+  grid.begin('d', "0 pass 16383", "z");
+  grid.settle();
+  grid.run(2000);
+  same(grid.call('a', "16383 size"), "1");
 }
 
 inline void a_split_keeps_the_order_of_a_keys_messages() {

@@ -88,6 +88,10 @@ inline const std::map<std::string, void (*)()> kAll{
     {"large_effects_are_spread_over_batches", large_effects_are_spread_over_batches},
     {"a_resharding_leaves_other_groups_alone", a_resharding_leaves_other_groups_alone},
     {"a_far_box_is_served_during_a_resharding", a_far_box_is_served_during_a_resharding},
+    {"an_agent_without_a_log_delivers_before_it_moves",
+     an_agent_without_a_log_delivers_before_it_moves},
+    {"a_slow_sender_loses_nothing_to_a_retired_shard",
+     a_slow_sender_loses_nothing_to_a_retired_shard},
     {"a_failing_move_is_reported", a_failing_move_is_reported},
     {"routes_can_be_removed_and_added", routes_can_be_removed_and_added},
 };

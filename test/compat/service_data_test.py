@@ -5,6 +5,7 @@ import shutil
 import unittest
 
 from fixtures import configurations, harness
+from cluster import wait_until
 from resp import ReplyError
 from service import Service
 from services import RELEASE, status_fields, unpacked
@@ -55,6 +56,16 @@ class RefusedCommands(unittest.TestCase):
 
     def test_a_sharded_store_opens_and_its_lagging_replicas_catch_up(self):
         self.check_directories("refused-sharded")
+
+    def test_a_box_that_is_upgraded_after_the_others_catches_up(self):
+        with unpacked("refused-sharded") as (service, entries):
+            service.start("a", "b")
+            write = ("call", service.file, "kv", "put late yes")
+            wait_until(lambda: service.run(*write).returncode == 0, "a majority to serve")
+            entries["late"] = "yes"
+            service.start_all()
+            service.stop(*service.processes)
+            self.check_restores([service.data("c")], entries)
 
     def test_backups_and_unopened_directories_restore(self):
         for name in ("refused-single", "refused-replicated", "refused-sharded"):

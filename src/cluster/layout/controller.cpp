@@ -57,16 +57,29 @@ std::string awaited_replicas(const Layout& layout, const Reports& reports) {
   return {};
 }
 
+/// Whether the agent has a route to one whose emptied shard is about to be deleted.
+bool sends_to_emptied_shard(const Layout& layout, const std::string& agent) {
+  if (agent == kController) return false;
+  std::set<std::string> receivers;
+  for (const auto& [route, targets] : layout.spec.agents.at(agent).routes)
+    for (const RouteTarget& target : targets) receivers.insert(target.agent);
+  return !receivers.empty() && std::ranges::any_of(layout.groups, [&](const auto& each) {
+    return each.second.fenced && each.second.slots.empty() && receivers.contains(each.second.agent);
+  });
+}
+
 /// Messages outlive an outage of their shard. They are given up only with the data of their agent.
 std::string awaited_messages(const Layout& layout, const Reports& reports) {
   for (const auto& [id, plan] : layout.groups) {
     const bool hands_over = layout.handover && layout.handover->from == id;
-    if (!plan.fenced && !hands_over) continue;
+    // A sender that lags behind the layout still addresses the emptied shard.
+    const bool redirects = sends_to_emptied_shard(layout, plan.agent);
+    if (!plan.fenced && !hands_over && !redirects) continue;
     if (has_flushed(layout, reports, id) || is_lost(layout, reports, id)) continue;
     const ReplicaStatus* status = most_advanced(reports, id);
     if (status && (status->leads || status->follows))
       return "waiting for " + layout.group_name(id) + " to deliver its messages";
-    if (plan.logging != Logging::None && (hands_over || plan.slots.empty()))
+    if (plan.logging != Logging::None && (hands_over || (plan.fenced && plan.slots.empty())))
       return "waiting for a majority of " + layout.group_name(id) +
              ", which may have undelivered messages; start its boxes, with empty directories if "
              "their data is gone";
@@ -131,11 +144,31 @@ std::string awaited(const Layout& layout, const Reports& reports) {
   return {};
 }
 
+/// The agents that keep their groups. Those of the other agents of the target are replaced.
+std::set<std::string> continued_agents(const Layout& layout) {
+  std::set<std::string> continued;
+  for (const auto& [id, goal] : layout.change->goals)
+    if (layout.groups.contains(id)) continued.insert(goal.agent);
+  return continued;
+}
+
+/// False if the groups that start_placing() deletes are all fenced already.
+bool fence_replaced(Layout& layout) {
+  const std::set<std::string> continued = continued_agents(layout);
+  bool has_fenced = false;
+  for (auto& [id, plan] : layout.groups) {
+    if (plan.fenced || continued.contains(plan.agent) ||
+        !layout.change->target.agents.contains(plan.agent))
+      continue;
+    plan.fence(layout.version);
+    has_fenced = true;
+  }
+  return has_fenced;
+}
+
 void start_placing(Layout& layout, const Reports& reports) {
   const Change& change = *layout.change;
-  std::set<std::string> continued;  // agents that keep their data
-  for (const auto& [id, goal] : change.goals)
-    if (layout.groups.contains(id)) continued.insert(goal.agent);
+  const std::set<std::string> continued = continued_agents(layout);
   std::erase_if(layout.groups, [&](const auto& group) {
     return change.target.agents.contains(group.second.agent) &&
            !continued.contains(group.second.agent);
@@ -365,7 +398,7 @@ std::optional<Layout> advance(const Layout& layout, const Reports& reports,
   ++next.version;
   switch (layout.change->stage) {
     case Stage::AdmitBoxes:
-      start_placing(next, reports);
+      if (!fence_replaced(next)) start_placing(next, reports);
       break;
     case Stage::MoveReplicas:
       finish_placing(next);

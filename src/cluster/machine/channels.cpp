@@ -147,6 +147,7 @@ bool Channels::connected() const {
 bool Channels::flushed(const Wiring& wiring) const {
   return std::ranges::all_of(outlets_, [&](const auto& each) {
     const std::deque<Queued>& queue = each.second.queue;
+    if (each.second.window > 0 && wiring.layout.groups.at(each.second.group).fenced) return false;
     if (queue.empty() || queue.front().number > last_marked_) return true;
     const GroupId receiver = wiring.layout.owner(each.first, queue.front().slots).group;
     return wiring.layout.groups.at(receiver).fenced;

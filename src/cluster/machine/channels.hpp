@@ -80,7 +80,8 @@ class Channels {
   void release() { last_free_.reset(); }
   /// Makes flushed() wait for all messages so far.
   void mark() { last_marked_ = last_number_; }
-  /// Whether the marked messages are acknowledged or given up, unless their receiver is fenced.
+  /// Whether the marked messages are acknowledged or given up, unless their receiver is fenced, and
+  /// none is in flight to a fenced group.
   bool flushed(const Wiring& wiring) const;
 
   // The stages of receiving a packet from a peer. The agent is told of changes between them.
