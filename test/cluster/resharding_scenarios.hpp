@@ -204,6 +204,31 @@ inline void a_split_keeps_the_order_of_a_keys_messages() {
   same(grid.received(), sent + "z;");
 }
 
+inline void a_new_shard_gets_slots_once_its_routes_are_up() {
+  KeyedGrid grid(1);
+  grid['d'].disk_hangs = true;
+  grid.reshard(2);
+  grid.run(2500);
+  same(grid.call('a', "8192 send m"), "0");
+  same(grid.received(), "m;");
+}
+
+inline void each_restore_lends_other_ports() {
+  KeyedGrid grid(1);
+  const cluster::Image image = grid.backup(1);
+  const auto port_after_restore = [&] {
+    grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+      return box.restore("x", {image}, true, token);
+    });
+    grid.settle();
+    grid.begin('a', "1 wait");
+    grid.run(200);
+    return grid.backup(1).ports;
+  };
+  const std::set<std::uint16_t> first = port_after_restore();
+  require(port_after_restore() != first, "another agent may still hold that port");
+}
+
 inline void a_port_moves_with_its_key() {
   KeyedGrid grid(2);
   grid.begin('a', "8192 wait");

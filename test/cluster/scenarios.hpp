@@ -92,6 +92,9 @@ inline const std::map<std::string, void (*)()> kAll{
      an_agent_without_a_log_delivers_before_it_moves},
     {"a_slow_sender_loses_nothing_to_a_retired_shard",
      a_slow_sender_loses_nothing_to_a_retired_shard},
+    {"a_new_shard_gets_slots_once_its_routes_are_up",
+     a_new_shard_gets_slots_once_its_routes_are_up},
+    {"each_restore_lends_other_ports", each_restore_lends_other_ports},
     {"a_failing_move_is_reported", a_failing_move_is_reported},
     {"routes_can_be_removed_and_added", routes_can_be_removed_and_added},
 };

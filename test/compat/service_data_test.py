@@ -17,6 +17,16 @@ except ImportError:
     zmq = None
 
 
+def stop_once_caught_up(service):
+    """A healthy grid may have a replica that lacks the last few entries."""
+    def caught_up():
+        return all(replica["lag"] == 0
+                   for group in service.status()["groups"] for replica in group["replicas"])
+
+    wait_until(caught_up, "every replica to catch up")
+    service.stop(*service.processes)
+
+
 class RefusedCommands(unittest.TestCase):
     """The logs hold commands that the release refused, and that a later one may understand."""
 
@@ -37,7 +47,7 @@ class RefusedCommands(unittest.TestCase):
             service.kill(*boxes)
             service.start_all()
             self.assert_entries(service, "a", entries)
-            service.stop(*boxes)
+            stop_once_caught_up(service)
             # Reads come from leaders, so each replica's own state is checked through a restore.
             self.check_restores([service.data(box) for box in boxes], entries)
 
@@ -64,7 +74,7 @@ class RefusedCommands(unittest.TestCase):
             wait_until(lambda: service.run(*write).returncode == 0, "a majority to serve")
             entries["late"] = "yes"
             service.start_all()
-            service.stop(*service.processes)
+            stop_once_caught_up(service)
             self.check_restores([service.data("c")], entries)
 
     def test_backups_and_unopened_directories_restore(self):
@@ -77,7 +87,7 @@ class RefusedCommands(unittest.TestCase):
             shutil.rmtree(service.data("c"))
             service.start_all()
             self.assert_entries(service, "c", entries)
-            service.stop(*service.processes)
+            stop_once_caught_up(service)
             self.check_restores([service.data("c")], entries)
 
 

@@ -79,7 +79,8 @@ std::optional<std::string> Peers::join(BoxNumber peer, const Fragment& fragment)
 
 void Peers::post(BoxNumber peer, std::string_view message) {
   const auto session = sessions_.find(peer);
-  if (session == sessions_.end() || !session->second.greeted) return;
+  if (session == sessions_.end() || !session->second.greeted || session->second.incompatible)
+    return;
   if (message.size() <= kFragmentBytes) return send_(peer, message);
   for (std::size_t at = 0; at < message.size(); at += kFragmentBytes)
     send_(peer, tagged(Fragment{at + kFragmentBytes >= message.size(),
@@ -102,7 +103,7 @@ void Peers::publish(const Report& own) {
   for (auto& [peer, session] : sessions_) {
     if (!std::exchange(session.greeted, true))
       post(peer, tagged(own));
-    else if (!update.empty() && !session.incompatible)
+    else if (!update.empty())
       post(peer, update);
   }
 }

@@ -49,7 +49,7 @@ class Peers {
     bool greeted = false;
     Version layout_sent = 0;
     std::string fragments{};
-    bool incompatible = false;  ///< then it is sent nothing after the first report
+    bool incompatible = false;  ///< then it is sent nothing more
   };
 
   bool is_member(BoxNumber peer, const Report& report) const;

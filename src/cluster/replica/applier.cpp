@@ -27,6 +27,7 @@ base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& vot
   MachineState state{
       .life = life, .held = plan.slots, .deliveries = image.values.size(), .level = image.level};
   state.calls.inherit_ports(image.ports);
+  if (image.level > kFirstLevel) state.calls.spread_ports(group);       // as its level entry would
   if (plan.restored) state.obsolete = without(SlotSet(1), plan.slots);  // backed up during a move
   return with_header({{.voters = voters}, layout_for(layout, group), state, image.has_checkpoint},
                      image.values);
