@@ -1,6 +1,5 @@
 #include "harness/change_stress.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -10,7 +9,6 @@
 #include <utility>
 
 #include "config/topology.hpp"
-#include "sim/faults/schedule.hpp"
 
 namespace ovid::harness {
 namespace {
@@ -53,21 +51,6 @@ class ChangeStress final : public Plugin {
  private:
   enum class Membership : std::uint8_t { Outside, Member, Replaced };
 
-  /// False if the campaign has no such faults, or not any more.
-  bool inject(sim::Verb verb, cluster::BoxNumber box, base::Duration lasting,
-              std::uint64_t amount) {
-    if (std::ranges::count(run_.scenario.faults, verb) == 0 ||
-        run_.world().now() + lasting > base::Time(sim::quiet_from(run_.scenario.length)))
-      return false;
-    sim::Action action;
-    action.verb = verb;
-    action.left = {{box}};
-    action.lasting = lasting;
-    action.amount = static_cast<std::int64_t>(amount);
-    run_.world().inject(std::move(action));
-    return true;
-  }
-
   /// The receivers of one route get slow disks, so that messages queue up at its senders.
   void slow_down_receivers(const cluster::Layout& layout) {
     std::set<std::string> receivers;
@@ -82,7 +65,8 @@ class ChangeStress final : public Plugin {
       if (plan.agent == receiver) boxes.merge(plan.hosts());
     const std::chrono::milliseconds lasting(1000 + run_.random(4000));
     for (const cluster::BoxNumber box : boxes)
-      if (inject(sim::Verb::DiskSlow, box, lasting, 20 + run_.random(200)))
+      if (run_.try_inject(sim::action_at({box}, sim::Verb::DiskSlow, lasting,
+                                         20 + static_cast<std::int64_t>(run_.random(200)))))
         ++run_.coverage.states[kSlowReceiver];
   }
 
@@ -92,8 +76,9 @@ class ChangeStress final : public Plugin {
       if (std::exchange(membership, Membership::Member) == Membership::Replaced)
         ++run_.coverage.states[kNameReused];
     } else if (membership == Membership::Member) {
-      const bool replaced = run_.random(4) == 0 &&
-                            inject(sim::Verb::DiskWipe, box, std::chrono::milliseconds(100), 0);
+      const bool replaced =
+          run_.random(4) == 0 && run_.try_inject(sim::action_at({box}, sim::Verb::DiskWipe,
+                                                                std::chrono::milliseconds(100)));
       membership = replaced ? Membership::Replaced : Membership::Outside;
     }
   }

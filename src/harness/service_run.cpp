@@ -51,6 +51,13 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_operator(*this));
 }
 
+bool ServiceRun::try_inject(const sim::Action& fault) {
+  const bool may = std::ranges::count(scenario.faults, fault.verb) > 0 &&
+                   world().now() + fault.lasting <= base::Time(sim::quiet_from(scenario.length));
+  if (may) world().inject(fault);
+  return may;
+}
+
 void ServiceRun::add_kind(const std::string& type, const app::AgentKind& kind) {
   if (kind.type.protocol != config::kStoreProtocol)  // whose rare states are those of JSON files
     for (const std::string& name : kind.rare_states) coverage.states[name];

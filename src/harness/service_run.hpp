@@ -31,6 +31,8 @@ class ServiceRun final : public Run {
   }
   /// Precondition: a box has started.
   sim::Control& world() const { return *world_; }
+  /// Begins a fault now, unless the campaign has none of its kind or it would end too late.
+  bool try_inject(const sim::Action& fault);
   config::PhysicalId id_of(const std::string& agent) const { return ids_.at(agent); }
   /// For one more client of this agent.
   app::WorkloadContext new_context(config::PhysicalId agent) {

@@ -22,7 +22,7 @@ endforeach
 
 # The libraries that may hold bugs of planted.txt. Only those that do are compiled again.
 plantable = [core_sources, cluster_sources, kvs_files,
-  [gateways_files, gateways_protocol_files], get_variable('operator_sources', [])]
+  [gateways_files, gateways_protocol_files], operator_sources]
 planted_units = ['planted_table.cpp']
 plant_arguments = ['@INPUT@', '@OUTPUT0@']
 foreach sources : plantable

@@ -3,6 +3,7 @@
 // Agents that stress the channels between groups. A relay answers a call by sending a burst of
 // messages to a sink, which never replies. Both can be sharded, and both throw now and then.
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -18,6 +19,9 @@
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::test::stream {
+
+/// After "key", one at the end of each eighth of the slots: the last step of a move has a key too.
+inline constexpr std::array kKeys{5007, 1942, 3859, 2083, 1814, 2158, 2738, 1899};
 
 /// Takes "KEY COUNT ..." and counts the requests for each key. A relay sends COUNT messages, and
 /// throws afterwards if "throw" follows.
@@ -95,8 +99,8 @@ inline app::AgentKind kind(const std::string& name, bool relays) {
   const auto calls = [relays](const app::WorkloadContext& context) {
     const auto next = [context, relays] {
       const std::uint64_t burst = 1 + context.random(context.random(8) == 0 ? 30 : 2);
-      return fmt::format("{}{} {} {}{}", relays ? "key" : "own", context.random(6),
-                         relays ? burst : 0, context.unique(),
+      return fmt::format("{}{} {} {}{}", relays ? "key" : "own",
+                         kKeys[context.random(kKeys.size())], relays ? burst : 0, context.unique(),
                          context.random(300) == 0 ? " throw" : "");
     };
     return app::TerminalWorkload{next, {relays ? "key0 1" : "own0 0"}, true};

@@ -123,6 +123,11 @@ struct Action {
   base::NodeId node() const { return left.front(); }
 };
 
+inline Action action_at(base::NodeId node, Verb verb, base::Duration lasting,
+                        std::int64_t amount = 0) {
+  return {{}, false, verb, {node}, {}, lasting, amount, {}, {}};
+}
+
 /// The action as a line of a script.
 std::string text_of(const Action& action, const observe::Names& names = {});
 /// The name of a verb in scripts and in the option --faults.
