@@ -198,6 +198,8 @@ struct Serve {
   int operator()(const NodeOptions& options) const try {
     NodeOptions with_keys = options;
     return load_keys(with_keys) ? run(std::move(with_keys)) : configuration_status(1);
+  } catch (const InvalidSecret& error) {
+    return configuration_status(fail_program(error.what()));
   } catch (const net::UnusableHost& error) {
     if (!options.box.file.empty()) throw;
     fail_program(error.what());

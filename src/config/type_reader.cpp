@@ -13,8 +13,11 @@ namespace {
 
 std::string names_of(std::span<const AgentType> types) {
   std::vector<std::string> names;
-  for (const AgentType& each : types)
-    if (each.built) names.push_back(each.name);
+  for (const AgentType& each : types) {
+    if (!each.built) continue;
+    names.push_back(each.name);
+    names.insert(names.end(), each.aliases.begin(), each.aliases.end());
+  }
   return names.empty() ? "none" : either_of(names);
 }
 

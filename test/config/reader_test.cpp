@@ -125,7 +125,7 @@ TEST(Reader, AgentsAreNamedByNumbers) {
 
 TEST(Reader, KeysAndTypesAreKnownAndComplete) {
   EXPECT_EQ(refused("{\"10\": {\n\"kind\": \"dummy\"}}"),
-            "f:1: agent 10: type: missing; expected dummy, chat or caller\n"
+            "f:1: agent 10: type: missing; expected dummy, chat, talk or caller\n"
             "f:1: agent 10: box: missing; expected \"127.0.0.1:5000\" or similar\n"
             "f:2: agent 10: kind: unknown key; expected type, box, attrs or "
             "routes\n");
@@ -135,11 +135,11 @@ TEST(Reader, KeysAndTypesAreKnownAndComplete) {
                    type + "}}");
   };
   EXPECT_EQ(typed("\"dumy\""),
-            "f:2: agent 10: type: unknown type dumy; expected dummy, chat or caller\n");
+            "f:2: agent 10: type: unknown type dumy; expected dummy, chat, talk or caller\n");
   EXPECT_EQ(typed("\"robot\""),
-            "f:2: agent 10: type: known type, not in this build: robot; expected dummy, chat "
+            "f:2: agent 10: type: known type, not in this build: robot; expected dummy, chat, talk "
             "or caller\n");
-  EXPECT_EQ(typed("7"), "f:2: agent 10: type: got 7; expected dummy, chat or caller\n");
+  EXPECT_EQ(typed("7"), "f:2: agent 10: type: got 7; expected dummy, chat, talk or caller\n");
   EXPECT_EQ(refused(with_routes("[]")),
             "f:2: agent 10: routes: got a list; expected an object: {...}\n");
   EXPECT_NE(refused(R"({"10": null})").find("f:1: agent 10: got null; "), std::string::npos);

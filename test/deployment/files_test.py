@@ -189,6 +189,12 @@ class RestartPolicy(unittest.TestCase):
         self.assertNotEqual(result.returncode, 0, result)
         return str(result.returncode) not in self.unit.get("RestartPreventExitStatus", "").split()
 
+    def test_a_missing_password_is_not_retried(self):
+        settings = store_service("a")
+        settings["gateways"]["redis"]["password_file"] = "absent"
+        self.service.configure(settings)
+        self.assertFalse(self.is_restarted())
+
     def test_invalid_files_and_keys_are_not_retried(self):
         self.assertFalse(self.is_restarted("unknown"))
         self.service.check("keys", SERVICE)

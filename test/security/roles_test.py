@@ -104,7 +104,9 @@ class ServerKeys(Case):
         self.check_served(7001, "box-b")
         for _ in ("added", "replaced"):
             (self.grid.directory / "store.keys/gateway-api.key_secret").unlink()
-            self.keys("--gateway", "api", "--server-key")
+            result = self.grid.run("keys", self.grid.file, "--gateway", "api", "--server-key")
+            self.assertEqual(result.returncode, 0, result)
+            self.assertNotIn("if it is lost", result.stderr)
             self.assertIn("server key", self.grid.check("apply", self.grid.file, "--yes"))
             self.check_served(7001, "gateway-api")
 

@@ -41,6 +41,14 @@ gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gat
   return {password.forms, gateway_key(box.grid, gateway, {box.file, box.key}), password.warning};
 }
 
+bool has_secrets(const BoxOptions& box) try {
+  for (const config::Gateway& gateway : box.grid.gateways)
+    if (gateway.listen.contains(box.name())) read_secrets(box, gateway);
+  return true;
+} catch (const std::runtime_error&) {
+  return false;
+}
+
 }  // namespace
 
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options) {
@@ -93,8 +101,11 @@ ServiceBox::ServiceBox(const Parts& parts)
   applied_ = parse_applied(parts_.known.members.files);
   discovery_.start();
   // A member starts without its gateway, because the grid may need its vote to correct the file.
-  if (!gateway_errors_.empty() && parts_.known.members.grid == 0)
-    throw base::CannotStart(fmt::format("{}", fmt::join(gateway_errors_, "\n")));
+  if (!gateway_errors_.empty() && parts_.known.members.grid == 0) {
+    const std::string errors = fmt::format("{}", fmt::join(gateway_errors_, "\n"));
+    if (!has_secrets(parts_.options.box)) throw InvalidSecret(errors);
+    throw base::CannotStart(errors);
+  }
   if (const std::string& path = parts_.options.box.probe_socket; !path.empty())
     probe_socket_.emplace(parts_.loop, path, [this] { return operators_.probe({}).obstacle; });
   parts_.loop.on_request(std::bind_front(&ServiceBox::serve, this));

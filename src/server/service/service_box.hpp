@@ -13,6 +13,7 @@
 #include "operator/discovery.hpp"
 #include "operator/operator_server.hpp"
 
+#include "core/base/cannot_start.hpp"
 #include "gateways/gateways.hpp"
 #include "server/options/node_options.hpp"
 #include "server/service/gateway_settings.hpp"
@@ -21,6 +22,11 @@
 #include "server/service/readiness.hpp"
 
 namespace ovid::app {
+
+/// A restart does not help, unlike with a port that is taken.
+struct InvalidSecret : base::CannotStart {
+  using CannotStart::CannotStart;
+};
 
 /// Appends the supervisor to the agents of a node.
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options);

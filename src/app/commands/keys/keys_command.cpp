@@ -105,7 +105,7 @@ class KeyGenerator {
     check(grid_.observer_keys, "observer", "--observer NAME");
     for (const config::Gateway& gateway : grid_.gateways) {
       check(gateway.keys, "client", fmt::format("--gateway {} --client NAME", gateway.name));
-      if (!gateway.server_key.empty())
+      if (!gateway.server_key.empty() && !(options_.server_key && gateway.name == options_.gateway))
         check({gateway.server_key}, "server", "--gateway " + gateway.name + " --server-key");
       if (!gateway.password_file.empty() && !may_exist(password_path(gateway)))
         absent(password_path(gateway) + " is absent", "--gateway " + gateway.name);
