@@ -116,6 +116,21 @@ class Salvage(ServiceCase):
                           self.restore_directories(service, "abc"))
             self.assertEqual(missing(service, 250, 100_000), [])
 
+    def test_a_lagging_replica_gives_what_a_cut_snapshot_lacks(self):
+        with self.store() as service:
+            self.filled(service, 50, 100_000)
+            service.stop("c")
+            wait_until(lambda: service.run("call", service.file, "kv", "get x").returncode == 0,
+                       "a leader")
+            fill(service, 250, 100_000)
+            service.stop("a", "b")
+            service.wipe("b")
+            service.check("data", str(service.data("a")), "--compact")
+            for number in range(0, 50, 5):
+                flip(logs(service, "a"), number)
+            self.assertIn("older values", self.restore_directories(service, "ac"))
+            self.assertEqual(missing(service, 50, 100_000), [])
+
     def test_a_damaged_backup_is_salvaged_only_on_request(self):
         with self.store("a", shards=2) as service:
             fill(service, 100, 100_000)

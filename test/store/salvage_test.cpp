@@ -56,6 +56,20 @@ TEST_F(Salvaging, ReportsAMissingSegmentAsAGap) {
   EXPECT_EQ(found(), "abc?gh");
 }
 
+TEST_F(Salvaging, IgnoresASegmentOfAnotherStore) {
+  write("abcdefgh");
+  Machine other({.segment_bytes = 1024, .ahead_bytes = 256}, 2);
+  other.start({"lab", 3, 2, "paxos,log"});
+  for (int i = 0; i < 6; ++i) {
+    other.append(std::string(200, 'X'));
+    other.sync();
+  }
+  const store::File foreign = other.segments()[1];
+  machine_.carry_out({store::CreateFile{foreign.name},
+                      store::WriteBytes{foreign.name, 0, std::string(foreign.bytes)}});
+  EXPECT_EQ(found(), "abc?gh");
+}
+
 TEST_F(Salvaging, NeedsNoSegmentHeader) {
   write("abc");
   machine_.carry_out({store::WriteBytes{"0000000001.log", 0, std::string(120, '\0')}});

@@ -77,12 +77,23 @@ std::optional<FoundSnapshot> find_snapshot(SalvagedValues chunks) {
   return FoundSnapshot{*std::move(header), chunks, reader.ended()};
 }
 
-/// Takes each hash slot from the copy that has the most bytes of it.
-void fill_slots(Applier& into, Applier& from) {
+std::size_t bytes_of_slot(Applier& applier, std::uint16_t slot) {
+  return base::size_of(
+      applier.instance().export_slots({slot, static_cast<std::uint16_t>(slot + 1)}));
+}
+
+/// Takes each hash slot from the copy that has more bytes of it; with `only_empty`, only the slots
+/// of which `into` has nothing.
+void fill_slots(Applier& into, Applier& from, bool only_empty) {
+  std::vector<std::size_t> sizes;
+  for (std::uint16_t slot = 0; slot < agent::kHashSlots; ++slot)
+    sizes.push_back(bytes_of_slot(into, slot));
+  const std::size_t empty = std::ranges::min(sizes);
   for (std::uint16_t first = 0; first < agent::kHashSlots; ++first) {
+    if (only_empty && sizes[first] > empty) continue;
     const agent::SlotRange slot{first, static_cast<std::uint16_t>(first + 1)};
     const base::Rope pieces = from.instance().export_slots(slot);
-    if (base::size_of(pieces) <= base::size_of(into.instance().export_slots(slot))) continue;
+    if (base::size_of(pieces) <= sizes[first]) continue;
     Import import;
     for (const base::Bytes& piece : pieces) import.pieces.push_back(piece.view());
     into.instance().run(Drop{slot});
@@ -116,6 +127,10 @@ class AgentSalvager {
   }
 
   SalvagedAgent finish() {
+    const Layout& latest = result_.layout;
+    std::stable_partition(groups_.begin(), groups_.end(), [&](const FoundGroup& each) {
+      return each.grid == latest.grid && latest.groups.contains(each.id);
+    });
     for (FoundGroup& group : groups_)
       if (!group.name.empty()) rebuild(group);
     return std::move(result_);
@@ -137,12 +152,15 @@ class AgentSalvager {
 
   void add_replica(const SalvagedStore& from, int first, const Layout& layout, bool is_latest) {
     GroupId id = 0;
-    std::uint64_t erased = 0;  // what precedes this belongs to another group
+    std::uint64_t erased = 0;     // what precedes this belongs to another group
+    std::uint64_t succeeded = 0;  // so does the journal before this, even if the erasure is lost
     for (const store::Salvaged& each :
          stream_of(from.contents, static_cast<agent::StreamId>(first)))
       if (each.is_checkpoint && each.bytes) {
-        id = each.bytes->empty() ? 0 : decode_stored<Manifest>(*each.bytes).group;
+        const GroupId former =
+            std::exchange(id, each.bytes->empty() ? 0 : decode_stored<Manifest>(*each.bytes).group);
         if (id == 0) erased = each.number;
+        if (former != 0 && former != id) succeeded = each.number;
       }
     std::vector<FoundSnapshot> snapshots;
     for (const SalvagedValues run : runs_of(from.contents, first + 1, erased))
@@ -162,7 +180,7 @@ class AgentSalvager {
     }
     group.is_damaged |= from.is_damaged;
     group.snapshots.insert(group.snapshots.end(), snapshots.begin(), snapshots.end());
-    for (const SalvagedValues run : runs_of(from.contents, first + 3, erased))
+    for (const SalvagedValues run : runs_of(from.contents, first + 3, std::max(erased, succeeded)))
       group.journals.push_back(run);
   }
 
@@ -189,6 +207,7 @@ class AgentSalvager {
   /// From the damaged snapshots that are ahead of this slot.
   Rebuilt merge_damaged(const FoundGroup& group, const SalvagedLog& log, paxos::Slot reached) {
     Rebuilt merged;
+    if (!group.is_damaged) return merged;  // an unfinished snapshot is no damage
     for (const FoundSnapshot& each : group.snapshots) {
       if (each.is_whole || each.header.position.next <= reached || !is_divisible(group, each))
         continue;
@@ -196,7 +215,7 @@ class AgentSalvager {
         Rebuilt other = replay(group, each, log);
         if (!other.applier->warm()) continue;
         if (merged.applier)
-          fill_slots(*merged.applier, *other.applier);
+          fill_slots(*merged.applier, *other.applier, false);
         else
           merged = std::move(other);
       } catch (const std::runtime_error&) {  // the agent cannot start from what is left
@@ -213,9 +232,8 @@ class AgentSalvager {
     };
     SalvagedLog log;
     for (const SalvagedValues journal : group.journals) log.add(journal);
-    std::erase_if(group.snapshots, [&](const FoundSnapshot& each) {
-      return !each.header.layout.groups.contains(group.id);
-    });
+    std::erase_if(group.snapshots,
+                  [&](const FoundSnapshot& each) { return each.header.state.life != group.id; });
     std::ranges::stable_sort(group.snapshots, std::greater(),
                              [](const FoundSnapshot& each) { return each.header.position.next; });
     Rebuilt best;
@@ -225,11 +243,14 @@ class AgentSalvager {
     const paxos::Slot reached = !best.applier             ? 0
                                 : best.replay.skipped > 0 ? best.replay.first_skipped
                                                           : best.applier->position().next;
-    if (Rebuilt merged = merge_damaged(group, log, reached);
-        merged.applier &&
-        (!best.applier || 2 * merged.applier->state_bytes() > best.applier->state_bytes())) {
+    if (Rebuilt merged = merge_damaged(group, log, reached); merged.applier) {
+      const bool has_older = best.applier && best.applier->warm();
+      if (has_older) fill_slots(*merged.applier, *best.applier, true);
       best = std::move(merged);
-      lose("no replica has an intact snapshot; keys that are damaged in all of them are missing");
+      lose(
+          fmt::format("no replica has an intact snapshot of the latest state; keys that are "
+                      "damaged in all of them are missing{}",
+                      has_older ? " or have older values, and deleted keys may be back" : ""));
     }
     if (!best.applier && !group.snapshots.empty() &&
         group.snapshots[0].header.layout.groups.at(group.id).logging == Logging::Effects) {

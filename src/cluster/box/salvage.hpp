@@ -15,7 +15,8 @@ namespace ovid::cluster {
 
 struct SalvagedAgent {
   std::string type{};  ///< empty if no store knows the agent
-  /// In the order of the first store that has each shard. Their slots may overlap, or leave gaps.
+  /// Those of the latest layout first, then in the order of the stores. Their slots may overlap, or
+  /// leave gaps.
   std::vector<Image> images{};
   Layout layout{};                    ///< the latest of the first store's grid
   std::vector<std::string> losses{};  ///< what is known to be missing, for people

@@ -1,6 +1,7 @@
 #include "cluster/replica/salvaged_log.hpp"
 
 #include <algorithm>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <tuple>
@@ -17,14 +18,18 @@ class Splicer {
  public:
   void skip() {
     has_skipped_ = true;
-    is_in_gap_ = true;
+    doubtful_batches_ = kDoubtfulBatches;
+    parent_ = 0;
   }
 
   std::string splice(std::string_view command, const LogPosition& at) {
     if (!has_skipped_ || command.empty()) return std::string(command);
     Part part = decode_stored<Part>(command);
-    if (is_in_gap_ ? !part.first : part.parent != parent_) return {};
-    is_in_gap_ = false;
+    if (part.first ? doubtful_batches_ == 0 && !accepted_.contains(part.parent)
+                   : part.parent != parent_)
+      return {};
+    accepted_.insert(part.id);
+    if (part.first && doubtful_batches_ > 0) --doubtful_batches_;
     parent_ = part.id;
     if (part.first) batch_.clear();
     batch_ += part.bytes;
@@ -39,8 +44,12 @@ class Splicer {
   }
 
  private:
+  /// Soon after a gap, a void batch cannot be told from one whose parent is lost. Both are applied.
+  static constexpr int kDoubtfulBatches = 16;
+
   bool has_skipped_ = false;
-  bool is_in_gap_ = false;
+  int doubtful_batches_ = 0;
+  std::set<std::uint64_t> accepted_;  // parts
   std::uint64_t parent_ = 0;
   std::string batch_;
 };

@@ -17,7 +17,7 @@ Plan write_segment(std::span<const File> files, const SegmentHeader& header,
                    std::string_view values, const Settings& settings, Contents& contents) {
   const std::optional<Mark> mark = mark_in(files);
   Plan plan = create_mark(mark.value_or(Mark()));
-  if (!mark) plan.push_back(SyncFolder{});  // a segment never exists without it
+  if (!mark || *mark == Mark()) plan.push_back(SyncFolder{});  // a segment never exists without it
   const std::string name = new_file_name(header.segment);
   std::string bytes = encode(header).append(values);
   const std::size_t zeros = zeros_ahead(settings, bytes.size());

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <set>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -25,7 +27,9 @@ class Salvager {
       const auto decoded = decode_segment(file.bytes);
       if (const auto* header = std::get_if<SegmentHeader>(&decoded)) headers_[*segment] = *header;
     }
-    if (const auto mark = mark_in(files)) salts_.insert(mark->salt);
+    const std::optional<Mark> mark = mark_in(files);
+    if (mark) salts_.insert(mark->salt);
+    drop_foreign_segments(mark.value_or(Mark()).salt);
   }
 
   Salvage run() {
@@ -48,6 +52,21 @@ class Salvager {
   }
 
  private:
+  /// The store is the one that has the most segments, or else the one of the mark.
+  void drop_foreign_segments(std::uint64_t marked_salt) {
+    std::map<std::string, std::size_t> weights;
+    for (const auto& [segment, header] : headers_)
+      weights[text_of(header.identity)] += header.salt == marked_salt ? 3 : 2;
+    if (weights.size() < 2) return;
+    const auto own = std::ranges::max_element(
+        weights, [](const auto& left, const auto& right) { return left.second < right.second; });
+    for (auto each = headers_.begin(); each != headers_.end();) {
+      const bool is_foreign = text_of(each->second.identity) != own->first;
+      if (is_foreign) segments_.erase(each->first);
+      each = is_foreign ? headers_.erase(each) : std::next(each);
+    }
+  }
+
   void read_segment(std::uint64_t segment, std::string_view file) {
     if (const auto header = headers_.find(segment); header != headers_.end()) {
       scan(file, {segment, header->second.salt, encoded_bytes(header->second)});
