@@ -131,6 +131,18 @@ class Salvage(ServiceCase):
             self.assertIn("older values", self.restore_directories(service, "ac"))
             self.assertEqual(missing(service, 50, 100_000), [])
 
+    def test_a_log_that_is_cut_before_a_restore_does_not_bring_the_old_group_back(self):
+        with self.store() as service:
+            self.filled(service, 10)
+            service.check("backup", service.file, "kv", "-o", "kv.backup")
+            service.check("restore", service.file, "kv", "kv.backup", "--delete-data")
+            self.filled(service, 20)
+            service.stop(*"abc")
+            log = logs(service, "a")[0]
+            os.truncate(log, log.read_bytes().index(b"<5>"))
+            self.restore_directories(service, "abc")
+            self.assertEqual(missing(service, 20), [])
+
     def test_a_damaged_backup_is_salvaged_only_on_request(self):
         with self.store("a", shards=2) as service:
             fill(service, 100, 100_000)
