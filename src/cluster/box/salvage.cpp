@@ -120,6 +120,10 @@ class AgentSalvager {
     if (result_.layout.grid == 0 ||
         (layout.grid == result_.layout.grid && layout.version > result_.layout.version))
       result_.layout = layout;
+    if (layout.grid != 0 && layout.grid != result_.layout.grid && result_.losses.empty())
+      result_.losses.emplace_back(
+          "the directories are from different foundings of the service; the first one counts, and "
+          "the others only fill the hash slots that it lacks");
     know_type(layout);
     const int last = from.contents.agents.empty() ? 0 : from.contents.agents.rbegin()->first.value;
     for (int first = kFirstReplicaStream; first <= last; first += ReplicaStore::kStreams)

@@ -269,6 +269,7 @@ Backup read_restore_source(const OperatorOptions& options) {
       throw base::CannotStart("the backup and the directories hold agents of different types");
     print_error(fmt::format("taking {} of {} hash slots from the backup\n",
                             cluster::count_of(missing), agent::kHashSlots));
+    if (missing.empty()) warn_of_loss("the backup is not used, even if it is newer");
     fill_missing_slots(all, std::move(backup.images), missing);
     all.is_salvaged |= backup.is_salvaged;
   }
