@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -46,18 +47,23 @@ void settle(OperatorSession& session, const OnSurvey& done) {
 void submit_until(OperatorSession& session, const SubmitChange& submit,
                   const std::function<bool(const Survey&)>& accepted, const OnLayout& done) {
   const auto retries = std::make_shared<RetryBudget>(session.transport(), kControllerTimeout);
-  session.poll([retries, submit, accepted, done](const Survey& survey, const Again& again) {
-    const OnAttempt retry = [retries, again](const std::string& error) {
-      retries->failed("the request is not confirmed yet and may still take effect" +
-                      (error.empty() ? "" : ": " + error));
-      again();
-    };
-    if (const std::string error = survey.obstacle(); !error.empty()) return retry(error);
-    if (accepted(survey)) return done(survey.layout);
-    if (const auto box = survey.health().coordinator())
-      return submit(survey, survey.layout.box_name(*box), retry);
-    retry(survey.health().group_outage(survey.layout.controller()));
-  });
+  const auto has_failed = std::make_shared<bool>(false);  // the last attempt
+  session.poll(
+      [retries, has_failed, submit, accepted, done](const Survey& survey, const Again& again) {
+        const OnAttempt retry = [retries, has_failed, again](const std::string& error) {
+          // A long upload may succeed after the limit. The next survey shows whether it was
+          // accepted.
+          if (std::exchange(*has_failed, !error.empty()) && error.empty()) return again();
+          retries->failed("the request is not confirmed yet and may still take effect" +
+                          (error.empty() ? "" : ": " + error));
+          again();
+        };
+        if (const std::string error = survey.obstacle(); !error.empty()) return retry(error);
+        if (accepted(survey)) return done(survey.layout);
+        if (const auto box = survey.health().coordinator())
+          return submit(survey, survey.layout.box_name(*box), retry);
+        retry(survey.health().group_outage(survey.layout.controller()));
+      });
 }
 
 template <typename Sent>

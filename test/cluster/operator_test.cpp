@@ -61,6 +61,16 @@ TEST(Restore, TheRehearsalFailsIfTheAgentCannotStartFromTheData) {
   EXPECT_TRUE(rehearse("not a number").starts_with("x cannot start: threw"));
 }
 
+TEST(Fence, AGroupThatIsHeldBackIsRefusedWithItsOwnRemedy) {
+  test::ProbeGrid grid(test::kStore);
+  const cluster::GroupId group = grid.group('a');
+  cluster::Reports reports = grid['a'].supervisor->reports();
+  EXPECT_EQ(cluster::fence_objection(grid.layout(), reports, group), "");
+  for (auto& [box, report] : reports)
+    report.replicas[group] = {.id = report.replicas.at(group).id, .problem = "is held back"};
+  test::contains(cluster::fence_objection(grid.layout(), reports, group), "held back on box a");
+}
+
 class OperatorChannel : public testing::Test {
  protected:
   template <typename Sent>

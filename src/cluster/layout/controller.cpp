@@ -138,7 +138,8 @@ std::string awaited(const Layout& layout, const Reports& reports) {
       for (const auto& [id, plan] : layout.groups)
         if (plan.boxes.empty() && !settled_status(layout, reports, id) &&
             most_advanced(reports, id) && !is_lost(layout, reports, id))
-          return "aborting; waiting for a majority of " + layout.group_name(id);
+          return "aborting; waiting for a majority of " + layout.group_name(id) + "; " +
+                 majority_remedy(reports, id);
       return awaited_messages(layout, reports);
   }
   return {};

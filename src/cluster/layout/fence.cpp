@@ -5,8 +5,10 @@
 namespace ovid::cluster {
 namespace {
 
-constexpr const char* kFenceRemedy =
-    "start or reconnect its boxes; if their hosts are gone, start empty boxes with the same names";
+/// A replica whose agent is held back cannot load its state, so it does not vote.
+bool is_held_back(const ReplicaStatus* status) {
+  return status && status->epoch == 0 && !status->problem.empty();
+}
 
 }  // namespace
 
@@ -22,9 +24,18 @@ bool has_majority(const Layout& layout, const Reports& reports, GroupId group) {
   for (const auto& [box, id] : voters) {
     const ReplicaStatus* status = status_of(reports, box, group);
     if (status && status->follows) return true;  // a leader that these reports do not include
-    present += status && status->id == id ? 1 : 0;
+    present += status && status->id == id && !is_held_back(status) ? 1 : 0;
   }
   return leader_of(reports, group) || 2 * present > voters.size();
+}
+
+std::string majority_remedy(const Reports& reports, GroupId group) {
+  for (const auto& [box, report] : reports)
+    if (is_held_back(status_of(reports, box, group)))
+      return "it is held back on box " + report.box +
+             ", so correct the program, or start such boxes with empty directories";
+  return "start or reconnect its boxes; if their hosts are gone, start empty boxes with the same "
+         "names";
 }
 
 std::string fence_objection(const Layout& layout, const Reports& reports, GroupId group) {
@@ -32,7 +43,7 @@ std::string fence_objection(const Layout& layout, const Reports& reports, GroupI
       is_lost(layout, reports, group))
     return {};
   return "a majority of " + layout.group_name(group) +
-         " is unreachable, and may still be serving; " + kFenceRemedy;
+         " is unreachable, and may still be serving; " + majority_remedy(reports, group);
 }
 
 std::string awaited_fence(const Layout& layout, const Reports& reports) {
@@ -42,7 +53,7 @@ std::string awaited_fence(const Layout& layout, const Reports& reports) {
     // A late founder starts from its box's latest layout, which no log may have yet.
     if (status && status->settled && status->configured >= plan.resharded) continue;
     return "waiting for " + layout.group_name(id) + " to stop serving" +
-           (has_majority(layout, reports, id) ? "" : std::string("; ") + kFenceRemedy);
+           (has_majority(layout, reports, id) ? "" : "; " + majority_remedy(reports, id));
   }
   return {};
 }

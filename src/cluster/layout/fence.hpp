@@ -17,6 +17,8 @@ void fence_agent(Layout& layout, const std::string& agent, Version version);
 
 /// Whether the group has a leader, or the voters to elect one.
 bool has_majority(const Layout& layout, const Reports& reports, GroupId group);
+/// What an operator can do for a group without a majority.
+std::string majority_remedy(const Reports& reports, GroupId group);
 /// Why the group cannot be fenced now; empty if it can.
 std::string fence_objection(const Layout& layout, const Reports& reports, GroupId group);
 /// Names a fenced group that may still be serving; empty if there is none.

@@ -156,6 +156,7 @@ void Machine::on(const Fire& fire) {
 }
 
 void Machine::on(const TerminalInput& input) {
+  if (input.line) ++state_.deliveries;
   if (input.line)
     step(agent::Line{agent::kTerminal, *input.line});
   else
