@@ -19,6 +19,8 @@ constexpr std::chrono::milliseconds kCollectIntervalMax{45};
 constexpr std::chrono::milliseconds kJoiningTickInterval{100};
 constexpr std::chrono::milliseconds kMemberTickInterval{1000};
 constexpr std::chrono::milliseconds kExitDowntime{300};
+/// Otherwise two removed boxes could keep passing an old layout to each other.
+constexpr std::chrono::milliseconds kRepeatedExitDowntime{4000};
 
 }  // namespace
 
@@ -83,8 +85,7 @@ class BoxServices::Process final : public Client, private app::Discovery::Host {
     ++run_.coverage.states[supervisor_.layout().spec.boxes.contains(name_)
                                ? "removed box told by discovery"
                                : "removed box told by the layout"];
-    all_.exited_.insert(name_);
-    all_.wipe(number_, kExitDowntime);
+    all_.wipe(number_, all_.exited_.insert(name_).second ? kExitDowntime : kRepeatedExitDowntime);
   }
 
   void start() {

@@ -152,8 +152,9 @@ class Operator final : public Plugin {
   bool turn() {
     checker_.review();
     const cluster::Layout& layout = run_.groups.layout();
-    if (apply_tokens_.contains(layout.token)) {
-      apply_tokens_.clear();
+    // A command may send its token again after the change has begun.
+    if (changes_left_ > 0 && apply_tokens_.contains(layout.token) &&
+        std::exchange(begun_token_, layout.token) != layout.token) {
       ++run_.coverage.states["change begun"];
       --changes_left_;
       choose_change(run_.world().now());
@@ -369,7 +370,8 @@ class Operator final : public Plugin {
   std::uint64_t changes_left_ = 0;
   std::size_t next_spec_ = 0;
   base::Time change_due_{};
-  std::set<std::uint64_t> apply_tokens_;  // of the attempts at the next change
+  std::set<std::uint64_t> apply_tokens_;  // of all attempts at a change
+  std::uint64_t begun_token_ = 0;
 };
 
 }  // namespace
