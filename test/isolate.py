@@ -19,6 +19,7 @@ import ctypes
 import errno
 import os
 import pathlib
+import resource
 import signal
 import socket
 import subprocess
@@ -129,6 +130,9 @@ def main(arguments: List[str]) -> int:
     if not arguments or arguments[0].startswith("-"):
         print(__doc__, file=sys.stderr)
         return 2
+    # Some tests run a whole grid in one process, and a login allows only 1024 descriptors.
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, 8192)), hard))
     if namespace.refusal():
         with exclusive_ports(), private_directories():
             return run(arguments)
