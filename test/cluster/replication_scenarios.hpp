@@ -4,6 +4,8 @@
 
 #include "probe.hpp"
 
+#include "cluster/box/salvage.hpp"
+
 namespace ovid::test::scenarios {
 
 inline void founding_needs_every_box() {
@@ -36,8 +38,14 @@ inline void a_lost_majority_stops_until_a_restore() {
   grid.wipe("ab");
   grid.start("ab");
   contains(grid.call('a', "get k"), "ovid restore");
-  const auto images =
-      cluster::salvage([&](agent::StreamId id) { return grid['c'].recover(id); }, "x", grid.kinds);
+  cluster::SalvagedStore survivor;
+  for (const auto& [id, stream] : grid['c'].disk) {
+    auto& values = survivor.contents.agents[{id}];
+    if (stream.checkpoint) values.push_back({1, true, std::string_view(*stream.checkpoint)});
+    for (const std::string& each : stream.appended)
+      values.push_back({1, false, std::string_view(each)});
+  }
+  const auto images = cluster::salvage_agent({&survivor, 1}, "x", grid.kinds).images;
   grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
     return box.restore("x", images, false, token);
   });

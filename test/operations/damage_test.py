@@ -102,7 +102,7 @@ class Salvage(ServiceCase):
             service.stop("a")
             flip(logs(service, "a"), 7)
             self.assertRegex(self.restore_directories(service, "a"),
-                             r"kv: 1 of \d+ log entries are in no directory")
+                             r"kv: 1 of \d+ log entries are missing from all directories")
             self.assertEqual(missing(service, 40), [7])
 
     def test_damaged_snapshots_are_merged_by_key(self):

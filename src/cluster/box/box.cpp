@@ -357,8 +357,8 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
   std::ranges::transform(shards, slots.begin(), &Image::slots);
   refusal = objections_to_restore(latest, agent, slots);
   if (std::ranges::any_of(shards, [&](const Image& each) { return each.level > latest.level; }))
-    refusal.push_back(
-        fmt::format("the data is of a higher level than the grid ({})", latest.level));
+    refusal.push_back(fmt::format(
+        "the data was written by a newer version of Ovid; the grid is at level {}", latest.level));
   if (!refusal.empty()) return refusal;
   const Layout next =
       begin_restore(latest, agent, slots, {{self, generations_->store()}}, delete_data, token);

@@ -43,7 +43,7 @@ const StoreStamp* Generations::stamp() {
   if (box_.platform->durable() < mark_) return nullptr;
   throw std::runtime_error(fmt::format(
       "the data directory of box {} is an older copy, or another copy of it has run elsewhere: box "
-      "{} has seen a state that it lacks. Stop any other process of this box. Start it with the "
+      "{} has seen a later state of it. Stop any other process of this box. Start it with the "
       "current directory, or with an empty one to be repaired from the other replicas",
       box_.settings.box, identity_.rollback_witness));
 }

@@ -122,8 +122,8 @@ class AgentSalvager {
       result_.layout = layout;
     if (layout.grid != 0 && layout.grid != result_.layout.grid && result_.losses.empty())
       result_.losses.emplace_back(
-          "the directories are from different foundings of the service; the first one counts, and "
-          "the others only fill the hash slots that it lacks");
+          "the directories belong to different grids; using the first, and the others only for the "
+          "hash slots that it lacks");
     know_type(layout);
     const int last = from.contents.agents.empty() ? 0 : from.contents.agents.rbegin()->first.value;
     for (int first = kFirstReplicaStream; first <= last; first += ReplicaStore::kStreams)
@@ -264,13 +264,13 @@ class AgentSalvager {
     if (!best.applier) return lose("no replica has a usable snapshot");
     if (best.replay.skipped > 0)
       lose(fmt::format(
-          "{} of {} log entries are in no directory, from entry {} on; their writes "
-          "are missing, and so may be later ones that depend on them",
+          "{} of {} log entries are missing from all directories, starting at entry {}; their "
+          "writes are lost, and later writes that depend on them may be too",
           best.replay.skipped, best.applier->position().next - 1, best.replay.first_skipped));
     if (best.replay.unapplied > 0)
       lose(
-          fmt::format("log entry {} is in no directory; its writes and those of {} later entries "
-                      "are missing",
+          fmt::format("log entry {} is missing from all directories; its writes and those of {} "
+                      "later entries are lost",
                       best.applier->position().next, best.replay.unapplied));
     Image image = best.applier->image();
     image.slots = best.applier->machine().state().held;  // the former owner may have dropped them

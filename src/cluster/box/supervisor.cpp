@@ -6,7 +6,6 @@
 
 #include "cluster/box/box.hpp"
 #include "cluster/box/offline_box.hpp"
-#include "cluster/box/salvage.hpp"
 #include "cluster/layout/planner.hpp"
 
 namespace ovid::cluster {
@@ -18,17 +17,6 @@ std::unique_ptr<Supervisor> make_supervisor(Settings settings) {
 Layout stored_layout(const ReadStream& read) {
   OfflineBox box(read, {});
   return read_layout(box);
-}
-
-std::vector<Image> salvage(const ReadStream& read, const std::string& agent,
-                           const FindKind& find_kind) {
-  SalvagedStore whole;
-  for (agent::StreamId stream = kLayoutStream;; ++stream) {
-    const agent::Recovery kept = read(stream);
-    if (!kept.checkpoint) return salvage_agent({&whole, 1}, agent, find_kind).images;
-    auto& values = whole.contents.agents[{stream}] = {{1, true, kept.checkpoint}};
-    for (const std::string_view each : kept.appended) values.push_back({1, false, each});
-  }
 }
 
 std::string rehearse_start(const Spec& spec, const std::string& agent,

@@ -63,11 +63,6 @@ using ReadStream = std::function<agent::Recovery(agent::StreamId)>;
 /// Its `grid` is 0 if the box has not joined one.
 Layout stored_layout(const ReadStream& read);
 
-/// The shards of an agent that this store has. They may lack the latest acknowledged writes, and
-/// may contain writes that were never acknowledged.
-std::vector<Image> salvage(const ReadStream& read, const std::string& agent,
-                           const FindKind& find_kind);
-
 /// Starts the agent from each image, as a restore would. Returns the failure, if any.
 std::string rehearse_start(const Spec& spec, const std::string& agent,
                            const std::vector<Image>& images, const FindKind& find_kind);

@@ -3,14 +3,6 @@
 #include <cstddef>
 
 namespace ovid::cluster {
-namespace {
-
-/// A replica whose agent is held back cannot load its state, so it does not vote.
-bool is_held_back(const ReplicaStatus* status) {
-  return status && status->epoch == 0 && !status->problem.empty();
-}
-
-}  // namespace
 
 void fence_agent(Layout& layout, const std::string& agent, Version version) {
   for (auto& [id, plan] : layout.groups)

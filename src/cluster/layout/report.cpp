@@ -75,6 +75,10 @@ bool has_flushed(const Layout& layout, const Reports& reports, GroupId group) {
   return status && status->settled && status->configured >= layout.version && status->flushed;
 }
 
+bool is_held_back(const ReplicaStatus* status) {
+  return status && status->epoch == 0 && !status->problem.empty();
+}
+
 bool is_lost(const Layout& layout, const Reports& reports, GroupId group) {
   const auto plan = layout.groups.find(group);
   if (plan == layout.groups.end() || plan->second.logging == Logging::None) return false;
@@ -84,11 +88,8 @@ bool is_lost(const Layout& layout, const Reports& reports, GroupId group) {
     const ReplicaStatus* status = status_of(reports, box, group);
     return status && (!voters.contains(box) || voters.at(box) != status->id);
   };
-  const auto is_held_back = [&](BoxNumber box) {
-    const ReplicaStatus* status = status_of(reports, box, group);
-    return status && status->epoch == 0 && !status->problem.empty();
-  };
-  if (std::ranges::any_of(plan->second.hosts(), is_held_back)) return false;  // it has its data
+  for (const BoxNumber box : plan->second.hosts())
+    if (is_held_back(status_of(reports, box, group))) return false;
   if (!best) return std::ranges::all_of(plan->second.hosts(), is_new);
   return 2 * std::ranges::count_if(boxes_of(voters), is_new) >= std::ssize(voters);
 }

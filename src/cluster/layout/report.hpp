@@ -78,7 +78,8 @@ struct Report {
   std::string box;
   std::uint64_t grid = 0;
   Version version = 0;  ///< of its layout
-  /// That layout is durable, and no departing group has a call that an earlier one has routed.
+  /// That layout is durable or the disk is blocked, and no departing group has a call that an
+  /// earlier layout has routed.
   Version drained = 0;
   std::uint64_t fingerprint = 0;  ///< of the boxes and agents in its own file
   StoreStamp stamp{};
@@ -119,6 +120,8 @@ const ReplicaStatus* most_advanced(const Reports& reports, GroupId group);
 std::uint64_t lag_of(const Reports& reports, GroupId group, const ReplicaStatus& replica);
 /// Whether the group has committed this layout, and has delivered the messages that it waits for.
 bool has_flushed(const Layout& layout, const Reports& reports, GroupId group);
+/// A replica whose agent is held back has its data, but cannot load it and does not vote.
+bool is_held_back(const ReplicaStatus* status);
 /// Whether so many voters are back without their data that only a restore can help.
 bool is_lost(const Layout& layout, const Reports& reports, GroupId group);
 

@@ -26,7 +26,7 @@ using FindKind = std::function<const Kind*(const std::string& type)>;
 
 /// Thresholds that do not affect safety, and may differ between boxes.
 struct Tuning {
-  std::size_t chunk_bytes = std::size_t{256} << 10;  ///< of a log slot, or a part of a snapshot
+  std::size_t chunk_bytes = std::size_t{256} << 10;  ///< of a log slot; transfers use a quarter
   /// A snapshot replaces at least this much log, and at least its own size.
   std::size_t snapshot_bytes = std::size_t{8} << 20;
   std::size_t retained_bytes = std::size_t{8} << 20;  ///< of log in memory, for lagging replicas

@@ -118,8 +118,8 @@ void CallTable::inherit_ports(const std::set<std::uint16_t>& ports, agent::SlotR
     if (was_free) continue;
     Borrower& call = at->second;
     if (is_awaited(call))
-      finish(call.box, call.number,
-             {Outcome::Unknown, "a call of another shard with the same port has moved here"}, out);
+      finish(call.box, call.number, {Outcome::Unknown, "the call was interrupted by a resharding"},
+             out);
     call = {.others = call.others + 1};
   }
 }

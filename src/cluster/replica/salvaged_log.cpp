@@ -90,7 +90,7 @@ class SalvagedLog::Reader {
         from.fail();
       }
     }
-    if (!from.ok()) throw std::runtime_error("a journal has a record that Paxos did not write");
+    if (!from.ok()) throw std::runtime_error("malformed record in a Paxos journal");
   }
 
   Votes votes;

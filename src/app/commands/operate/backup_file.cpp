@@ -65,7 +65,7 @@ BackupWriter::BackupWriter(std::string path)
   }
   disk::Descriptor created(
       open(partial_path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (!created) disk::fail("write " + path_);
+  if (!created) disk::fail(errno == EEXIST ? "replace " + partial_path_ : "write " + path_);
   claim(created);
   file_ = std::move(created);
 }

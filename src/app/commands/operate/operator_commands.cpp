@@ -67,7 +67,8 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
   add_flag(command, "--delete-data", options.delete_data, "replace the data that the agent has");
   add_flag(command, "--salvage", options.salvage,
            "use the intact parts of a damaged backup; leave hash slots without data empty");
-  add_flag(command, "--dry-run", options.dry_run, "verify the source; do not contact the grid");
+  add_flag(command, "--dry-run", options.dry_run,
+           "verify the source and start the agent from it here; do not contact the grid");
 }
 
 std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,

@@ -26,7 +26,7 @@ void rehearse_restore(const Backup& backup, const OperatorOptions& options) {
   if (!service) throw base::CannotStart("cannot use " + options.file);
   const std::string failure = cluster::rehearse_start(
       spec_of(*service, options.kinds), options.agent, backup.images, kind_finder(options.kinds));
-  if (!failure.empty()) throw base::CannotStart("the source would not restore: " + failure);
+  if (!failure.empty()) throw base::CannotStart("cannot restore from this source: " + failure);
 }
 
 }  // namespace

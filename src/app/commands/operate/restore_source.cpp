@@ -147,7 +147,8 @@ Backup read_or_salvage(const std::string& path, const OperatorOptions& options) 
   auto [backup, losses] = salvage_backup(path, remainder_of(type, options));
   if (backup.images.empty() && losses.empty())
     throw base::CannotStart(path + " has no intact part of a backup");
-  if (backup.header.type.empty()) backup.header = {"?", "?", type, "?"};
+  if (backup.header.type.empty())
+    backup.header = {"(unknown)", "(unknown)", type, "an unknown time"};
   warn_of_loss(path + " is damaged; using its intact parts");
   for (const std::string& loss : losses) warn_of_loss(loss);
   return std::move(backup);
