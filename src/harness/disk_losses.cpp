@@ -89,6 +89,17 @@ class DiskLosses final : public Plugin {
       run_.fail(fmt::format("box {} votes with {}", sender.box, loss_->what));
   }
 
+  /// A copy that is the only replica of a group needs no peer, so it need not meet a witness.
+  bool may_serve_alone(BoxNumber box) const {
+    for (const cluster::Spec& spec : run_.scenario.specs)
+      for (const auto& [name, agent] : spec.agents)
+        for (const std::string& host : agent.boxes)
+          if (agent.replicas == 1 && agent.logging != cluster::Logging::None &&
+              run_.scenario.boxes.at(host) == box)
+            return true;
+    return false;
+  }
+
   bool permit(const sim::DiskLoss& loss) {
     const auto identity_of = [](const std::optional<std::string>& stored) {
       return stored ? cluster::decode_stored<BoxIdentity>(*stored) : BoxIdentity();
@@ -99,7 +110,7 @@ class DiskLosses final : public Plugin {
     bool is_unseen = false;
     if (loss.read_copy) {
       BoxIdentity copy = identity_of(loss.read_copy(cluster::kIdentityStream));
-      if (copy.store != store) return false;
+      if (copy.store != store || may_serve_alone(box)) return false;
       // Every other box must hold a sighting that the copy does not reach.
       for (BoxNumber peer = 0; peer < run_.scenario.boxes.size(); ++peer) {
         if (peer == box) continue;
