@@ -51,9 +51,11 @@ class Detection(ServiceCase):
 
     def test_a_cut_log_is_refused_and_repaired_from_the_others(self):
         with self.store() as service:
-            fill(service, 20, box="b")
-            service.kill("b")
             log = logs(service, "b")[-1]
+            for count in (20, 21):  # b may lag, and its mark follows each commit
+                fill(service, count, box="b")
+                wait_until(lambda: f"<{count - 1}>".encode() in log.read_bytes(), "the write")
+            service.kill("b")
             os.truncate(log, log.read_bytes().index(b"<10>"))
             self.assert_refused(service, "b", r"log is damaged at byte \d+: only \d+ of \d+")
             service.wipe("b")
