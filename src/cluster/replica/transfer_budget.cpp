@@ -45,7 +45,8 @@ void TransferBudget::receive(BoxNumber from, const Chunk& chunk, base::Time now)
         return each.second + kSilenceMax < request.mapped();
       }))
     return disconnect(from);
-  peer.fastest = std::min(peer.fastest, took);
+  // A lone request has not queued behind ours, so if it is slower, the path has become longer.
+  peer.fastest = peer.window == 1 ? took : std::min(peer.fastest, took);
   if (took > peer.fastest + kQueueingDelayMax)
     peer.window = std::max<std::size_t>(peer.window - 1, 1);
   else if (chunk.remaining > 0)  // only a full chunk says something about the link's rate
