@@ -102,12 +102,6 @@ unit_tests = {
     'window_test.cpp',
     'words.cpp',
   ],
-  'chatroom': [
-    'chat_command_test.cpp',
-    'chat_log_test.cpp',
-    'chatroom_promises_test.cpp',
-    'chatroom_test.cpp',
-  ],
   'kinds': [
     'chat_test.cpp',
     'counter_test.cpp',
@@ -115,6 +109,12 @@ unit_tests = {
     'echo_test.cpp',
     'mutex_test.cpp',
     'terminal_test.cpp',
+  ],
+  'chatroom': [
+    'chat_command_test.cpp',
+    'chat_log_test.cpp',
+    'chatroom_promises_test.cpp',
+    'chatroom_test.cpp',
   ],
   'gateways': [
     'resp_session_test.cpp',

@@ -112,7 +112,7 @@ class DiskLosses final : public Plugin {
       BoxIdentity copy = identity_of(loss.read_copy(cluster::kIdentityStream));
       if (copy.store != store || may_serve_alone(box)) return false;
       // Every other box must hold a sighting that the copy does not reach.
-      for (BoxNumber peer = 0; peer < run_.scenario.boxes.size(); ++peer) {
+      for (const auto& [name, peer] : run_.scenario.boxes) {
         if (peer == box) continue;
         std::set<BoxNumber> witnesses;
         for (const auto& [key, seen] :

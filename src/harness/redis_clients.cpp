@@ -205,7 +205,9 @@ class RedisClient final : public Client {
         unsent_.erase(0, std::exchange(sendable_, 0));
       }
       for (; session_->can_run(); progress = true) session_->run();
-      for (; const std::size_t size = reply_size(session_->output()); progress = true) {
+      for (;; progress = true) {
+        const std::size_t size = reply_size(session_->output());
+        if (size == 0) break;
         receive(std::string(session_->output().substr(0, size)));
         session_->sent(size);
       }
