@@ -195,6 +195,10 @@ void LivenessChecker::check_unseen(std::size_t index) {
   const ActionState& effect = states_[index];
   if (kills(action.verb)) return check_gone(index);
   if (!effect.on) return;
+  // If greetings are lost, one end of a half-blocked path may begin a session well after the block.
+  const bool may_begin_late =
+      action.verb == Verb::Block &&
+      corrupted_since(std::max(effect.since, agenda_.now() - limits_.unseen_after));
   bool again = false;
   for (std::size_t at = 0; at < hosts_.size(); ++at) {
     if (hosts_[at]->condition() == Condition::Gone) continue;
@@ -208,7 +212,7 @@ void LivenessChecker::check_unseen(std::size_t index) {
       const bool calm = hosts_[peer]->condition() != Condition::Stopped &&
                         calm_since_[peer] <= agenda_.now() - limits_.unseen_after;
       if (action.right.empty() ? path_troubled(node_id(at), node_id(peer))
-                               : !calm || poor_path(node_id(at), node_id(peer)) ||
+                               : !calm || may_begin_late || poor_path(node_id(at), node_id(peer)) ||
                                      old_messages(node_id(at), node_id(peer)) ||
                                      cut_off_anew(index, node_id(at), node_id(peer))) {
         again = true;
