@@ -16,6 +16,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <stdexcept>
 #include <string_view>
 
 #include "ovid/agent/address.hpp"
@@ -52,6 +53,14 @@ enum class Crash : std::uint8_t {
   /// over all replies. It stops waiting for peers when none has acknowledged anything for the
   /// longest silence limit, and for clients when none has read anything for the ordinary one.
   WhenSent,
+};
+
+/// The time of a step: equal on all replicas and in every replay. Neither value ever decreases.
+struct StepTime {
+  base::Duration unix_time{};  ///< since 1970; it jumps forward when the boxes' clocks do
+  base::Duration elapsed{};    ///< since an arbitrary origin; use this one for timeouts and leases
+
+  bool operator==(const StepTime&) const = default;
 };
 
 /// Owned by the host, valid during the step only. After crash(), and after a breach, calls have no
@@ -93,6 +102,12 @@ class Effects {
 
   /// Counts a visit to a named rare state for `ovid sim --coverage`. Does nothing on real nodes.
   virtual void count_state(std::string_view /*name*/) {}
+
+  /// Constant during the step. A read-only call that asks for the time goes through the log.
+  /// Throws std::logic_error outside a service file.
+  virtual StepTime step_time() {
+    throw std::logic_error("only agents of a service file have a clock");
+  }
 };
 
 }  // namespace ovid::agent

@@ -28,6 +28,7 @@ class Forwarding : public agent::Effects {
   void note(base::Severity severity, std::string_view text) override { to_.note(severity, text); }
   void crash(agent::Crash how) override { to_.crash(how); }
   void count_state(std::string_view name) override { to_.count_state(name); }
+  agent::StepTime step_time() override { return to_.step_time(); }
 
  private:
   agent::Effects& to_;
