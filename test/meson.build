@@ -121,6 +121,7 @@ unit_tests = {
     'zmq_sessions_test.cpp',
   ],
   'kvs': [
+    'sequence_test.cpp',
     'service_store_test.cpp',
     'store_request_test.cpp',
   ],

@@ -5,6 +5,7 @@ kvs_files = files(
   'key_value_store.cpp',
   'redis_commands.cpp',
   'resp.cpp',
+  'sequence.cpp',
   'store_request.cpp',
   'transaction.cpp',
 )

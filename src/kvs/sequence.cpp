@@ -1,0 +1,317 @@
+#include "kvs/sequence.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+#include "core/base/check.hpp"
+
+namespace ovid::agents {
+namespace {
+
+constexpr std::size_t kLeafBytesMax = 1024;  // only a page with a single entry is larger
+constexpr std::size_t kFanOutMax = 16;
+
+void append_leb128(std::string& output, std::size_t number) {
+  for (; number >= 128; number >>= 7) output += static_cast<char>(number | 128);
+  output += static_cast<char>(number);
+}
+
+std::size_t take_leb128(const char*& at) {
+  std::size_t number = 0;
+  for (unsigned shift = 0;; shift += 7) {
+    const auto byte = static_cast<unsigned char>(*at++);
+    number |= std::size_t{byte & 127U} << shift;
+    if (byte < 128) return number;
+  }
+}
+
+Sequence::Entry take_entry(const char*& at) {
+  const std::size_t key_size = take_leb128(at);
+  const std::size_t value_size = take_leb128(at);
+  const char* const key = std::exchange(at, at + key_size + value_size);
+  return {{key, key_size}, {key + key_size, value_size}};
+}
+
+/// Whether `bytes` begin with a whole entry.
+bool begins_with_entry(std::string_view bytes) {
+  const char* at = bytes.data();
+  const char* const end = at + bytes.size();
+  std::size_t size = 0;
+  for (int field = 0; field < 2; ++field) {
+    const char* const limit = at + std::min<std::ptrdiff_t>(end - at, 4);
+    if (std::none_of(at, limit, [](char byte) { return (byte & 128) == 0; })) return false;
+    size += take_leb128(at);
+  }
+  return size <= static_cast<std::size_t>(end - at);
+}
+
+const char* skip_entries(std::string_view page, std::size_t count) {
+  const char* at = page.data() + 1;
+  for (; count > 0; --count) take_entry(at);
+  return at;
+}
+
+std::string_view first_key(std::string_view page) {
+  const char* at = page.data() + 1;
+  return take_entry(at).key;
+}
+
+std::size_t counted_bytes(Sequence::Entry entry) {
+  return Sequence::kEntryBytes + entry.key.size() + entry.value.size();
+}
+
+/// The first eight bytes, as a number that orders as they do.
+std::uint64_t key_prefix(std::string_view key) {
+  std::uint64_t prefix = 0;
+  for (std::size_t i = 0; i < 8; ++i)
+    prefix = prefix << 8 | (i < key.size() ? static_cast<unsigned char>(key[i]) : 0U);
+  return prefix;
+}
+
+/// The index of the child that holds `rank`, which becomes relative to it.
+std::size_t child_at(const auto& children, std::size_t& rank) {
+  std::size_t index = 0;
+  while (index + 1 < children.size() && rank >= children[index].count)
+    rank -= children[index++].count;
+  return index;
+}
+
+auto iterator_at(auto& nodes, std::size_t index) {
+  return nodes.begin() + static_cast<std::ptrdiff_t>(index);
+}
+
+}  // namespace
+
+Sequence::Node Sequence::make_leaf(std::initializer_list<std::string_view> parts,
+                                   std::size_t count) {
+  std::size_t size = 1;
+  for (const std::string_view part : parts) size += part.size();
+  std::shared_ptr<char[]> buffer = std::make_shared_for_overwrite<char[]>(size);
+  const std::string_view page(buffer.get(), size);
+  char* to = buffer.get();
+  *to++ = kPageTag;
+  for (const std::string_view part : parts) to += part.copy(to, part.size());
+  return {std::move(buffer), page, key_prefix(first_key(page)), count, 0};
+}
+
+Sequence::Node Sequence::make_branch(Nodes children) {
+  Node branch{.owned = std::make_shared<Nodes>(std::move(children))};
+  summarize(branch);
+  return branch;
+}
+
+void Sequence::summarize(Node& branch) {
+  branch.count = 0;
+  for (const Node& child : branch.children()) branch.count += child.count;
+  if (branch.count == 0) return;
+  const Node& first = branch.children().front();
+  branch.page = first.page;
+  branch.prefix = first.prefix;
+  branch.height = static_cast<std::uint8_t>(first.height + 1);
+}
+
+void Sequence::divide(Node leaf, Nodes& leaves) {
+  if (leaf.page.size() <= kLeafBytesMax || leaf.count == 1)
+    return leaves.push_back(std::move(leaf));
+  const char* const begin = leaf.page.data() + 1;
+  const char* cut = begin;
+  std::size_t count = 0;
+  for (; count + 1 < leaf.count && cut < begin + leaf.page.size() / 2; ++count) take_entry(cut);
+  divide(make_leaf({std::string_view(begin, cut)}, count), leaves);
+  divide(make_leaf({std::string_view(cut, leaf.page.end())}, leaf.count - count), leaves);
+}
+
+/// Removes, splits or merges the branch at `index`, which has just changed and is not shared.
+void Sequence::rebalance(Nodes& siblings, std::size_t index) {
+  Nodes& own = siblings[index].children();
+  if (own.empty()) {
+    siblings.erase(iterator_at(siblings, index));
+  } else if (own.size() > kFanOutMax) {
+    Nodes upper(iterator_at(own, own.size() / 2), own.end());
+    own.resize(own.size() / 2);
+    summarize(siblings[index]);
+    siblings.insert(iterator_at(siblings, index + 1), make_branch(std::move(upper)));
+  } else if (own.size() < kFanOutMax / 4 && siblings.size() > 1) {
+    const std::size_t other = index == 0 ? 1 : index - 1;
+    const Nodes& added = siblings[other].children();
+    own.insert(other < index ? own.begin() : own.end(), added.begin(), added.end());
+    summarize(siblings[index]);
+    siblings.erase(iterator_at(siblings, other));
+    rebalance(siblings, std::min(index, other));
+  }
+}
+
+void Sequence::replace_below(Node& branch, std::size_t rank, Nodes& leaves) {
+  if (branch.owned.use_count() > 1) branch.owned = std::make_shared<Nodes>(branch.children());
+  Nodes& children = branch.children();
+  const std::size_t index = child_at(children, rank);
+  if (branch.height > 1) {
+    replace_below(children[index], rank, leaves);
+    rebalance(children, index);
+  } else {
+    children.insert(children.erase(iterator_at(children, index)),
+                    std::make_move_iterator(leaves.begin()), std::make_move_iterator(leaves.end()));
+  }
+  summarize(branch);
+}
+
+void Sequence::replace_leaf(std::size_t rank, Nodes leaves) {
+  if (root_.height > 0) {
+    replace_below(root_, rank, leaves);
+    if (root_.children().size() > kFanOutMax) {
+      leaves = {std::move(root_)};
+      rebalance(leaves, 0);
+      root_ = make_branch(std::move(leaves));
+    }
+  } else if (leaves.size() > 1) {
+    root_ = make_branch(std::move(leaves));
+  } else {
+    root_ = leaves.empty() ? Node{} : std::move(leaves.front());
+  }
+  while (root_.height > 0 && root_.children().size() == 1) root_ = Node(root_.children().front());
+}
+
+const Sequence::Node& Sequence::find_leaf(std::size_t& rank) const {
+  const Node* node = &root_;
+  while (node->height > 0) node = &node->children()[child_at(node->children(), rank)];
+  return *node;
+}
+
+Sequence::Entry Sequence::at(std::size_t rank) const {
+  base::check(rank < size(), "a rank is within its sequence");
+  const Node& leaf = find_leaf(rank);
+  const char* entry = skip_entries(leaf.page, rank);
+  return take_entry(entry);
+}
+
+std::size_t Sequence::lower_bound(std::string_view key) const {
+  if (size() == 0) return 0;
+  const std::uint64_t prefix = key_prefix(key);
+  const auto begins_by_key = [&](const Node& node) {
+    return node.prefix != prefix ? node.prefix < prefix : first_key(node.page) <= key;
+  };
+  std::size_t rank = 0;
+  const Node* node = &root_;
+  while (node->height > 0) {
+    const Node* const last = &node->children().back();
+    for (node = node->children().data(); node != last && begins_by_key(node[1]); ++node)
+      rank += node->count;
+  }
+  // Each entry leads to the next, so its cache misses would otherwise come one after the other.
+  for (std::size_t offset = 0; offset < std::min(node->page.size(), kLeafBytesMax); offset += 64)
+    __builtin_prefetch(&node->page[offset]);
+  const char* entry = node->page.data() + 1;
+  while (entry != node->page.end() && take_entry(entry).key < key) ++rank;
+  return rank;
+}
+
+void Sequence::visit(std::size_t first, std::size_t end, bool reverse,
+                     const Visitor& visitor) const {
+  base::check(end <= size(), "a range is within its sequence");
+  std::vector<Entry> entries;
+  while (first < end) {
+    std::size_t offset = reverse ? end - 1 : first;
+    const Node& leaf = find_leaf(offset);
+    const std::size_t count = std::min(end - first, reverse ? offset + 1 : leaf.count - offset);
+    const char* next = skip_entries(leaf.page, reverse ? offset + 1 - count : offset);
+    entries.resize(count);
+    for (std::size_t i = 0; i < count; ++i) entries[reverse ? count - 1 - i : i] = take_entry(next);
+    for (const Entry& entry : entries)
+      if (!visitor(entry)) return;
+    reverse ? end -= count : first += count;
+  }
+}
+
+std::size_t Sequence::splice(std::size_t rank, std::size_t removed, const Entry* added) {
+  std::size_t offset = rank;
+  const Node& leaf = find_leaf(offset);
+  const std::string_view page = leaf.count == 0 ? std::string_view(&kPageTag, 1) : leaf.page;
+  removed = std::min(removed, leaf.count - offset);
+  const char* const cut = skip_entries(page, offset);
+  const char* rest = cut;
+  for (std::size_t i = 0; i < removed; ++i) bytes_ -= counted_bytes(take_entry(rest));
+  const Entry entry = added ? *added : Entry{};
+  std::string sizes;
+  if (added) {
+    bytes_ += counted_bytes(entry);
+    append_leb128(sizes, entry.key.size());
+    append_leb128(sizes, entry.value.size());
+  }
+  const std::size_t count = leaf.count - removed + (added ? 1 : 0);
+  const std::size_t grown = page.size() + sizes.size() + entry.key.size() + entry.value.size();
+  Nodes leaves;
+  if (removed == 0 && leaf.count > 0 && offset % leaf.count == 0 && grown > kLeafBytesMax) {
+    // Pushes leave full pages behind them, and a large neighbour is not copied.
+    leaves = {make_leaf({sizes, entry.key, entry.value}, 1), leaf};
+    if (offset > 0) std::swap(leaves[0], leaves[1]);
+  } else if (count > 0) {
+    const std::string_view before(page.data() + 1, cut);
+    const std::string_view after(rest, page.end());
+    divide(make_leaf({before, sizes, entry.key, entry.value, after}, count), leaves);
+  }
+  const bool has_small_page =
+      leaves.size() != 1 || (removed > 0 && leaves[0].page.size() < kLeafBytesMax / 4);
+  replace_leaf(rank, std::move(leaves));
+  if (has_small_page) {
+    join_at(rank - offset + count);
+    join_at(rank - offset);
+  }
+  return removed;
+}
+
+void Sequence::join_at(std::size_t rank) {
+  if (rank == 0 || rank == size()) return;
+  std::size_t left_offset = rank - 1;
+  std::size_t right_offset = rank;
+  const Node& left = find_leaf(left_offset);
+  const Node& right = find_leaf(right_offset);
+  if (right_offset > 0 || left.page.size() + right.page.size() > kLeafBytesMax * 3 / 4) return;
+  Node joined = make_leaf({left.page.substr(1), right.page.substr(1)}, left.count + right.count);
+  replace_leaf(rank, {});
+  replace_leaf(rank - 1, {std::move(joined)});
+}
+
+void Sequence::insert(std::size_t rank, Entry entry) {
+  base::check(rank <= size(), "an insertion is within its sequence");
+  splice(rank, 0, &entry);
+}
+
+void Sequence::replace(std::size_t rank, Entry entry) {
+  base::check(rank < size(), "a rank is within its sequence");
+  splice(rank, 1, &entry);
+}
+
+void Sequence::erase(std::size_t first, std::size_t end) {
+  base::check(end <= size(), "a range is within its sequence");
+  while (first < end) end -= splice(first, end - first, nullptr);
+}
+
+void Sequence::share_pages(const Node& node, base::Rope& pieces) {
+  if (node.height > 0)
+    for (const Node& child : node.children()) share_pages(child, pieces);
+  else if (node.count > 0)
+    pieces.emplace_back(node.owned, node.page);
+}
+
+void Sequence::load_page(std::string_view bytes) {
+  const auto require = [](bool holds) {
+    if (!holds) throw std::runtime_error("malformed page of a collection in a snapshot of kvs");
+  };
+  require(bytes.size() > 1 && bytes.front() == kPageTag);
+  std::size_t count = 0;
+  std::size_t counted = 0;
+  for (const char* entry = bytes.data() + 1; entry != bytes.end(); ++count) {
+    require(begins_with_entry({entry, bytes.end()}));
+    counted += counted_bytes(take_entry(entry));
+  }
+  Nodes leaves;
+  if (std::size_t end = size(); end > 0) leaves.push_back(find_leaf(end));
+  leaves.push_back(make_leaf({bytes.substr(1)}, count));
+  replace_leaf(size(), std::move(leaves));
+  bytes_ += counted;
+}
+
+}  // namespace ovid::agents
