@@ -53,6 +53,10 @@ class CheckedCalls final : public cluster::Calls {
     calls_.call(client, std::move(request));
   }
 
+  base::ClientId listen(std::string agent, OnNotice on_notice) override {
+    return calls_.listen(std::move(agent), std::move(on_notice));
+  }
+
   void disconnect(base::ClientId client) override {
     if (!detached_) calls_.disconnect(client);
   }

@@ -22,6 +22,7 @@ class SmallStore final : public cluster::Calls {
   void call(base::ClientId, std::string request) override {
     requests_.push_back(std::move(request));
   }
+  base::ClientId listen(std::string, OnNotice) override { return {}; }
   void disconnect(base::ClientId) override {}
 
   void end_turn() {

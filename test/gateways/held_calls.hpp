@@ -21,6 +21,10 @@ class HeldCalls final : public cluster::Calls {
   void call(base::ClientId client, std::string request) override {
     open.emplace_back(client, std::move(request));
   }
+  base::ClientId listen(std::string, OnNotice on_notice) override {
+    notify = std::move(on_notice);
+    return {++last_};
+  }
   void disconnect(base::ClientId client) override { clients_.erase(client); }
 
   /// Of the oldest open call.
@@ -30,6 +34,7 @@ class HeldCalls final : public cluster::Calls {
     if (client != clients_.end()) client->second(std::move(result));
   }
 
+  OnNotice notify;
   std::deque<std::pair<base::ClientId, std::string>> open;
 
  private:

@@ -132,6 +132,8 @@ void Box::receive(BoxNumber from, std::string_view text) {
     if (const auto whole = peers_.join(from, *fragment)) receive(from, *whole);
   } else if (const auto* sightings = std::get_if<Sightings>(&*message)) {
     generations_->receive(from, *sightings);
+  } else if (const auto* pull = std::get_if<Pull>(&*message)) {
+    if (up.contains(from)) post(from, parked.serve(*pull, now()));
   } else if (from == self || up.contains(from)) {
     receive_for_group(from, *std::move(message), text);
   }
@@ -150,6 +152,11 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
                  [&](Packet& packet) {
                    if (Term* term = replicas_.term(packet.group)) term->receive(packet, text);
                  },
+                 [&](Listen& listen) {
+                   if (Term* term = replicas_.term(listen.group)) term->receive(from, listen);
+                 },
+                 [&](Notices& notices) { router_.receive(notices); },
+                 [&](Piece& piece) { router_.receive(piece); },
                  [&](auto& other) {
                    if constexpr (requires { other.results; }) {
                      if (Forwarder* forwarder = router_.forwarder(other.group))
@@ -246,6 +253,7 @@ void Box::tick() {
   generations_->tick();
   router_.tick();
   transfers.expire(now());
+  parked.expire(now());
   watch_disk();
   for (auto& [group, replica] : replicas_.all()) replica.tick();
   needs_report_ = true;

@@ -3,6 +3,7 @@ cluster_box_files = files(
   'box_store.cpp',
   'forwarder.cpp',
   'generations.cpp',
+  'listeners.cpp',
   'peers.cpp',
   'replicas.cpp',
   'router.cpp',

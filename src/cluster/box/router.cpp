@@ -57,7 +57,15 @@ void Router::call(base::ClientId client, std::string request) {
   changed_.insert(client);
 }
 
+base::ClientId Router::listen(std::string agent, OnNotice on_notice) {
+  const base::ClientId id{++last_client_};
+  listeners_.add(id, std::move(agent), std::move(on_notice));
+  return id;
+}
+
 void Router::disconnect(base::ClientId client) {
+  listeners_.remove(client);
+  std::erase_if(downloads_, [&](const auto& each) { return each.second.ticket.first == client; });
   if (const auto gone = clients_.extract(client))
     for (const Call& call : gone.mapped().calls)
       if (call.group != 0) forwarders_.at(call.group).withdraw(call.number);
@@ -75,6 +83,7 @@ const Kind* Router::kind_of(const Client& client) const {
 }
 
 void Router::review() {
+  listeners_.review();
   for (auto& [group, each] : forwarders_)
     box_.latest.groups.contains(group) ? each.review() : each.close();
   if (std::exchange(reviewed_, box_.latest.version) == box_.latest.version) return;
@@ -101,6 +110,7 @@ bool Router::drained() const {
 }
 
 void Router::flush() {
+  listeners_.flush();
   for (const base::ClientId id : std::exchange(changed_, {})) {
     auto found = clients_.find(id);
     // The callback may disconnect any client.
@@ -132,7 +142,7 @@ void Router::dispatch(base::ClientId id, Client& client) {
     try {
       if (!kind)
         finish(call, {Outcome::NotExecuted, unknown_agent(box_.latest, client.agent)});
-      else if (call.group == 0 && !send({id, client.first + i}, client, *kind))
+      else if (call.group == 0 && !call.pulling && !send({id, client.first + i}, client, *kind))
         return;
     } catch (const std::exception& error) {
       finish(call,
@@ -220,6 +230,12 @@ void Router::complete(Forwarder::Ticket ticket, Result result) {
     call.redirected = client.routed;
     return box_.count_state("call redirected");
   }
+  call.pulling = result.outcome == Outcome::Parked;
+  if (call.pulling) {
+    const Pull first = decode<Pull>(result.text).value_or(Pull{});
+    downloads_.emplace(first.id, Download{ticket, first.box, box_.now()});
+    return box_.post(first.box, tagged(first));
+  }
   if (result.outcome == Outcome::Replied) client.progress_at = box_.now();
   if (result.outcome != Outcome::Replied || !call.part || call.scope->split != agent::Split::All)
     return finish(call, std::move(result));
@@ -237,6 +253,26 @@ void Router::complete(Forwarder::Ticket ticket, Result result) {
   }
 }
 
+void Router::receive(const Piece& piece) {
+  const auto found = downloads_.find(piece.id);
+  if (found == downloads_.end()) return;
+  Download& download = found->second;
+  download.text += piece.bytes;
+  download.heard_at = box_.now();
+  // The calls that wait behind this one are not stuck.
+  for (Call& call : clients_.at(download.ticket.first).calls)
+    if (call.group == 0) call.started = box_.now();
+  if (piece.last || piece.bytes.empty()) return end_download(piece.id, piece.last);
+  box_.post(download.box, tagged(Pull{download.box, piece.id, download.text.size()}));
+}
+
+void Router::end_download(std::uint64_t id, bool is_complete) {
+  Download download = std::move(downloads_.extract(id).mapped());
+  complete(download.ticket, is_complete
+                                ? Result{Outcome::Replied, std::move(download.text)}
+                                : Result{Outcome::Unknown, "the reply was lost in transit"});
+}
+
 void Router::finish(Call& call, Result result) {
   const bool reads = call.scope && call.scope->read_only;
   if (result.outcome == Outcome::NotExecuted && !call.replies.empty())
@@ -247,7 +283,7 @@ void Router::finish(Call& call, Result result) {
 
 void Router::expire(Forwarder::Ticket ticket, Client& client) {
   const Call& call = client.calls[ticket.second - client.first];
-  if (call.result) return;
+  if (call.result || call.pulling) return;
   Forwarder* const via = forwarder(call.group);
   if (via) client.progress_at = std::max(client.progress_at, via->heard_at());
   const bool is_stuck =
@@ -274,6 +310,11 @@ void Router::expire(Forwarder::Ticket ticket, Client& client) {
 }
 
 void Router::tick() {
+  listeners_.review();
+  for (auto next = downloads_.begin(); next != downloads_.end();) {
+    const auto& [id, download] = *next++;
+    if (box_.now() > download.heard_at + kProgressTimeout) end_download(id, false);
+  }
   for (auto& [group, each] : forwarders_) each.tick();
   for (auto& [id, client] : clients_)
     for (std::size_t i = 0; i < client.calls.size(); ++i) expire({id, client.first + i}, client);

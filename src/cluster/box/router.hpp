@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "cluster/box/forwarder.hpp"
+#include "cluster/box/listeners.hpp"
 
 namespace ovid::cluster {
 
@@ -22,7 +23,11 @@ class Router final : public Calls {
 
   base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) override;
   void call(base::ClientId client, std::string request) override;
+  base::ClientId listen(std::string agent, OnNotice on_notice) override;
   void disconnect(base::ClientId client) override;
+
+  void receive(const Notices& notices) { listeners_.receive(notices); }
+  void receive(const Piece& piece);
 
   /// Null if no call has gone to the group.
   Forwarder* forwarder(GroupId group);
@@ -49,6 +54,7 @@ class Router final : public Calls {
     bool as_read = false;
     agent::SlotRange slots{};
     bool exclusive = false;  // later calls wait for its result
+    bool pulling = false;    // its reply, which is parked
     // If it spans shards, which get their parts one after the other:
     std::optional<std::string> part{};
     SlotSet done{};
@@ -68,6 +74,12 @@ class Router final : public Calls {
     // Nor for a group on which one has timed out although it has a leader. 0: for moving slots.
     std::map<GroupId, base::Time> stuck_until{};
   };
+  struct Download {
+    Forwarder::Ticket ticket;
+    BoxNumber box;
+    base::Time heard_at;
+    std::string text{};
+  };
 
   const Kind* kind_of(const Client& client) const;
   void dispatch(base::ClientId id, Client& client);
@@ -75,6 +87,7 @@ class Router final : public Calls {
   /// False if the call has to wait.
   bool send(Forwarder::Ticket ticket, Client& client, const Kind& kind);
   void complete(Forwarder::Ticket ticket, Result result);
+  void end_download(std::uint64_t id, bool is_complete);
   static void finish(Call& call, Result result);
   void expire(Forwarder::Ticket ticket, Client& client);
 
@@ -82,6 +95,8 @@ class Router final : public Calls {
   std::map<base::ClientId, Client> clients_;
   std::set<base::ClientId> changed_;
   std::map<GroupId, Forwarder> forwarders_;
+  std::map<std::uint64_t, Download> downloads_;  // by the id of the parked reply
+  Listeners listeners_{box_};
   std::uint64_t last_client_ = 0;
   Version reviewed_ = 0;
 };

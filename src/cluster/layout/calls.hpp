@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <tuple>
 
 #include "ovid/base/ids.hpp"
@@ -20,6 +21,7 @@ enum class Outcome : std::uint8_t {
   Unknown,      ///< the request may have taken effect, or may still do so
   CrossShard,   ///< not executed: it spans several shards
   Redirected,   ///< between boxes only: not executed, because the slots have moved
+  Parked,       ///< between boxes only: the reply is large, and has to be pulled
 };
 
 struct Result {
@@ -28,6 +30,17 @@ struct Result {
 
   static auto fields(auto& self) { return std::tie(self.outcome, self.text); }
   bool operator==(const Result&) const = default;
+};
+
+/// What a listener learns from an agent (agent::kListeners).
+struct Notice {
+  enum class Kind : std::uint8_t {
+    Text,
+    Start,  ///< a shard's notices arrive from now on
+    Gap,    ///< some may have been lost, or later ones may overtake earlier ones
+  };
+  Kind kind = Kind::Text;
+  std::string_view text{};
 };
 
 /// A caller that may not read its results should have no more calls open than this. Further ones
@@ -40,14 +53,18 @@ class Calls {
   /// Gets one result for each call, in the order of the calls, and never from within call(). It may
   /// use this interface.
   using OnResult = std::function<void(Result)>;
+  /// Never called from within listen().
+  using OnNotice = std::function<void(const Notice&)>;
   static constexpr base::Duration kReplyTimeout = std::chrono::seconds(10);
 
   virtual ~Calls() = default;
   /// A call fails after 2.5 s without progress, or if the agent does not reply within `timeout`.
   virtual base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) = 0;
   /// Executes at most once, and after the client's earlier calls on the same slots. Requests and
-  /// replies have at most agent::kContentsBytesMax bytes.
+  /// replies have at most agent::kContentsBytesMax bytes, but see agent::kLargeReplyBytesMax.
   virtual void call(base::ClientId client, std::string request) = 0;
+  /// Until disconnect(), delivers each notice at most once, and those of a shard in order.
+  virtual base::ClientId listen(std::string agent, OnNotice on_notice) = 0;
   /// No further results are delivered. Open calls may or may not take effect.
   virtual void disconnect(base::ClientId client) = 0;
 };

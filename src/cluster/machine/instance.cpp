@@ -81,7 +81,7 @@ class Instance::Recording final : public agent::Effects {
   }
 
   void send(const agent::Destination& to, std::string_view contents) override {
-    if (contents.size() > agent::kContentsBytesMax)
+    if (contents.size() > agent::kContentsBytesMax && !is_large_reply(to, contents.size()))
       fail(node::breach_of_send(to, contents.size(), 1));
     else if (const auto* all = std::get_if<agent::Route>(&to))
       add({Op::Send, all->to.value, std::string(contents)});
@@ -111,6 +111,12 @@ class Instance::Recording final : public agent::Effects {
   void count_state(std::string_view name) override { instance_.count_state_(name); }
 
  private:
+  bool is_large_reply(const agent::Destination& to, std::size_t bytes) const {
+    const auto* route = std::get_if<agent::Route>(&to);
+    return route && route->to.value >= agent::kFirstCallPort &&
+           bytes <= agent::kLargeReplyBytesMax &&
+           dynamic_cast<const agent::Leveled*>(instance_.agent_.get());
+  }
   void store(Op kind, std::string_view value) {
     if (const auto breach = node::breach_of_keep(value.size(), instance_.needs_store_))
       fail(*breach);

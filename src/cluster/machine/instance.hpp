@@ -17,6 +17,7 @@
 
 #include "cluster/layout/settings.hpp"
 #include "cluster/machine/entry.hpp"
+#include "core/agent/callers.hpp"
 #include "ovid/agent/effect.hpp"
 
 namespace ovid::cluster {
@@ -34,6 +35,8 @@ struct Operation {
     return std::tie(self.kind, self.id, self.text, self.min, self.max);
   }
   bool operator==(const Operation&) const = default;
+
+  bool is_notice() const { return kind == Kind::Reply && id == agent::kListeners.value; }
 };
 agent::Effect effect_of(const Operation& operation);
 

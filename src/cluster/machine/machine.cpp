@@ -315,6 +315,7 @@ void Machine::perform(Operation operation) {
       disk_bytes_ += operation.text.size();
       return disk_.values.push_back(base::Bytes::of(std::move(operation.text)));
     case Operation::Kind::Reply:
+      if (operation.is_notice()) ++state_.notices;
       if (out_ && operation.id == agent::kTerminal.value)
         out_->local.push_back(effect_of(operation));
       return;
@@ -333,6 +334,8 @@ void Machine::send(Operation operation) {
            fmt::format("dropped a message to {}, which is neither a route nor an open call", id));
     return;
   }
+  if (operation.text.size() > agent::kContentsBytesMax)
+    return note(base::Severity::Warning, fmt::format("dropped an oversized message to {}", id));
   std::vector<const RouteTarget*> targets;
   const bool to_all = operation.kind == Operation::Kind::Send;
   for (const RouteTarget& each : route->second)

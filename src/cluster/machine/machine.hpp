@@ -54,13 +54,16 @@ struct MachineState {
   Level level = kFirstLevel;            ///< whose rules apply to the next entry; never decreases
   std::optional<SlotMove> importing{};  ///< the agent has some of its pieces, but not the last
   Version inherited = 0;                ///< the last move whose ports `calls` has
+  std::uint64_t notices = 0;            ///< that the agent has emitted
 
   static auto fields(auto& self) {
     return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
                     self.channels, self.timers, self.unknown_routes, self.held, self.obsolete,
                     self.imported, self.steps, self.deliveries, self.digest);
   }
-  static auto added(auto& self) { return std::tie(self.level, self.importing, self.inherited); }
+  static auto added(auto& self) {
+    return std::tie(self.level, self.importing, self.inherited, self.notices);
+  }
 };
 
 /// What committed entries ask the leader to do.

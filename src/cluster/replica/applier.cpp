@@ -45,6 +45,7 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
   instance_.emplace(wiring->plan, kind, [&box](std::string_view name) { box.count_state(name); });
   if (wiring->plan.logging == Logging::Inputs) instance_->load(std::exchange(image, {}));
   machine_.emplace(wiring, std::move(header.state), std::move(image));
+  notices_ = NoticeLog(machine_->state().notices);
   for (const auto& [id, timer] : machine_->state().timers)
     timers_.set(id, box.now() + base::Duration(timer.min_ns));
   if (plan().logging != Logging::Inputs || machine_->state().phase != Phase::Running) return;
@@ -105,6 +106,8 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
     Step step = plan().logging == Logging::Effects ? follow(input, transcript, runs_agent)
                                                    : step_agent(input);
     track_timers(input, step);
+    for (const Operation& each : step.operations)
+      if (each.is_notice()) notices_.add(each.text, box_.now());
     if (step.end == Step::End::Failure &&
         (std::holds_alternative<const Import*>(input) || std::holds_alternative<Drop>(input)))
       record_move_failure(text_of(input) + " " + step.failure);

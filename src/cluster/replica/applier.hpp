@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "cluster/replica/context.hpp"
+#include "cluster/replica/notice_log.hpp"
 #include "core/base/timers.hpp"
 
 namespace ovid::cluster {
@@ -72,6 +73,7 @@ class Applier {
 
   const LogPosition& position() const { return position_; }
   const Machine& machine() const { return *machine_; }
+  const NoticeLog& notices() const { return notices_; }
   const GroupPlan& plan() const { return machine_->wiring().plan; }
   /// The latest version of the layout that has nothing new for this group.
   Version configured() const;
@@ -114,6 +116,7 @@ class Applier {
   std::set<agent::TimerId> firing_;      // proposed, but not applied
   std::uint64_t attributes_ = kLoggedAttributes;  // their hash, as of the last Boot
   bool is_held_back_ = false;                     // that Boot was refused
+  NoticeLog notices_;
   std::string divergence_;
   std::string move_failure_;
   Version move_failed_in_ = 0;

@@ -11,6 +11,7 @@
 #include "cluster/machine/machine.hpp"
 #include "cluster/machine/quarantine.hpp"
 #include "cluster/replica/message.hpp"
+#include "cluster/replica/parked_replies.hpp"
 #include "cluster/replica/transfer_budget.hpp"
 #include "core/agent/platform.hpp"
 #include "core/base/random.hpp"
@@ -56,6 +57,12 @@ class Context : public base::RandomSource {
                            [this](base::Duration least) { return between(least, 2 * least); });
   }
 
+  /// Prepares a result for being sent to a box.
+  void park_if_large(BoxNumber to, Result& result) {
+    if (to != self && ParkedReplies::is_large(result))
+      result = parked.park(std::move(result.text), {self, next()}, now());
+  }
+
   const Settings settings;
   agent::Platform* platform = nullptr;
   BoxNumber self = 0;
@@ -63,6 +70,7 @@ class Context : public base::RandomSource {
   Layout latest;
   Reports up;
   TransferBudget transfers;
+  ParkedReplies parked;
   Quarantine quarantine;
 
  private:

@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -97,6 +98,46 @@ struct Chunk {
   static auto added(auto& self) { return std::tie(self.remaining, self.checksum); }
 };
 
+/// Asks a leader for its notices from `next` on. It replies once it has any, and at once to a
+/// request without `next`.
+struct Listen {
+  static constexpr std::string_view kName = "listen";
+  GroupId group = 0;
+  std::uint64_t id = 0;
+  std::optional<std::uint64_t> next{};
+
+  static auto fields(auto& self) { return std::tie(self.group, self.id, self.next); }
+};
+
+struct Notices {
+  static constexpr std::string_view kName = "notices";
+  GroupId group = 0;
+  std::uint64_t id = 0;  ///< of the request
+  std::uint64_t first = 0;
+  std::vector<std::string_view> texts{};
+
+  static auto fields(auto& self) { return std::tie(self.group, self.id, self.first, self.texts); }
+};
+
+/// Asks for a piece of a reply that is parked in `box`.
+struct Pull {
+  static constexpr std::string_view kName = "pull";
+  BoxNumber box = 0;
+  std::uint64_t id = 0;
+  std::uint64_t offset = 0;
+
+  static auto fields(auto& self) { return std::tie(self.box, self.id, self.offset); }
+};
+
+struct Piece {
+  static constexpr std::string_view kName = "piece";
+  std::uint64_t id = 0;
+  std::string_view bytes{};  ///< empty: the reply is gone
+  bool last = false;
+
+  static auto fields(auto& self) { return std::tie(self.id, self.bytes, self.last); }
+};
+
 /// A state of a store, as far as one of its peers can verify it (box/generations.hpp).
 struct Generation {
   std::uint64_t count = 0;
@@ -132,8 +173,9 @@ struct Fragment {
   static auto fields(auto& self) { return std::tie(self.last, self.bytes); }
 };
 
-using Message = std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet,
-                             Report, Configure, Fetch, Chunk, Sightings, Fragment>;
+using Message =
+    std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet, Report,
+                 Configure, Fetch, Chunk, Sightings, Fragment, Listen, Notices, Pull, Piece>;
 
 /// Encodes an alternative of Message or Entry, without copying it into the variant.
 template <typename Alternative>

@@ -64,6 +64,7 @@ void ReadQueue::answer(const Waiting& batch) {
     bytes += done.results.emplace_back(call.number, read(call)).second.text.size();
     if (bytes > kReadResultBytes || !applier_.warm()) break;
   }
+  for (auto& [number, result] : done.results) box_.park_if_large(batch.from, result);
   box_.post(batch.from, tagged(done));
 }
 

@@ -100,6 +100,20 @@ void Term::receive(const Packet& packet, std::string_view message) {
   if (transmitter_.receive(packet)) offer(message, packet.messages.empty() ? 0 : packet.routed);
 }
 
+void Term::receive(BoxNumber from, const Listen& listen) {
+  listening_[from] = listen;
+  send_notices();
+}
+
+void Term::send_notices() {
+  std::erase_if(listening_, [this](const auto& each) {
+    const auto& [box, listen] = each;
+    if (listen.next >= applier_.notices().end()) return false;
+    box_.post(box, tagged(applier_.notices().read(listen)));
+    return true;
+  });
+}
+
 std::optional<base::Rope> Term::export_move(Version move) try {
   const auto& fenced = applier_.machine().wiring().layout.move;
   if (!fenced || fenced->id != move || latest().wiring().layout.move != fenced || !applier_.warm())
@@ -130,9 +144,11 @@ void Term::commit(std::string_view command) {
 
 void Term::release() {
   if (!std::exchange(has_outputs_, false)) return;
+  send_notices();
   Outputs outputs = std::exchange(outputs_, {});
   for (auto& [session, results] : outputs.results) {
     results.group = group_;
+    for (auto& [number, result] : results.results) box_.park_if_large(results.box, result);
     box_.post(results.box, tagged(results));
   }
   transmitter_.send(outputs.packets);

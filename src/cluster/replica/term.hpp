@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,6 +31,7 @@ class Term {
   void receive(const Requests& requests, std::string_view message);
   void receive(const Packet& packet, std::string_view message);
   void receive(const Chunk& chunk) { importer_.receive(chunk); }
+  void receive(BoxNumber from, const Listen& listen);
   ReadQueue& reads() { return reads_; }
   /// The slots of a move, once they are fenced here.
   std::optional<base::Rope> export_move(Version move);
@@ -67,6 +69,7 @@ class Term {
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
   void raise_level();
   bool is_connecting();
+  void send_notices();
   void review_voters();
 
   Context& box_;
@@ -77,6 +80,7 @@ class Term {
   ReadQueue reads_;
   Transmitter transmitter_;
   Importer importer_;
+  std::map<BoxNumber, Listen> listening_;
   Outputs outputs_;
   bool has_outputs_ = true;
   std::deque<std::string> pending_;

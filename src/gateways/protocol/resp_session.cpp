@@ -47,6 +47,7 @@ std::string failure_reply(const cluster::Result& result) {
       return resp::error("CROSSSLOT Keys in request don't hash to the same slot");
     case cluster::Outcome::NotExecuted:
     case cluster::Outcome::Redirected:
+    case cluster::Outcome::Parked:
       break;
   }
   return resp::error("CLUSTERDOWN not executed: " + result.text);

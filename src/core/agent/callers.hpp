@@ -1,0 +1,21 @@
+#pragma once
+
+// What a built-in agent of a service file can give its callers beyond the public contract.
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+
+#include "ovid/base/ids.hpp"
+
+namespace ovid::agent {
+
+/// Effects::reply to this client emits a notice. Once the step is committed, every listener of the
+/// agent gets it, at any box (cluster::Calls::listen).
+inline constexpr base::ClientId kListeners{std::numeric_limits<std::uint64_t>::max()};
+
+/// Of the reply to a call, from an agent that is Leveled, and so can replay the lower limit of
+/// level 1 by itself.
+inline constexpr std::size_t kLargeReplyBytesMax = std::size_t{64} << 20;
+
+}  // namespace ovid::agent
