@@ -29,7 +29,8 @@ std::vector<history::Operation> BackupChecker::contents(const std::string& store
   for (const cluster::Image& image : images) {
     cluster::Instance copy({store, 1, spec.logging}, &kind, [](std::string_view) {});
     copy.load(image);
-    const cluster::Step start = copy.run(cluster::Boot{spec.attributes, image, {1}, image.level});
+    const cluster::Step start =
+        copy.run(cluster::Boot{spec.attributes, image, {1}, image.level}, image.time);
     if (!copy.warm()) {
       run_.fail("a backup of " + store + " does not restore: " + start.failure);
       return {};

@@ -34,8 +34,11 @@ ImageSplitter::ImageSplitter(cluster::Image image, std::size_t chunk_bytes)
 
 std::string ImageSplitter::next() {
   if (finished_) return {};
-  ImageChunk chunk{
-      .slots = image_.slots, .has_checkpoint = image_.has_checkpoint, .level = image_.level};
+  ImageChunk chunk{.slots = image_.slots,
+                   .has_checkpoint = image_.has_checkpoint,
+                   .level = image_.level,
+                   .time = image_.time,
+                   .uses_time = image_.uses_time};
   base::Rope consumed;  // owns the fragments until they are encoded
   for (std::size_t used = 0; used < chunk_bytes_ && value_ < image_.values.size();) {
     base::Bytes& value = image_.values[value_];
@@ -83,7 +86,7 @@ bool ImageAssembler::add(std::string_view chunk) {
   if (!contents->ends_image) return true;
   if (!partial_value_.empty() || (contents->has_checkpoint && values_.empty())) return false;
   images_.push_back({contents->slots, contents->has_checkpoint, std::exchange(values_, {}),
-                     contents->level, contents->ports});
+                     contents->level, contents->ports, contents->time, contents->uses_time});
   return true;
 }
 

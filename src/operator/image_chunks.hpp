@@ -44,12 +44,16 @@ struct ImageChunk {
   cluster::Level level = cluster::kFirstLevel;
   std::set<std::uint16_t> ports{};          ///< only in the last chunk
   std::optional<ChunkPosition> position{};  ///< absent in backups of version 1
-  std::uint32_t checksum = 0;               ///< of the encoded fields; not one of them
+  agent::StepTime time{};
+  bool uses_time = false;
+  std::uint32_t checksum = 0;  ///< of the encoded fields; not one of them
 
   static auto fields(auto& self) {
     return std::tie(self.fragments, self.ends_image, self.slots, self.has_checkpoint);
   }
-  static auto added(auto& self) { return std::tie(self.level, self.ports, self.position); }
+  static auto added(auto& self) {
+    return std::tie(self.level, self.ports, self.position, self.time, self.uses_time);
+  }
 };
 
 /// Nullopt if it is damaged. The fragments borrow from `bytes`.

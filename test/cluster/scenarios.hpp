@@ -7,6 +7,7 @@
 #include "progress_scenarios.hpp"
 #include "replication_scenarios.hpp"
 #include "resharding_scenarios.hpp"
+#include "time_scenarios.hpp"
 
 namespace ovid::test::scenarios {
 
@@ -22,6 +23,13 @@ inline const std::map<std::string, void (*)()> kAll{
     {"restarts_without_a_witness_are_no_rollback", restarts_without_a_witness_are_no_rollback},
     {"a_clone_is_refused_by_a_box_that_never_met_its_twin",
      a_clone_is_refused_by_a_box_that_never_met_its_twin},
+    {"time_passes_across_failovers_and_restarts", time_passes_across_failovers_and_restarts},
+    {"one_wrong_clock_ends_no_lease", one_wrong_clock_ends_no_lease},
+    {"a_correction_of_unix_time_ends_no_lease", a_correction_of_unix_time_ends_no_lease},
+    {"a_lease_does_not_begin_in_the_past", a_lease_does_not_begin_in_the_past},
+    {"an_idle_group_that_uses_time_writes_nothing", an_idle_group_that_uses_time_writes_nothing},
+    {"reads_keep_their_order_if_one_needs_the_time", reads_keep_their_order_if_one_needs_the_time},
+    {"a_move_and_a_backup_carry_the_remaining_time", a_move_and_a_backup_carry_the_remaining_time},
     {"an_idle_grid_writes_nothing", an_idle_grid_writes_nothing},
     {"a_write_needs_one_sync_on_a_majority", a_write_needs_one_sync_on_a_majority},
     {"a_hung_disk_neither_stops_the_group_nor_fills_memory",

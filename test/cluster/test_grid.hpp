@@ -114,6 +114,10 @@ class TestGrid {
   char stepping = 0;
   std::set<std::pair<char, char>> apart;  // boxes that do not connect when one of them starts
   std::map<char, std::shared_ptr<cluster::DeathRecord>> deaths;
+  std::map<char, cluster::ClockValues> clock_errors;
+  static constexpr std::chrono::seconds kEpoch{1'700'000'000};
+
+  base::Time now() const { return now_; }
 
   TestBox& operator[](char name) { return boxes_[name]; }
   const cluster::Layout& layout(char name = 'a') { return boxes_[name].supervisor->layout(); }
@@ -121,8 +125,13 @@ class TestGrid {
   void start(std::string_view names) {
     for (const char name : names) {
       TestBox& box = boxes_[stepping = name];
-      box.supervisor = cluster::make_supervisor(
-          {{name}, spec, kinds, tuning, nullptr, [this, name] { return deaths[name]; }});
+      box.supervisor = cluster::make_supervisor({{name},
+                                                 spec,
+                                                 kinds,
+                                                 tuning,
+                                                 nullptr,
+                                                 [this, name] { return deaths[name]; },
+                                                 [this, name] { return read_clocks(name); }});
       box.supervisor->attach(box);
       box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});
       for (const char other : running_) {
@@ -215,6 +224,12 @@ class TestGrid {
 
  private:
   static base::NodeId id(char name) { return {static_cast<std::uint16_t>(name - 'a')}; }
+
+  cluster::ClockValues read_clocks(char name) {
+    const cluster::ClockValues error = clock_errors[name];
+    return {boxes_[name].time.time_since_epoch() + error.monotonic,
+            kEpoch + now_.time_since_epoch() + error.wall};
+  }
 
   void deliver() {
     now_ += std::chrono::milliseconds(10);

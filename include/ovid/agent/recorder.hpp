@@ -16,10 +16,15 @@ class Recorder final : public AsValues {
   /// The same, as one line of text each.
   std::vector<std::string> take_texts();
 
+  /// What step_time() returns from now on; zero at first.
+  void set_time(StepTime time) { time_ = time; }
+  StepTime step_time() override { return time_; }
+
  private:
   void done(Effect effect) override;
 
   std::vector<Effect> effects_;
+  StepTime time_;
 };
 
 }  // namespace ovid::agent

@@ -74,6 +74,11 @@ class Shardable {
   /// the change durable with `effects`, as a step would.
   virtual void import_piece(std::string_view piece, Effects& effects) = 0;
   virtual void drop_slots(SlotRange slots, Effects& effects) = 0;
+  /// What a move calls for each piece. Every shard has its own StepTime::elapsed, so an agent that
+  /// stores such times overrides this and adds `shift` to those in the piece.
+  virtual void import_shifted(std::string_view piece, base::Duration /*shift*/, Effects& effects) {
+    import_piece(piece, effects);
+  }
 };
 
 /// A second base class for an agent whose state is too large to keep a copy of. Its appends and

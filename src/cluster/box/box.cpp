@@ -44,6 +44,7 @@ void Box::step(const agent::Event& event, agent::Effects& effects) {
                    peers_.down(e.peer.value);
                    generations_->down(e.peer.value);
                    transfers.disconnect(e.peer.value);
+                   clocks.disconnect(e.peer.value);
                    router_.review();  // now, because the peer may be back within this turn
                    needs_review_ = true;
                  },
@@ -145,6 +146,7 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
                    if (Term* term = replicas_.term(requests.group); term && requests.box == from)
                      term->receive(requests, text);
                  },
+                 [&](ClockProbe& probe) { clocks.receive(from, probe); },
                  [&](Reads& reads) {
                    if (Term* term = replicas_.term(reads.group))
                      term->reads().add(from, reads, text);
@@ -248,6 +250,17 @@ void Box::watch_disk() {
                       text_of(disk_.health())});
 }
 
+/// Leaders need the clocks of their voters. The controller's leader compares all for `ovid status`.
+void Box::read_peer_clocks() {
+  Voters boxes;
+  for (auto& [group, replica] : replicas_.all())
+    if (const ReplicaStatus* own = status_of(up, self, group); own && replica.term())
+      boxes.insert(own->voters.begin(), own->voters.end());
+  if (replicas_.term(latest.controller()))
+    for (const auto& [box, report] : up) boxes.try_emplace(box);
+  clocks.begin_round(boxes);
+}
+
 void Box::tick() {
   tick_at_ = now() + kTick;
   generations_->tick();
@@ -255,6 +268,7 @@ void Box::tick() {
   transfers.expire(now());
   parked.expire(now());
   watch_disk();
+  read_peer_clocks();
   for (auto& [group, replica] : replicas_.all()) replica.tick();
   needs_report_ = true;
   if (latest.grid != 0 || ++ticks_ <= kQuietTicks) return;
@@ -269,6 +283,7 @@ void Box::publish(const StoreStamp& stamp) {
   if (latest.change) own.objection = missing_type(latest.change->target);
   own.levels = kLevels;
   own.disk = disk_.health();
+  if (replicas_.term(latest.controller())) own.clock_offsets = clocks.offsets();
   peers_.publish(own);
   needs_report_ = false;
   needs_review_ = true;
@@ -315,6 +330,7 @@ void Box::backup(GroupId group, std::function<void(std::optional<Capture>)> done
   if (!term) return done(std::nullopt);
   term->reads().add([this, group, done = std::move(done)](std::optional<Image> image) {
     if (!image) return done(std::nullopt);
+    image->time = replicas_.term(group)->timekeeper().estimate();
     done(Capture{*std::move(image), coverage_of(*replicas_.find(group)->layout(), group)});
   });
 }

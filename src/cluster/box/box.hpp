@@ -60,6 +60,7 @@ class Box final : public Supervisor, private Context {
   bool work(const StoreStamp& stamp);
   void tick();
   void watch_disk();
+  void read_peer_clocks();
   void review();
   void publish(const StoreStamp& stamp);
   void feed_terminal();

@@ -197,7 +197,7 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
     return true;
   }
   // A read behind open writes goes through the log, and a write waits for open reads.
-  call.as_read = scope.read_only && client.writes == 0;
+  call.as_read = scope.read_only && !call.needs_log && client.writes == 0;
   if (owner.moving || call.redirected >= box_.latest.version || (!call.as_read && client.reads > 0))
     return false;
 
@@ -224,12 +224,15 @@ void Router::complete(Forwarder::Ticket ticket, Result result) {
   Client& client = clients_.at(ticket.first);
   Call& call = client.calls[ticket.second - client.first];
   changed_.insert(ticket.first);
-  if (std::exchange(call.group, 0) != 0) --(call.as_read ? client.reads : client.writes);
+  const GroupId group = std::exchange(call.group, 0);
+  if (group != 0) --(call.as_read ? client.reads : client.writes);
   base::check(!call.result && client.reads >= 0 && client.writes >= 0, "a call ends once");
   if (result.outcome == Outcome::Redirected) {
     call.redirected = client.routed;
     return box_.count_state("call redirected");
   }
+  if (result.outcome == Outcome::NeedsLog)
+    return repeat_through_log(client, ticket.second - client.first, group);
   call.pulling = result.outcome == Outcome::Parked;
   if (call.pulling) {
     const Pull first = decode<Pull>(result.text).value_or(Pull{});
@@ -250,6 +253,18 @@ void Router::complete(Forwarder::Ticket ticket, Result result) {
     finish(call, {Outcome::Replied, kind->traits.merge(call.request, replies)});
   } catch (const std::exception& error) {
     finish(call, {Outcome::Unknown, std::string("cannot merge the replies: ") + error.what()});
+  }
+}
+
+/// The client's later reads of that group are repeated too, so that they see no earlier state.
+void Router::repeat_through_log(Client& client, std::size_t index, GroupId group) {
+  client.calls[index].needs_log = true;
+  for (std::size_t i = index + 1; i < std::min(client.calls.size(), kClientWindow); ++i) {
+    Call& later = client.calls[i];
+    if (later.group != group) continue;
+    forwarders_.at(group).withdraw(later.number);
+    later.group = 0;
+    --client.reads;
   }
 }
 

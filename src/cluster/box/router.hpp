@@ -47,6 +47,7 @@ class Router final : public Calls {
     base::Time started;
     std::optional<agent::Scope> scope{};
     Version redirected = 0;  // wait for a later layout
+    bool needs_log = false;  // although it is read-only
     std::optional<Result> result{};
     // While a forwarder has it:
     GroupId group = 0;
@@ -88,6 +89,7 @@ class Router final : public Calls {
   bool send(Forwarder::Ticket ticket, Client& client, const Kind& kind);
   void complete(Forwarder::Ticket ticket, Result result);
   void end_download(std::uint64_t id, bool is_complete);
+  void repeat_through_log(Client& client, std::size_t index, GroupId group);
   static void finish(Call& call, Result result);
   void expire(Forwarder::Ticket ticket, Client& client);
 

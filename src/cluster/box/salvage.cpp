@@ -88,16 +88,17 @@ void fill_slots(Applier& into, Applier& from, bool only_empty) {
   std::vector<std::size_t> sizes;
   for (std::uint16_t slot = 0; slot < agent::kHashSlots; ++slot)
     sizes.push_back(bytes_of_slot(into, slot));
+  const agent::StepTime time = into.machine().state().timestamp.time;
   const std::size_t empty = std::ranges::min(sizes);
   for (std::uint16_t first = 0; first < agent::kHashSlots; ++first) {
     if (only_empty && sizes[first] > empty) continue;
     const agent::SlotRange slot{first, static_cast<std::uint16_t>(first + 1)};
     const base::Rope pieces = from.instance().export_slots(slot);
     if (base::size_of(pieces) <= sizes[first]) continue;
-    Import import;
+    Import import{.time = from.machine().state().timestamp.time};
     for (const base::Bytes& piece : pieces) import.pieces.push_back(piece.view());
-    into.instance().run(Drop{slot});
-    if (const Step step = into.instance().run(&import); step.end != Step::End::Normal)
+    into.instance().run(Drop{slot}, time);
+    if (const Step step = into.instance().run(&import, time); step.end != Step::End::Normal)
       throw std::runtime_error("import_piece " + step.failure);
   }
 }

@@ -30,9 +30,9 @@ std::string rehearse_start(const Spec& spec, const std::string& agent,
   for (const Image& image : images) {
     Instance instance(plan, find_kind(wanted.type), [](std::string_view) {});
     if (plan.logging == Logging::Inputs) instance.load(image);
-    Step step = instance.run(Boot{wanted.attributes, image, {1}, image.level});
+    Step step = instance.run(Boot{wanted.attributes, image, {1}, image.level}, image.time);
     for (const agent::SlotRange foreign : without(SlotSet(1), image.slots))
-      if (step.end == Step::End::Normal) step = instance.run(Drop{foreign});
+      if (step.end == Step::End::Normal) step = instance.run(Drop{foreign}, image.time);
     if (step.end != Step::End::Normal)
       return agent + " " + kCannotStart + (step.failure.empty() ? "crashed" : step.failure);
     ++plan.shard;

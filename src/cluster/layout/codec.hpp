@@ -10,6 +10,7 @@
 // - A pair, or any structure of two members without `fields`, has no braces and cannot grow.
 // - An alternative of a variant is tagged with its `kName`.
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -88,6 +89,8 @@ template <typename T>
 void put(base::FieldWriter& to, const T& value) {
   if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
     to.number(static_cast<std::uint64_t>(value));
+  } else if constexpr (kIs<T, std::chrono::duration>) {
+    put(to, value.count());
   } else if constexpr (std::is_convertible_v<T, std::string_view>) {
     to.string(value);
   } else if constexpr (std::is_same_v<T, config::Attributes>) {
@@ -154,6 +157,8 @@ template <typename T>
 void take(base::FieldReader& from, T& value) {
   if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
     value = static_cast<T>(from.number());
+  } else if constexpr (kIs<T, std::chrono::duration>) {
+    value = T(static_cast<typename T::rep>(from.number()));
   } else if constexpr (std::is_convertible_v<T, std::string_view>) {
     value = from.string();
   } else if constexpr (std::is_same_v<T, config::Attributes>) {

@@ -1,7 +1,11 @@
 #include "cluster/layout/report.hpp"
 
 #include <algorithm>
+#include <cstdlib>
+#include <utility>
 #include <vector>
+
+#include <fmt/format.h>
 
 namespace ovid::cluster {
 
@@ -24,6 +28,26 @@ std::vector<std::string> blocked_boxes(const Reports& reports,
     if (report.disk == DiskHealth::Blocked && std::ranges::count(boxes, box) > 0)
       names.push_back(report.box);
   return names;
+}
+
+std::vector<std::string> clock_warnings(const Reports& reports) {
+  const auto measured = std::ranges::find_if(
+      reports, [](const auto& each) { return !each.second.clock_offsets.empty(); });
+  if (measured == reports.end()) return {};
+  std::vector<std::pair<std::int64_t, std::string>> clocks;
+  for (const auto& [box, report] : reports) {
+    const auto& offsets = measured->second.clock_offsets;
+    clocks.emplace_back(offsets.contains(box) ? offsets.at(box) : 0, report.box);
+  }
+  std::ranges::sort(clocks);
+  const auto& [median, reference] = clocks[(clocks.size() - 1) / 2];
+  std::vector<std::string> warnings;
+  for (const auto& [offset, name] : clocks)
+    if (offset != median)
+      warnings.push_back(fmt::format(
+          "box {}: its clock is {} s {} that of box {}; check its time synchronization", name,
+          std::abs(offset - median), offset > median ? "ahead of" : "behind", reference));
+  return warnings;
 }
 
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group) {

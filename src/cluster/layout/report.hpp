@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "cluster/layout/layout.hpp"
 #include "paxos/values.hpp"
@@ -88,12 +89,16 @@ struct Report {
   Levels levels{};          ///< that its program supports
   DiskHealth disk = DiskHealth::Healthy;
   bool partial = false;  ///< only in transit: the replicas that it leaves out are unchanged
+  /// From the controller's leader: the wall clocks that differ from its own, in seconds ahead.
+  std::map<BoxNumber, std::int64_t> clock_offsets{};
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
                     self.replicas, self.objection);
   }
-  static auto added(auto& self) { return std::tie(self.levels, self.disk, self.partial); }
+  static auto added(auto& self) {
+    return std::tie(self.levels, self.disk, self.partial, self.clock_offsets);
+  }
   bool operator==(const Report&) const = default;
 };
 
@@ -102,6 +107,8 @@ using Reports = std::map<BoxNumber, Report>;
 
 /// The names of those of `boxes` whose disks are blocked.
 std::vector<std::string> blocked_boxes(const Reports& reports, const std::vector<BoxNumber>& boxes);
+/// One for each box whose wall clock differs from the median by a second or more.
+std::vector<std::string> clock_warnings(const Reports& reports);
 /// Null if the box is down or has no such replica.
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group);
 std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group);

@@ -34,6 +34,11 @@ struct Tuning {
   std::size_t pipeline_slots = 2;
 };
 
+struct ClockValues {
+  base::Duration monotonic{};
+  base::Duration wall{};  ///< since 1970
+};
+
 class Observer;
 struct DeathRecord;
 
@@ -45,6 +50,8 @@ struct Settings {
   Observer* observer = nullptr;  ///< for the simulator
   /// Called when the box starts. Without a record, no agent is ever held back.
   std::function<std::shared_ptr<DeathRecord>()> open_death_record{};
+  /// Reads the clocks at the moment of the call. Without it, the time of the turn serves as both.
+  std::function<ClockValues()> read_clocks{};
 };
 
 /// The durable state of one shard of an agent, as Start::recovered presents it.
@@ -54,6 +61,8 @@ struct Image {
   base::Rope values{};
   Level level = kFirstLevel;        ///< that the group's log had reached
   std::set<std::uint16_t> ports{};  ///< of unanswered calls, which `values` may refer to
+  agent::StepTime time{};           ///< when it was taken; a restored group continues from there
+  bool uses_time = false;           ///< the agent has asked for it
 };
 
 /// Of one replica, since its process started.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cluster/layout/layout.hpp"
+#include "cluster/machine/group_clock.hpp"
 
 namespace ovid::cluster {
 
@@ -141,13 +142,14 @@ struct Import {
   std::vector<std::string_view> pieces{};
   bool first = true;
   bool last = true;
-  std::set<std::uint16_t> ports{};  ///< with `first`: of the unanswered calls for these slots
+  std::set<std::uint16_t> ports{};        ///< with `first`: of the unanswered calls for these slots
+  std::optional<agent::StepTime> time{};  ///< of the exporter, if its agent uses time
 
   static auto fields(auto& self) { return std::tie(self.move, self.pieces); }
-  static auto added(auto& self) { return std::tie(self.first, self.last, self.ports); }
+  static auto added(auto& self) { return std::tie(self.first, self.last, self.ports, self.time); }
 };
 
 using Entry = std::variant<Requests, Packet, Fire, TerminalInput, Expire, Restart, Import,
-                           Configure, ChangeVoters, RaiseLevel>;
+                           Configure, ChangeVoters, RaiseLevel, Timestamp>;
 
 }  // namespace ovid::cluster

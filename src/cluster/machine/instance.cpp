@@ -72,9 +72,12 @@ std::string text_of(const Input& input) {
 
 class Instance::Recording final : public agent::Effects {
  public:
-  explicit Recording(const Instance& instance) : instance_(instance) {}
+  Recording(const Instance& instance, agent::StepTime time) : instance_(instance), time_(time) {}
 
-  Step take() { return std::move(step_); }
+  Step take() {
+    step_.asked_time = asked_time_;
+    return std::move(step_);
+  }
   bool ended() const { return step_.end != Step::End::Normal; }
   void fail(std::string why) {
     if (!ended()) step_ = {{}, Step::End::Failure, std::move(why)};
@@ -109,6 +112,10 @@ class Instance::Recording final : public agent::Effects {
     if (how == agent::Crash::AtOnce) step_ = {{}, Step::End::Crash};
   }
   void count_state(std::string_view name) override { instance_.count_state_(name); }
+  agent::StepTime step_time() override {
+    asked_time_ = true;
+    return time_;
+  }
 
  private:
   bool is_large_reply(const agent::Destination& to, std::size_t bytes) const {
@@ -132,19 +139,18 @@ class Instance::Recording final : public agent::Effects {
   }
 
   const Instance& instance_;
+  const agent::StepTime time_;
+  bool asked_time_ = false;
   Step step_;
 };
 
-Step Instance::run(const Input& input) {
-  Recording effects(*this);
+Step Instance::run(const Input& input, agent::StepTime time) {
+  Recording effects(*this, time);
   try {
     std::visit(base::Match{
                    [&](const agent::Event& event) { agent_->step(event, effects); },
                    [&](const Boot& start) { boot(start, effects); },
-                   [&](const Import* import) {
-                     for (const std::string_view piece : import->pieces)
-                       dynamic_cast<agent::Shardable&>(*agent_).import_piece(piece, effects);
-                   },
+                   [&](const Import* import) { import_pieces(*import, effects); },
                    [&](const Drop& drop) {
                      dynamic_cast<agent::Shardable&>(*agent_).drop_slots(drop.slots, effects);
                    },
@@ -176,6 +182,13 @@ void Instance::boot(const Boot& boot, Recording& effects) {
   if (effects.ended()) return;
   agent_ = std::move(made);
   parked_ = {};
+}
+
+void Instance::import_pieces(const Import& import, Recording& effects) {
+  const base::Duration shift =
+      import.time ? effects.step_time().elapsed - import.time->elapsed : base::Duration();
+  for (const std::string_view piece : import.pieces)
+    dynamic_cast<agent::Shardable&>(*agent_).import_shifted(piece, shift, effects);
 }
 
 base::Rope Instance::export_slots(agent::SlotRange slots) const {

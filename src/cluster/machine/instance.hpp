@@ -45,8 +45,10 @@ struct Step {
   std::vector<Operation> operations{};  ///< empty after Crash and Failure
   End end = End::Normal;
   std::string failure{};  ///< the exception or the breach of the contract
+  bool asked_time = false;
 
   static auto fields(auto& self) { return std::tie(self.operations, self.end, self.failure); }
+  static auto added(auto& self) { return std::tie(self.asked_time); }
 
   /// Leaves out notes and checkpoints, which may differ between replicas.
   std::uint64_t digest(std::uint64_t seed = 0) const;
@@ -83,8 +85,8 @@ class Instance {
   bool warm() const { return agent_ != nullptr; }
   void discard() { agent_.reset(); }
   /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
-  /// failure.
-  Step run(const Input& input);
+  /// failure. `time` is what Effects::step_time() returns.
+  Step run(const Input& input, agent::StepTime time = {});
   /// Throws if the agent does.
   base::Rope export_slots(agent::SlotRange slots) const;
 
@@ -96,6 +98,7 @@ class Instance {
  private:
   class Recording;
   void boot(const Boot& boot, Recording& effects);
+  void import_pieces(const Import& import, Recording& effects);
 
   const std::string name_;
   const std::uint16_t shard_;

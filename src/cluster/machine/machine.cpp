@@ -182,6 +182,9 @@ void Machine::on(const Import& import) {
   if (std::exchange(state_.inherited, move->id) != move->id)
     state_.calls.inherit_ports(import.ports, move->slots, results());
   state_.importing = move;
+  // What has expired in the other shard must stay expired.
+  base::Duration& unix_time = state_.timestamp.time.unix_time;
+  if (import.time) unix_time = std::max(unix_time, import.time->unix_time);
   if (!state_.obsolete.empty() || !step(&import)) return abandon_import();
   state_.deliveries += import.pieces.size();
   if (!import.last) return;
@@ -240,6 +243,21 @@ void Machine::on(const RaiseLevel& raise) {
   step(raise);
 }
 
+void Machine::on(const Timestamp& timestamp) {
+  const agent::StepTime before = std::exchange(state_.timestamp, timestamp).time;
+  base::check(timestamp.time.elapsed >= before.elapsed, "elapsed time never decreases");
+  state_.timestamp.time.unix_time = std::max(before.unix_time, timestamp.time.unix_time);
+}
+
+void Machine::record_use_of_time(const Input& input) {
+  state_.uses_time = true;
+  // The step may have set a deadline, from which the time before it must not be deducted.
+  if (!state_.timestamp.is_fresh) state_.timestamp.anchors.clear();
+  if (out_ && !std::holds_alternative<Boot>(input) &&
+      !std::get_if<agent::Timer>(std::get_if<agent::Event>(&input)))
+    out_->asked_time = true;
+}
+
 void Machine::drop_obsolete() {
   while (!state_.obsolete.empty() && step(Drop{state_.obsolete.back()})) state_.obsolete.pop_back();
 }
@@ -254,6 +272,7 @@ bool Machine::step(const Input& input) {
   ++state_.steps;
   Step done = (*run_)(input);
   state_.digest = done.digest(state_.digest);
+  if (done.asked_time) record_use_of_time(input);
   for (Operation& each : done.operations) {
     effect_bytes_ += each.text.size() + kOperationOverheadBytes;
     const bool sends = each.kind == Operation::Kind::Send || each.kind == Operation::Kind::SendOne;

@@ -55,6 +55,8 @@ struct MachineState {
   std::optional<SlotMove> importing{};  ///< the agent has some of its pieces, but not the last
   Version inherited = 0;                ///< the last move whose ports `calls` has
   std::uint64_t notices = 0;            ///< that the agent has emitted
+  Timestamp timestamp{};                ///< its time never decreases
+  bool uses_time = false;               ///< a step has asked for it
 
   static auto fields(auto& self) {
     return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
@@ -62,7 +64,8 @@ struct MachineState {
                     self.imported, self.steps, self.deliveries, self.digest);
   }
   static auto added(auto& self) {
-    return std::tie(self.level, self.importing, self.inherited, self.notices);
+    return std::tie(self.level, self.importing, self.inherited, self.notices, self.timestamp,
+                    self.uses_time);
   }
 };
 
@@ -71,6 +74,7 @@ struct Outputs {
   std::map<std::uint64_t, Results> results;
   std::set<GroupId> packets;         ///< peers that need one now
   std::vector<agent::Effect> local;  ///< for the log and the terminal of the box
+  bool asked_time = false;           ///< in a step other than a timer's or the start
 };
 
 class Machine {
@@ -104,11 +108,13 @@ class Machine {
   void on(const Import& import);
   void on(const Configure& configure);
   void on(const RaiseLevel& raise);
+  void on(const Timestamp& timestamp);
   void on(const ChangeVoters& /*change*/) {}
 
   void deliver_call(BoxNumber box, const Request& call);
   /// False if the agent is not running, or the step has ended it.
   bool step(const Input& input);
+  void record_use_of_time(const Input& input);
   void perform(Operation operation);
   void send(Operation operation);
   void restart(const std::string& why);

@@ -26,6 +26,8 @@ base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& vot
   // The level is not the grid's: a late founder replays a log that began at a lower one.
   MachineState state{
       .life = life, .held = plan.slots, .deliveries = image.values.size(), .level = image.level};
+  state.timestamp.time = image.time;
+  state.uses_time = image.uses_time;
   state.calls.inherit_ports(image.ports);
   if (image.level > kFirstLevel) state.calls.spread_ports(group);       // as its level entry would
   if (plan.restored) state.obsolete = without(SlotSet(1), plan.slots);  // backed up during a move
@@ -53,7 +55,7 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
   if (!warm()) throw std::runtime_error(plan().agent + " cannot start from its own snapshot");
 }
 
-Step Applier::step_agent(const Input& input) {
+Step Applier::step_agent(const Input& input, const Machine& machine) {
   const GroupId group = machine_->wiring().group;
   const auto* boot = std::get_if<Boot>(&input);
   if (boot && plan().logging != Logging::Inputs) {
@@ -67,7 +69,7 @@ Step Applier::step_agent(const Input& input) {
     }
   }
   box_.quarantine.enter({group, attributes_, machine_->state().steps});
-  Step step = instance_->run(input);
+  Step step = instance_->run(input, machine.state().timestamp.time);
   box_.quarantine.leave();
   return step;
 }
@@ -216,6 +218,8 @@ Image Applier::image() const {
   image.slots = plan().slots;
   image.level = machine_->state().level;
   image.ports = machine_->state().calls.borrowed_ports();
+  image.time = machine_->state().timestamp.time;
+  image.uses_time = machine_->state().uses_time;
   return image;
 }
 

@@ -79,7 +79,9 @@ class Applier {
   Version configured() const;
   bool settled() const { return position_.next > position_.epoch; }
   /// Every step of this copy of the agent goes through here, so that deaths can be attributed.
-  Step step_agent(const Input& input);
+  /// `machine` has the time of the step.
+  Step step_agent(const Input& input, const Machine& machine);
+  Step step_agent(const Input& input) { return step_agent(input, *machine_); }
   Instance& instance() { return *instance_; }
   bool warm() const { return instance_->warm(); }
   Image image() const;

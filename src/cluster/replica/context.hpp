@@ -10,6 +10,7 @@
 
 #include "cluster/machine/machine.hpp"
 #include "cluster/machine/quarantine.hpp"
+#include "cluster/replica/box_clocks.hpp"
 #include "cluster/replica/message.hpp"
 #include "cluster/replica/parked_replies.hpp"
 #include "cluster/replica/transfer_budget.hpp"
@@ -72,6 +73,7 @@ class Context : public base::RandomSource {
   TransferBudget transfers;
   ParkedReplies parked;
   Quarantine quarantine;
+  BoxClocks clocks{*this};
 
  private:
   std::uint64_t draws_ = 0;

@@ -1,5 +1,6 @@
 cluster_replica_files = files(
   'applier.cpp',
+  'box_clocks.cpp',
   'election.cpp',
   'log_tail.cpp',
   'read_queue.cpp',
@@ -8,6 +9,7 @@ cluster_replica_files = files(
   'slot_move.cpp',
   'salvaged_log.cpp',
   'term.cpp',
+  'timekeeper.cpp',
   'transfer.cpp',
   'transfer_budget.cpp',
   'transmitter.cpp',

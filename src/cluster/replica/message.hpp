@@ -16,6 +16,7 @@
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/report.hpp"
 #include "cluster/machine/call_table.hpp"
+#include "cluster/machine/group_clock.hpp"
 
 namespace ovid::cluster {
 
@@ -138,6 +139,16 @@ struct Piece {
   static auto fields(auto& self) { return std::tie(self.id, self.bytes, self.last); }
 };
 
+/// Asks a box for its clocks. The reply repeats the request, with a reading.
+struct ClockProbe {
+  static constexpr std::string_view kName = "clock";
+  std::uint64_t round = 0;
+  base::Duration sent{};  ///< by the wall clock of the box that asks
+  std::optional<ClockReading> reading{};
+
+  static auto fields(auto& self) { return std::tie(self.round, self.sent, self.reading); }
+};
+
 /// A state of a store, as far as one of its peers can verify it (box/generations.hpp).
 struct Generation {
   std::uint64_t count = 0;
@@ -173,9 +184,9 @@ struct Fragment {
   static auto fields(auto& self) { return std::tie(self.last, self.bytes); }
 };
 
-using Message =
-    std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet, Report,
-                 Configure, Fetch, Chunk, Sightings, Fragment, Listen, Notices, Pull, Piece>;
+using Message = std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet,
+                             Report, Configure, Fetch, Chunk, Sightings, Fragment, Listen, Notices,
+                             Pull, Piece, ClockProbe>;
 
 /// Encodes an alternative of Message or Entry, without copying it into the variant.
 template <typename Alternative>

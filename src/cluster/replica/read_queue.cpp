@@ -76,6 +76,11 @@ Result ReadQueue::read(const Request& call) {
   while (machine.wiring().reserved_ports.contains(port.value)) ++port.value;
   const Input input = agent::Delivery{port, call.text};
   Step step = applier_.step_agent(input);
+  if (step.asked_time) {  // only the log may show what time has caused
+    asked_time_ = true;
+    box_.count_state("read sent through the log for the time");
+    return {Outcome::NeedsLog};
+  }
   std::erase_if(step.operations,
                 [](const Operation& each) { return each.kind == Operation::Kind::Note; });
   const bool replies = step.operations.size() == 1 &&

@@ -37,6 +37,8 @@ class ReadQueue {
   bool serve();
   /// The term is over. Boxes send their reads to the next leader.
   void cancel();
+  /// Whether a read has asked for the time since the last call.
+  bool take_asked_time() { return std::exchange(asked_time_, false); }
 
  private:
   struct Waiting {
@@ -56,6 +58,7 @@ class ReadQueue {
   std::set<BoxNumber> confirming_;  // the round of asked_
   std::uint64_t confirmed_ = 0;     // the round of asked_, or the one before
   std::deque<Waiting> waiting_;     // in the order of their rounds
+  bool asked_time_ = false;
 };
 
 }  // namespace ovid::cluster

@@ -49,7 +49,10 @@ void Importer::receive(const Chunk& chunk) {
 
 std::string Importer::take_entry() {
   base::check(has_entries(), "an import has a next entry");
-  Import entry{.move = downloaded_, .first = next_ == 1, .ports = std::exchange(header_.ports, {})};
+  Import entry{.move = downloaded_,
+               .first = next_ == 1,
+               .ports = std::exchange(header_.ports, {}),
+               .time = header_.time};
   base::Rope taken;  // owns the pieces until they are encoded
   for (std::size_t bytes = 0;
        next_ < values_.size() && bytes < box_.settings.tuning.chunk_bytes / 2; ++next_) {

@@ -16,8 +16,9 @@ namespace ovid::cluster {
 /// The first value of an export. The others are the agent's pieces.
 struct MoveHeader {
   std::set<std::uint16_t> ports{};  ///< see Import
+  std::optional<agent::StepTime> time{};
 
-  static auto fields(auto& self) { return std::tie(self.ports); }
+  static auto fields(auto& self) { return std::tie(self.ports, self.time); }
 };
 
 /// The receiving leader's side: downloads the slots, and cuts them into entries of bounded size.

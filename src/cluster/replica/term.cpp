@@ -32,6 +32,7 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
       reads_(box, applier, identity),
       transmitter_(box, applier.machine()),
       importer_(box, applier.machine()),
+      timekeeper_(box, applier),
       incarnation_(applier.machine().state().incarnation),
       last_part_(applier.position().part),
       level_(applier.machine().state().level),
@@ -119,7 +120,8 @@ std::optional<base::Rope> Term::export_move(Version move) try {
   if (!fenced || fenced->id != move || latest().wiring().layout.move != fenced || !applier_.warm())
     return std::nullopt;
   base::Rope values = applier_.instance().export_slots(fenced->slots);
-  const MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
+  MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
+  if (latest().state().uses_time) header.time = latest().state().timestamp.time;
   values.insert(values.begin(), base::Bytes::of(encode(header)));
   return values;
 } catch (const std::exception& error) {
@@ -131,6 +133,7 @@ std::optional<base::Rope> Term::export_move(Version move) try {
 
 void Term::commit(std::string_view command) {
   applier_.apply(command, &outputs_, false);
+  if (outputs_.asked_time) timekeeper_.expect_use();
   has_outputs_ = true;
   if (proposed_.empty() || proposed_.front().part != applier_.position().part) return;
   const base::Duration took = box_.now() - proposed_.front().at;
@@ -201,6 +204,7 @@ void Term::tick() {
   recent_.push_back(applier_.position().next);
   if (recent_.size() > kCaughtUpTicks) recent_.pop_front();
   reads_.tick();
+  timekeeper_.tick();
   for (const GroupId peer : transmitter_.tick()) propose(tagged(Expire{peer}));
   if (++ticks_ % kRetryTicks != 0) return;
   if (applier_.machine().state().phase == Phase::Stopped &&
@@ -215,7 +219,7 @@ bool Term::add(Batch& batch, std::string_view entry) {
   base::check(!closed_, "a change of voters is the last entry of a term");
   base::FieldWriter transcript;
   const auto run = [&](const Input& input) {
-    Step step = applier_.step_agent(input);
+    Step step = applier_.step_agent(input, *ahead_);
     codec::put(transcript, step);
     return step;
   };
@@ -238,9 +242,10 @@ bool Term::is_connecting() {
          });
 }
 
-std::string Term::next_batch() {
+std::string Term::next_batch(const Timekeeper::Admission& admitted) {
   Batch batch;
-  for (; !pending_.empty(); pending_.pop_front()) {
+  if (admitted.timestamp) add(batch, tagged(*admitted.timestamp));
+  for (std::size_t left = admitted.entries; left > 0; --left, pending_.pop_front()) {
     std::string& entry = pending_.front();
     if (entry == kDueTimers) {
       // Those that do not fit wait for the next move.
@@ -269,7 +274,10 @@ std::string Term::next_batch() {
 std::vector<std::string> Term::take_proposals() {
   const Tuning& tuning = box_.settings.tuning;
   if (!pauses_timers())
-    while (const auto fire = applier_.take_due_timer()) propose(tagged(*fire));
+    while (const auto fire = applier_.take_due_timer()) {
+      propose(tagged(*fire));
+      timekeeper_.expect_timer();
+    }
   if (!reads_.serve() || closed_ ||
       proposed_.size() >= (applier_.plan().logging == Logging::None ? 1 : tuning.pipeline_slots))
     return {};
@@ -283,9 +291,14 @@ std::vector<std::string> Term::take_proposals() {
   const auto is_import = [](const std::string& entry) { return entry.starts_with(Import::kName); };
   if (importer_.has_entries() && std::ranges::none_of(pending_, is_import))
     propose(importer_.take_entry());
-  if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty())) return {};
+  if (reads_.take_asked_time()) timekeeper_.expect_use();
+  if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty()) &&
+      !timekeeper_.wants_batch(proposed_.empty()))
+    return {};
+  const auto admitted = timekeeper_.admit(pending_.size(), proposed_.empty());
+  if (!admitted) return {};
 
-  const std::string bytes = next_batch();
+  const std::string bytes = next_batch(*admitted);
   std::vector<std::string> commands;
   for (std::size_t at = 0; at == 0 || at < bytes.size(); at += tuning.chunk_bytes) {
     const std::uint64_t parent = std::exchange(last_part_, box_.next());

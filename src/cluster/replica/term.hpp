@@ -14,6 +14,7 @@
 
 #include "cluster/replica/read_queue.hpp"
 #include "cluster/replica/slot_move.hpp"
+#include "cluster/replica/timekeeper.hpp"
 #include "cluster/replica/transmitter.hpp"
 
 namespace ovid::cluster {
@@ -33,6 +34,7 @@ class Term {
   void receive(const Chunk& chunk) { importer_.receive(chunk); }
   void receive(BoxNumber from, const Listen& listen);
   ReadQueue& reads() { return reads_; }
+  const Timekeeper& timekeeper() const { return timekeeper_; }
   /// The slots of a move, once they are fenced here.
   std::optional<base::Rope> export_move(Version move);
 
@@ -63,7 +65,7 @@ class Term {
   void offer(std::string_view entry, Version routed);
   /// False if the entry has to be added again for the rest of its calls or messages.
   bool add(Batch& batch, std::string_view entry);
-  std::string next_batch();
+  std::string next_batch(const Timekeeper::Admission& admitted);
   bool takes_part_in_move() const;
   bool pauses_timers() const;
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
@@ -80,6 +82,7 @@ class Term {
   ReadQueue reads_;
   Transmitter transmitter_;
   Importer importer_;
+  Timekeeper timekeeper_;
   std::map<BoxNumber, Listen> listening_;
   Outputs outputs_;
   bool has_outputs_ = true;

@@ -33,6 +33,7 @@ class Observed : public Agent {
   class Seen final : public AsValues {
    public:
     Seen(Observed& observed, Effects& effects) : observed_(observed), effects_(effects) {}
+    StepTime step_time() override { return effects_.step_time(); }
 
    private:
     void done(Effect effect) override {

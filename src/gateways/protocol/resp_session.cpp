@@ -48,6 +48,7 @@ std::string failure_reply(const cluster::Result& result) {
     case cluster::Outcome::NotExecuted:
     case cluster::Outcome::Redirected:
     case cluster::Outcome::Parked:
+    case cluster::Outcome::NeedsLog:
       break;
   }
   return resp::error("CLUSTERDOWN not executed: " + result.text);

@@ -49,17 +49,21 @@ bool has_secrets(const BoxOptions& box) try {
   return false;
 }
 
+cluster::ClockValues read_system_clocks() {
+  return {net::now().time_since_epoch(), std::chrono::system_clock::now().time_since_epoch()};
+}
+
 }  // namespace
 
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options) {
   const BoxOptions& box = options.box;
-  auto owned =
-      cluster::make_supervisor({.box = box.name(),
-                                .spec = spec_of(box.grid, box.kinds),
-                                .find_kind = kind_finder(box.kinds),
-                                .open_death_record = [directory = options.data + "/" + box.name()] {
-                                  return map_death_record(directory);
-                                }});
+  auto owned = cluster::make_supervisor(
+      {.box = box.name(),
+       .spec = spec_of(box.grid, box.kinds),
+       .find_kind = kind_finder(box.kinds),
+       .open_death_record = [directory = options.data + "/" +
+                                         box.name()] { return map_death_record(directory); },
+       .read_clocks = read_system_clocks});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});

@@ -106,6 +106,7 @@ StatusJson grid_status(GridClient& grid) {
     if (report.disk != cluster::DiskHealth::Healthy)
       (report.disk == cluster::DiskHealth::Blocked ? problems : warnings)
           .push_back(fmt::format("box {}: {}", report.box, text_of(report.disk)));
+  for (const std::string& each : cluster::clock_warnings(survey.reports)) warnings.push_back(each);
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));

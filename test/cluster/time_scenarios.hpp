@@ -1,0 +1,223 @@
+#pragma once
+
+// Scenarios for the time of steps.
+
+#include <chrono>
+
+#include "probe.hpp"
+
+namespace ovid::test::scenarios {
+
+/// Holds one lease, in the last slot. "left" and "unix" are read-only, and reply in milliseconds.
+/// "count" is read-only too, and needs no time.
+class LeaseProbe : public agent::Agent, public agent::Shardable {
+ public:
+  bool needs_store() const override { return true; }
+
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    if (const auto* start = std::get_if<agent::Start>(&event))
+      end_ = base::Duration(std::stoll(std::string(start->recovered->checkpoint.value_or("0"))));
+    const auto* call = std::get_if<agent::Delivery>(&event);
+    if (!call) return;
+    base::Duration reply = std::chrono::milliseconds(count_);
+    if (call->contents == "add") ++count_;
+    if (call->contents == "take") save(effects.step_time().elapsed + kLease, effects);
+    if (call->contents == "left") reply = end_ - effects.step_time().elapsed;
+    if (call->contents == "unix") reply = effects.step_time().unix_time;
+    effects.send(agent::Route{{call->port.value}}, std::to_string(reply.count() / 1'000'000));
+  }
+  base::Rope export_slots(agent::SlotRange slots) const override {
+    if (!slots.contains(ShardedProbe::kKey.first)) return {};
+    return {base::Bytes::of(std::to_string(end_.count()))};
+  }
+  void import_piece(std::string_view /*piece*/, agent::Effects& /*effects*/) override {}
+  void import_shifted(std::string_view piece, base::Duration shift,
+                      agent::Effects& effects) override {
+    save(base::Duration(std::stoll(std::string(piece))) + shift, effects);
+  }
+  void drop_slots(agent::SlotRange /*slots*/, agent::Effects& /*effects*/) override {}
+
+  static constexpr std::chrono::milliseconds kLease{60'000};
+
+ protected:
+  base::Duration end_{};
+
+ private:
+  void save(base::Duration end, agent::Effects& effects) {
+    effects.checkpoint(std::to_string((end_ = end).count()));
+  }
+
+  int count_ = 0;
+};
+
+class SnapshottingLease final : public LeaseProbe, public agent::Snapshotting {
+ public:
+  base::Rope snapshot() const override { return {base::Bytes::of(std::to_string(end_.count()))}; }
+  std::size_t state_bytes() const override { return 1; }
+};
+
+class LeaseGrid : public ProbeGrid {
+ public:
+  explicit LeaseGrid(cluster::Logging logging = cluster::Logging::Effects)
+      : ProbeGrid("probe", false, "") {
+    const auto make = [logging](const auto&) -> std::unique_ptr<agent::Agent> {
+      if (logging == cluster::Logging::Inputs) return std::make_unique<SnapshottingLease>();
+      return std::make_unique<LeaseProbe>();
+    };
+    const auto scope = [](std::string_view text) {
+      return agent::Scope{.slots = ShardedProbe::kKey,
+                          .read_only = text != "take" && text != "add"};
+    };
+    kinds = app::kind_finder({{.type = {"probe"}, .make = make, .traits = {false, scope}}});
+    spec.agents["x"].logging = logging;
+    start("abc");
+    run(1500);
+  }
+
+  char leader() {
+    return static_cast<char>('a' +
+                             leader_of((*this)['b'].supervisor->reports(), group('b')).value());
+  }
+  void take() {
+    taken_ = now();
+    call('b', "take");
+  }
+  /// The lease does not end early, and at most `late_ms` late.
+  void check_lease(int late_ms, int line = __builtin_LINE()) {
+    const std::chrono::milliseconds left(std::stoll(call('b', "left")) + 1);
+    const double late = base::in_ms(left - (LeaseProbe::kLease - (now() - taken_)));
+    require(late >= 0 && late <= late_ms, "late by " + std::to_string(late) + " ms", line);
+  }
+
+ private:
+  base::Time taken_{};
+};
+
+inline void time_passes_across_failovers_and_restarts() {
+  for (const auto logging : {cluster::Logging::Effects, cluster::Logging::Inputs}) {
+    LeaseGrid grid(logging);
+    grid.run(3000);
+    grid.take();
+    for (int i = 0; i < 30; ++i) grid.check_lease(250);
+    grid.run(3000);
+    const std::string leader(1, grid.leader());
+    grid.kill(leader);
+    grid.run(2000);
+    grid.start(leader);
+    grid.run(2000);
+    grid.check_lease(300);
+    grid.kill("abc");
+    grid.run(10'000);
+    grid.start("abc");
+    grid.run(1500);
+    grid.check_lease(400);
+  }
+}
+
+inline void one_wrong_clock_ends_no_lease() {
+  for (const char wrong : {'a', 'b', 'c'}) {
+    LeaseGrid grid;
+    grid.take();
+    grid.run(1000);
+    grid.clock_errors[wrong] = {std::chrono::hours(1), std::chrono::hours(1)};
+    grid.run(1000);
+    grid.check_lease(300);
+    const std::chrono::milliseconds unix_time(std::stoll(grid.call('b', "unix")));
+    const base::Duration behind = TestGrid::kEpoch + grid.now().time_since_epoch() - unix_time;
+    require(behind.count() >= 0 && behind < std::chrono::seconds(1), "Unix time is wrong");
+    const auto warnings = clock_warnings(grid['b'].supervisor->reports());
+    require(warnings.size() == 1, "expected one warning");
+    contains(warnings[0], std::string("box ") + wrong + ": its clock is 3600 s ahead of");
+  }
+}
+
+inline void a_correction_of_unix_time_ends_no_lease() {
+  LeaseGrid grid;
+  grid.take();
+  for (const char box : {'a', 'b', 'c'}) grid.clock_errors[box].wall = std::chrono::hours(1);
+  grid.run(1500);
+  grid.kill("abc");
+  grid.start("abc");
+  grid.run(1500);
+  grid.check_lease(400);
+  const std::string reached = grid.call('b', "unix");
+  grid.clock_errors.clear();
+  grid.run(1000);
+  require(std::stoll(grid.call('b', "unix")) >= std::stoll(reached), "Unix time went backwards");
+  grid.check_lease(400);
+}
+
+inline void a_lease_does_not_begin_in_the_past() {
+  LeaseGrid grid(cluster::Logging::Inputs);
+  grid.run(5000);  // the first use of the time finds it stale
+  grid.take();
+  grid.check_lease(250);
+  for (int delay = 0; delay < 50; delay += 10) {  // amid calls that need no time
+    grid.run(6000);
+    grid.begin('b', "add");
+    grid.run(20 + delay);
+    grid.take();
+    grid.check_lease(250);
+  }
+}
+
+inline void an_idle_group_that_uses_time_writes_nothing() {
+  LeaseGrid grid;
+  grid.take();
+  grid.clock_errors['c'].wall = std::chrono::hours(1);
+  grid.run(1500);
+  const std::uint64_t applied = grid.status('a').applied;
+  grid.run(8000);
+  same(grid.call('b', "count"), "0");
+  grid.run(500);
+  require(grid.status('a').applied == applied, "the log has grown");
+  grid.call('b', "left");
+  grid.run(500);
+  require(grid.status('a').applied > applied, "a read used the time without the log");
+}
+
+inline void reads_keep_their_order_if_one_needs_the_time() {
+  LeaseGrid grid;
+  std::vector<std::string> results;
+  cluster::Calls& calls = grid['b'].supervisor->calls();
+  const auto client = calls.connect(
+      "x", [&](const cluster::Result& result) { results.push_back(result.text); },
+      std::chrono::seconds(5));
+  for (const char* request : {"count", "unix", "count", "add", "count"})
+    calls.call(client, request);
+  grid.until([&] { return results.size() == 5; });
+  same(results[0] + results[2] + results[3] + results[4], "0001");
+  require(std::stoll(results[1]) > 0, "no Unix time");
+}
+
+inline void a_move_and_a_backup_carry_the_remaining_time() {
+  LeaseGrid grid;
+  grid.take();
+  grid.clock_errors = {{'a', {.wall = std::chrono::hours(1)}},
+                       {'b', {.wall = std::chrono::hours(1)}}};
+  grid.run(4000);
+  const cluster::GroupId before = grid.layout().owner("x", ShardedProbe::kKey).group;
+  grid.place("abc", 3, 2);
+  grid.apply();
+  grid.settle();
+  require(grid.layout().owner("x", ShardedProbe::kKey).group != before, "the lease has not moved");
+  grid.check_lease(1000);
+
+  LeaseGrid source;
+  source.take();
+  source.run(10'000);
+  std::vector<cluster::Image> images;
+  source[source.leader()].supervisor->backup(
+      source.group('a'), [&](auto capture) { images.push_back(capture.value().image); });
+  source.until([&] { return !images.empty(); });
+  LeaseGrid target;
+  target.clock_errors = grid.clock_errors;
+  target.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.restore("x", images, true, token);
+  });
+  target.settle();
+  const auto left = std::stoll(target.call('b', "left"));
+  require(left > 46'000 && left < 50'500, "left: " + std::to_string(left));
+}
+
+}  // namespace ovid::test::scenarios
