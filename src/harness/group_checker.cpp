@@ -48,6 +48,7 @@ void GroupChecker::decided(GroupId group, paxos::Slot slot, std::string_view com
 
 void GroupChecker::called(const std::string& agent, const std::string& request) {
   Text& text = texts_[{agent, request}];
+  if (on_call) on_call(agent, request);
   text.is_call = true;
   ++text.undelivered;
 }

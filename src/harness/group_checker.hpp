@@ -52,6 +52,9 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   /// What a grid without faults should not show for long.
   std::optional<std::string> unsettled() const;
 
+  /// Sees what called() is told.
+  std::function<void(const std::string& agent, const std::string& request)> on_call{};
+
  private:
   struct Group {
     std::map<paxos::Slot, std::uint64_t> log;         // hashes

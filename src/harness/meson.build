@@ -17,4 +17,5 @@ harness_files = files(
   'scenario.cpp',
   'scripted.cpp',
   'service_run.cpp',
+  'wrong_clocks.cpp',
 )

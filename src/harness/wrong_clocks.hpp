@@ -1,0 +1,21 @@
+#pragma once
+
+// Gives the boxes their wall and monotonic clocks. With `drift` among the faults, those of one box
+// may run at wrong rates and jump. Checks the time of every step that asks for it against the true
+// time.
+
+#include <chrono>
+#include <memory>
+
+#include "harness/plugin.hpp"
+
+namespace ovid::harness {
+
+class ServiceRun;
+
+/// What a correct wall clock shows when a run begins: 2030-01-01.
+inline constexpr base::Duration kSimulatedEpoch = std::chrono::seconds(1'893'456'000);
+
+std::unique_ptr<Plugin> make_wrong_clocks(ServiceRun& run);
+
+}  // namespace ovid::harness
