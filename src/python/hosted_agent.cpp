@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <stdexcept>
 #include <string>
 #include <tuple>
@@ -55,7 +56,13 @@ class HostedAgent : public agent::Agent {
       : step_(hold(host.attr("step"))),
         label_(host.attr("label").cast<std::string>()),
         durable_(host.attr("kind").attr("durable").cast<bool>()),
-        watchdog_(watchdog) {}
+        watchdog_(watchdog) {
+    host.attr("clock") = py::cpp_function([current = current_]() -> py::object {
+      if (!*current) return py::none();
+      const agent::StepTime time = (*current)->step_time();
+      return py::make_tuple(time.elapsed.count(), time.unix_time.count());
+    });
+  }
 
   bool needs_store() const override { return durable_; }
 
@@ -81,9 +88,13 @@ class HostedAgent : public agent::Agent {
   }
 
   void handle(agent::Effects& effects, const char* handler, const auto&... arguments) {
+    *current_ = &effects;
     for (const py::tuple& effect : effects_of(handler, arguments...))
       perform_effect(effect, effects);
   }
+
+  /// Of the handler that runs; null in export_keys. Shared with the host's `clock`.
+  const std::shared_ptr<agent::Effects*> current_ = std::make_shared<agent::Effects*>();
 
  private:
   const Reference step_;
@@ -100,6 +111,7 @@ class HostedShard final : public HostedAgent, public agent::Shardable {
   base::Rope export_slots(agent::SlotRange slots) const override {
     const Gil gil;
     base::Rope pieces;
+    *current_ = nullptr;
     for (const py::tuple& effect : effects_of("export_keys", slots.first, slots.end)) {
       const auto code = static_cast<Code>(effect[0].cast<int>());
       if (code == Code::Fail) throw std::runtime_error(effect[1].cast<std::string>());
@@ -109,8 +121,13 @@ class HostedShard final : public HostedAgent, public agent::Shardable {
   }
 
   void import_piece(std::string_view piece, agent::Effects& effects) override {
+    import_shifted(piece, {}, effects);
+  }
+
+  void import_shifted(std::string_view piece, base::Duration shift,
+                      agent::Effects& effects) override {
     const Gil gil;
-    handle(effects, "import_keys", py::bytes(piece));
+    handle(effects, "import_keys", py::bytes(piece), shift.count());
   }
 
   void drop_slots(agent::SlotRange slots, agent::Effects& effects) override {

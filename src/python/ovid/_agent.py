@@ -65,6 +65,12 @@ class Agent:
     durable: ClassVar[bool] = True
     """False if the agent never saves anything. A single replica then needs no disk."""
 
+    now = _step.StepSeconds(0)
+    """Seconds since an arbitrary origin, for timeouts and leases. Constant during a step."""
+
+    unix_time = _step.StepSeconds(1)
+    """Seconds since 1970. Like `now`, it is equal on all replicas and never decreases."""
+
     _ovid = Context("")  # replaced before on_start
 
     def on_start(self, saved: Saved) -> None:
@@ -187,6 +193,10 @@ class ShardedAgent(Agent, abc.ABC):
     @abc.abstractmethod
     def import_keys(self, piece: Payload) -> None:
         """Adds an exported piece to the state, and saves it."""
+
+    def imported_time(self, time: float) -> float:
+        """In `import_keys`: converts a time that is based on the other shard's `now`."""
+        return time + self._ovid.time_shift
 
     @abc.abstractmethod
     def drop_keys(self, keys: Keys) -> None:

@@ -82,7 +82,7 @@ def first_difference(first: list[Step], second: list[Step]) -> str | None:
             texts = ["..." + text[skipped:] for text in texts]
         return (f"agent {one[0]} is not deterministic: its step {one[1]} ({one[2]}) differs\n"
                 f"  first run:  {texts[0]:.240}\n  second run: {texts[1]:.240}\n"
-                "  Use timers instead of the clock, self.random instead of random, and attributes "
-                "of self\n  instead of variables of a module or class. Do not change self in a "
-                "read-only call.")
+                "  Use self.now or self.unix_time instead of the clock, self.random instead of "
+                "random, and\n  attributes of self instead of variables of a module or class. Do "
+                "not change self in a\n  read-only call.")
     return None

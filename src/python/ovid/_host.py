@@ -1,4 +1,5 @@
 """Steps one agent object for hosted_agent.cpp."""
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from ._agent import Keys, Message, Saved
@@ -7,7 +8,7 @@ from ._errors import explain, write
 from ._kind import Kind
 from ._native import FIRST_CALL_PORT
 from ._replicas import Replicas
-from ._step import APPEND, FAIL, Context, Effect
+from ._step import APPEND, FAIL, Context, Effect, Time
 
 if TYPE_CHECKING:
     from ._run import Run
@@ -23,6 +24,7 @@ class Host:
         self.shard: int = attributes.get("ovid.shard", 1)
         self.label = f"{self.name} ({kind.path})"
         self.agent: Any = None
+        self.clock: Callable[[], Time | None] | None = None  # set by hosted_agent.cpp
         self.steps = 0
         self.history = 0  # in a simulation: a hash of the events since the start
         self._replicas: Replicas | None = None
@@ -35,6 +37,7 @@ class Host:
         effects: list[Effect] = []
         context, run = self._context, self._run
         context.effects, context.read_only = effects, False
+        context.clock = self.clock
         try:
             getattr(self, handler)(*arguments)
         except BaseException as error:
@@ -45,10 +48,11 @@ class Host:
             else:
                 write(2, f"ovid: agent {self.label}: exception in {handler}\n{trace}")
         context.effects = None
+        time, context.time, context.clock = context.time, None, None
         self.steps += not context.read_only
         if self._replicas and not context.read_only:
             if self.steps > 1:
-                self.history = hash((self.history, handler, arguments))
+                self.history = hash((self.history, handler, arguments, time))
             self._replicas.stepped(self)
         if run and run.steps is not None:
             run.steps.append((self.label, self.steps, handler, arguments, effects))
@@ -85,7 +89,8 @@ class Host:
         for piece in self.agent.export_keys(Keys(range(first, end))):
             effects.append((APPEND, encode(piece)))
 
-    def import_keys(self, piece: bytes) -> None:
+    def import_keys(self, piece: bytes, shift_ns: int) -> None:
+        self._context.time_shift = shift_ns / 1e9
         self.agent.import_keys(Payload(piece))
 
     def drop_keys(self, first: int, end: int) -> None:

@@ -1,13 +1,14 @@
 """What an agent's methods and its host share: the effects of the current step, and the timers."""
 import random
-from collections.abc import Hashable
-from typing import Any
+from collections.abc import Callable, Hashable
+from typing import TYPE_CHECKING, Any
 
 from ._codec import encode
 
 # The first element of an effect, as in hosted_agent.cpp.
 SEND, SET_TIMER, CANCEL_TIMER, APPEND, CHECKPOINT, LOG, COUNT, FAIL = range(8)
 Effect = tuple[Any, ...]
+Time = tuple[int, int]  # elapsed and Unix time, in nanoseconds
 
 
 class StepError(RuntimeError):
@@ -24,6 +25,9 @@ class Context:
         self.timer_ids: dict[Hashable, int] = {}
         self.timer_names: dict[int, Hashable] = {}
         self.last_timer = 0
+        self.clock: Callable[[], Time | None] | None = None  # only during a step
+        self.time: Time | None = None  # of this step, once the agent has asked
+        self.time_shift = 0.0
 
     def current(self, changes_state: bool = True) -> list[Effect]:
         if self.effects is None:
@@ -32,6 +36,25 @@ class Context:
         if changes_state and self.read_only:
             raise StepError("a read-only step can only reply")
         return self.effects
+
+
+class StepSeconds:
+    """One of the two times of a step. Unlike a property, it yields to an agent's own attribute."""
+
+    def __init__(self, index: int) -> None:
+        self._index = index
+
+    def __get__(self, agent: Any, owner: type | None = None) -> float:
+        if agent is None:  # or a dataclass would take this for the default of a field
+            raise AttributeError("the time belongs to a step of an agent, not to its class")
+        context: Context = agent._ovid
+        context.time = context.time or (context.clock() if context.clock else None)
+        if context.time is None:
+            raise StepError("the time is only known while a handler runs, and not in export_keys")
+        return context.time[self._index] / 1e9
+
+    if TYPE_CHECKING:
+        def __set__(self, agent: Any, value: Any) -> None: ...
 
 
 class Generator(random.Random):
