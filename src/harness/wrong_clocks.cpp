@@ -30,6 +30,16 @@ class FaultyClock {
     run_until(now);
     return shown_;
   }
+  /// Nullopt unless it has changed since the last call.
+  std::optional<std::string> take_change(base::Time now) {
+    read(now);
+    if (!std::exchange(has_changed_, false)) return std::nullopt;
+    const std::chrono::duration<double> monotonic = shown_.monotonic - now.time_since_epoch();
+    const std::chrono::duration<double> wall =
+        shown_.wall - kSimulatedEpoch - now.time_since_epoch();
+    return fmt::format("wrong clocks: monotonic {:+.3f} s, wall {:+.3f} s, running at {} %",
+                       monotonic.count(), wall.count(), percent_);
+  }
   bool has_been_slow() const { return has_been_slow_; }
 
  private:
@@ -43,6 +53,7 @@ class FaultyClock {
     constexpr std::array kPercents{0, 50, 99, 101, 200, 1000};
     const base::Duration jump = std::chrono::milliseconds(std::int64_t{20} << random_(20));
     percent_ = 100;
+    has_changed_ = true;
     next_change_ =
         read_at_ >= end_ ? base::kNever : read_at_ + std::chrono::milliseconds(100 + random_(4000));
     if (next_change_ == base::kNever) return;
@@ -61,6 +72,7 @@ class FaultyClock {
   base::Time next_change_{};
   int percent_ = 100;
   bool has_been_slow_ = false;
+  bool has_changed_ = false;
 };
 
 class WrongClocks final : public Plugin {
@@ -82,6 +94,10 @@ class WrongClocks final : public Plugin {
       if (is_wrong) return faulty_->read(now);
       return cluster::ClockValues{now.time_since_epoch(), kSimulatedEpoch + now.time_since_epoch()};
     };
+  }
+
+  void started(SimulatedBox& box) override {
+    if (box.name == victim_) box.add(std::make_unique<Reporter>(*this));
   }
 
   void applied(const cluster::Machine& machine) override {
@@ -106,16 +122,28 @@ class WrongClocks final : public Plugin {
       run_.fail("the time of " + name + " went backwards");
     if (faulty_) ++run_.coverage.states["time used while a box has a wrong clock"];
     if (!unprotected_.contains(wiring.plan.agent))
-      check_not_early(name, group, time, earliest(wiring.plan.agent, input));
+      check_not_early(name, wiring.plan.agent, group, time, earliest(wiring.plan.agent, input));
   }
 
-  std::string describe() const override {
-    if (groups_.empty()) return {};
-    return "checked: the time of steps never goes backwards, and is never early\n" +
-           (faulty_ ? "clocks: those of box " + victim_ + " were wrong\n" : "");
+  base::Duration tolerance(const std::string& agent) const {
+    if (unprotected_.contains(agent)) return ovid::agent::kTimerMax;
+    return faulty_ && faulty_->has_been_slow() ? cluster::kClockLeadMax : base::Duration();
   }
 
  private:
+  /// Shows the state of the faulty clock in the trace, once an agent uses the time.
+  struct Reporter final : Client {
+    explicit Reporter(WrongClocks& of) : clocks(of) {}
+    void tick() override {}
+    bool intercept(const agent::Event& /*event*/, agent::Effects& effects) override {
+      if (clocks.groups_.empty()) return false;
+      if (const auto text = clocks.faulty_->take_change(clocks.run_.world().now()))
+        effects.note(base::Severity::Info, *text);
+      return false;
+    }
+    WrongClocks& clocks;
+  };
+
   struct Group {
     std::map<std::uint64_t, agent::StepTime> times;  // by step
     /// The least difference so far between the elapsed time of a step, and the true time from which
@@ -131,14 +159,14 @@ class WrongClocks final : public Plugin {
     return found == first_called_.end() ? base::Time() : found->second;
   }
 
-  void check_not_early(const std::string& name, Group& group, agent::StepTime time,
-                       base::Time since) {
+  void check_not_early(const std::string& name, const std::string& agent, Group& group,
+                       agent::StepTime time, base::Time since) {
     const base::Duration now = run_.world().now().time_since_epoch();
     if (const base::Duration ahead = time.unix_time - kSimulatedEpoch - now; ahead.count() > 0)
       run_.fail(fmt::format("the Unix time of {} is {:.3f} ms ahead", name, base::in_ms(ahead)));
     group.origin = std::min(group.origin, time.elapsed - since.time_since_epoch());
     const base::Duration gained = time.elapsed - group.origin - now;
-    if (gained > (faulty_ && faulty_->has_been_slow() ? cluster::kClockLeadMax : base::Duration()))
+    if (gained > tolerance(agent))
       run_.fail(
           fmt::format("a deadline of {} would end {:.3f} ms early", name, base::in_ms(gained)));
   }
@@ -155,6 +183,10 @@ class WrongClocks final : public Plugin {
 
 std::unique_ptr<Plugin> make_wrong_clocks(ServiceRun& run) {
   return std::make_unique<WrongClocks>(run);
+}
+
+base::Duration deadline_tolerance(const ServiceRun& run, const std::string& agent) {
+  return run.find<WrongClocks>()->tolerance(agent);
 }
 
 }  // namespace ovid::harness

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <memory>
+#include <string>
 
 #include "harness/plugin.hpp"
 
@@ -17,5 +18,7 @@ class ServiceRun;
 inline constexpr base::Duration kSimulatedEpoch = std::chrono::seconds(1'893'456'000);
 
 std::unique_ptr<Plugin> make_wrong_clocks(ServiceRun& run);
+/// How early a deadline of this agent may have ended, given the clocks of this run.
+base::Duration deadline_tolerance(const ServiceRun& run, const std::string& agent);
 
 }  // namespace ovid::harness

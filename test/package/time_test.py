@@ -21,8 +21,9 @@ def test_leases_end_in_a_simulation_with_wrong_clocks(define, replicas):
         assert len(taken) > len(set(taken))
 
     summary = ovid.simulate(define("leases.Leases", replicas=replicas), seeds=4,
-                            faults=["drift", "pause"], invariants=[a_lease_is_taken_again])
-    assert "never early" in summary
+                            faults=["drift", "pause"], invariants=[a_lease_is_taken_again],
+                            options=["--coverage"])
+    assert "time used while a box has a wrong clock" in summary
 
 
 def test_an_agent_keeps_its_own_attributes_of_these_names(define):
