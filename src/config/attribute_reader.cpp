@@ -1,6 +1,7 @@
 #include "config/attribute_reader.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -27,6 +28,10 @@ std::string looks_of(const AttributeRule& rule) {
       return fmt::format("a list of integers, {} to {}", rule.min, rule.max);
     case AttributeKind::Destinations:
       return "a list of virtual ids, such as [20, 30]";
+    case AttributeKind::Real:
+      return "a number";
+    case AttributeKind::Reals:
+      return "a list of numbers";
   }
   return {};
 }
@@ -45,6 +50,12 @@ std::optional<std::string> text_in(const Json& json, const AttributeRule& rule) 
 std::optional<std::int64_t> number_in(const Json& json, const AttributeRule& rule) {
   const bool fits = json.whole && *json.whole >= rule.min && *json.whole <= rule.max;
   return fits ? json.whole : std::nullopt;
+}
+
+/// Equal numbers have equal texts, however the file spells them.
+std::optional<std::string> real_in(const Json& json) {
+  const std::optional<double> real = json.whole ? static_cast<double>(*json.whole) : json.real;
+  return real && !std::isnan(*real) ? std::optional(fmt::format("{}", *real)) : std::nullopt;
 }
 
 /// Reads the value of one attribute.
@@ -68,6 +79,10 @@ class ValueReader {
       case AttributeKind::Numbers:
       case AttributeKind::Destinations:
         return all_of<std::int64_t>(json, number);
+      case AttributeKind::Real:
+        return fitting(json, real_in(json));
+      case AttributeKind::Reals:
+        return all_of<std::string>(json, real_in);
     }
     return std::nullopt;
   }

@@ -58,8 +58,8 @@ class Builder : public nlohmann::json_sax<nlohmann::json> {
     return add(Json::Kind::Number, std::to_string(value),
                fits ? std::optional(static_cast<std::int64_t>(value)) : std::nullopt);
   }
-  bool number_float(number_float_t, const string_t& text) override {
-    return add(Json::Kind::Number, text);
+  bool number_float(number_float_t value, const string_t& text) override {
+    return add(Json::Kind::Number, text, std::nullopt, value);
   }
   bool string(string_t& text) override { return add(Json::Kind::Text, std::move(text)); }
   bool binary(binary_t&) override { return false; }  // never in text
@@ -84,10 +84,11 @@ class Builder : public nlohmann::json_sax<nlohmann::json> {
   }
 
  private:
-  bool add(Json::Kind kind, std::string text, std::optional<std::int64_t> whole = std::nullopt) {
+  bool add(Json::Kind kind, std::string text, std::optional<std::int64_t> whole = std::nullopt,
+           std::optional<double> real = std::nullopt) {
     if (++values_ > kJsonValuesMax)
       return refuse(fmt::format("there are more than {} values", kJsonValuesMax));
-    Json value{kind, line_, {}, std::move(text), whole, {}};
+    Json value{kind, line_, {}, std::move(text), whole, {}, real};
     if (open_.empty()) {
       root_ = std::move(value);
       return true;

@@ -22,6 +22,7 @@ struct Json {
   std::string text;                   ///< what a Text says; a Number or a Flag as JSON writes it
   std::optional<std::int64_t> whole;  ///< of a Number without fraction that is not too large
   std::vector<Json> items;            ///< of a List or an Object, in the order of the file
+  std::optional<double> real{};       ///< of a number with a fraction or an exponent
 };
 
 /// Bounds of memory, far beyond any configuration.

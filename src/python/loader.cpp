@@ -38,7 +38,9 @@ config::AgentType type_of(const std::string& name, const Reference& kind) {
     const config::AgentPlan& plan = grid.agents.at(id);
     const Gil gil;
     std::vector<config::WiringError> errors;
-    for (const py::handle error : kind->attr("check")(plan.attributes.all(), plan.shards)) {
+    std::vector<std::uint16_t> routes;
+    for (const auto& [route, targets] : plan.routes) routes.push_back(route.value);
+    for (const py::handle error : kind->attr("check")(plan.attributes.all(), plan.shards, routes)) {
       const auto [key, problem, expected] = error.cast<std::array<std::string, 3>>();
       errors.push_back({key, problem, expected});
     }
@@ -69,6 +71,8 @@ class Loader final : public app::CampaignRunner {
  public:
   explicit Loader(const py::object& runtime) : runtime_(hold(runtime)) {
     if (runtime.attr("replaying").cast<bool>()) watchdog_.stop();  // a debugger may take its time
+    if (runtime.attr("simulating").cast<bool>())
+      watchdog_.give_up_with(hold(runtime.attr("stuck")));
   }
 
   void search_beside(const std::string& file) override {

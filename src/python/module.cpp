@@ -13,6 +13,7 @@
 #include <sys/prctl.h>
 
 #include "analysis/history/drawing.hpp"
+#include "ovid/agent/peers.hpp"
 #include "ovid/app/program.hpp"
 #include "server/service/call_client.hpp"
 
@@ -82,6 +83,8 @@ PYBIND11_MODULE(_native, native) {
   native.attr("VALUE_BYTES_MAX") = agent::kValueBytesMax;
   native.attr("TIMER_NS_MAX") = agent::kTimerMax.count();
   native.attr("FIRST_CALL_PORT") = agent::kFirstCallPort;
+  native.attr("HELD_MESSAGES_MAX") = agent::kHeldMessagesMax;
+  native.attr("FIRST_PEER_ROUTE") = agent::kFirstPeerRoute;
   native.def("run_program", run_program);
   native.def("find_conflict", find_conflict);
   native.def("connect", connect);

@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kTick{250};
 constexpr int kBlockedTicks = 5;
+constexpr int kEndlessTicks = 40;
 
 void print_handler_stack() {
   const Gil gil;
@@ -57,13 +58,26 @@ void Watchdog::stop() {
   if (running.joinable()) running.join();
 }
 
+void Watchdog::give_up(const std::string& problem) const {
+  // On another thread, because the handler may never release the GIL.
+  const auto reporting = std::async(std::launch::async, [&] {
+    const Gil gil;
+    (*report_)(problem);
+  });
+  reporting.wait_for(kEndlessTicks * kTick);
+  app::print_error("ovid: " + problem + "\n");
+  std::_Exit(1);
+}
+
 void Watchdog::run() {
   std::future<void> printing;
   std::unique_lock lock(mutex_);
   while (!wake_.wait_for(lock, kTick, [this] { return stopped_; })) {
     if (!agent_) continue;
     if (++ticks_ > kBlockedTicks && is_asked_to_exit()) std::_Exit(1);
-    if (ticks_ != kBlockedTicks) continue;
+    if (report_ && ticks_ == kEndlessTicks)
+      give_up(fmt::format("agent {}: {} has not returned after 10 s", *agent_, handler_));
+    if (report_ || ticks_ != kBlockedTicks) continue;
     const std::string line = fmt::format(
         "ovid: agent {}: {} has blocked its box for more than 1 s; use a timer to wait\n", *agent_,
         handler_);

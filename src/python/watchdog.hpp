@@ -7,6 +7,7 @@
 #include <mutex>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "python/reference.hpp"
 
@@ -30,10 +31,15 @@ class Watchdog {
   ~Watchdog() { stop(); }
   /// Permanent. Call it without the GIL.
   void stop();
+  /// For simulations, before the first step: instead of logging a slow handler, waits longer and
+  /// then passes the problem to this function, which ends the process.
+  void give_up_with(Reference report) { report_ = std::move(report); }
 
  private:
   void run();
+  [[noreturn]] void give_up(const std::string& problem) const;
 
+  Reference report_;
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stopped_ = false;

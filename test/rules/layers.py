@@ -90,7 +90,8 @@ SEAM = "compat/json/interface.hpp"
 _ABOVE_COMPAT = ("app", "harness", "kinds", "server")
 
 # Installed headers keep their paths. This is where they belong under src.
-_PUBLIC = {"ovid/agent/": "core/agent/", "ovid/base/": "core/base/",
+_PUBLIC = {"ovid/agent/peers": "core/config/peers",
+           "ovid/agent/": "core/agent/", "ovid/base/": "core/base/",
            "ovid/config/": "core/config/", "ovid/app/program": "app/program",
            "ovid/app/agent_kinds": "core/config/agent_kinds"}
 

@@ -22,6 +22,8 @@ enum class AttributeKind : std::uint8_t {
   Texts,         ///< texts(): a list
   Numbers,       ///< numbers(): a list
   Destinations,  ///< numbers(): a list of virtual ids, each of which has a route
+  Real,          ///< text(): any number, in the form that std::stod reads
+  Reals,         ///< texts(): a list of these
 };
 
 struct AttributeRule {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -11,6 +12,7 @@
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/fence.hpp"
 #include "core/base/text_hash.hpp"
+#include "ovid/agent/peers.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -82,24 +84,59 @@ void plan_shards(const Layout& layout, const std::string& name, const AgentSpec&
   balance_slots(shards);
 }
 
-/// The replica transformation: fills each group from the least loaded boxes, and spreads leaders.
+/// Empty unless the agent is an instance.
+std::string set_of(const AgentSpec& spec) {
+  return spec.attributes.has(agent::kSetAttribute) ? spec.attributes.text(agent::kSetAttribute)
+                                                   : "";
+}
+
+std::ptrdiff_t instances_beside(const AgentSpec& spec) {
+  return std::ranges::count(agent::peers_in(spec.attributes), set_of(spec), &agent::Peer::set);
+}
+
+/// Stored state and messages in flight refer to a peer by its route. That changes only if the names
+/// of two agents compete for one number.
+void check_peer_routes(const Spec& now, const Spec& then, std::vector<std::string>& found) {
+  std::map<std::string, agent::VirtualId> routes;
+  for (const auto& [name, spec] : now.agents)
+    for (const agent::Peer& peer : agent::peers_in(spec.attributes))
+      routes[peer.name()] = peer.route;
+  for (const auto& [name, spec] : then.agents)
+    for (const agent::Peer& peer : agent::peers_in(spec.attributes))
+      if (const auto old = routes.extract(peer.name()); old && old.mapped() != peer.route)
+        found.push_back(fmt::format(
+            "the peers of {} know it as route {}, which would become {}; choose other names or "
+            "route numbers for what the file adds, and keep what it removes",
+            peer.name(), old.mapped().value, peer.route.value));
+}
+
+/// The replica transformation: fills each group from the least loaded boxes, spreads leaders, and
+/// keeps the instances of a set apart.
 void place_replicas(const std::map<std::string, AgentSpec>& agents, Change& change) {
   std::map<BoxNumber, int> replicas;
   std::map<BoxNumber, int> leaders;
+  std::map<std::string, std::map<BoxNumber, int>> instances;  // by set
   for (const auto& [id, plan] : change.goals)
-    for (const BoxNumber box : plan.boxes) replicas[box] += plan.agent == kController ? 0 : 1;
+    for (const BoxNumber box : plan.boxes) {
+      replicas[box] += plan.agent == kController ? 0 : 1;
+      ++instances[set_of(agents.at(plan.agent))][box];
+    }
   for (auto& [id, plan] : change.goals) {
     const AgentSpec& agent = agents.at(plan.agent);
     const int weight = plan.agent == kController ? 0 : 1;
+    std::map<BoxNumber, int>& siblings = instances[set_of(agent)];
+    if (set_of(agent).empty()) siblings.clear();
     std::vector<BoxNumber> candidates;
     for (const std::string& name : agent.boxes) candidates.push_back(change.target.boxes.at(name));
     std::stable_sort(candidates.begin(), candidates.end(), [&](BoxNumber a, BoxNumber b) {
-      return std::pair(replicas[a], leaders[a]) < std::pair(replicas[b], leaders[b]);
+      return std::tuple(siblings[a], replicas[a], leaders[a]) <
+             std::tuple(siblings[b], replicas[b], leaders[b]);
     });
     for (const BoxNumber box : candidates) {
       if (plan.boxes.size() == agent.replicas || std::ranges::count(plan.boxes, box) > 0) continue;
       plan.boxes.push_back(box);
       replicas[box] += weight;
+      ++siblings[box];
     }
     std::iter_swap(plan.boxes.begin(), std::ranges::min_element(plan.boxes, {}, [&](BoxNumber box) {
                      return leaders[box];
@@ -122,6 +159,12 @@ void describe_agent(const std::string& name, const AgentSpec& now, const AgentSp
                     std::vector<std::string>& steps) {
   if (now.attributes != then.attributes)
     steps.push_back("restart " + name + " with new attributes");
+  if (!set_of(now).empty() && name == set_of(now) + "1" &&
+      instances_beside(now) != instances_beside(then))
+    steps.push_back(fmt::format(
+        "warning: {} goes from {} to {} instances, which restart one by one and so may disagree "
+        "on what a majority is",
+        set_of(now), instances_beside(now), instances_beside(then)));
   if (now.routes != then.routes) steps.push_back("change the routes of " + name);
   if (now.replicas != then.replicas && then.replicas == 2)
     steps.push_back("warning: with two replicas, " + name + " stops if either is down");
@@ -214,6 +257,7 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
         "the file keeps no box of the grid, so its boxes would found another one; add the new "
         "boxes first, and remove the old ones in a second change"};
   std::vector<std::string> found;
+  check_peer_routes(layout.spec, change.target, found);
   for (const auto& [id, plan] : layout.groups) {
     if (plan.logging == Logging::None) continue;
     if (is_dropped(layout, change, plan.agent)) {

@@ -4,13 +4,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
+#include <set>
+#include <tuple>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "cluster/layout/layout.hpp"
 #include "config/attribute_reader.hpp"
 #include "config/route_reader.hpp"
+#include "config/service/instances.hpp"
 #include "config/service/section.hpp"
 #include "config/type_reader.hpp"
 #include "core/base/numbers.hpp"
@@ -25,28 +30,74 @@ constexpr const char* kTargetSyntax = R"("agent", "agent:port" or a list of thes
 
 using Names = std::vector<std::string>;
 
+/// Whom a table may name, and who are peers.
+struct Roster {
+  std::map<std::string, std::vector<PhysicalId>> ids;  // by the name of an agent or a set
+  PeerWiring wiring;
+};
+
+/// Adds an empty plan for each agent and instance. Returns their tables, in the order of their ids.
+std::vector<const Json*> list_agents(const Json& agents, Configuration& service, Roster& roster,
+                                     Complaints& complaints) {
+  std::vector<const Json*> tables;
+  for (const Json& table : agents.items) roster.ids[table.key] = {};
+  for (const Json& table : agents.items) {
+    check_name(table.key, table.line, "agents", complaints);
+    const auto key = std::ranges::find(table.items, "instances", &Json::key);
+    const std::int64_t count = key == table.items.end() ? 0 : key->whole.value_or(0);
+    const bool is_set =
+        count >= 1 && count <= kInstancesMax && tables.size() <= cluster::kGroupsMax;
+    for (int number = 1; number <= (is_set ? count : 1); ++number) {
+      tables.push_back(&table);
+      const PhysicalId id{static_cast<std::uint16_t>(tables.size())};
+      AgentPlan& plan = service.agents[id];
+      plan.name = is_set ? table.key + std::to_string(number) : table.key;
+      plan.line = table.line;
+      roster.ids[table.key].push_back(id);
+      if (!is_set) continue;
+      roster.wiring.add_instance(id, table.key, number);
+      if (number == count && is_name(table.key))
+        check_name(plan.name, table.line, "agents", complaints);
+      if (!roster.ids.emplace(plan.name, std::vector{id}).second)
+        complaints.add(key->line, "agents." + table.key,
+                       fmt::format("the name {} of an instance is taken", base::shown(plan.name)),
+                       "another name for one of the agents");
+    }
+  }
+  return tables;
+}
+
 /// Reads one table into `plan`. Borrows all arguments.
 class AgentSection {
  public:
-  AgentSection(const Json& table, AgentPlan& plan, std::vector<Mistake>& mistakes)
-      : table_(table),
+  AgentSection(const Json& table, PhysicalId id, AgentPlan& plan, Roster& roster,
+               std::vector<Mistake>& mistakes)
+      : roster_(roster),
+        id_(id),
+        table_(table),
         plan_(plan),
         mistakes_(mistakes),
         complaints_(mistakes, table.key),
-        section_(table, "", {"type", "attrs", "routes", "box", "boxes", "replicas", "shards"},
+        section_(table, "",
+                 {"type", "attrs", "routes", "box", "boxes", "replicas", "shards", "instances",
+                  "connect"},
                  complaints_) {}
 
-  void read(const ServiceTypes* types, const Names& agents, const Names& boxes) {
+  void read(const ServiceTypes* types, const Names& boxes) {
     plan_.replicas = section_.count("replicas", cluster::kReplicasMax);
     plan_.shards = section_.count("shards", cluster::kShardsMax);
+    instances_ = section_.count("instances", kInstancesMax);
+    if (section_.find("instances") && plan_.shards > 1)
+      section_.reject("shards", "conflicts with `instances`", "only one of them");
     read_placement(boxes);
+    read_connections();
     if (types)
       type_ = read_type(types->types, table_, section_.find("type"), complaints_);
     else if (const Json* type = section_.require("type", "a string"))
       plan_.type = type->text;
     const Json* routes = section_.table("routes");
     if (routes)
-      for (const Json& route : routes->items) read_route(route, agents);
+      for (const Json& route : routes->items) read_route(route);
     const Json* attrs = section_.table("attrs");
     if (!types || !type_ || !attrs) return;
     plan_.type = type_->name;
@@ -100,6 +151,11 @@ class AgentSection {
                       fmt::format("{0} replicas need {0} boxes, but the agent may use only {1}",
                                   plan_.replicas, plan_.boxes.size()),
                       "more boxes or fewer replicas");
+    if (plan_.boxes.size() < static_cast<std::size_t>(instances_) && !section_.find("box"))
+      section_.reject("instances",
+                      fmt::format("{0} instances need {0} boxes, but the agent may use only {1}",
+                                  instances_, plan_.boxes.size()),
+                      "more boxes, fewer instances, or `box` to run them all on one");
   }
 
   std::string route_name(VirtualId id) const {
@@ -121,48 +177,70 @@ class AgentSection {
     return std::nullopt;
   }
 
-  void read_route(const Json& route, const Names& agents) {
+  void read_route(const Json& route) {
     const std::string key = "routes." + route.key;
     if (route.kind == Json::Kind::List && route.items.empty())
       complaints_.add(route.line, key, "empty route", kTargetSyntax);
     std::vector<Target> targets;
-    for (const Json* each : strings_in(route, key, kTargetSyntax, complaints_)) {
-      const auto target = read_target(*each, key, agents);
-      if (!target) continue;
-      if (std::ranges::count(targets, *target) > 0)
-        complaints_.add(each->line, key, base::shown(each->text) + " is listed twice",
-                        "each target once");
-      targets.push_back(*target);
-    }
+    for (const Json* each : strings_in(route, key, kTargetSyntax, complaints_))
+      for (const Target& target : read_targets(*each, key)) {
+        if (std::ranges::count(targets, target) > 0)
+          complaints_.add(each->line, key, base::shown(each->text) + " is listed twice",
+                          "each target once");
+        targets.push_back(target);
+      }
     const auto id = read_route_id(route, key);
     if (id && !plan_.routes.emplace(*id, targets).second)
       complaints_.add(route.line, key, fmt::format("virtual id {} already has a route", id->value),
                       "either its name or its number");
   }
 
-  std::optional<Target> read_target(const Json& target, const std::string& key,
-                                    const Names& agents) {
-    const std::size_t colon = target.text.find(':');
-    const std::string name = target.text.substr(0, colon);
-    const std::string digits = colon == std::string::npos ? "1" : target.text.substr(colon + 1);
-    const auto found = std::ranges::find(agents, name);
-    const auto port = base::read_integer(digits, 0, kRoutedPortMax);
-    if (found == agents.end())
-      complaints_.add(target.line, key, "unknown agent " + base::shown(name), some_of(agents));
-    if (!port)
-      complaints_.add(target.line, key, fmt::format("invalid port \"{}\"", base::shown(digits)),
-                      fmt::format("0 to {}", kRoutedPortMax));
-    if (found == agents.end() || !port) return std::nullopt;
-    return Target{{static_cast<std::uint16_t>(found - agents.begin() + 1)},
-                  static_cast<std::uint16_t>(*port)};
+  /// The agent of this name, or the instances of this set.
+  std::vector<PhysicalId> find_agents(const std::string& name, int line, const std::string& key) {
+    if (const auto found = roster_.ids.find(name); found != roster_.ids.end()) return found->second;
+    Names names;
+    for (const auto& [each, ids] : roster_.ids) names.push_back(each);
+    complaints_.add(line, key, "unknown agent " + base::shown(name), some_of(names));
+    return {};
   }
 
+  void read_connections() {
+    const Json* connect = section_.find("connect");
+    if (!connect) return;
+    for (const Json* name : strings_in(*connect, "connect", "an agent name", complaints_))
+      for (const PhysicalId other : find_agents(name->text, name->line, "connect"))
+        roster_.wiring.connect(id_, other);
+  }
+
+  std::vector<Target> read_targets(const Json& target, const std::string& key) {
+    const std::size_t colon = target.text.find(':');
+    const std::string digits = colon == std::string::npos ? "1" : target.text.substr(colon + 1);
+    const auto agents = find_agents(target.text.substr(0, colon), target.line, key);
+    const auto port = base::read_integer(digits, 0, kRoutedPortMax);
+    if (!port) {
+      complaints_.add(target.line, key, fmt::format("invalid port \"{}\"", base::shown(digits)),
+                      fmt::format("0 to {}", kRoutedPortMax));
+      return {};
+    }
+    std::vector<Target> targets;
+    for (const PhysicalId each : agents) {
+      const bool are_peers = colon == std::string::npos &&
+                             (roster_.wiring.is_instance(id_) || roster_.wiring.is_instance(each));
+      targets.push_back(
+          {each, are_peers ? PeerWiring::kSendersPort : static_cast<std::uint16_t>(*port)});
+    }
+    return targets;
+  }
+
+  Roster& roster_;
+  const PhysicalId id_;
   const Json& table_;
   AgentPlan& plan_;
   const std::vector<Mistake>& mistakes_;
   Complaints complaints_;
   Section section_;
   const AgentType* type_ = nullptr;
+  int instances_ = 1;
 };
 
 }  // namespace
@@ -171,17 +249,14 @@ void read_agents(const Json& agents, const ServiceTypes* types, const Names& box
                  Configuration& service, std::vector<Mistake>& mistakes) {
   const std::size_t earlier = mistakes.size();
   Complaints complaints(mistakes, {});
-  Names names;
-  for (const Json& table : agents.items) names.push_back(table.key);
+  Roster roster;
+  const std::vector<const Json*> tables = list_agents(agents, service, roster, complaints);
   std::deque<AgentSection> sections;
   std::size_t groups = 0;
-  for (const Json& table : agents.items) {
-    AgentPlan& plan = service.agents[{static_cast<std::uint16_t>(service.agents.size() + 1)}];
-    plan.name = table.key;
-    plan.line = table.line;
-    check_name(table.key, table.line, "agents", complaints);
+  for (auto& [id, plan] : service.agents) {
+    const Json& table = *tables[id.value - 1U];
     if (table.kind == Json::Kind::Object)
-      sections.emplace_back(table, plan, mistakes).read(types, names, boxes);
+      sections.emplace_back(table, id, plan, roster, mistakes).read(types, boxes);
     else
       complaints.add_unfit(table, "agents." + table.key, "a table: [agents.NAME]");
     groups += static_cast<std::size_t>(plan.shards);
@@ -189,8 +264,18 @@ void read_agents(const Json& agents, const ServiceTypes* types, const Names& box
   if (groups > cluster::kGroupsMax)
     complaints.add(agents.line, "agents", fmt::format("there are {} shards in total", groups),
                    fmt::format("at most {}", cluster::kGroupsMax));
-  if (mistakes.size() > earlier || boxes.empty()) return;
-  for (const auto& [id, plan] : service.agents) sections[id.value - 1U].check_wiring(service, id);
+  if (mistakes.size() == earlier && !boxes.empty()) {
+    roster.wiring.write(service);
+    for (const auto& [id, plan] : service.agents) sections[id.value - 1U].check_wiring(service, id);
+  }
+  // The instances of a set repeat the mistakes of its table.
+  std::set<std::tuple<int, std::string, std::string, std::string>> seen;
+  std::vector<Mistake> distinct;
+  for (const Mistake& each : mistakes) {
+    const auto& [line, agent, key, problem, expected] = each;
+    if (seen.emplace(line, agent, key, problem).second) distinct.push_back(each);
+  }
+  mistakes = std::move(distinct);
 }
 
 }  // namespace ovid::config

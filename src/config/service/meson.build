@@ -1,5 +1,6 @@
 config_service_files = files(
   'agent_section.cpp',
+  'instances.cpp',
   'matrix.cpp',
   'plan.cpp',
   'section.cpp',

@@ -1,6 +1,8 @@
 #include "config/service/plan.hpp"
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <utility>
@@ -11,6 +13,7 @@
 #include "config/box_reader.hpp"
 #include "config/service/matrix.hpp"
 #include "config/table.hpp"
+#include "ovid/agent/peers.hpp"
 
 namespace ovid::config {
 namespace {
@@ -29,14 +32,21 @@ std::string proxy_name(const std::string& agent) {
   return agent + "/proxy";
 }
 
+bool leads_to_peer(const cluster::AgentSpec& agent, std::uint16_t route) {
+  return std::ranges::count(agent::peers_in(agent.attributes), VirtualId{route},
+                            &agent::Peer::route) > 0;
+}
+
 /// The routes of a group, as "virtual id:port" by receiving agent.
 std::map<std::string, std::vector<std::string>> receivers_of(const cluster::Layout& layout,
                                                              const cluster::GroupPlan& group) {
   std::map<std::string, std::vector<std::string>> receivers;
   if (group.agent == cluster::kController) return receivers;
-  for (const auto& [id, targets] : layout.spec.agents.at(group.agent).routes)
+  const cluster::AgentSpec& agent = layout.spec.agents.at(group.agent);
+  for (const auto& [id, targets] : agent.routes)
     for (const cluster::RouteTarget& target : targets)
-      receivers[target.agent].push_back(fmt::format("{}:{}", id, target.port));
+      receivers[target.agent].push_back(
+          leads_to_peer(agent, id) ? "peer" : fmt::format("{}:{}", id, target.port));
   return receivers;
 }
 
@@ -55,7 +65,10 @@ Table group_table(const cluster::Layout& layout) {
     for (const agent::SlotRange range : group.slots)
       if (agent.shards > 1) slots.push_back(fmt::format("{}-{}", range.first, range.end - 1));
     std::vector<std::string> routes;
+    for (const agent::Peer& peer : agent::peers_in(agent.attributes))
+      if (routes.empty() || routes.back() != "<-> " + peer.set) routes.push_back("<-> " + peer.set);
     for (const auto& [route, targets] : agent.routes) {
+      if (leads_to_peer(agent, route)) continue;
       routes.push_back(fmt::format("{} ->", route));
       for (const auto& target : targets)
         routes.back() += fmt::format(" {}:{}", target.agent, target.port);

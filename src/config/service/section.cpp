@@ -95,13 +95,17 @@ std::vector<const Json*> strings_in(const Json& value, const std::string& key,
   return strings;
 }
 
-void check_name(const std::string& name, int line, const std::string& key, Complaints& complaints) {
+bool is_name(const std::string& name) {
   const auto is_alphanumeric = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
   };
-  if (!name.empty() && name.size() <= kNameBytesMax && is_alphanumeric(name.front()) &&
-      std::ranges::all_of(name, [&](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; }))
-    return;
+  return !name.empty() && name.size() <= kNameBytesMax && is_alphanumeric(name.front()) &&
+         std::ranges::all_of(name,
+                             [&](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; });
+}
+
+void check_name(const std::string& name, int line, const std::string& key, Complaints& complaints) {
+  if (is_name(name)) return;
   complaints.add(
       line, key, fmt::format("invalid name \"{}\"", base::shown(name)),
       fmt::format("up to {} ASCII letters, digits, - and _, starting with a letter or digit",

@@ -41,6 +41,7 @@ std::vector<const Json*> strings_in(const Json& value, const std::string& key,
                                     const std::string& expected, Complaints& complaints);
 
 /// Names become directory names, command-line arguments and parts of "agent:port".
+bool is_name(const std::string& name);
 void check_name(const std::string& name, int line, const std::string& key, Complaints& complaints);
 
 /// The first few of them, for a message.

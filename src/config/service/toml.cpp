@@ -38,8 +38,11 @@ Json tree_of(const toml::node& node, int depth) {
   } else if (const auto* flag = node.as_boolean()) {
     value.kind = Json::Kind::Flag;
     value.text = flag->get() ? "true" : "false";
+  } else if (const auto* real = node.as_floating_point()) {
+    value.real = real->get();
+    value.text = "a floating-point number";
   } else {
-    value.text = node.is_floating_point() ? "a floating-point number" : "a date or time";
+    value.text = "a date or time";
   }
   return value;
 }

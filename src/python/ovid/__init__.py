@@ -5,14 +5,18 @@ Subclass `Agent`, name the class in a service file as ``type = "python:module.Cl
 """
 from ._agent import Agent, Keys, Message, Saved, ShardedAgent
 from ._client import CallError, Client, NotExecuted, OutcomeUnknown
+from ._cluster import Cluster, cluster
 from ._codec import DecodeError, Payload
+from ._handlers import on
 from ._native import VERSION
+from ._peer import Peer
 from ._simulate import SimulationFailure, simulate
 from ._step import StepError
 from ._world import Call, Caller, Operation, World, assert_linearizable, at_end, invariant
 
 __version__ = VERSION
 __all__ = [
+    "Cluster", "Peer", "cluster", "on",
     "Agent", "Call", "CallError", "Caller", "Client", "DecodeError", "Keys", "Message",
     "NotExecuted", "Operation", "OutcomeUnknown", "Payload", "Saved", "ShardedAgent",
     "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "invariant",

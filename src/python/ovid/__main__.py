@@ -4,7 +4,7 @@ import signal
 import sys
 from typing import Any
 
-from . import _native
+from . import _coverage, _launch, _native
 from ._errors import explain, write
 from ._launch import COMMAND, environment
 
@@ -43,12 +43,18 @@ def main() -> int:
     if replaying or not simulating:  # a campaign outlives its workers
         signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     _protect_streams(simulating, replaying)
+    _launch.in_command = True
+    _coverage.start()
     try:
         runtime = Runtime(simulating, replaying)
         status = _native.run_program(list(map(os.fsencode, arguments)), runtime)
+    except _launch.MissingGuard as error:
+        write(2, f"ovid: {error}\n")
+        return 2
     except Exception as error:
         write(2, f"ovid: {explain(error)[1]}")
         return 1
+    _coverage.save()
     if runtime.run:
         write(1, runtime.run.traceback)
     return status

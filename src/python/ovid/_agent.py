@@ -1,13 +1,14 @@
 """The base classes of agents, and the arguments of their handlers."""
 import abc
 import dataclasses
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from random import Random
-from typing import TYPE_CHECKING, ClassVar, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from . import _step
 from ._codec import Payload, encode
 from ._native import FIRST_CALL_PORT, MESSAGE_BYTES_MAX, TIMER_NS_MAX, VALUE_BYTES_MAX, hash_slot
+from ._peer import Directory, Peer
 from ._step import Context, StepError, encode_at_most
 
 if TYPE_CHECKING:
@@ -32,16 +33,21 @@ class Message(Payload):
         """Whether it comes from a caller outside the service, who waits for one reply."""
         return self.port >= FIRST_CALL_PORT
 
+    @property
+    def sender(self) -> Peer:
+        """The agent or caller that sent it."""
+        return self._context.directory.sender(self.port)
+
     def reply(self, value: object) -> None:
         """Answers a call, or else sends to the route with the number of `port`.
 
-        A reply to an agent is dropped unless the service file connects that route.
+        A reply to an agent that is no peer is dropped unless the file connects that route.
         Raises `StepError` in a later step.
         """
         if self._effects is None or self._effects is not self._context.effects:
             raise StepError("this message was kept beyond its step; to reply later, keep "
                             "message.port and call self.send(port, value)")
-        self._effects.append((_step.SEND, encode_at_most(value, MESSAGE_BYTES_MAX), self.port))
+        self._context.send(self.port, encode_at_most(value, MESSAGE_BYTES_MAX))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,6 +56,22 @@ class Saved:
 
     checkpoint: Payload | None
     appended: list[Payload]
+
+
+class _OfInstance:
+    """An attribute that only instances of a set have. An agent may assign its own instead."""
+
+    def __init__(self, value: Callable[[Directory], object]) -> None:
+        self._value = value
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._name = name
+
+    def __get__(self, agent: "Agent | None", owner: type) -> Any:
+        if agent is None or not agent._ovid.directory.instances:
+            raise AttributeError(f"{owner.__name__} has no attribute {self._name!r}; Ovid provides "
+                                 "it if the service file sets `instances`")
+        return self._value(agent._ovid.directory)
 
 
 class Agent:
@@ -73,11 +95,31 @@ class Agent:
 
     _ovid = Context("")  # replaced before on_start
 
+    if TYPE_CHECKING:
+        id: Peer
+        """This instance: a number from 1 to the `instances` of the service file."""
+        peers: tuple[Peer, ...]
+        """The other instances of its set, by id."""
+        majority: int
+        """The smallest number of instances that is more than half of its set."""
+    else:
+        id = _OfInstance(lambda directory: directory.id)
+        peers = _OfInstance(lambda directory: directory.others)
+        majority = _OfInstance(lambda directory: len(directory.instances) // 2 + 1)
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        """These names are younger than some agents, whose mixins must keep their meaning."""
+        super().__init_subclass__(**options)
+        for name in ("id", "peers", "majority", "instances", "broadcast", "now", "unix_time"):
+            owners = [base for base in cls.__mro__ if name in vars(base)]
+            if len(owners) > 1 and owners[0] is Agent:
+                setattr(cls, name, vars(owners[1])[name])
+
     def on_start(self, saved: Saved) -> None:
         """Runs first, and on a new object after each restart. Only `saved` survives a restart."""
 
     def on_message(self, message: Message) -> None:
-        """Handles a call or a message. Those of one sender arrive in order."""
+        """Handles a call or a message that no method with `on` takes."""
 
     def on_timer(self, name: Hashable) -> None:
         """Handles a timer that was set with this name."""
@@ -85,6 +127,7 @@ class Agent:
     def on_reach(self, route: str | int, agents: int) -> None:
         """Reports how many agents of a route are reachable; `route` is its name if it has one.
 
+        For a peer, `route` is the `Peer`, and `agents` is 0 or 1.
         Messages to an agent that became unreachable may or may not have arrived.
         """
 
@@ -101,14 +144,39 @@ class Agent:
         """
         return iter(caller.unique, None)
 
-    def send(self, route: str | int, value: object) -> None:
-        """Sends bytes, text, a dataclass or plain data to all reachable agents of a route."""
-        effects = self._ovid.current(changes_state=False)
-        number = type(self).routes.get(route) if isinstance(route, str) else route
-        if not isinstance(number, int) or not 0 <= number <= 65535:
-            raise ValueError(f"unknown route {route!r}; expected a number from 0 to 65535 or a "
-                             f"name in {type(self).__name__}.routes")
-        effects.append((_step.SEND, encode_at_most(value, MESSAGE_BYTES_MAX), number))
+    def send(self, route: str | int | Iterable[str | int], value: object) -> None:
+        """Sends bytes, text, a dataclass or plain data to those receivers that are reachable.
+
+        `route` is a `Peer`, the id of an instance of the same set, the name of a connected agent
+        or set, the name or number of a route, or a collection of these.
+        """
+        context, routes = self._ovid, type(self).routes
+        context.current(changes_state=False)
+        directory, numbers = context.directory, []
+        for to in [route] if isinstance(route, str) or not isinstance(route, Iterable) else route:
+            if isinstance(to, int) and 0 <= to <= 65535:
+                numbers.append(directory.route_to(to))
+            elif isinstance(to, str) and to in routes:
+                numbers.append(routes[to])
+            elif isinstance(to, str) and to in directory.by_name:
+                numbers += map(directory.route_to, directory.by_name[to])
+            else:
+                raise ValueError(f"unknown route {to!r}; expected a number from 0 to 65535 or a "
+                                 f"name in {type(self).__name__}.routes or in `connect`")
+        data = encode_at_most(value, MESSAGE_BYTES_MAX)
+        for number in numbers:
+            context.send(number, data)
+
+    def broadcast(self, value: object) -> None:
+        """Sends to all instances of this agent's set, itself included."""
+        Agent.send(self, Agent.instances(self), value)
+
+    def instances(self, name: str | None = None) -> tuple[Peer, ...]:
+        """Returns all instances of this agent's set, or of a set that it is connected to."""
+        directory = self._ovid.directory
+        if name is None and not directory.instances:
+            raise ValueError(f"{type(self).__name__} needs `instances` in the service file")
+        return directory.instances if name is None else directory.find(name)
 
     def set_timer(self, name: Hashable, seconds: float, seconds_max: float | None = None) -> None:
         """Sets or replaces a one-shot timer. With `seconds_max`, the delay is random."""

@@ -17,6 +17,7 @@ Verdict = tuple[Any, ...]  # the violation or None, and then counters (loader.cp
 # Takes the seed, a list in which to record the steps, and whether this is a rerun.
 RunSeed = Callable[[int, list[Step] | None, bool], Verdict]
 _RERUN_EVERY = 32
+_NO_VERDICT: Verdict = (None, 0, 0, 0, 0, {})
 
 
 class Result(NamedTuple):
@@ -45,6 +46,13 @@ def serve(descriptor: int, run: RunSeed) -> NoReturn:
     exit_now(0)
 
 
+def abandon(descriptor: int, problem: str) -> NoReturn:
+    """Ends a worker from another thread, while its seed is still running."""
+    with contextlib.suppress(OSError):
+        Connection(descriptor).send(Result(_NO_VERDICT, problem))
+    exit_now(1)
+
+
 class _Worker:
     def __init__(self) -> None:
         self._connection, theirs = Pipe()
@@ -59,8 +67,17 @@ class _Worker:
             self._connection.send(seed)
             return Result(*self._connection.recv())
         except (EOFError, OSError):
-            return Result((None, 0, 0, 0, 0, {}),
+            return Result(_NO_VERDICT,
                           f"the worker process exited with status {self.process.wait()}")
+
+    def stop(self) -> None:
+        """It gets time to save its coverage."""
+        self._connection.close()
+        with self.process, contextlib.suppress(subprocess.TimeoutExpired):
+            try:
+                self.process.wait(10)
+            finally:
+                self.process.kill()
 
 
 class _Progress:
@@ -112,8 +129,7 @@ class Pool:
         """Reports a failure that does not repeat in this process, and then exits."""
         self._progress.show("")
         while not self._idle.empty():
-            with self._idle.get().process as process:
-                process.kill()
+            self._idle.get().stop()
         if failed is None:
             return
         verdict, problem, their_steps = self._failures[failed]

@@ -11,6 +11,8 @@ from collections import Counter, OrderedDict
 from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any, TypeVar, overload
 
+from ._peer import Peer
+
 T = TypeVar("T")
 Reader = Callable[[Any], Any]
 _SCALARS = {str, int, float, bool, type(None)}
@@ -65,7 +67,7 @@ class Payload:
 def encode(value: object) -> bytes:
     if isinstance(value, str) and not isinstance(value, enum.Enum):
         return value.encode("utf-8", "surrogateescape")
-    if type(value) is int:
+    if type(value) is int or type(value) is Peer:
         return b"%d" % value
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
@@ -94,13 +96,13 @@ def resolve(hint: Any) -> Any:
     return type(None) if hint is None else hint
 
 
-def _choices(hint: Any) -> tuple[Any, ...]:
+def choices_of(hint: Any) -> tuple[Any, ...]:
     """Returns the members of a union, including those of the unions that its aliases name."""
     if _is_alias(hint):
         hint = resolve(hint)
     if typing.get_origin(hint) not in _UNIONS:
         return (hint,)
-    return tuple(choice for each in typing.get_args(hint) for choice in _choices(each))
+    return tuple(choice for each in typing.get_args(hint) for choice in choices_of(each))
 
 
 @functools.cache
@@ -109,7 +111,7 @@ def _parts(hint: Any) -> tuple[Any, tuple[Any, ...]]:
     hint = resolve(hint)
     origin = typing.get_origin(hint) or hint
     if origin in _UNIONS:
-        return origin, _choices(hint)
+        return origin, choices_of(hint)
     return _CONCRETE.get(origin, origin), typing.get_args(hint)
 
 
@@ -149,18 +151,27 @@ def _writer(hint: Any) -> Callable[[Any], Any]:
              if each in _SCALARS or dataclasses.is_dataclass(each) or origin is bytes}
     items = list(map(_writer, arguments)) if origin in (list, dict) else []
 
+    has_peers = _has_peers(hint)
+
     def write(value: Any) -> Any:
         if type(value) in exact:
             return _plain(value)
         if items and type(value) is origin:
             return list(map(items[0], value)) if origin is list else _plain_dict(value, *items)
-        copy = read(plain := _plain(value))
+        copy = read(plain := _plain(value, has_peers))
         if copy != value and repr(copy) != repr(value):  # NaN and eq=False never compare equal
             raise ValueError(f"{value!r:.40} would be decoded as {copy!r:.40}; "
                              "annotate its exact type")
         return plain
 
     return write
+
+
+def _has_peers(hint: Any, depth: int = 8) -> bool:
+    """`depth` ends the search in a recursive alias."""
+    hint = resolve(hint)
+    return hint is Peer or depth > 0 and any(
+        _has_peers(each, depth - 1) for each in typing.get_args(hint))
 
 
 def _plain_dict(value: dict[Any, Any], key: Callable[[Any], Any],
@@ -170,20 +181,23 @@ def _plain_dict(value: dict[Any, Any], key: Callable[[Any], Any],
     return [[key(k), item(v)] for k, v in value.items()]
 
 
-def _plain(value: Any) -> Any:
+def _plain(value: Any, whole_peers: bool = False) -> Any:
     cls = value.__class__
     if cls in _SCALARS:
         return value
+    if cls is Peer:
+        return {"Peer": [int(value), value.group]} if whole_peers else int(value)
+    plain: Any = functools.partial(_plain, whole_peers=True) if whole_peers else _plain
     if hasattr(cls, "__dataclass_fields__"):
         return {cls.__name__: _plain_fields(value)}
     if isinstance(value, tuple) and hasattr(value, "_fields"):
         return list(_plain_fields(value).values())
     if isinstance(value, (list, tuple)):
-        return [_plain(item) for item in value]
+        return [plain(item) for item in value]
     if isinstance(value, dict):
-        return _plain_dict(value, _plain, _plain)
+        return _plain_dict(value, plain, plain)
     if isinstance(value, (set, frozenset)):
-        return sorted(map(_plain, value), key=_to_json)
+        return sorted(map(plain, value), key=_to_json)
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
     if isinstance(value, enum.Enum):
@@ -233,6 +247,8 @@ def _reader(hint: Any) -> Reader:
         return lambda value: float(value) if type(value) is int else _expect(float, value)
     if origin in _SCALARS:
         return functools.partial(_expect, origin)
+    if origin is Peer:
+        return _read_peer
     if origin is bytes:
         return lambda value: base64.b64decode(_expect(str, value), validate=True)
     if origin is typing.Literal:
@@ -262,6 +278,13 @@ def _reader(hint: Any) -> Reader:
         element = _reader(arguments[0] if arguments else Any)
         return lambda value: origin(map(element, _expect(list, value)))
     raise TypeError(f"cannot decode values of type {hint!r}")
+
+
+def _read_peer(value: Any) -> Peer:
+    if type(value) is dict and "Peer" in value:
+        return Peer(*_reader(tuple[int, str])(value["Peer"]))
+    raise ValueError(f"expected a Peer, not {value!r:.40}; it keeps its set only in a field of a "
+                     "dataclass that is annotated with Peer")
 
 
 def _union_reader(choices: tuple[Any, ...]) -> Reader:

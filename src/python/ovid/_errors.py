@@ -6,7 +6,7 @@ import traceback
 from collections.abc import Iterable
 from typing import NoReturn
 
-from . import _native
+from . import _coverage, _native
 
 _INTERNAL = (os.path.dirname(__file__) + os.sep, "<frozen ")
 
@@ -47,9 +47,14 @@ def write(descriptor: int, text: str) -> None:
 def exit_now(status: int) -> NoReturn:
     """Exits from a call out of C++, where SystemExit would count as an agent's exception."""
     _native.flush()
+    _coverage.save()
     os._exit(status)
 
 
-def print_handler_stack() -> None:
+def handler_stack() -> str:
     frame = sys._current_frames()[threading.main_thread().ident or 0]
-    write(2, "".join(_users(traceback.extract_stack(frame)).format()))
+    return "".join(_users(traceback.extract_stack(frame)).format())
+
+
+def print_handler_stack() -> None:
+    write(2, handler_stack())

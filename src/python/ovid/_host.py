@@ -7,6 +7,7 @@ from ._codec import Payload, encode
 from ._errors import explain, write
 from ._kind import Kind
 from ._native import FIRST_CALL_PORT
+from ._peer import Directory
 from ._replicas import Replicas
 from ._step import APPEND, FAIL, Context, Effect, Time
 
@@ -29,7 +30,7 @@ class Host:
         self.history = 0  # in a simulation: a hash of the events since the start
         self._replicas: Replicas | None = None
         self._attributes = attributes
-        self._context = Context(self.name)
+        self._context = Context(self.name, Directory(attributes))
         self._run = run
         self._repeat_reads = repeat_reads
 
@@ -71,9 +72,9 @@ class Host:
         if self.kind.has_reads and port >= FIRST_CALL_PORT:
             self._context.read_only = self.kind.scope(data)[1]
             if self._repeat_reads and self._context.read_only:  # invisible unless it changes state
-                self.agent.on_message(Message(data, port, self._context))
+                self.kind.handlers.dispatch(self.agent, Message(data, port, self._context))
                 self._context.current(changes_state=False).clear()
-        self.agent.on_message(Message(data, port, self._context))
+        self.kind.handlers.dispatch(self.agent, Message(data, port, self._context))
 
     def on_timer(self, number: int) -> None:
         name = self._context.timer_names.pop(number)
@@ -81,7 +82,10 @@ class Host:
         self.agent.on_timer(name)
 
     def on_reach(self, route: int, agents: int) -> None:
-        self.agent.on_reach(self.kind.route_names.get(route, route), agents)
+        self._context.reached(route)
+        peer = self._context.directory.by_route.get(route)
+        named = self.kind.route_names.get(route, route)
+        self.agent.on_reach(named if peer is None else peer, agents)
 
     def export_keys(self, first: int, end: int) -> None:
         effects = self._context.current()

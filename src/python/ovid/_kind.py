@@ -11,10 +11,16 @@ from typing import Any
 from ._agent import Agent, ShardedAgent
 from ._codec import Payload, encode, resolve
 from ._errors import explain
+from ._handlers import Handlers
+from ._launch import MissingGuard
 from ._native import FIRST_CALL_PORT
+from ._peer import Directory
+from ._step import Context
 from ._world import Invariant, is_lazy
 
-_ATTRIBUTE_TYPES = [str, int, bool, list[str], list[int]]  # in the order of config::AttributeKind
+# As in config::AttributeKind.
+_ATTRIBUTE_TYPES = {0: str, 1: int, 2: bool, 3: list[str], 4: list[int], 6: float, 7: list[float]}
+_FROM_TEXT: dict[int, Any] = {6: float, 7: lambda texts: list(map(float, texts))}
 _HANDLERS = ("on_start", "on_message", "on_timer", "on_reach", "import_keys", "drop_keys")
 
 
@@ -36,6 +42,8 @@ def _import(name: str, wanted: str, directory: str) -> types.ModuleType:
         if error.name in (name, top):
             raise LoadError(f"no module {name} in {directory} or on sys.path") from None
         raise
+    except MissingGuard as error:
+        raise LoadError(str(error)) from None
     return sys.modules[name]
 
 
@@ -55,11 +63,11 @@ def _attribute(parameter: inspect.Parameter) -> tuple[str, int, bool]:
     hint = parameter.annotation
     if hint is parameter.empty:
         hint = str if required or parameter.default is None else type(parameter.default)
-    for number, known in enumerate(_ATTRIBUTE_TYPES):
+    for number, known in _ATTRIBUTE_TYPES.items():
         if _expanded(hint) in (known, typing.Optional[known]):
             return parameter.name, number, required
     raise LoadError(f"parameter {parameter.name} of __init__ is not annotated as "
-                    "str, int, bool, list[str] or list[int]")
+                    "str, int, float, bool, list[str], list[int] or list[float]")
 
 
 def _validate(cls: type[Agent]) -> None:
@@ -98,6 +106,10 @@ class Kind:
         if not isinstance(cls, type) or not issubclass(cls, Agent):
             raise LoadError(f"{module_name} has no subclass of ovid.Agent named {class_name}")
         _validate(cls)
+        try:
+            self.handlers = Handlers(cls)
+        except TypeError as error:
+            raise LoadError(str(error)) from None
         self.path = path
         self.cls: Any = cls
         self.attributes = [
@@ -110,17 +122,31 @@ class Kind:
         self.has_reads = cls.is_read_only is not Agent.is_read_only
         self.shardable = issubclass(cls, ShardedAgent)
         self.scoped = self.shardable or self.has_reads
-        self.workload = None if cls.workload is Agent.workload else cls.workload
+        takes_calls = cls.workload is not Agent.workload or b"" in self.handlers.by_name
+        self.workload = cls.workload if takes_calls else None
         self.invariants = [each for each in vars(module).values() if isinstance(each, Invariant)]
 
     def construct(self, attributes: dict[str, Any]) -> Any:
-        return self.cls(**{name: attributes[name] for name, _, _ in self.attributes
-                           if name in attributes})
+        arguments = {name: _FROM_TEXT.get(holds, lambda value: value)(attributes[name])
+                     for name, holds, _ in self.attributes if name in attributes}
+        directory = Directory(attributes)
+        if not directory.routes:
+            return self.cls(**arguments)
+        agent = self.cls.__new__(self.cls, **arguments)  # so that __init__ knows its peers
+        object.__setattr__(agent, "_ovid", Context("", directory))
+        agent.__init__(**arguments)
+        return agent
 
-    def check(self, attributes: dict[str, Any], shards: int) -> list[tuple[str, str, str]]:
+    def check(self, attributes: dict[str, Any], shards: int,
+              routes: list[int]) -> list[tuple[str, str, str]]:
         """Returns the key, the problem and the expectation of each error."""
         if shards > 1 and not self.shardable:
             return [("shards", f"{self.path} cannot be sharded", "a subclass of ovid.ShardedAgent")]
+        instances = len(Directory(attributes).instances)
+        for route in routes:
+            if 1 <= route <= instances and route not in self.route_names:
+                return [(f"routes.{route}", f"route or port {route} is also the id of an instance",
+                         f"a number above {instances}, or a name in {self.cls.__name__}.routes")]
         try:
             self.construct(attributes)
         except BaseException as error:

@@ -3,9 +3,11 @@ import dataclasses
 import dis
 import importlib
 import marshal
+import operator
 import os
 import pickle
 import sys
+import traceback
 import types
 from collections.abc import Iterator
 from typing import Any
@@ -15,6 +17,27 @@ from ._world import Invariant, Workload
 COMMAND = [sys.executable, "-P", "-m", "ovid"]
 WORKER_VARIABLE = "OVID_WORKER"  # the descriptor on which a worker gets its seeds
 TEST_VARIABLE = "OVID_TEST"  # the file of a TestCode
+in_command = False  # this process is an `ovid` command, which imports the modules of agents
+
+
+class MissingGuard(BaseException):
+    """A module starts a simulation when it is imported. No `except Exception` may hide that."""
+
+
+def module_of(cls: type) -> str:
+    """Returns the name under which another process can import the module of a class."""
+    name, script = cls.__module__, sys.modules["__main__"]
+    if "<locals>" in cls.__qualname__:
+        raise TypeError(f"define class {cls.__name__} at the top level of a module")
+    if name != "__main__":
+        return name
+    if script.__spec__:
+        return script.__spec__.name
+    name, suffix = os.path.splitext(os.path.basename(getattr(script, "__file__", "")))
+    if suffix != ".py" or "." in name or name == "ovid" or name in sys.stdlib_module_names:
+        raise TypeError(f"other processes must import class {cls.__name__}; define it in a file "
+                        "NAME.py, where NAME has no dot and is not that of a library module")
+    return name
 
 
 def environment() -> dict[str, str]:
@@ -27,6 +50,13 @@ class TestCode:
     workloads: dict[str, Workload]
 
     def save(self, path: str) -> None:
+        if in_command:
+            frame = next(frame for frame, _ in traceback.walk_stack(None)
+                         if frame.f_code.co_name == "<module>")
+            raise MissingGuard(
+                f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno} starts a "
+                "simulation whenever the module is imported, as each simulation does; put that "
+                'line under `if __name__ == "__main__":` or into a test function')
         with open(path, "wb") as file:
             pickle.dump([os.path.abspath(each) for each in sys.path], file)
             _Pickler(file).dump(self)
@@ -49,9 +79,8 @@ class _Pickler(pickle.Pickler):
             return NotImplemented
         in_script = value.__module__ == "__main__"
         if isinstance(value, type):
-            if in_script or "<locals>" in value.__qualname__:
-                raise TypeError(f"define class {value.__name__} at the top level of a module")
-            return NotImplemented
+            module = module_of(value)
+            return (_class_in, (module, value.__qualname__)) if in_script else NotImplemented
         named = getattr(sys.modules.get(value.__module__), value.__qualname__, None)
         if not in_script and named is value:
             return NotImplemented
@@ -69,6 +98,10 @@ def _global_names(code: types.CodeType) -> Iterator[str]:
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
             yield from _global_names(constant)
+
+
+def _class_in(module: str, name: str) -> Any:
+    return operator.attrgetter(name)(importlib.import_module(module))
 
 
 def _check_of(module: types.ModuleType, name: str) -> Any:

@@ -5,6 +5,8 @@ MESSAGE_BYTES_MAX: int
 VALUE_BYTES_MAX: int
 TIMER_NS_MAX: int
 FIRST_CALL_PORT: int
+FIRST_PEER_ROUTE: int
+HELD_MESSAGES_MAX: int
 
 def run_program(arguments: list[bytes], runtime: object, /) -> int: ...
 def find_conflict(

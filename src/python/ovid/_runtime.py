@@ -1,23 +1,34 @@
 """The Python side of one `ovid` command. loader.cpp and simulation.cpp call it."""
 import functools
+import itertools
 import os
 import sys
 from collections.abc import Callable
 from typing import Any
 
 from . import _native
-from ._campaign import Pool, Verdict, serve
+from ._campaign import Pool, Verdict, abandon, serve
 from ._determinism import Clocks, Step
-from ._errors import exit_now, explain, write
+from ._errors import exit_now, explain, handler_stack, write
 from ._host import Host
 from ._kind import Kind, LoadError
 from ._launch import TEST_VARIABLE, WORKER_VARIABLE, TestCode
 from ._run import Run
 
 
+def _called(name: str, agents: list[str]) -> list[str]:
+    """Returns the agent of this name, or else the instances of this set."""
+    if name in agents:
+        return [name]
+    numbered = (f"{name}{number}" for number in itertools.count(1))
+    return list(itertools.takewhile(agents.__contains__, numbered))
+
+
 class Runtime:
     def __init__(self, simulating: bool, replaying: bool) -> None:
-        self.replaying = replaying
+        self.simulating, self.replaying = simulating, replaying
+        self._seed: int | None = None
+        self._agents: list[str] = []  # of the latest run
         self.run: Run | None = None  # the latest
         self._worker = os.environ.pop(WORKER_VARIABLE, None)
         if self._worker:
@@ -60,7 +71,9 @@ class Runtime:
     def run_for(self, type_name: str, agents: dict[int, str]) -> Run:
         """The simulator asks once for each type and run, so a repeated type begins a new run."""
         if self.run is None or type_name in self.run.types:
-            if unknown := self._test.workloads.keys() - agents.values():
+            self._agents = list(agents.values())
+            if unknown := [name for name in self._test.workloads
+                           if not _called(name, self._agents)]:
                 write(2, f"ovid: workload for unknown agent {min(unknown)}; "
                          f"expected one of {', '.join(agents.values())}\n")
                 exit_now(2)
@@ -71,15 +84,26 @@ class Runtime:
 
     def requests(self, type_name: str, agent: str, seed: int) -> Callable[[], object] | None:
         kind = self._kinds.get(type_name)
-        workload = self._test.workloads.get(agent, kind.workload if kind else None)
+        names = [name for name in self._test.workloads if agent in _called(name, self._agents)]
+        workload = self._test.workloads.get(max(names, default=agent),
+                                            kind.workload if kind else None)
         if not workload or not self.run:
             return None
         return functools.partial(next, self.run.requests(workload, agent, seed), None)
 
+    def stuck(self, problem: str) -> None:
+        """Called by the watchdog's thread. Ends the process."""
+        problem += ("\n  A handler must return; to wait or to repeat something, set a timer.\n"
+                    + handler_stack().rstrip())
+        if self._worker:
+            abandon(int(self._worker), problem)
+        write(1, ("" if self._seed is None else f"seed {self._seed}: ") + problem + "\n")
+        exit_now(1)
+
     def campaign(self, run_seed: Callable[[int], Verdict], first: int, last: int,
                  jobs: int) -> Pool | None:
         def run(seed: int, steps: list[Step] | None, rerun: bool) -> Verdict:
-            self._steps, self._rerun = steps, rerun
+            self._seed, self._steps, self._rerun = seed, steps, rerun
             if self._clocks:
                 self._clocks.shifted = rerun
             verdict = run_seed(seed)

@@ -9,6 +9,8 @@ import tempfile
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from . import _coverage
+from ._cluster import Cluster, file_in
 from ._launch import COMMAND, TEST_VARIABLE, TestCode, environment
 from ._world import Check, T, Workload, invariant
 
@@ -36,7 +38,7 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
     """Simulates a service on all cores, and returns the summary.
 
     Args:
-        file: A service file or a JSON configuration.
+        file: A service file, a JSON configuration or a `cluster`.
         seeds: A count (from seed 1), a range, or text such as "7" or "1..500".
         faults: "all", "none", or names such as ["crash", "partition"].
         invariants: Functions of a `World`, in addition to those in the agents' modules.
@@ -72,13 +74,16 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         raise TypeError("workloads must map agent names to functions that yield requests")
     test = TestCode([invariant(each) for each in _listed("invariants", invariants)],
                     dict(workloads or {}))
+    if isinstance(file, Cluster) and not file.takes_calls and not workloads:
+        expect_replies = False
     directory = tempfile.mkdtemp(prefix="ovid-sim-")
     test_file, failure = os.path.join(directory, "test.pickle"), None
     try:
         test.save(test_file)
-        status, report, errors = _run(
-            ["sim", os.path.abspath(file), "--seeds", seeds, "--faults", faults, *options],
-            {TEST_VARIABLE: test_file, "TMPDIR": directory})
+        with _coverage.collected() as measuring:
+            status, report, errors = _run(
+                ["sim", file_in(file, directory), "--seeds", seeds, "--faults", faults, *options],
+                {TEST_VARIABLE: test_file, "TMPDIR": directory, **measuring})
         if status == 0:
             if expect_replies and "0 operations completed" in report.splitlines():
                 raise AssertionError(_NO_REPLIES)
@@ -101,16 +106,19 @@ def _listed(name: str, values: Iterable[T]) -> list[T]:
 
 
 def _run(arguments: list[str], variables: dict[str, str]) -> tuple[int, str, str]:
-    """Returns the exit status, the output, and the errors, which it also passes on as they come."""
+    """Returns the exit status, the output, and the errors. Shows the progress as it comes."""
     with tempfile.TemporaryFile("w+", errors="replace") as output, subprocess.Popen(
             COMMAND + arguments, env=environment() | variables, stdin=subprocess.DEVNULL,
             stdout=output, stderr=subprocess.PIPE, errors="replace") as process:
         try:
             errors = ""
             for line in process.stderr or ():
-                errors += line
-                sys.stderr.write(line)
-            status = process.wait()
+                if re.fullmatch(r"\d+ of \d+ seeds\n", line):
+                    sys.stderr.write(line)
+                else:
+                    errors += line
+            if (status := process.wait()) != 2:  # those become a ValueError
+                sys.stderr.write(errors)
         finally:
             process.kill()
         output.seek(0)

@@ -4,6 +4,8 @@ from collections.abc import Callable, Hashable
 from typing import TYPE_CHECKING, Any
 
 from ._codec import encode
+from ._native import HELD_MESSAGES_MAX
+from ._peer import Directory
 
 # The first element of an effect, as in hosted_agent.cpp.
 SEND, SET_TIMER, CANCEL_TIMER, APPEND, CHECKPOINT, LOG, COUNT, FAIL = range(8)
@@ -16,8 +18,11 @@ class StepError(RuntimeError):
 
 
 class Context:
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, directory: Directory = Directory({})) -> None:
         self.name = name
+        self.directory = directory
+        # By route, for the peers that have not been reachable since the start.
+        self.held: dict[int, tuple[bytes, ...]] = dict.fromkeys(directory.by_route, ())
         self.effects: list[Effect] | None = None  # None between steps
         self.read_only = False
         self.incarnation = 0
@@ -36,6 +41,17 @@ class Context:
         if changes_state and self.read_only:
             raise StepError("a read-only step can only reply")
         return self.effects
+
+    def send(self, route: int, data: bytes) -> None:
+        effects = self.current(changes_state=False)
+        if route not in self.held or self.read_only:
+            effects.append((SEND, data, route))
+        elif len(self.held[route]) < HELD_MESSAGES_MAX:
+            self.held[route] += (data,)
+
+    def reached(self, route: int) -> None:
+        for data in self.held.pop(route, ()):
+            self.send(route, data)
 
 
 class StepSeconds:

@@ -1,0 +1,99 @@
+"""Chooses the method that handles a message by the message's type."""
+import dataclasses
+import inspect
+import json
+import re
+import typing
+from collections.abc import Callable
+from typing import Any, NamedTuple, TypeVar
+
+from ._agent import Agent, Message
+from ._codec import DecodeError, choices_of
+from ._peer import Peer
+from ._world import is_lazy
+
+Method = TypeVar("Method", bound=Callable[..., None])
+_CLASS_NAME = re.compile(rb'\s*\{\s*("[^"]+")')
+
+
+def on(method: Method) -> Method:
+    """Marks a method ``(self, message: Type, sender: Peer)`` as the handler of that type.
+
+    The type is a dataclass or a union of them. A handler of `str` or `bytes` gets all other
+    messages. `sender` may be left out.
+    """
+    if not callable(method) or not hasattr(method, "__code__"):
+        raise TypeError("write @ovid.on without arguments, and annotate the method's first "
+                        "parameter with the type of the message")
+    setattr(method, "_ovid_on", True)
+    return method
+
+
+class Handler(NamedTuple):
+    method: str
+    type: Any
+    takes_sender: bool
+
+
+def _declared(name: str, method: Any) -> list[Handler]:
+    """Raises TypeError with the reason why it is no handler."""
+    parameters = list(inspect.signature(method).parameters)[1:]
+    if hasattr(Agent, name):
+        raise TypeError(f"would replace ovid.Agent.{name}; rename it")
+    if is_lazy(method):
+        raise TypeError("uses async or yield, so it would never run")
+    if len(parameters) not in (1, 2):
+        raise TypeError("must take a message, and may take its sender")
+    types = choices_of(typing.get_type_hints(method).get(parameters[0]))
+    if not all(each in (str, bytes) or dataclasses.is_dataclass(each) for each in types):
+        raise TypeError(f"needs a dataclass, str or bytes as the annotation of {parameters[0]}")
+    return [Handler(name, each, len(parameters) == 2) for each in types]
+
+
+class Handlers:
+    """The methods of one class that are marked with `on`. Raises TypeError if one is invalid."""
+
+    def __init__(self, cls: type[Agent]) -> None:
+        self.by_name: dict[bytes, Handler] = {}  # as JSON writes it; empty for str and bytes
+        self._has_fallback = cls.on_message is not Agent.on_message
+        for base in reversed(cls.__mro__):
+            own: dict[bytes, Handler] = {}
+            for name, method in vars(base).items():
+                if inspect.isfunction(method) and hasattr(method, "_ovid_on"):
+                    try:
+                        self._add(own, _declared(name, method))
+                    except TypeError as error:
+                        raise TypeError(f"handler {base.__name__}.{name} {error}") from None
+            self.by_name |= own
+
+    @staticmethod
+    def _add(table: dict[bytes, Handler], handlers: list[Handler]) -> None:
+        for each in handlers:
+            key = b"" if each.type in (str, bytes) else json.dumps(each.type.__name__).encode()
+            if table.setdefault(key, each) is not each:
+                raise TypeError(f"takes the same messages as {table[key].method}")
+
+    def dispatch(self, agent: Agent, message: Message) -> None:
+        if not self.by_name:
+            return agent.on_message(message)
+        named = _CLASS_NAME.match(message.data)
+        problem = None
+        for handler in (self.by_name.get(named[1]) if named else None, self.by_name.get(b"")):
+            if not handler:
+                continue
+            try:
+                value = message.decode(handler.type)
+            except DecodeError as error:
+                problem = str(error)
+                continue
+            sender: tuple[Peer, ...] = (message.sender,) if handler.takes_sender else ()
+            getattr(agent, handler.method)(value, *sender)
+            return
+        if self._has_fallback:
+            return agent.on_message(message)
+        expected = " or ".join(each.type.__name__ for each in self.by_name.values())
+        problem = problem or f"no handler for {message.data[:80]!r}; expected {expected}"
+        if not message.is_call:
+            raise DecodeError(f"message from {message.sender.name}: {problem}")
+        agent.log(f"refused a call: {problem}", "warning")  # a caller must not restart the agent
+        message.reply(f"error: {problem}")
