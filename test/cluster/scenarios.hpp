@@ -24,6 +24,8 @@ inline const std::map<std::string, void (*)()> kAll{
     {"a_clone_is_refused_by_a_box_that_never_met_its_twin",
      a_clone_is_refused_by_a_box_that_never_met_its_twin},
     {"time_passes_across_failovers_and_restarts", time_passes_across_failovers_and_restarts},
+    {"a_restart_that_waits_for_the_clocks_happens_once",
+     a_restart_that_waits_for_the_clocks_happens_once},
     {"one_wrong_clock_ends_no_lease", one_wrong_clock_ends_no_lease},
     {"a_correction_of_unix_time_ends_no_lease", a_correction_of_unix_time_ends_no_lease},
     {"a_lease_does_not_begin_in_the_past", a_lease_does_not_begin_in_the_past},

@@ -17,6 +17,7 @@ class LeaseProbe : public agent::Agent, public agent::Shardable {
   void step(const agent::Event& event, agent::Effects& effects) override {
     if (const auto* start = std::get_if<agent::Start>(&event))
       end_ = base::Duration(std::stoll(std::string(start->recovered->checkpoint.value_or("0"))));
+    if (std::holds_alternative<agent::Start>(event)) effects.note(base::Severity::Info, "started;");
     const auto* call = std::get_if<agent::Delivery>(&event);
     if (!call) return;
     base::Duration reply = std::chrono::milliseconds(count_);
@@ -58,7 +59,7 @@ class SnapshottingLease final : public LeaseProbe, public agent::Snapshotting {
 
 class LeaseGrid : public ProbeGrid {
  public:
-  explicit LeaseGrid(cluster::Logging logging = cluster::Logging::Effects)
+  explicit LeaseGrid(cluster::Logging logging = cluster::Logging::Effects, bool is_volatile = false)
       : ProbeGrid("probe", false, "") {
     const auto make = [logging](const auto&) -> std::unique_ptr<agent::Agent> {
       if (logging == cluster::Logging::Inputs) return std::make_unique<SnapshottingLease>();
@@ -68,7 +69,7 @@ class LeaseGrid : public ProbeGrid {
       return agent::Scope{.slots = ShardedProbe::kKey,
                           .read_only = text != "take" && text != "add"};
     };
-    kinds = app::kind_finder({{.type = {"probe"}, .make = make, .traits = {false, scope}}});
+    kinds = app::kind_finder({{.type = {"probe"}, .make = make, .traits = {is_volatile, scope}}});
     spec.agents["x"].logging = logging;
     start("abc");
     run(1500);
@@ -112,6 +113,16 @@ inline void time_passes_across_failovers_and_restarts() {
     grid.run(1500);
     grid.check_lease(400);
   }
+}
+
+inline void a_restart_that_waits_for_the_clocks_happens_once() {
+  LeaseGrid grid(cluster::Logging::Effects, true);
+  grid.kill("abc");
+  grid.start("abc");
+  grid.run(1500);
+  const std::string log = grid['a'].log + grid['b'].log + grid['c'].log;
+  contains(log, "started;");
+  require(log.find("started;") == log.rfind("started;"), log);
 }
 
 inline void one_wrong_clock_ends_no_lease() {

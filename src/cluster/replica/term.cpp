@@ -283,7 +283,8 @@ std::vector<std::string> Term::take_proposals() {
     return {};
   for (; !delayed_.empty() && !is_connecting(); delayed_.pop_back())
     pending_.push_front(std::move(delayed_.back()));
-  if (!applier_.warm() && latest().state().phase == Phase::Running) {
+  const bool restarts = !pending_.empty() && pending_.front().starts_with(Restart::kName);
+  if (!applier_.warm() && latest().state().phase == Phase::Running && !restarts) {
     box_.count_state("agent restarted by a leader without its volatile state");
     pending_bytes_ += pending_.emplace_front(tagged(Restart{{box_.next()}})).size();
   }
