@@ -257,6 +257,14 @@ foreach name, sources : unit_programs
   test('unit ' + name, program, env: property_env, protocol: 'gtest', suite: suite, timeout: 300)
 endforeach
 
+if gtest.found()
+  test('unit keyspace', executable('unit_keyspace', 'kvs/keyspace_test.cpp',
+      override_options: test_options, link_args: test_linker, link_with: kvs,
+      cpp_args: '-DOVID_REDIS_MANUAL="@0@"'.format(meson.project_source_root() / 'docs/reference/redis.md'),
+      dependencies: [core_dep, gtest]),
+    protocol: 'gtest', suite: 'unit', timeout: 300)
+endif
+
 if get_option('b_sanitize') == 'none'  # neither tests what is compiled
   subdir('rules')
   subdir('python')

@@ -22,11 +22,13 @@ void KeyListing::truncate(std::string first_omitted) {
   if (!end_ || first_omitted < *end_) end_ = std::move(first_omitted);
 }
 
-KeyListing::KeyListing(const KeyTable& table, agent::SlotRange slots, std::string_view prefix) {
-  table.scan(slots, 0, [&](KeyTable::Position, std::string_view key, std::string_view) {
-    if (key.starts_with(prefix)) add(key);
-    return true;
-  });
+KeyListing::KeyListing(Transaction& transaction, std::string_view prefix) {
+  transaction.table().scan(transaction.slots(), 0,
+                           [&](KeyTable::Position, std::string_view key, const Value& value) {
+                             if (key.starts_with(prefix) && !transaction.has_expired(value))
+                               add(key);
+                             return true;
+                           });
 }
 
 void KeyListing::add_part(std::string_view part) {

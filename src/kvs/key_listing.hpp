@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "kvs/key_table.hpp"
+#include "kvs/transaction.hpp"
 
 namespace ovid::agents {
 
@@ -18,7 +18,7 @@ class KeyListing {
   static constexpr std::size_t kBytesMax = std::size_t{1} << 20;
 
   KeyListing() = default;
-  KeyListing(const KeyTable& table, agent::SlotRange slots, std::string_view prefix);
+  KeyListing(Transaction& transaction, std::string_view prefix);
   void add_part(std::string_view part);
 
   /// "keys a b", followed by " ..." if there are more.

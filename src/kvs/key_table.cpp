@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "core/base/check.hpp"
 #include "core/base/little_endian.hpp"
 #include "core/base/text_hash.hpp"
 
@@ -15,6 +16,11 @@ namespace {
 constexpr std::size_t kPageBytes = 4096;  // larger pages are split
 constexpr std::size_t kPageGrowthBytes = 256;
 constexpr std::size_t kEntryHeaderBytes = 12;
+constexpr std::size_t kDeadlineBytes = 8;
+constexpr unsigned kKindShift = 24;
+constexpr unsigned kTypeBits = 7;
+constexpr unsigned kHasDeadline = 8;
+constexpr unsigned kUnixDeadline = 16;
 
 /// 64-bit FNV-1a, folded.
 std::uint32_t key_hash(std::string_view key) {
@@ -35,12 +41,37 @@ struct PageEntry {
   const char* at;
 
   std::uint32_t hash() const { return load_u32(at); }
-  std::size_t size() const { return kEntryHeaderBytes + load_u32(at + 4) + load_u32(at + 8); }
+  std::size_t value_size() const { return load_u32(at + 8) & ((1U << kKindShift) - 1); }
+  unsigned kind() const { return load_u32(at + 8) >> kKindShift; }
+  std::size_t size() const { return kEntryHeaderBytes + load_u32(at + 4) + value_size(); }
   std::string_view key() const { return {at + kEntryHeaderBytes, load_u32(at + 4)}; }
-  std::string_view value() const {
-    return {at + kEntryHeaderBytes + load_u32(at + 4), load_u32(at + 8)};
+  /// Without its collection.
+  Value value() const {
+    Value value{static_cast<ValueType>(kind() & kTypeBits),
+                {at + kEntryHeaderBytes + load_u32(at + 4), value_size()}};
+    if ((kind() & kHasDeadline) == 0) return value;
+    value.deadline = {(kind() & kUnixDeadline) != 0 ? Clock::Unix : Clock::Elapsed,
+                      static_cast<std::int64_t>(base::get<std::uint64_t>(value.string.data()))};
+    value.string.remove_prefix(kDeadlineBytes);
+    return value;
   }
 };
+
+std::size_t entry_size(std::string_view key, const Value& value) {
+  return kEntryHeaderBytes + key.size() + (value.deadline ? kDeadlineBytes : 0) +
+         value.string.size();
+}
+
+void write_entry(char* to, std::uint32_t hash, std::string_view key, const Value& value) {
+  std::size_t kind = static_cast<std::size_t>(value.type);
+  if (value.deadline)
+    kind |= kHasDeadline | (value.deadline->clock == Clock::Unix ? kUnixDeadline : 0);
+  const std::size_t value_size = entry_size({}, value) - kEntryHeaderBytes;
+  to = store_u32(store_u32(store_u32(to, hash), key.size()), value_size | kind << kKindShift);
+  to += key.copy(to, key.size());
+  if (value.deadline) base::put(to, static_cast<std::uint64_t>(value.deadline->ms));
+  value.string.copy(to + value_size - value.string.size(), value.string.size());
+}
 
 /// The offset at which the key belongs, and whether it is there.
 std::pair<std::size_t, bool> seek_entry(std::string_view entries, std::uint32_t hash,
@@ -56,10 +87,6 @@ std::pair<std::size_t, bool> seek_entry(std::string_view entries, std::uint32_t 
     offset += entry.size();
   }
   return {offset, false};
-}
-
-std::size_t charged_bytes(std::size_t entry_size) {
-  return entry_size == 0 ? 0 : entry_size - kEntryHeaderBytes + KeyTable::kEntryBytes;
 }
 
 }  // namespace
@@ -110,80 +137,160 @@ void KeyTable::Slot::split(std::size_t index) {
 }
 
 const KeyTable::Slot* KeyTable::find_slot(std::size_t number) const {
+  if (blocks_.empty()) return nullptr;
   const std::vector<Slot>& block = blocks_[number / kBlockSlots];
   return block.empty() || block[number % kBlockSlots].keys == 0 ? nullptr
                                                                 : &block[number % kBlockSlots];
 }
 
 KeyTable::Slot& KeyTable::slot_at(std::size_t number) {
+  if (blocks_.empty()) blocks_.resize(agent::kHashSlots / kBlockSlots);
   std::vector<Slot>& block = blocks_[number / kBlockSlots];
   block.resize(kBlockSlots);
   return block[number % kBlockSlots];
 }
 
 std::size_t KeyTable::next_slot(std::size_t from, std::size_t end) const {
+  if (empty()) return end;
   while (from < std::min<std::size_t>(end, agent::kHashSlots) && !find_slot(from))
     from += blocks_[from / kBlockSlots].empty() ? kBlockSlots - from % kBlockSlots : 1;
   return from < agent::kHashSlots ? from : end;
 }
 
-std::optional<std::string_view> KeyTable::find(std::string_view key) const {
+Value KeyTable::Slot::value_of(const char* entry) const {
+  Value value = PageEntry{entry}.value();
+  if (value.type != ValueType::String)
+    value.collection = &collections.find(PageEntry{entry}.key())->second;
+  return value;
+}
+
+std::optional<Value> KeyTable::find(std::string_view key) const {
   const Slot* slot = find_slot(agent::hash_slot(key));
   if (!slot) return std::nullopt;
   const std::uint32_t hash = key_hash(key);
   const std::string_view entries = slot->pages[slot->page_of(hash)].entries();
   const auto [offset, found] = seek_entry(entries, hash, key);
   if (!found) return std::nullopt;
-  return PageEntry{&entries[offset]}.value();
+  return slot->value_of(&entries[offset]);
 }
 
-std::optional<base::Bytes> KeyTable::retain(std::string_view key) const {
+std::optional<RetainedValue> KeyTable::retain(std::string_view key) const {
   const auto value = find(key);
   if (!value) return std::nullopt;
-  if (value->size() < kPageBytes) return base::Bytes::of(std::string(*value));
-  const Slot& slot = *find_slot(agent::hash_slot(key));
-  const Page& page = slot.pages[slot.page_of(key_hash(key))];
-  page.capacity = 0;
-  return base::Bytes(page.buffer, *value);
+  RetainedValue retained{.type = value->type, .deadline = value->deadline};
+  if (value->collection) {
+    retained.collection = *value->collection;
+  } else if (value->string.size() < kPageBytes) {
+    retained.string = base::Bytes::of(std::string(value->string));
+  } else {
+    const Slot& slot = *find_slot(agent::hash_slot(key));
+    const Page& page = slot.pages[slot.page_of(key_hash(key))];
+    page.capacity = 0;
+    retained.string = base::Bytes(page.buffer, value->string);
+  }
+  return retained;
 }
 
-void KeyTable::assign(std::string_view key, std::optional<std::string_view> value) {
-  Slot& slot = slot_at(agent::hash_slot(key));
+void KeyTable::account(Slot& slot, Position at, std::string_view key, const Value& value,
+                       bool added) {
+  const auto change = [added](std::size_t& count, std::size_t by) {
+    count = added ? count + by : count - by;
+  };
+  change(slot.keys, 1);
+  change(bytes_, bytes_of(key, value));
+  if (value.deadline) {
+    change(slot.deadlines, 1);
+    auto& index = deadlines_[static_cast<std::size_t>(value.deadline->clock)];
+    const std::pair entry(value.deadline->ms, at);
+    added ? index.insert(index.end(), entry) : index.erase(index.find(entry));
+  }
+  if (value.collection) {
+    added ? slot.collections.emplace(key, *value.collection).first
+          : slot.collections.erase(slot.collections.find(key));
+  }
+}
+
+std::optional<Deadline> KeyTable::assign(std::string_view key, const Value* value) {
+  const std::uint16_t number = agent::hash_slot(key);
+  Slot& slot = slot_at(number);
   if (slot.pages.empty()) slot.pages.emplace_back("");
   const std::uint32_t hash = key_hash(key);
   const std::size_t index = slot.page_of(hash);
   Page& page = slot.pages[index];
   const auto [offset, found] = seek_entry(page.entries(), hash, key);
   const std::size_t removed = found ? PageEntry{&page.entries()[offset]}.size() : 0;
-  const std::size_t added = value ? kEntryHeaderBytes + key.size() + value->size() : 0;
-  slot.keys = slot.keys + (value ? 1 : 0) - (found ? 1 : 0);
-  slot.bytes = slot.bytes + charged_bytes(added) - charged_bytes(removed);
-  bytes_ = bytes_ + charged_bytes(added) - charged_bytes(removed);
+  const std::size_t added = value ? entry_size(key, *value) : 0;
+  const Value old = found ? slot.value_of(&page.entries()[offset]) : Value{};
+  if (found) account(slot, start_of(number) | hash, key, old, false);
+  if (value) account(slot, start_of(number) | hash, key, *value, true);
   if (page.size + added == removed) {
     slot.pages.erase(slot.pages.begin() + static_cast<std::ptrdiff_t>(index));
-    return;
+    return old.deadline;
   }
-  char* to = page.splice(offset, removed, added);
-  if (value) {
-    to = store_u32(store_u32(store_u32(to, hash), key.size()), value->size());
-    value->copy(to + key.copy(to, key.size()), value->size());
-  }
+  char* const to = page.splice(offset, removed, added);
+  if (value) write_entry(to, hash, key, *value);
   page.first_hash = PageEntry{page.entries().data()}.hash();
   slot.split(index);
+  return old.deadline;
 }
 
-void KeyTable::drop(agent::SlotRange slots) {
+void KeyTable::move_slots(agent::SlotRange slots, KeyTable& to) {
+  if (slots == agent::SlotRange{}) return std::swap(*this, to);
   for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
-       at = next_slot(at + 1, slots.end))
-    bytes_ -= std::exchange(slot_at(at), {}).bytes;
+       at = next_slot(at + 1, slots.end)) {
+    Slot& source = slot_at(at);
+    Slot& target = to.slot_at(at);
+    target.pages = std::exchange(source.pages, {});
+    for (const Page& page : target.pages) {
+      for (std::string_view left = page.entries(); !left.empty();) {
+        const PageEntry entry{left.data()};
+        const Position position = start_of(static_cast<std::uint16_t>(at)) | entry.hash();
+        const Value value = source.value_of(entry.at);
+        to.account(target, position, entry.key(), value, true);
+        account(source, position, entry.key(), value, false);
+        left.remove_prefix(entry.size());
+      }
+    }
+  }
 }
 
-std::size_t KeyTable::count(agent::SlotRange slots) const {
-  std::size_t keys = 0;
+KeyTable::Counts KeyTable::count(agent::SlotRange slots) const {
+  Counts counts;
   for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
-       at = next_slot(at + 1, slots.end))
-    keys += find_slot(at)->keys;
-  return keys;
+       at = next_slot(at + 1, slots.end)) {
+    counts.keys += find_slot(at)->keys;
+    counts.deadlines += find_slot(at)->deadlines;
+  }
+  return counts;
+}
+
+std::size_t KeyTable::count_expired(agent::SlotRange slots, StoreTime now) const {
+  std::size_t expired = 0;
+  for (const Clock clock : {Clock::Elapsed, Clock::Unix}) {
+    for (const auto& [ms, position] : deadlines_[static_cast<std::size_t>(clock)]) {
+      if (ms >= now.on(clock)) break;
+      if (slots.contains(slot_of(position))) ++expired;
+    }
+  }
+  return expired;
+}
+
+std::optional<Deadline> KeyTable::first_deadline(Clock clock) const {
+  const auto& index = deadlines_[static_cast<std::size_t>(clock)];
+  if (index.empty()) return std::nullopt;
+  return Deadline{clock, index.begin()->first};
+}
+
+std::string KeyTable::first_to_expire(Clock clock) const {
+  const auto deadline = first_deadline(clock);
+  base::check(deadline.has_value(), "a key has a deadline");
+  std::string first;
+  scan({}, deadlines_[static_cast<std::size_t>(clock)].begin()->second,
+       [&](Position, std::string_view key, const Value& value) {
+         first = key;
+         return value.deadline != deadline;
+       });
+  return first;
 }
 
 void KeyTable::scan(agent::SlotRange slots, Position from, const Visitor& visit) const {
@@ -196,42 +303,65 @@ void KeyTable::scan(agent::SlotRange slots, Position from, const Visitor& visit)
       for (std::string_view left = slot.pages[index].entries(); !left.empty();) {
         const PageEntry entry{left.data()};
         const Position position = start_of(number) | entry.hash();
-        if (position >= from && !visit(position, entry.key(), entry.value())) return;
+        if (position >= from && !visit(position, entry.key(), slot.value_of(entry.at))) return;
         left.remove_prefix(entry.size());
       }
     }
   }
 }
 
-base::Rope KeyTable::share_pages(agent::SlotRange slots) const {
-  base::Rope pages;
+void KeyTable::scan_collections(agent::SlotRange slots, const Visitor& visit) const {
   for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
-       at = next_slot(at + 1, slots.end))
-    for (const Page& page : find_slot(at)->pages) {
-      page.capacity = 0;
-      pages.emplace_back(page.buffer, std::string_view(page.buffer.get(), page.size + 1));
-    }
-  return pages;
+       at = next_slot(at + 1, slots.end)) {
+    if (find_slot(at)->collections.empty()) continue;
+    scan({static_cast<std::uint16_t>(at), static_cast<std::uint16_t>(at + 1)}, 0,
+         [&](Position position, std::string_view key, const Value& value) {
+           return !value.collection || visit(position, key, value);
+         });
+  }
 }
 
-void KeyTable::load_page(std::string_view bytes) {
-  const std::string_view entries = bytes.substr(1);
-  std::size_t keys = 0;
-  std::size_t charged = 0;
-  for (std::string_view left = entries; keys == 0 || !left.empty(); ++keys) {
-    const PageEntry entry{left.data()};
-    if (left.size() < kEntryHeaderBytes || left.size() < entry.size())
-      throw std::runtime_error("malformed page in a snapshot of kvs");
-    charged += charged_bytes(entry.size());
-    left.remove_prefix(entry.size());
+void KeyTable::share_pages(agent::SlotRange slots, char tag, base::Rope& pieces) const {
+  for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
+       at = next_slot(at + 1, slots.end)) {
+    for (const Page& page : find_slot(at)->pages) {
+      if (std::exchange(page.capacity, 0) != 0) page.buffer[0] = tag;
+      if (page.buffer[0] == tag)
+        pieces.emplace_back(page.buffer, std::string_view(page.buffer.get(), page.size + 1));
+      else  // it was shared with another tag, before SWAPDB
+        pieces.push_back(base::Bytes::of(tag + std::string(page.entries())));
+    }
   }
-  const PageEntry first{entries.data()};
-  Slot& slot = slot_at(agent::hash_slot(first.key()));
-  slot.pages.emplace(std::ranges::upper_bound(slot.pages, first.hash(), {}, &Page::first_hash),
-                     entries);
-  slot.keys += keys;
-  slot.bytes += charged;
-  bytes_ += charged;
+}
+
+void KeyTable::load_page(std::string_view bytes, const Rebase& rebase) {
+  const std::string_view entries = bytes.substr(1);
+  std::string_view left = entries;
+  do {
+    const PageEntry entry{left.data()};
+    if (left.size() < kEntryHeaderBytes || left.size() < entry.size() ||
+        ((entry.kind() & kHasDeadline) != 0 && entry.value_size() < kDeadlineBytes))
+      throw std::runtime_error("malformed page in a snapshot of kvs");
+    left.remove_prefix(entry.size());
+  } while (!left.empty());
+
+  const std::uint16_t number = agent::hash_slot(PageEntry{entries.data()}.key());
+  Slot& slot = slot_at(number);
+  std::string strings(entries.size(), '\0');
+  std::size_t size = 0;
+  for (left = entries; !left.empty(); left.remove_prefix(PageEntry{left.data()}.size())) {
+    const PageEntry entry{left.data()};
+    Value value = entry.value();
+    if (value.type != ValueType::String) continue;
+    if (value.deadline && rebase) value.deadline = rebase(*value.deadline);
+    account(slot, start_of(number) | entry.hash(), entry.key(), value, true);
+    write_entry(&strings[size], entry.hash(), entry.key(), value);
+    size += entry.size();
+  }
+  if (size == 0) return;
+  const std::uint32_t first_hash = PageEntry{strings.data()}.hash();
+  slot.pages.emplace(std::ranges::upper_bound(slot.pages, first_hash, {}, &Page::first_hash),
+                     std::string_view(strings).substr(0, size));
 }
 
 }  // namespace ovid::agents

@@ -1,25 +1,36 @@
 #pragma once
 
-// The keys and values of a store, packed into small copy-on-write pages. A snapshot shares the
-// pages instead of copying them, so their layout and the hash function are a stored format:
+// The keys of one database, packed into small copy-on-write pages. A snapshot shares the pages
+// instead of copying them, so their layout and the hash function are a stored format:
 //
-//   page  = %x00 1*entry                          ; one hash slot, ordered by hash and then by key
-//   entry = hash key-size value-size key value    ; three little-endian 32-bit numbers first
+//   page  = tag 1*entry               ; one hash slot, ordered by hash and then by key
+//   entry = hash key-size value-size kind key [deadline] string
+//
+// The numbers are little-endian, of 32, 32, 24 and 8 bits; value-size includes the 64-bit deadline.
+// The kind is the ValueType, plus 8 with a deadline, plus 16 if that is in Unix time. Level 1 has
+// only kind 0. The elements of collections are in pieces of their own (keyspace.hpp).
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "kvs/value.hpp"
 #include "ovid/agent/state.hpp"
 
 namespace ovid::agents {
 
-/// The views that it returns are valid until the next change, and must not be passed to one.
+/// Knows no time, so it also has the keys that have expired. The views that it returns are valid
+/// until the next change, and must not be passed to one.
 class KeyTable {
  public:
   /// What bytes() counts for each key, besides the key and its value.
@@ -31,29 +42,51 @@ class KeyTable {
   static constexpr std::uint16_t slot_of(Position at) {
     return static_cast<std::uint16_t>(at >> 32);
   }
+  static constexpr Position clamp(std::uint64_t cursor) {
+    return std::min(cursor, start_of(agent::kHashSlots) - 1);
+  }
   /// Returns false to stop.
-  using Visitor = std::function<bool(Position, std::string_view key, std::string_view value)>;
+  using Visitor = std::function<bool(Position, std::string_view key, const Value&)>;
+  /// Translates a deadline that is loaded.
+  using Rebase = std::function<Deadline(Deadline)>;
 
   KeyTable() = default;
   KeyTable(KeyTable&&) = default;
   KeyTable& operator=(KeyTable&&) = default;
 
-  std::optional<std::string_view> find(std::string_view key) const;
-  /// Like find, but the result survives changes. Large values are not copied.
-  std::optional<base::Bytes> retain(std::string_view key) const;
-  /// nullopt removes the key.
-  void assign(std::string_view key, std::optional<std::string_view> value);
-  void drop(agent::SlotRange slots);
+  std::optional<Value> find(std::string_view key) const;
+  std::optional<RetainedValue> retain(std::string_view key) const;
+  /// Null removes the key. Returns the deadline that it had.
+  std::optional<Deadline> assign(std::string_view key, const Value* value);
+  void assign(std::string_view key, const Value& value) { assign(key, &value); }
+  /// Into a table that has no keys in these slots.
+  void move_slots(agent::SlotRange slots, KeyTable& to);
 
+  static std::size_t bytes_of(std::string_view key, const Value& value) {
+    return kEntryBytes + key.size() +
+           (value.collection ? value.collection->bytes() : value.string.size());
+  }
   std::size_t bytes() const { return bytes_; }
-  std::size_t count(agent::SlotRange slots) const;
+  bool empty() const { return bytes_ == 0; }
+  struct Counts {
+    std::size_t keys = 0;
+    std::size_t deadlines = 0;
+  };
+  Counts count(agent::SlotRange slots) const;
+  std::size_t count_expired(agent::SlotRange slots, StoreTime now) const;
   /// Visits the keys at `from` and later, in an order that depends on the keys alone.
   void scan(agent::SlotRange slots, Position from, const Visitor& visit) const;
 
-  base::Rope share_pages(agent::SlotRange slots) const;
-  static bool is_page(std::string_view piece) { return piece.starts_with('\0'); }
-  /// Adds a page that overlaps no other. Throws std::runtime_error if it is malformed.
-  void load_page(std::string_view bytes);
+  std::optional<Deadline> first_deadline(Clock clock) const;
+  /// The key that has it.
+  std::string first_to_expire(Clock clock) const;
+
+  void share_pages(agent::SlotRange slots, char tag, base::Rope& pieces) const;
+  /// Visits the keys that are no strings.
+  void scan_collections(agent::SlotRange slots, const Visitor& visit) const;
+  /// Adds the strings of a page that overlaps no other. Throws std::runtime_error if it is
+  /// malformed.
+  void load_page(std::string_view bytes, const Rebase& rebase = {});
 
  private:
   struct Page {
@@ -70,10 +103,12 @@ class KeyTable {
   struct Slot {
     std::size_t page_of(std::uint32_t hash) const;
     void split(std::size_t index);
+    Value value_of(const char* entry) const;
 
     std::vector<Page> pages;  // in order; equal hashes are in the same page
     std::size_t keys = 0;
-    std::size_t bytes = 0;
+    std::size_t deadlines = 0;
+    std::map<std::string, Sequence, std::less<>> collections;
   };
 
   static constexpr std::size_t kBlockSlots = 64;
@@ -84,7 +119,11 @@ class KeyTable {
   /// The first slot with keys in [from, end), or at least `end`.
   std::size_t next_slot(std::size_t from, std::size_t end) const;
 
-  std::array<std::vector<Slot>, agent::kHashSlots / kBlockSlots> blocks_;  // allocated on first use
+  /// Counts an entry that is added to a slot, or removed from it.
+  void account(Slot& slot, Position at, std::string_view key, const Value& value, bool added);
+
+  std::vector<std::vector<Slot>> blocks_;  // allocated on first use
+  std::array<std::multiset<std::pair<std::int64_t, Position>>, 2> deadlines_;  // by Clock
   std::size_t bytes_ = 0;
 };
 

@@ -1,9 +1,12 @@
 #include "kvs/key_value_store.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <variant>
 
 #include <fmt/format.h>
 
+#include "core/agent/callers.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
 #include "kvs/key_listing.hpp"
@@ -12,6 +15,12 @@
 
 namespace ovid::agents {
 namespace {
+
+constexpr agent::TimerId kExpiryTimer{3};
+/// Lets the keys of a busy store expire in batches.
+constexpr std::int64_t kSweepPauseMs = 5;
+/// A new leader starts the timer anew, and Unix time may jump, so it is never set for longer.
+constexpr std::int64_t kExpiryTimerMaxMs = 1000;
 
 /// Removes the slot range from the front of a message, if it has one.
 std::optional<agent::SlotRange> take_slot_range(std::string_view& message) {
@@ -25,12 +34,10 @@ std::optional<agent::SlotRange> take_slot_range(std::string_view& message) {
   return agent::SlotRange{*first, *end};
 }
 
-std::string execute_message(std::string_view message, KeyTable& table, std::size_t capacity) {
-  const auto range = take_slot_range(message);
-  Transaction transaction(table, capacity, range.value_or(agent::SlotRange{}));
-  if (message.starts_with('*')) return execute_redis(message, std::move(transaction));
+std::string execute_text(std::string_view message, bool is_part, Transaction& transaction) {
   const StoreRequest request = read_typed_request(message);
-  if (range && request.verb == Verb::List) return KeyListing(table, *range, request.key).part();
+  if (!request.writes()) transaction.set_read_only();
+  if (is_part && request.verb == Verb::List) return KeyListing(transaction, request.key).part();
   return text_for_people(execute_request(request, transaction));
 }
 
@@ -58,13 +65,74 @@ std::string merge_parts(std::string_view message, const std::vector<std::string>
 }  // namespace
 
 void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
-  if (const auto* start = std::get_if<agent::Start>(&event)) {
-    if (start->recovered->checkpoint) import_piece(*start->recovered->checkpoint, effects);
-    for (const std::string_view piece : start->recovered->appended) import_piece(piece, effects);
-  } else if (const auto* delivery = std::get_if<agent::Delivery>(&event)) {
-    effects.send(agent::Route{{delivery->port.value}},
-                 execute_message(delivery->contents, table_, capacity_));
+  if (const auto* delivery = std::get_if<agent::Delivery>(&event)) {
+    answer(*delivery, effects);
+  } else if (const auto* start = std::get_if<agent::Start>(&event)) {
+    if (start->recovered->checkpoint) keyspace_.restore(*start->recovered->checkpoint);
+    for (const std::string_view piece : start->recovered->appended) keyspace_.restore(piece);
+    resume(*start, effects);
+  } else if (std::holds_alternative<agent::Timer>(event) && keyspace_.until_first_deadline()) {
+    const std::size_t removed = Transaction(keyspace_, {.clock = &effects}).sweep();
+    set_timer(removed > 0 ? kSweepPauseMs : 0, effects);
   }
+}
+
+void KeyValueStore::resume(const agent::Start& start, agent::Effects& effects) {
+  keyspace_.seed = start.incarnation.value;
+  if (keyspace_.until_first_deadline()) effects.timer(kExpiryTimer, {}, {});
+}
+
+void KeyValueStore::answer(const agent::Delivery& request, agent::Effects& effects) {
+  std::string_view message = request.contents;
+  const auto range = take_slot_range(message);
+  Transaction::Settings settings{capacity_, range.value_or(agent::SlotRange{}), level_, &effects};
+  if (level_ > agent::kFirstLevel && request.port.value >= agent::kFirstCallPort)
+    settings.reply_bytes_max = agent::kLargeReplyBytesMax;
+  Transaction transaction(keyspace_, settings);
+  effects.send(agent::Route{{request.port.value}},
+               message.starts_with('*') ? execute_redis(message, transaction)
+                                        : execute_text(message, range.has_value(), transaction));
+  for (const std::string& notice : transaction.notices())
+    effects.reply(agent::kListeners, {base::Bytes::of(notice)});
+  if (transaction.needs_timer()) set_timer(0, effects);
+}
+
+void KeyValueStore::set_timer(std::int64_t pause_ms, agent::Effects& effects) const {
+  const auto left = keyspace_.until_first_deadline();
+  if (!left) return;
+  const std::chrono::milliseconds delay(
+      *left < 0 ? 0 : std::max(std::min(*left, kExpiryTimerMaxMs - 1) + 1, pause_ms));
+  effects.timer(kExpiryTimer, delay, delay);
+}
+
+base::Rope KeyValueStore::snapshot() const {
+  base::Rope pieces = export_slots({});
+  keyspace_.share_progress(pieces);
+  return pieces;
+}
+
+void KeyValueStore::import_shifted(std::string_view piece, base::Duration shift,
+                                   agent::Effects& effects) {
+  Keyspace::is_piece(piece) ? load_moved(piece, shift, effects) : import_piece(piece, effects);
+}
+
+void KeyValueStore::load_moved(std::string_view piece, base::Duration shift,
+                               agent::Effects& effects) {
+  using std::chrono::milliseconds;
+  bool has_deadlines = false;
+  keyspace_.load(piece, [&](Deadline deadline) {
+    has_deadlines = true;
+    const agent::StepTime now = effects.step_time();
+    keyspace_.advance(now);
+    if (deadline.clock == Clock::Unix) return deadline;
+    // Rounding must neither end a key early, nor revive one that had expired.
+    const bool expired =
+        deadline.ms < std::chrono::floor<milliseconds>(now.elapsed - shift).count();
+    const milliseconds rounded =
+        expired ? std::chrono::floor<milliseconds>(shift) : std::chrono::ceil<milliseconds>(shift);
+    return Deadline{Clock::Elapsed, saturated_sum(deadline.ms, rounded.count())};
+  });
+  if (has_deadlines) effects.timer(kExpiryTimer, {}, {});
 }
 
 agent::Traits store_traits() {

@@ -3,17 +3,24 @@
 // (store_request.hpp) or a Redis command (redis_commands.hpp). It runs in one transaction and gets
 // one reply, on the route with the number of its port. A request for the whole keyspace reaches
 // each shard as "@<first slot> <end slot> <request>".
+//
+// A read compares deadlines with the last logged time, and so needs no log entry. A timer logs the
+// time at each deadline, and removes the keys that have expired.
 
 #include <cstddef>
 #include <string_view>
 
-#include "kvs/key_table.hpp"
+#include "core/agent/level.hpp"
+#include "kvs/keyspace.hpp"
 #include "ovid/agent/agent.hpp"
 #include "ovid/agent/state.hpp"
 
 namespace ovid::agents {
 
-class KeyValueStore : public agent::Agent, public agent::Snapshotting, public agent::Shardable {
+class KeyValueStore : public agent::Agent,
+                      public agent::Snapshotting,
+                      public agent::Shardable,
+                      public agent::Leveled {
  public:
   struct Service {
     std::size_t capacity = std::size_t{1} << 30;  ///< as KeyTable::bytes() counts
@@ -23,15 +30,31 @@ class KeyValueStore : public agent::Agent, public agent::Snapshotting, public ag
   bool needs_store() const override { return true; }
   void step(const agent::Event& event, agent::Effects& effects) override;
 
-  base::Rope snapshot() const override { return export_slots({}); }
-  std::size_t state_bytes() const override { return table_.bytes(); }
-  base::Rope export_slots(agent::SlotRange of) const override { return table_.share_pages(of); }
-  void import_piece(std::string_view piece, agent::Effects&) override { table_.load_page(piece); }
-  void drop_slots(agent::SlotRange slots, agent::Effects&) override { table_.drop(slots); }
+  void set_level(agent::Level level) override { level_ = level; }
+
+  base::Rope snapshot() const override;
+  std::size_t state_bytes() const override { return keyspace_.bytes(); }
+  base::Rope export_slots(agent::SlotRange of) const override { return keyspace_.share(of); }
+  void import_piece(std::string_view piece, agent::Effects& effects) override {
+    load_moved(piece, {}, effects);
+  }
+  void import_shifted(std::string_view piece, base::Duration shift,
+                      agent::Effects& effects) override;
+  void drop_slots(agent::SlotRange slots, agent::Effects&) override { keyspace_.drop(slots); }
 
  protected:
+  /// The rest of Start, once the snapshot is loaded.
+  void resume(const agent::Start& start, agent::Effects& effects);
+
   const std::size_t capacity_;
-  KeyTable table_;
+  Keyspace keyspace_;
+
+ private:
+  void answer(const agent::Delivery& request, agent::Effects& effects);
+  void load_moved(std::string_view piece, base::Duration shift, agent::Effects& effects);
+  void set_timer(std::int64_t pause_ms, agent::Effects& effects) const;
+
+  agent::Level level_ = agent::kFirstLevel;
 };
 
 /// How messages are routed to the store's shards.

@@ -1,381 +1,186 @@
 #include "kvs/redis_commands.hpp"
 
 #include <algorithm>
-#include <array>
-#include <limits>
+#include <set>
 #include <utility>
 
-#include <fmt/format.h>
-
+#include "core/agent/callers.hpp"
 #include "core/base/numbers.hpp"
-#include "core/base/words.hpp"
+#include "core/base/text_hash.hpp"
+#include "kvs/command.hpp"
+#include "kvs/first_level.hpp"
 
 namespace ovid::agents {
 namespace {
-namespace redis {
 
-using resp::Arguments;
-using resp::is_keyword;
-using Position = KeyTable::Position;
+using Reach = redis::KeySpec::Reach;
 
-constexpr std::size_t kScanReplyBytes = std::size_t{512} << 10;
-constexpr std::int64_t kScanCountMax = 100'000;
+constexpr std::string_view kEnvelopeName = "$1\r\n#\r\n";
+constexpr std::string_view kNotOneRequest =
+    "-ERR Protocol error: expected one command, or MULTI ... EXEC\r\n";
 
-/// `keywords` are separated by spaces.
-bool is_one_of(std::string_view text, std::string_view keywords) {
-  for (; !keywords.empty(); keywords = base::first_word(keywords).second)
-    if (is_keyword(text, base::first_word(keywords).first)) return true;
-  return false;
-}
-
-/// Empty slots count too: whether the table can skip them depends on its history, which differs
-/// between replicas.
-void charge_walk(Transaction& txn, agent::SlotRange slots) {
-  if (slots.first < slots.end) txn.charge(4 * static_cast<std::size_t>(slots.end - slots.first));
-}
-
-void get(const Arguments& args, Transaction& txn) {
-  txn.reply_value(txn.table().find(args[1]));
-}
-
-constexpr std::string_view kNoExpiry = "-ERR key expiry is not supported\r\n";
-
-struct SetOptions {
-  bool if_absent = false;
-  bool if_present = false;
-  bool returns_old = false;
-  std::optional<std::string_view> expected{};
-  std::string_view error{};
-};
-
-SetOptions parse_set_options(const Arguments& args) {
-  SetOptions options;
-  auto& [if_absent, if_present, returns_old, expected, error] = options;
-  for (std::size_t i = 3; i < args.size() && error.empty(); ++i) {
-    const bool has_operand = i + 1 < args.size();
-    if (is_keyword(args[i], "nx") && !if_present && !expected)
-      if_absent = true;
-    else if (is_keyword(args[i], "xx") && !if_absent && !expected)
-      if_present = true;
-    else if (is_keyword(args[i], "ifeq") && has_operand && !if_absent && !if_present && !expected)
-      expected = args[++i];
-    else if (is_keyword(args[i], "get"))
-      returns_old = true;
-    else if (has_operand && is_one_of(args[i], "ex px exat pxat"))
-      error = kNoExpiry;
-    else if (!is_keyword(args[i], "keepttl"))
-      error = resp::kSyntaxError;
-  }
-  return options;
-}
-
-std::string_view unsupported_set(const Arguments& args) {
-  return parse_set_options(args).error == kNoExpiry ? kNoExpiry : "";
-}
-
-void set(const Arguments& args, Transaction& txn) {
-  const auto [if_absent, if_present, returns_old, expected, error] = parse_set_options(args);
-  if (!error.empty()) return txn.reply(error);
-  const auto old = args.size() > 3 ? txn.table().find(args[1]) : std::nullopt;
-  const bool applies = expected ? old == expected : old ? !if_absent : !if_present;
-  if (returns_old)
-    txn.reply_value(old);
-  else
-    txn.reply(applies ? resp::kOk : resp::kNull);
-  if (applies) txn.assign(args[1], args[2]);
-}
-
-void setnx(const Arguments& args, Transaction& txn) {
-  const bool absent = !txn.table().find(args[1]);
-  if (absent) txn.assign(args[1], args[2]);
-  txn.reply(resp::header(':', absent ? 1 : 0));
-}
-
-void getdel(const Arguments& args, Transaction& txn) {
-  get(args, txn);
-  txn.assign(args[1], std::nullopt);
-}
-
-template <bool kDeletes>
-void count_existing(const Arguments& args, Transaction& txn) {
-  std::size_t found = 0;
-  for (std::size_t i = 1; i < args.size(); ++i) {
-    if (!txn.table().find(args[i])) continue;
-    ++found;
-    if (kDeletes) txn.assign(args[i], std::nullopt);
-  }
-  txn.reply(resp::header(':', found));
-}
-
-template <int kSign>
-void increment(const Arguments& args, Transaction& txn) {
-  const auto amount = resp::parse_integer(args.size() > 2 ? args[2] : "1");
-  if (kSign < 0 && amount == std::numeric_limits<std::int64_t>::min())
-    return txn.reply(resp::error("ERR decrement would overflow"));
-  // No integer has 21 characters, so the rest of a long value need not be read.
-  const auto old = resp::parse_integer(txn.table().find(args[1]).value_or("0").substr(0, 21));
-  if (!amount || !old) return txn.reply(resp::kNotAnInteger);
-  std::int64_t sum = 0;
-  if (__builtin_add_overflow(*old, kSign * *amount, &sum))
-    return txn.reply(resp::error("ERR increment or decrement would overflow"));
-  const std::string text = std::to_string(sum);
-  txn.assign(args[1], text);
-  txn.reply(':' + text + "\r\n");
-}
-
-void append(const Arguments& args, Transaction& txn) {
-  std::string value(txn.table().find(args[1]).value_or(""));
-  txn.assign(args[1], value += args[2]);
-  txn.reply(resp::header(':', value.size()));
-}
-
-void length(const Arguments& args, Transaction& txn) {
-  txn.reply(resp::header(':', txn.table().find(args[1]).value_or("").size()));
-}
-
-void mget(const Arguments& args, Transaction& txn) {
-  txn.reply(resp::header('*', args.size() - 1));
-  for (std::size_t i = 1; i < args.size(); ++i) txn.reply_value(txn.table().find(args[i]));
-}
-
-void mset(const Arguments& args, Transaction& txn) {
-  if (args.size() % 2 == 0) return txn.reply(resp::arity_error("mset"));
-  txn.enable_rollback();
-  for (std::size_t i = 1; i < args.size(); i += 2) txn.assign(args[i], args[i + 1]);
-  txn.reply(resp::kOk);
-}
-
-std::optional<Position> parse_cursor(std::string_view text) {
-  const auto cursor = base::numbers::whole<Position>(text);
-  if (!cursor) return std::nullopt;
-  return std::min(*cursor, KeyTable::start_of(agent::kHashSlots) - 1);
-}
-
-void scan(const Arguments& args, Transaction& txn) {
-  const auto cursor = parse_cursor(args[1]);
-  if (!cursor) return txn.reply(resp::error("ERR invalid cursor"));
-  std::string_view pattern = "*";
-  std::int64_t left = 10;
-  bool wants_strings = true;
-  for (std::size_t i = 2; i < args.size(); i += 2) {
-    if (i + 1 == args.size() || !is_one_of(args[i], "match type count"))
-      return txn.reply(resp::kSyntaxError);
-    if (is_keyword(args[i], "match")) pattern = args[i + 1];
-    if (is_keyword(args[i], "type")) wants_strings = is_keyword(args[i + 1], "string");
-    if (!is_keyword(args[i], "count")) continue;
-    const auto count = resp::parse_integer(args[i + 1]);
-    if (!count || *count < 1) return txn.reply(count ? resp::kSyntaxError : resp::kNotAnInteger);
-    left = std::min(*count, kScanCountMax);
-  }
-  Position next = KeyTable::start_of(txn.slots().end % agent::kHashSlots);
-  std::optional<Position> last;
-  std::string found;
-  std::size_t count = 0;
-  txn.table().scan(txn.slots(), *cursor, [&](Position at, std::string_view key, std::string_view) {
-    // A cursor cannot separate keys that share a position.
-    if (last && last != at && (left <= 0 || found.size() + key.size() > kScanReplyBytes)) {
-      next = at;
-      return false;
-    }
-    last = at;
-    --left;
-    if (txn.matches(pattern, key) && wants_strings) {
-      resp::append_bulk(found, key);
-      ++count;
-    }
-    return !txn.failed();
-  });
-  charge_walk(txn,
-              {KeyTable::slot_of(*cursor), next == 0 ? txn.slots().end : KeyTable::slot_of(next)});
-  txn.reply("*2\r\n" + resp::bulk(std::to_string(next)) + resp::header('*', count) + found);
-}
-
-void keys(const Arguments& args, Transaction& txn) {
-  std::string found;
-  std::size_t count = 0;
-  txn.table().scan(txn.slots(), 0, [&](Position, std::string_view key, std::string_view) {
-    if (txn.matches(args[1], key)) {
-      resp::append_bulk(found, key);
-      ++count;
-    }
-    return !txn.failed() && found.size() <= agent::kContentsBytesMax;
-  });
-  charge_walk(txn, txn.slots());
-  txn.reply(resp::header('*', count));
-  txn.reply(found);
-}
-
-void dbsize(const Arguments& /*args*/, Transaction& txn) {
-  const std::size_t count = txn.table().count(txn.slots());
-  charge_walk(txn, txn.slots());
-  txn.charge(16 * std::min<std::size_t>(count, agent::kHashSlots));
-  txn.reply(resp::header(':', count));
-}
-
-void flush(const Arguments& args, Transaction& txn) {
-  if (args.size() > 2 || (args.size() == 2 && !is_one_of(args[1], "sync async")))
-    return txn.reply(resp::kSyntaxError);
-  charge_walk(txn, txn.slots());
-  txn.flush();
-  txn.reply(resp::kOk);
-}
-
-void echo(const Arguments& args, Transaction& txn) {
-  if (args.size() == 2) return txn.reply_value(args[1]);
-  txn.reply(args.size() == 1 ? "+PONG\r\n" : resp::arity_error("ping"));
-}
-
-/// Which arguments are keys.
-enum class Keys : std::uint8_t { None, First, Each, Pairs, Cursor, Keyspace };
-enum class Access : std::uint8_t { Read, Write };
-
-struct Command {
-  std::string_view name;
-  int arity;  // including the name; -n: at least n
-  Keys keys;
-  Access access;
-  void (*run)(const Arguments&, Transaction&);
-  /// The error for a form that Redis accepts and `run` refuses; otherwise empty.
-  std::string_view (*unsupported)(const Arguments&) = nullptr;
-
-  bool accepts(const Arguments& args) const {
-    return arity < 0 ? std::ssize(args) >= -arity : std::ssize(args) == arity;
-  }
-};
-
-constexpr auto kCommands = std::to_array<Command>({
-    {"get", 2, Keys::First, Access::Read, get},
-    {"set", -3, Keys::First, Access::Write, set, unsupported_set},
-    {"setnx", 3, Keys::First, Access::Write, setnx},
-    {"getdel", 2, Keys::First, Access::Write, getdel},
-    {"del", -2, Keys::Each, Access::Write, count_existing<true>},
-    {"unlink", -2, Keys::Each, Access::Write, count_existing<true>},
-    {"exists", -2, Keys::Each, Access::Read, count_existing<false>},
-    {"incr", 2, Keys::First, Access::Write, increment<1>},
-    {"decr", 2, Keys::First, Access::Write, increment<-1>},
-    {"incrby", 3, Keys::First, Access::Write, increment<1>},
-    {"decrby", 3, Keys::First, Access::Write, increment<-1>},
-    {"append", 3, Keys::First, Access::Write, append},
-    {"strlen", 2, Keys::First, Access::Read, length},
-    {"mget", -2, Keys::Each, Access::Read, mget},
-    {"mset", -3, Keys::Pairs, Access::Write, mset},
-    {"scan", -2, Keys::Cursor, Access::Read, scan},
-    {"keys", 2, Keys::Keyspace, Access::Read, keys},
-    {"dbsize", 1, Keys::Keyspace, Access::Read, dbsize},
-    {"flushall", -1, Keys::Keyspace, Access::Write, flush},
-    {"flushdb", -1, Keys::Keyspace, Access::Write, flush},
-    {"ping", -1, Keys::None, Access::Read, echo},
-    {"echo", 2, Keys::None, Access::Read, echo},
-});
-
-const Command* find_command(std::string_view name) {
-  for (const Command& each : kCommands)
-    if (is_keyword(name, each.name)) return &each;
-  return nullptr;
-}
-
-std::string unknown_command(const Arguments& args) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kUnsupported{{
-      {"expire pexpire expireat pexpireat ttl pttl persist setex psetex getex",
-       "keys do not expire"},
-      {"lpush rpush lpop rpop lrange hset hmset hget hgetall sadd spop smembers zadd zrange xadd",
-       "strings are the only data type"},
-      {"eval evalsha script function fcall", "there is no scripting"},
-      {"subscribe psubscribe publish", "there is no Pub/Sub"},
-      {"watch unwatch", "use SET with IFEQ for compare-and-set"},
-  }};
-  for (const auto& [names, reason] : kUnsupported)
-    if (is_one_of(args[0], names))
-      return resp::error(fmt::format("ERR command '{}' is not supported: {}", args[0], reason));
-  constexpr std::size_t kQuotedBytes = 128;
-  const auto prefix = [](std::string_view text, std::size_t bytes) {
-    return text.substr(0, std::min(bytes, text.find('\0')));
+/// Removes the envelope from a message, if it has a well-formed one.
+Envelope take_envelope(std::string_view& message) {
+  std::string_view rest = message;
+  if (!resp::take_header(rest, '*') || !rest.starts_with(kEnvelopeName)) return {};
+  rest = message;
+  resp::Arguments fields;
+  if (!resp::take_command(rest, fields) || fields.size() % 3 != 0) return {};
+  const auto database_at = [&](std::size_t index) {
+    return base::read_integer<Database>(fields[index], 0, kHiddenDatabase);
   };
-  std::string quoted;
-  for (std::size_t i = 1; i < args.size() && quoted.size() < kQuotedBytes; ++i)
-    quoted += fmt::format("'{}' ", prefix(args[i], kQuotedBytes - quoted.size()));
-  return resp::error(fmt::format("ERR unknown command '{}', with args beginning with: {}",
-                                 prefix(args[0], kQuotedBytes), quoted));
+  const auto selected = database_at(1);
+  if (!selected) return {};
+  Envelope envelope{*selected, fields[2] == "3"};
+  for (std::size_t i = 3; i < fields.size(); i += 3) {
+    const auto database = database_at(i);
+    const auto token = base::numbers::whole<std::uint64_t>(fields[i + 2]);
+    if (!database || !token) return {};
+    envelope.watched.push_back({*database, std::string(fields[i + 1]), *token});
+  }
+  message = rest;
+  return envelope;
 }
 
 /// Removes MULTI and EXEC from a transaction. False if the message is none.
 bool unwrap_transaction(std::string_view& message) {
   const std::size_t framing = resp::kMulti.size() + resp::kExec.size();
   if (message.size() < framing ||
-      !is_keyword(message.substr(0, resp::kMulti.size()), resp::kMulti) ||
-      !is_keyword(message.substr(message.size() - resp::kExec.size()), resp::kExec))
+      !resp::is_keyword(message.substr(0, resp::kMulti.size()), resp::kMulti) ||
+      !resp::is_keyword(message.substr(message.size() - resp::kExec.size()), resp::kExec))
     return false;
   message = message.substr(resp::kMulti.size(), message.size() - framing);
   return true;
 }
 
-/// Widens `slots` to the keys of a command: from none to one slot, and from there to all.
-void include_keys(std::optional<agent::SlotRange>& slots, Keys which, const Arguments& args) {
-  if (which == Keys::Cursor || which == Keys::Keyspace) slots.emplace();
-  const std::size_t end = which == Keys::None ? 1 : which == Keys::First ? 2 : args.size();
-  for (std::size_t i = 1; i < end; i += which == Keys::Pairs ? 2 : 1) {
-    const auto own = agent::SlotRange::of_key(args[i]);
-    slots = slots.value_or(own) == own ? own : agent::SlotRange{};
+std::optional<std::string> refusal_of(const redis::Command* command, const resp::Arguments& args,
+                                      bool alone, agent::Level level) {
+  if (level == agent::kFirstLevel)
+    if (auto error = first_level::unknown_command(args)) return error;
+  if (command && !alone && command->has(redis::kInternal))
+    return resp::error("ERR Command not allowed inside a transaction");
+  return redis::check_command(command, args);
+}
+
+bool are_unchanged(const std::vector<WatchedKey>& watched, Transaction& transaction) {
+  return std::ranges::all_of(watched, [&](const WatchedKey& each) {
+    transaction.select(each.database);
+    return transaction.is_unchanged(each.key, each.token);
+  });
+}
+
+/// Each shard has drawn one of its keys, or null.
+std::string merge_random_keys(const std::vector<std::string>& replies) {
+  std::vector<std::string_view> keys;
+  std::uint64_t choice = 0;
+  for (const std::string& reply : replies) {
+    if (reply.starts_with('-')) return reply;
+    if (reply.starts_with('$') && reply != resp::kNull) keys.push_back(reply);
+    choice = base::fnv1a(std::to_string(choice) + reply);
   }
+  return keys.empty() ? replies.front() : std::string(keys[(choice >> 32) % keys.size()]);
 }
 
-/// The error reply for an unknown command or a wrong number of arguments.
-std::optional<std::string> check_arity(const Command* command, const Arguments& args) {
-  if (!command) return unknown_command(args);
-  if (!command->accepts(args)) return resp::arity_error(command->name);
-  return std::nullopt;
-}
-
-}  // namespace redis
 }  // namespace
+
+std::string encode_envelope(const Envelope& envelope) {
+  if (envelope.database == 0 && !envelope.resp3 && envelope.watched.empty()) return {};
+  std::string text = resp::header('*', 3 + 3 * envelope.watched.size()).append(kEnvelopeName);
+  resp::append_bulk(text, std::to_string(envelope.database));
+  resp::append_bulk(text, envelope.resp3 ? "3" : "2");
+  for (const WatchedKey& each : envelope.watched) {
+    resp::append_bulk(text, std::to_string(each.database));
+    resp::append_bulk(text, each.key);
+    resp::append_bulk(text, std::to_string(each.token));
+  }
+  return text;
+}
 
 CheckedCommand check_redis_command(const resp::Arguments& arguments) {
   const redis::Command* const command = redis::find_command(arguments[0]);
-  if (auto error = redis::check_arity(command, arguments)) return {*std::move(error)};
-  return {std::string(command->unsupported ? command->unsupported(arguments) : ""),
-          command->access == redis::Access::Write};
+  if (auto error = redis::check_command(command, arguments)) return {*std::move(error)};
+  if (command->has(redis::kInternal)) return {redis::unknown_command_error(arguments)};
+  return {"", command->has(redis::kWrite)};
+}
+
+std::optional<StoreStatistics> parse_statistics(std::string_view reply) {
+  if (!resp::take_header(reply, '*')) return std::nullopt;
+  bool is_complete = true;
+  const auto next = [&] {
+    const auto number = resp::take_header(reply, ':');
+    is_complete &= number.has_value();
+    return number.value_or(0);
+  };
+  StoreStatistics all;
+  std::set<std::uint64_t> shards;  // one shard answers for each of its ranges of slots
+  while (is_complete && !reply.empty()) {
+    const bool is_new = shards.insert(next()).second;
+    for (std::uint64_t* const sum : {&all.used_bytes, &all.capacity, &all.expired_keys})
+      if (const std::uint64_t number = next(); is_new) *sum += number;
+    for (StoreStatistics::Counts& counts : all.databases) {
+      counts.keys += next();
+      counts.expires += next();
+    }
+  }
+  return is_complete ? std::optional(all) : std::nullopt;
 }
 
 agent::Scope redis_scope(std::string_view message) {
-  const bool alone = !redis::unwrap_transaction(message);
+  const Envelope envelope = take_envelope(message);
+  const bool is_transaction = unwrap_transaction(message);
+  const bool may_split = !is_transaction && envelope.watched.empty();
   std::optional<agent::SlotRange> slots;
+  for (const WatchedKey& each : envelope.watched) redis::include_key(slots, each.key);
   bool read_only = true;
   for (resp::Arguments args; resp::take_command(message, args);) {
     const redis::Command* const command = redis::find_command(args[0]);
     if (!command || !command->accepts(args)) break;
-    read_only &= command->access == redis::Access::Read;
-    if (alone && command->keys == redis::Keys::Keyspace) return {{}, agent::Split::All, read_only};
-    if (alone && command->keys == redis::Keys::Cursor)
-      return {{KeyTable::slot_of(redis::parse_cursor(args[1]).value_or(0))},
-              agent::Split::First,
-              read_only};
-    redis::include_keys(slots, command->keys, args);
+    read_only &= !command->has(redis::kWrite | redis::kLogged);
+    if (may_split && command->keys.reach == Reach::Keyspace)
+      return {{}, agent::Split::All, read_only};
+    if (may_split && command->keys.reach == Reach::Cursor) {
+      const auto cursor = base::numbers::whole<std::uint64_t>(args[1]).value_or(0);
+      return {{KeyTable::slot_of(KeyTable::clamp(cursor))}, agent::Split::First, read_only};
+    }
+    redis::include_slots(slots, *command, args);
   }
   return {slots.value_or(agent::SlotRange{0, 1}), agent::Split::Never, read_only};
 }
 
-std::string execute_redis(std::string_view message, Transaction transaction) {
-  const bool alone = !redis::unwrap_transaction(message);
+std::string execute_redis(std::string_view message, Transaction& transaction) {
+  const agent::Level level = transaction.settings().level;
+  const Envelope envelope = level == agent::kFirstLevel ? Envelope{} : take_envelope(message);
+  const bool alone = !unwrap_transaction(message);
   resp::Arguments args;
+  const redis::Command* command = nullptr;
   std::size_t commands = 0;
-  for (std::string_view left = message; !left.empty(); ++commands) {
+  redis::Flags flags = 0;
+  for (std::string_view left = message; !left.empty() || (alone && commands == 0); ++commands) {
     if (!resp::take_command(left, args) || (alone && !left.empty()))
-      return resp::error("ERR Protocol error: expected one command, or MULTI ... EXEC");
-    if (auto error = redis::check_arity(redis::find_command(args[0]), args))
-      return *std::move(error);
+      return std::string(kNotOneRequest);
+    command = redis::find_command(args[0]);
+    if (auto error = refusal_of(command, args, alone, level)) return *std::move(error);
+    flags |= command->flags;
   }
-  if (!alone) {
-    transaction.enable_rollback();
-    transaction.reply(resp::header('*', commands));
+  if ((flags & (redis::kWrite | redis::kLogged)) == 0) transaction.set_read_only();
+  if (alone && (flags & redis::kNoUndo) != 0) transaction.disable_rollback();
+  transaction.set_resp3(envelope.resp3);
+  if (!are_unchanged(envelope.watched, transaction)) {
+    transaction.reply_null_array();
+    return transaction.finish();
   }
+  if (!alone) transaction.reply_array(commands);
   for (; commands > 0 && !transaction.failed(); --commands) {
-    if (!alone) resp::take_command(message, args);
-    redis::find_command(args[0])->run(args, transaction);
+    if (!alone && resp::take_command(message, args)) command = redis::find_command(args[0]);
+    transaction.select(envelope.database);
+    command->run(args, transaction);
   }
   return transaction.finish();
 }
 
 std::string merge_redis(const std::vector<std::string>& replies) {
+  if (!replies.empty() && (replies[0].starts_with('$') || replies[0].starts_with('_')))
+    return merge_random_keys(replies);
   char type = '+';
   std::size_t sum = 0;
   std::string elements;
@@ -385,8 +190,9 @@ std::string merge_redis(const std::vector<std::string>& replies) {
     const auto count = resp::take_header(reply, type);
     if (!count) return std::string(reply);
     sum += *count;
-    if (resp::header(type, sum).size() + elements.size() + reply.size() > agent::kContentsBytesMax)
-      return reply_too_long_error();
+    if (resp::header(type, sum).size() + elements.size() + reply.size() >
+        agent::kLargeReplyBytesMax)
+      return reply_too_long_error(agent::kLargeReplyBytesMax);
     elements += reply;
   }
   return type == '+' ? std::string(resp::kOk) : resp::header(type, sum) + elements;

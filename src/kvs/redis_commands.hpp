@@ -1,9 +1,13 @@
 #pragma once
 
-// The Redis commands of the store (docs/reference/redis.md). A message is one command as a RESP
-// array, or a transaction from MULTI to EXEC. Replies are in RESP2. Any bytes are accepted as a
-// message.
+// Messages in the Redis protocol (docs/reference/redis.md). Any bytes are accepted as a message.
+//
+//   message  = [envelope] (command / MULTI *command EXEC)       ; each a RESP array of bulk strings
+//   envelope = "#" database version *(database key token)       ; the default is database 0, RESP2
 
+#include <array>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,16 +17,49 @@
 
 namespace ovid::agents {
 
+/// The store replies to `WATCH key...` with an array of integers: one token for each key.
+struct WatchedKey {
+  Database database = 0;
+  std::string key{};
+  std::uint64_t token = 0;
+};
+
+/// What a connection contributes to a message.
+struct Envelope {
+  Database database = 0;
+  bool resp3 = false;
+  /// If one of them has changed, nothing is executed and the reply is a null array.
+  std::vector<WatchedKey> watched{};
+};
+/// What precedes the commands. Empty for the defaults.
+std::string encode_envelope(const Envelope& envelope);
+
 struct CheckedCommand {
-  std::string error{};  ///< for an unknown command, a wrong arity or an unsupported option
+  std::string error{};  ///< for an unknown command or a wrong arity
   bool writes = false;
 };
 /// For a gateway, so that a transaction with such a command is refused as a whole.
 CheckedCommand check_redis_command(const resp::Arguments& arguments);
 
+/// Of all shards together.
+struct StoreStatistics {
+  struct Counts {
+    std::uint64_t keys = 0;
+    std::uint64_t expires = 0;  ///< keys with a deadline
+  };
+  std::uint64_t used_bytes = 0;
+  std::uint64_t capacity = 0;
+  std::uint64_t expired_keys = 0;
+  std::array<Counts, kDatabases> databases{};
+};
+inline constexpr std::string_view kStatisticsRequest = "*1\r\n$10\r\nstoreusage\r\n";
+/// Parses the reply to kStatisticsRequest. nullopt for an error.
+std::optional<StoreStatistics> parse_statistics(std::string_view reply);
+
 agent::Scope redis_scope(std::string_view message);
-std::string execute_redis(std::string_view message, Transaction transaction);
-/// Combines the shards' replies to DBSIZE, KEYS or FLUSHALL.
+/// Finishes the transaction, and returns the reply.
+std::string execute_redis(std::string_view message, Transaction& transaction);
+/// Combines the shards' replies to a command on the whole keyspace.
 std::string merge_redis(const std::vector<std::string>& replies);
 
 }  // namespace ovid::agents

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "core/base/numbers.hpp"
+#include "core/base/words.hpp"
 
 namespace ovid::resp {
 
@@ -17,6 +18,12 @@ bool is_keyword(std::string_view text, std::string_view keyword) {
          std::equal(text.begin(), text.end(), keyword.begin(), [](char any, char lower) {
            return (any >= 'A' && any <= 'Z' ? any - 'A' + 'a' : any) == lower;
          });
+}
+
+bool is_one_of(std::string_view text, std::string_view keywords) {
+  for (; !keywords.empty(); keywords = base::first_word(keywords).second)
+    if (is_keyword(text, base::first_word(keywords).first)) return true;
+  return false;
 }
 
 std::optional<std::size_t> take_header(std::string_view& input, char type) {

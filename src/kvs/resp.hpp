@@ -19,6 +19,8 @@ inline constexpr std::string_view kNull = "$-1\r\n";
 inline constexpr std::string_view kSyntaxError = "-ERR syntax error\r\n";
 inline constexpr std::string_view kNotAnInteger =
     "-ERR value is not an integer or out of range\r\n";
+inline constexpr std::string_view kWrongType =
+    "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n";
 /// A transaction is one message: its commands between these two, which may be in any case.
 inline constexpr std::string_view kMulti = "*1\r\n$5\r\nmulti\r\n";
 inline constexpr std::string_view kExec = "*1\r\n$4\r\nexec\r\n";
@@ -27,6 +29,8 @@ inline constexpr std::string_view kExec = "*1\r\n$4\r\nexec\r\n";
 std::optional<std::int64_t> parse_integer(std::string_view text);
 /// Compares with a lowercase keyword, ignoring the case of `text`.
 bool is_keyword(std::string_view text, std::string_view keyword);
+/// `keywords` are separated by spaces.
+bool is_one_of(std::string_view text, std::string_view keywords);
 
 /// Removes a line such as "*3\r\n" from the input. nullopt for another type or a negative number.
 std::optional<std::size_t> take_header(std::string_view& input, char type);

@@ -85,6 +85,20 @@ auto iterator_at(auto& nodes, std::size_t index) {
 
 }  // namespace
 
+Sequence::Sequence(const std::vector<Entry>& entries) {
+  std::string page(1, kPageTag);
+  for (const Entry& entry : entries) {
+    if (page.size() > 1 && page.size() + counted_bytes(entry) > kLeafBytesMax) {
+      load_page(page);
+      page.resize(1);
+    }
+    append_leb128(page, entry.key.size());
+    append_leb128(page, entry.value.size());
+    page.append(entry.key).append(entry.value);
+  }
+  if (page.size() > 1) load_page(page);
+}
+
 Sequence::Node Sequence::make_leaf(std::initializer_list<std::string_view> parts,
                                    std::size_t count) {
   std::size_t size = 1;

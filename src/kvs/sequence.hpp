@@ -37,6 +37,9 @@ class Sequence {
   /// Returns false to stop. Must not change the sequence.
   using Visitor = std::function<bool(Entry)>;
 
+  Sequence() = default;
+  explicit Sequence(const std::vector<Entry>& entries);
+
   std::size_t size() const { return root_.count; }
   std::size_t bytes() const { return bytes_; }
 

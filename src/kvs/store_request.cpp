@@ -128,16 +128,23 @@ std::string execute_request(const StoreRequest& request, Transaction& transactio
   const auto& [verb, key, expected, value, version] = request;
   if (verb == Verb::Invalid) return "refused " + value;
   if (verb == Verb::Begin) return "ok";
-  if (verb == Verb::List) return KeyListing(transaction.table(), transaction.slots(), key).reply();
-  const auto old = transaction.table().find(key);
+  if (verb == Verb::List) return KeyListing(transaction, key).reply();
+  const auto old = transaction.find(key);
   if (!old && verb != Verb::Put) return "none";
-  if (verb == Verb::Get) return std::string("value ").append(*old);
-  if (verb == Verb::Cas && old != expected) return "differs";
-  transaction.assign(key, verb == Verb::Delete ? std::optional<std::string_view>() : value);
+  if ((verb == Verb::Get || verb == Verb::Cas) && old->collection)
+    return fmt::format("refused the key holds a {}, not a string", type_name(old->type));
+  if (verb == Verb::Get) return std::string("value ").append(old->string);
+  if (verb == Verb::Cas && old->string != expected) return "differs";
+  transaction.disable_rollback();
+  if (verb == Verb::Delete)
+    transaction.erase(key);
+  else
+    transaction.put_string(key, value);
   if (transaction.finish().empty()) return "ok";
   if (value.size() > kStoredValueBytesMax)
     return fmt::format("refused the value is longer than {} bytes", kStoredValueBytesMax);
-  return fmt::format("refused the store is full: its capacity is {} bytes", transaction.capacity());
+  return fmt::format("refused the store is full: its capacity is {} bytes",
+                     transaction.settings().capacity);
 }
 
 std::string text_for_people(std::string_view answer) {

@@ -5,49 +5,232 @@
 
 #include <fmt/format.h>
 
+#include "core/base/check.hpp"
+#include "core/base/little_endian.hpp"
 #include "kvs/glob.hpp"
-#include "kvs/resp.hpp"
 
 namespace ovid::agents {
+namespace {
 
-std::string reply_too_long_error() {
-  return resp::error(
-      fmt::format("ERR reply exceeds the limit of {} bytes; request fewer keys, or use SCAN",
-                  agent::kContentsBytesMax));
+/// By how much a request may exceed the capacity before it ends.
+constexpr std::size_t kOverdraftBytes = std::size_t{64} << 20;
+constexpr std::size_t kNoticeBytesMax = std::size_t{8} << 20;
+constexpr std::size_t kSweepKeysMax = 4096;
+
+constexpr std::int64_t kWatchLifetimeMs = 3'600'000;
+constexpr std::size_t kWatchBytesMax = std::size_t{16} << 20;
+constexpr std::size_t kWatchEntryBytes = 9;
+
+/// The offset of a database's entry in the record of a watched key, or the record's size.
+std::size_t find_watch(std::string_view record, Database database) {
+  std::size_t at = 0;
+  while (at < record.size() && record[at] != static_cast<char>(database)) at += kWatchEntryBytes;
+  return at;
 }
 
-void Transaction::assign(std::string_view key, std::optional<std::string_view> value) {
-  if (value) {
-    if (value->size() > value_bytes_max_)
-      error_ =
-          resp::error(fmt::format("ERR value exceeds the limit of {} bytes", value_bytes_max_));
-    charge(value->size() / 8);
-    const std::size_t entry = KeyTable::kEntryBytes + key.size();
-    const std::size_t if_new = table_.bytes() + entry + value->size();
-    if (!can_roll_back_ && if_new > capacity_) {
-      const auto old = table_.find(key);
-      check_capacity(if_new - (old ? entry + old->size() : 0));
-    }
+}  // namespace
+
+std::string reply_too_long_error(std::size_t limit) {
+  return resp::error(fmt::format(
+      "ERR reply exceeds the limit of {} bytes; request fewer keys, or use SCAN", limit));
+}
+
+std::optional<Value> Transaction::find(std::string_view key) {
+  auto value = table().find(key);
+  if (value && has_expired(*value)) value.reset();
+  return value;
+}
+
+KeyTable::Counts Transaction::count_keys() {
+  const KeyTable::Counts all = table().count(slots());
+  if (all.deadlines == 0) return all;
+  const std::size_t expired = table().count_expired(slots(), visible_time());
+  charge(4 * expired);
+  return {all.keys - expired, all.deadlines - expired};
+}
+
+bool Transaction::find_string(std::string_view key, std::optional<std::string_view>& string) {
+  const auto value = find(key);
+  if (value && value->collection) {
+    reply(resp::kWrongType);
+    return false;
+  }
+  string = value ? std::optional(value->string) : std::nullopt;
+  return true;
+}
+
+std::optional<RetainedValue> Transaction::retain(std::string_view key) {
+  return find(key) ? table().retain(key) : std::nullopt;
+}
+
+void Transaction::write(Database database, std::string_view key, const Value* value) {
+  base::check(!read_only_, "a read changes nothing");
+  KeyTable& keys = keyspace_.table(database);
+  if (can_roll_back_ && remembered_.emplace(database, key).second)
+    undo_.emplace_back(OldValue{{database, std::string(key)}, keys.retain(key)});
+  if (value && value->deadline && !needs_timer_) {
+    const std::int64_t left = now().until(*value->deadline);
+    const auto first = keyspace_.until_first_deadline();
+    needs_timer_ = !first || left < *first;
+  }
+  const auto old = keys.assign(key, value);
+  if (old && database < kDatabases && keyspace_.time.until(*old) < 0) ++expired_;
+}
+
+void Transaction::put(std::string_view key, const Value& value) {
+  check_size(value.string.size());
+  charge(value.string.size() / 8);
+  if (!can_roll_back_) {
+    const std::size_t if_new = keyspace_.bytes() + KeyTable::bytes_of(key, value);
+    const auto old = if_new > settings_.capacity ? table().find(key) : std::nullopt;
+    check_capacity(if_new - (old ? KeyTable::bytes_of(key, *old) : 0));
+  }
+  if (value.type == ValueType::List || value.type == ValueType::SortedSet) {
+    if (const auto old = find(key); !old || old->type != value.type)
+      notify(fmt::format("{}{}{}", value.type == ValueType::List ? 'l' : 'z',
+                         static_cast<char>(database_), key));
   }
   if (failed()) return;
-  if (can_roll_back_ && !flushed_ && !undo_.contains(key)) undo_.emplace(key, table_.retain(key));
-  table_.assign(key, value);
+  write(database_, key, &value);
+  end_watch(database_, key);
+  if (can_roll_back_ && settings_.level > agent::kFirstLevel && keyspace_.bytes() > kOverdraftBytes)
+    check_capacity(keyspace_.bytes() - kOverdraftBytes);
+}
+
+void Transaction::put(std::string_view key, ValueType type, const Sequence& collection,
+                      bool keep_deadline) {
+  if (collection.size() == 0) return static_cast<void>(erase(key));
+  const auto old = keep_deadline ? find(key) : std::nullopt;
+  put(key, {type, {}, &collection, old ? old->deadline : std::nullopt});
+}
+
+void Transaction::update_string(std::string_view key, std::string_view string) {
+  const auto old = find(key);
+  put(key, {.string = string, .deadline = old ? old->deadline : std::nullopt});
+}
+
+void Transaction::remove(Database database, std::string_view key) {
+  write(database, key, nullptr);
+  end_watch(database, key);
+}
+
+bool Transaction::erase(std::string_view key) {
+  const auto old = table().find(key);
+  const bool existed = old && !has_expired(*old);
+  if (old && !failed()) remove(database_, key);
+  return existed;
+}
+
+void Transaction::set_deadline(std::string_view key, std::optional<Deadline> deadline) {
+  auto value = table().retain(key);
+  base::check(value.has_value(), "only a key that exists gets a deadline");
+  value->deadline = deadline;
+  put(key, value->view());
 }
 
 void Transaction::flush() {
-  // A transaction with a flush has all slots in its scope.
-  if (can_roll_back_ && !flushed_) flushed_ = std::exchange(table_, {});
-  table_.drop(slots_);
+  if (failed() || table().empty()) return;
+  end_watches(database_, database_);
+  OldTable old{database_, {}};
+  keyspace_.table(database_).move_slots(slots(), old.table);
+  undo_.emplace_back(std::move(old));
+  remembered_.clear();
 }
 
-void Transaction::check_capacity(std::size_t bytes) {
-  if (bytes > std::max(capacity_, bytes_before_))
-    error_ = resp::error(fmt::format("OOM the store is full: its capacity is {} bytes", capacity_));
+void Transaction::swap_databases(Database one, Database other) {
+  if (failed() || one == other) return;
+  for (const Database watched_in : {one, other})
+    for (const Database present_in : {one, other}) end_watches(watched_in, present_in);
+  keyspace_.swap(one, other, slots());
+  undo_.emplace_back(Swap{one, other});
+  remembered_.clear();
+  notify("*");
+}
+
+std::size_t Transaction::sweep() {
+  disable_rollback();
+  std::size_t removed = 0;
+  for (Database database = 0; database <= kWatchTable; ++database) {
+    const KeyTable& keys = keyspace_.table(database);
+    for (const Clock clock : {Clock::Elapsed, Clock::Unix}) {
+      for (; removed < kSweepKeysMax; ++removed) {
+        const auto first = keys.first_deadline(clock);
+        if (!first || now().until(*first) >= 0) break;
+        remove(database, keys.first_to_expire(clock));
+      }
+    }
+  }
+  keyspace_.expired_keys += std::exchange(expired_, 0);
+  return removed;
+}
+
+std::uint64_t Transaction::watch(std::string_view key) {
+  if (!find(key)) erase(key);  // or else its removal would count as a change
+  const KeyTable& watches = keyspace_.table(kWatchTable);
+  while (watches.bytes() > kWatchBytesMax)
+    write(kWatchTable, watches.first_to_expire(Clock::Elapsed), nullptr);
+  std::string record(watches.find(key).value_or(Value{}).string);
+  const std::size_t at = find_watch(record, database_);
+  if (at == record.size()) {
+    record.append(kWatchEntryBytes, static_cast<char>(database_));
+    base::put(&record[at + 1], random() >> 1);
+  }
+  const Value value{.string = record,
+                    .deadline = Deadline{Clock::Elapsed, now().elapsed_ms + kWatchLifetimeMs}};
+  write(kWatchTable, key, &value);
+  return base::get<std::uint64_t>(&record[at + 1]);
+}
+
+bool Transaction::is_unchanged(std::string_view key, std::uint64_t token) {
+  const std::string_view record = keyspace_.table(kWatchTable).find(key).value_or(Value{}).string;
+  const std::size_t at = find_watch(record, database_);
+  return at < record.size() && base::get<std::uint64_t>(&record[at + 1]) == token &&
+         !has_expired(table().find(key).value_or(Value{}));
+}
+
+void Transaction::end_watch(Database database, std::string_view key) {
+  const KeyTable& watches = keyspace_.table(kWatchTable);
+  auto value = watches.empty() ? std::nullopt : watches.find(key);
+  if (!value) return;
+  std::string record(value->string);
+  const std::size_t at = find_watch(record, database);
+  if (at == record.size()) return;
+  value->string = record.erase(at, kWatchEntryBytes);
+  write(kWatchTable, key, record.empty() ? nullptr : &*value);
+}
+
+void Transaction::end_watches(Database watched_in, Database present_in) {
+  std::vector<std::string> keys;
+  keyspace_.table(kWatchTable)
+      .scan(slots(), 0, [&](KeyTable::Position, std::string_view key, const Value& record) {
+        charge(16);
+        if (find_watch(record.string, watched_in) < record.string.size() &&
+            keyspace_.table(present_in).find(key))
+          keys.emplace_back(key);
+        return true;
+      });
+  for (const std::string& key : keys) end_watch(watched_in, key);
+}
+
+StoreTime Transaction::now() {
+  base::check(!read_only_, "a read does not ask for the time");
+  if (!std::exchange(has_time_, true) && settings_.clock)
+    keyspace_.advance(settings_.clock->step_time());
+  return keyspace_.time;
+}
+
+/// SplitMix64 (G. Steele, D. Lea, C. Flood: "Fast splittable pseudorandom number generators").
+std::uint64_t Transaction::random() {
+  base::check(!read_only_, "a read draws no random numbers");
+  std::uint64_t bits = keyspace_.seed + ++keyspace_.draws * 0x9e3779b97f4a7c15;
+  bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
+  bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
+  return bits ^ (bits >> 31);
 }
 
 bool Transaction::reply_fits(std::size_t added) {
-  if (!failed() && reply_.size() + added > agent::kContentsBytesMax)
-    error_ = reply_too_long_error();
+  if (!failed() && reply_.size() + added > settings_.reply_bytes_max)
+    fail(reply_too_long_error(settings_.reply_bytes_max));
   return !failed();
 }
 
@@ -55,32 +238,94 @@ void Transaction::reply(std::string_view encoded) {
   if (reply_fits(encoded.size())) reply_ += encoded;
 }
 
+void Transaction::reply_header(char type, std::size_t number) {
+  reply(resp::header(type, number));
+}
+
+void Transaction::reply_integer(std::int64_t number) {
+  reply(':' + std::to_string(number) + "\r\n");
+}
+
 void Transaction::reply_value(std::optional<std::string_view> value) {
-  if (!value) return reply(resp::kNull);
+  if (!value) return reply_null();
   if (reply_fits(resp::header('$', value->size()).size() + value->size() + 2))
     resp::append_bulk(reply_, *value);
 }
 
-void Transaction::charge(std::size_t work) {
-  budget_ -= static_cast<std::int64_t>(work);
-  if (budget_ < 0)
-    error_ = resp::error(
-        "ERR request exceeds the work limit; use SCAN, a simpler pattern or a shorter transaction");
+std::string Transaction::take_reply(std::size_t from) {
+  std::string taken = reply_.substr(from);
+  reply_.resize(from);
+  charge(taken.size() / 8);
+  return taken;
 }
 
-bool Transaction::matches(std::string_view pattern, std::string_view key) {
-  const bool found = glob_matches(pattern, key, budget_);
+void Transaction::notify(std::string notice) {
+  notice_bytes_ += notice.size() + sizeof(std::uint64_t);
+  if (notice_bytes_ > kNoticeBytesMax)
+    return fail(resp::error(
+        fmt::format("ERR messages of one request exceed the limit of {} bytes", kNoticeBytesMax)));
+  notices_.push_back(std::move(notice));
+}
+
+void Transaction::charge(std::size_t work) {
+  budget_ -= static_cast<std::int64_t>(std::min(work, std::size_t{1} << 32));
+  if (budget_ < 0)
+    fail(
+        resp::error("ERR request exceeds the work limit; use SCAN, a simpler pattern or a shorter "
+                    "transaction"));
+}
+
+void Transaction::charge_walk(agent::SlotRange slots) {
+  if (slots.first < slots.end) charge(4 * static_cast<std::size_t>(slots.end - slots.first));
+}
+
+bool Transaction::matches(std::string_view pattern, std::string_view text) {
+  const bool found = glob_matches(pattern, text, budget_);
   charge(16);
   return found;
 }
 
+bool Transaction::check_size(std::size_t bytes) {
+  if (bytes <= settings_.value_bytes_max) return true;
+  fail(resp::error(
+      fmt::format("ERR value exceeds the limit of {} bytes", settings_.value_bytes_max)));
+  return false;
+}
+
+void Transaction::check_capacity(std::size_t bytes) {
+  if (bytes > std::max(settings_.capacity, bytes_before_))
+    fail(resp::error(
+        fmt::format("OOM the store is full: its capacity is {} bytes", settings_.capacity)));
+}
+
+void Transaction::fail(std::string encoded) {
+  error_ = std::move(encoded);
+}
+
+void Transaction::roll_back() {
+  for (; !undo_.empty(); undo_.pop_back()) {
+    if (const auto* old = std::get_if<OldValue>(&undo_.back())) {
+      const Value value = old->value ? old->value->view() : Value{};
+      keyspace_.table(old->name.first).assign(old->name.second, old->value ? &value : nullptr);
+    } else if (auto* flushed = std::get_if<OldTable>(&undo_.back())) {
+      flushed->table.move_slots(slots(), keyspace_.table(flushed->database));
+    } else {
+      const Swap swapped = std::get<Swap>(undo_.back());
+      keyspace_.swap(swapped.first, swapped.second, slots());
+    }
+  }
+  notices_.clear();
+}
+
 std::string Transaction::finish() {
-  check_capacity(table_.bytes());
-  if (!failed()) return std::move(reply_);
-  if (flushed_) table_ = *std::move(flushed_);
-  for (const auto& [key, old] : undo_)
-    table_.assign(key, old ? std::optional(old->view()) : std::nullopt);
-  return std::move(error_);
+  if (read_only_) return std::move(failed() ? error_ : reply_);
+  check_capacity(keyspace_.bytes());
+  if (failed()) {
+    roll_back();
+    return std::move(error_);
+  }
+  keyspace_.expired_keys += std::exchange(expired_, 0);
+  return std::move(reply_);
 }
 
 }  // namespace ovid::agents

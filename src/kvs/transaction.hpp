@@ -6,65 +6,183 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
 
-#include "kvs/key_table.hpp"
+#include "core/agent/level.hpp"
+#include "kvs/keyspace.hpp"
+#include "kvs/resp.hpp"
 
 namespace ovid::agents {
 
-/// The longest value in a store of a service file.
+/// The longest string, and the longest element of a collection, in a store of a service file.
 inline constexpr std::size_t kStoredValueBytesMax = std::size_t{1} << 20;
 
-std::string reply_too_long_error();
+std::string reply_too_long_error(std::size_t limit);
 
-/// Borrows the table, and the keys that it is given.
+/// Borrows the keyspace. Views and pointers into the store are valid until the next write, and must
+/// not be passed to one. After a failure commands may carry on: finish() undoes all their writes.
 class Transaction {
  public:
-  /// Commands on the whole keyspace see only `slots`.
-  Transaction(KeyTable& table, std::size_t capacity, agent::SlotRange slots,
-              std::size_t value_bytes_max = kStoredValueBytesMax)
-      : table_(table), capacity_(capacity), slots_(slots), value_bytes_max_(value_bytes_max) {}
+  struct Settings {
+    std::size_t capacity = 0;
+    agent::SlotRange slots{};  ///< commands on the whole keyspace see only these
+    agent::Level level = agent::kFirstLevel;
+    agent::Effects* clock = nullptr;  ///< null: time stands still
+    std::size_t value_bytes_max = kStoredValueBytesMax;
+    std::size_t reply_bytes_max = agent::kContentsBytesMax;
+  };
+  Transaction(Keyspace& keyspace, const Settings& settings)
+      : keyspace_(keyspace), settings_(settings) {}
 
-  const KeyTable& table() const { return table_; }
-  std::size_t capacity() const { return capacity_; }
-  agent::SlotRange slots() const { return slots_; }
+  const Settings& settings() const { return settings_; }
+  agent::SlotRange slots() const { return settings_.slots; }
+  const Keyspace& keyspace() const { return keyspace_; }
+  /// The selected database. Unlike find(), it also shows keys that have expired.
+  const KeyTable& table() const { return keyspace_.table(database_); }
+  Database database() const { return database_; }
+  void select(Database database) { database_ = database; }
 
-  /// Required before the first write if the request can still fail after it.
-  void enable_rollback() { can_roll_back_ = true; }
-  void assign(std::string_view key, std::optional<std::string_view> value);
+  /// Declares that the request changes nothing and may bypass the log. It then sees keys as of the
+  /// last logged time, and must not call now() or random().
+  void set_read_only() { read_only_ = true; }
+  /// For a request that writes one string and cannot fail afterwards.
+  void disable_rollback() { can_roll_back_ = false; }
+
+  // Keys.
+
+  /// nullopt if the key is absent or has expired.
+  std::optional<Value> find(std::string_view key);
+  bool has_expired(const Value& value) {
+    return value.deadline && visible_time().until(*value.deadline) < 0;
+  }
+  /// Of the selected database, without those that have expired.
+  KeyTable::Counts count_keys();
+  /// Like find, but replies WRONGTYPE and returns false if the key has another type.
+  bool find_string(std::string_view key, std::optional<std::string_view>& string);
+  std::optional<RetainedValue> retain(std::string_view key);
+
+  /// Replaces whatever the key holds, and its deadline. `value` must not point into the store.
+  void put(std::string_view key, const Value& value);
+  /// An empty collection erases the key.
+  void put(std::string_view key, ValueType type, const Sequence& collection, bool keep_deadline);
+  void put_string(std::string_view key, std::string_view string) { put(key, {.string = string}); }
+  /// Like put_string, but keeps the deadline.
+  void update_string(std::string_view key, std::string_view string);
+  /// Returns whether the key existed.
+  bool erase(std::string_view key);
+  /// Of an existing key.
+  void set_deadline(std::string_view key, std::optional<Deadline> deadline);
+  /// Empties the selected database.
   void flush();
-  /// Fails the request unless this much capacity is free.
-  void reserve(std::size_t bytes) { check_capacity(table_.bytes() + bytes); }
+  void swap_databases(Database one, Database other);
 
+  /// A token that stays the same until the key changes. A watch also ends an hour after it was last
+  /// asked for, or if it is the oldest of too many.
+  std::uint64_t watch(std::string_view key);
+  bool is_unchanged(std::string_view key, std::uint64_t token);
+
+  // Replicated inputs, for commands with kWrite or kLogged.
+
+  /// Constant during the request. Keys that have expired by then stay expired, whatever happens.
+  StoreTime now();
+  std::uint64_t random();
+
+  // The reply, in the protocol version of the client.
+
+  bool resp3() const { return resp3_; }
+  void set_resp3(bool resp3) { resp3_ = resp3; }
   void reply(std::string_view encoded);
+  void reply_error(std::string_view text) { reply(resp::error(text)); }
+  void reply_integer(std::int64_t number);
+  void reply_count(std::size_t number) { reply_header(':', number); }
+  /// A bulk string, or null.
   void reply_value(std::optional<std::string_view> value);
+  void reply_null() { reply(resp3_ ? "_\r\n" : resp::kNull); }
+  void reply_null_array() { reply(resp3_ ? "_\r\n" : "*-1\r\n"); }
+  /// Headers, which the elements follow.
+  void reply_array(std::size_t size) { reply_header('*', size); }
+  void reply_set(std::size_t size) { reply_header(resp3_ ? '~' : '*', size); }
+  void reply_map(std::size_t pairs) { resp3_ ? reply_header('%', pairs) : reply_array(2 * pairs); }
+  std::size_t reply_size() const { return reply_.size(); }
+  /// Removes what was replied since reply_size() returned `from`.
+  std::string take_reply(std::size_t from);
 
-  /// Counts work, in units of roughly a nanosecond.
+  /// A message for all gateways, sent if the request commits.
+  void notify(std::string notice);
+  const std::vector<std::string>& notices() const { return notices_; }
+
+  // Limits.
+
+  /// Counts work, in units of roughly a nanosecond. Long loops stop once failed() is true.
   void charge(std::size_t work);
-  bool matches(std::string_view pattern, std::string_view key);
+  /// Empty slots count too: whether a table can skip them depends on its history, which differs
+  /// between replicas.
+  void charge_walk(agent::SlotRange slots);
+  std::int64_t work_left() const { return budget_; }
+  bool matches(std::string_view pattern, std::string_view text);
+  /// Fails the request, and returns false, if a string or an element is too long.
+  bool check_size(std::size_t bytes);
+  /// Fails the request unless this much capacity is free.
+  void reserve(std::size_t bytes) { check_capacity(keyspace_.bytes() + bytes); }
+  /// The whole request has no effect, and `encoded` is its only reply.
+  void fail(std::string encoded);
   bool failed() const { return !error_.empty(); }
+
+  /// Whether a new deadline precedes all that the store had.
+  bool needs_timer() const { return needs_timer_; }
+  /// Removes a bounded number of expired keys. Returns how many.
+  std::size_t sweep();
 
   /// Commits and returns the reply, or rolls back and returns the error in RESP.
   std::string finish();
 
  private:
-  void check_capacity(std::size_t bytes);
-  bool reply_fits(std::size_t added);
+  using Name = std::pair<Database, std::string>;
+  struct OldValue {
+    Name name;
+    std::optional<RetainedValue> value;
+  };
+  struct OldTable {
+    Database database;
+    KeyTable table;
+  };
+  using Swap = std::pair<Database, Database>;
 
-  KeyTable& table_;
-  const std::size_t capacity_;
-  const agent::SlotRange slots_;
-  const std::size_t value_bytes_max_;
-  const std::size_t bytes_before_ = table_.bytes();
+  StoreTime visible_time() { return read_only_ ? keyspace_.time : now(); }
+  void reply_header(char type, std::size_t number);
+  bool reply_fits(std::size_t added);
+  void check_capacity(std::size_t bytes);
+  /// Without limits, notices or an effect on watches.
+  void write(Database database, std::string_view key, const Value* value);
+  void remove(Database database, std::string_view key);
+  void end_watch(Database database, std::string_view key);
+  /// Of the keys that exist in `present_in`.
+  void end_watches(Database watched_in, Database present_in);
+  void roll_back();
+
+  Keyspace& keyspace_;
+  const Settings settings_;
+  const std::size_t bytes_before_ = keyspace_.bytes();
+  Database database_ = 0;
+  bool resp3_ = false;
+  bool read_only_ = false;
+  bool has_time_ = false;
+  bool needs_timer_ = false;
+  bool can_roll_back_ = true;
   std::int64_t budget_ = std::int64_t{1} << 28;
+  std::uint64_t expired_ = 0;  // keys that were replaced after their deadline
   std::string reply_;
   std::string error_;
-  bool can_roll_back_ = false;
-  std::optional<KeyTable> flushed_;  // the table as the first flush found it
-  std::map<std::string_view, std::optional<base::Bytes>> undo_;  // of the writes before that flush
+  std::vector<std::string> notices_;
+  std::size_t notice_bytes_ = 0;
+  std::vector<std::variant<OldValue, OldTable, Swap>> undo_;  // oldest first
+  std::set<Name> remembered_;                                 // since the last flush or swap
 };
 
 }  // namespace ovid::agents

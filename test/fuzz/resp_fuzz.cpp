@@ -1,6 +1,7 @@
 // Fuzzes the Redis gateway with the store behind it. An input is one byte, the size of the chunks
 // in which the rest arrives, followed by a client's byte stream.
 
+#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 
 #include "gateways/protocol/resp_session.hpp"
 #include "kvs/redis_commands.hpp"
+#include "ovid/agent/recorder.hpp"
 
 namespace ovid::fuzz {
 namespace {
@@ -40,9 +42,12 @@ class SmallStore final : public cluster::Calls {
     };
     const std::string before = contents({});
     const std::string outside_before = outside();
-    std::string reply = agents::execute_redis(message.view(), {table_, kCapacity, {}});
+    ++steps_;
+    clock_.set_time({std::chrono::seconds(steps_), std::chrono::seconds(steps_)});
+    agents::Transaction transaction(keyspace_, {kCapacity, {}, 2, &clock_});
+    std::string reply = agents::execute_redis(message.view(), transaction);
     check(outside() == outside_before, "writes stay within their scope");
-    check(table_.bytes() <= kCapacity, "the capacity holds");
+    check(keyspace_.bytes() <= kCapacity, "the capacity holds");
     if (scope.read_only || reply.starts_with('-'))
       check(contents({}) == before, "reads and failed requests have no effect");
     return reply;
@@ -50,10 +55,12 @@ class SmallStore final : public cluster::Calls {
 
  private:
   std::string contents(agent::SlotRange slots) const {
-    return base::flatten(table_.share_pages(slots));
+    return base::flatten(keyspace_.share(slots));
   }
 
-  agents::KeyTable table_;
+  agents::Keyspace keyspace_;
+  agent::Recorder clock_;
+  int steps_ = 0;
   OnResult on_result_;
   std::vector<std::string> requests_;
 };

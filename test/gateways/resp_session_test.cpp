@@ -37,10 +37,8 @@ class RespSessionTest : public testing::Test {
   RespSession session_{calls_, server_, 1, [] {}};
 };
 
-TEST_F(RespSessionTest, AnUnsupportedOptionAbortsTheWholeTransaction) {
-  for (const std::string option : {"EX 60", "nx px 1", "GET EXAT 1", "PXAT 1 KEEPTTL"})
-    EXPECT_EQ(after_sending("MULTI\nDEL old\nSET new v " + option + "\nEXEC\n"),
-              "+OK +QUEUED -ERR -EXECABORT");
+TEST_F(RespSessionTest, AnUnsupportedCommandAbortsTheWholeTransaction) {
+  EXPECT_EQ(after_sending("MULTI\nDEL old\nSETBIT new 1 1\nEXEC\n"), "+OK +QUEUED -ERR -EXECABORT");
   EXPECT_TRUE(calls_.open.empty());
   EXPECT_EQ(after_sending("MULTI\nSET ex ex IFEQ ex GET\nSET k v bogus\n"), "+OK +QUEUED +QUEUED");
 }

@@ -58,8 +58,8 @@ struct ServiceStore {
 
 std::vector<std::pair<std::string, std::string>> entries_of(const KeyTable& table) {
   std::vector<std::pair<std::string, std::string>> entries;
-  table.scan({}, 0, [&](KeyTable::Position, std::string_view key, std::string_view value) {
-    entries.emplace_back(key, value);
+  table.scan({}, 0, [&](KeyTable::Position, std::string_view key, const Value& value) {
+    entries.emplace_back(key, value.string);
     return true;
   });
   return entries;
@@ -70,21 +70,23 @@ TEST(KeyTableTest, MatchesAMapAndLeavesEarlierSnapshotsUnchanged) {
   KeyTable table;
   std::map<std::string, std::string> model;
   for (int round = 0; round < 20; ++round) {
-    const base::Rope pages = table.share_pages({});
+    base::Rope pages;
+    table.share_pages({}, 0, pages);
     KeyTable expected;
-    for (const auto& [key, value] : model) expected.assign(key, value);
+    for (const auto& [key, value] : model) expected.assign(key, {.string = value});
     for (int i = 0; i < 1000; ++i) {
       const std::string key = (i % 8 == 0 ? "" : "{tag}") + std::to_string(random() % 500);
-      ASSERT_EQ(table.find(key).value_or("none"), model.contains(key) ? model[key] : "none");
+      ASSERT_EQ(table.find(key).value_or(Value{.string = "none"}).string,
+                model.contains(key) ? model[key] : "none");
       if (static_cast<int>(random() % 20) <= round) {
         model.erase(key);
-        table.assign(key, std::nullopt);
+        table.assign(key, nullptr);
       } else {
         model[key].assign(random() % (i % 30 == 0 ? 9000 : 200), static_cast<char>(i));
-        table.assign(key, model[key]);
+        table.assign(key, {.string = model[key]});
       }
     }
-    ASSERT_EQ(table.count({}), model.size());
+    ASSERT_EQ(table.count({}).keys, model.size());
     KeyTable loaded;
     for (const base::Bytes& page : pages) loaded.load_page(page.view());
     ASSERT_TRUE(entries_of(loaded) == entries_of(expected));
@@ -99,7 +101,7 @@ TEST(KeyTableTest, ThePageFormatIsStable) {
   for (std::size_t size = 1; size < page.size(); ++size)
     EXPECT_THROW(table.load_page(page.substr(0, size)), std::runtime_error);
   table.load_page(page);
-  EXPECT_EQ(table.find("a"), "xy");
+  EXPECT_EQ(table.find("a")->string, "xy");
 }
 
 TEST(ServiceStoreTest, AllProtocolsShareOneKeyspace) {
@@ -152,25 +154,26 @@ TEST(ServiceStoreTest, ATransactionBeyondALimitHasNoEffect) {
   const std::string writes = redis({"INCR", "n"}) + redis({"INCR", "new"}) +
                              redis({"GETDEL", "large"}) + redis({"FLUSHALL"}) +
                              redis({"SET", "k", large});
-  EXPECT_EQ(store(multi(writes + redis({"GET", "k"}))), reply_too_long_error());
+  EXPECT_EQ(store(multi(writes + redis({"GET", "k"}))),
+            reply_too_long_error(agent::kContentsBytesMax));
   EXPECT_TRUE(store(multi(writes + redis({"APPEND", "k", large}))).starts_with("-ERR value"));
   EXPECT_TRUE(store(multi(writes + redis({"NOPE"}))).starts_with("-ERR unknown"));
   EXPECT_TRUE(base::flatten(store.agent.snapshot()) == before);
 }
 
 TEST(ServiceStoreTest, APatternThatBacktracksRunsOutOfBudget) {
-  KeyTable table;
-  table.assign(std::string(100'000, 'a'), "");
-  Transaction transaction(table, 0, {});
+  Keyspace keyspace;
+  keyspace.table(0).assign(std::string(100'000, 'a'), Value{});
+  Transaction transaction(keyspace, {});
   transaction.charge((1 << 28) - 1'000'000);
-  EXPECT_TRUE(
-      execute_redis(redis({"KEYS", '*' + std::string(50'000, 'a') + 'b'}), std::move(transaction))
-          .starts_with("-ERR request exceeds the work limit"));
+  EXPECT_TRUE(execute_redis(redis({"KEYS", '*' + std::string(50'000, 'a') + 'b'}), transaction)
+                  .starts_with("-ERR request exceeds the work limit"));
 }
 
 TEST(ServiceStoreTest, MergedPartsEqualTheWholeReply) {
   const agent::Traits traits = store_traits();
   ServiceStore store;
+  store.agent.set_level(2);
   for (int i = 0; i < 100; ++i) store(redis({"SET", "a " + std::to_string(i), "v"}));
   for (int i = 0; i < 40; ++i)
     store(redis({"SET", std::to_string(i) + std::string(100'000, 'k'), "v"}));

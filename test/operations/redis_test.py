@@ -64,9 +64,8 @@ class OneGrid(unittest.TestCase):
                          "[True, 2, None] [b'n']\n")
 
     def test_unsupported_features_are_named(self):
-        self.refused("expiry is not supported", "SET", "k", "v", "EX", 10)
-        for command in ("EXPIRE", "LPUSH", "EVAL", "WATCH"):
-            self.refused("not supported", command, "k", 1)
+        for command in ("XADD", "SETBIT", "PFADD", "GEOADD", "FCALL", "SORT", "DUMP", "CLUSTER"):
+            self.refused("does not support", command, "k", 1)
         self.assertEqual(self.client("DBSIZE"), 0)
 
     def test_requests_beyond_a_limit_have_no_effect(self):
@@ -77,7 +76,7 @@ class OneGrid(unittest.TestCase):
         self.refused("value exceeds", "APPEND", "a", "x")
         self.refused("request exceeds", "SET", "a", "\r\nFLUSHALL\r\n" * MIB)
         self.refused("reply exceeds", "MGET", *["a"] * 10_000)
-        for error, command in (("EXECABORT", ["SET", "c", largest]), ("reply", ["GET", "b"])):
+        for error, command in (("EXECABORT", ["SET", "c", largest]), ("reply", ["MGET", *["b"] * 40])):
             replies = self.client.pipeline([["MULTI"], ["DEL", "a"], command, command, ["EXEC"]])
             self.assertIn(error, str(replies[-1]))
         self.assertEqual(sorted(self.client("KEYS", "*")), ["a", "b"])

@@ -26,8 +26,10 @@ constexpr std::chrono::seconds kTransferTimeout{10};
 }  // namespace
 
 void NumberedStore::step(const agent::Event& event, agent::Effects& effects) {
-  if (const auto* begins = std::get_if<agent::Start>(&event))
-    return start(*begins->recovered, effects);
+  if (const auto* begins = std::get_if<agent::Start>(&event)) {
+    start(*begins->recovered);
+    return resume(*begins, effects);
+  }
   const auto* delivery = std::get_if<agent::Delivery>(&event);
   if (in_service_ && (!delivery || delivery->port.value >= agent::kFirstCallPort ||
                       !is_numbered_request(delivery->contents)))
@@ -58,11 +60,11 @@ void NumberedStore::serve_lines(std::string_view lines, agent::Effects& effects)
   }
 }
 
-void NumberedStore::start(const agent::Recovered& recovered, agent::Effects& effects) {
+void NumberedStore::start(const agent::Recovered& recovered) {
   if (recovered.checkpoint) restore(*recovered.checkpoint);
   for (const std::string_view message : recovered.appended) {
-    if (in_service_ && KeyTable::is_page(message)) {
-      KeyValueStore::import_piece(message, effects);
+    if (in_service_ && Keyspace::is_piece(message)) {
+      keyspace_.restore(message);
       continue;
     }
     const auto asked = paxos::read_request(message);
@@ -101,17 +103,19 @@ std::size_t NumberedStore::serve(std::string_view message, agent::Effects& effec
   // Also if nothing changes: the answer must stay the same when the request comes again.
   effects.append(message);
   appended_ += message.size();
-  if (appended_ >= std::max(checkpoint_bytes_, table_.bytes())) {
+  if (appended_ >= std::max(checkpoint_bytes_, keyspace_.bytes())) {
     effects.count_state("store checkpointed");
-    effects.checkpoint(checkpoint(table_));
+    effects.checkpoint(checkpoint(keyspace_.table(0)));
     appended_ = 0;
   }
   return answer(done.answer);
 }
 
 std::string NumberedStore::execute(const StoreRequest& request, bool under_json_limits) {
-  Transaction transaction(table_, under_json_limits ? kJsonCapacity : capacity_, {},
-                          under_json_limits ? agent::kContentsBytesMax : kStoredValueBytesMax);
+  Transaction transaction(
+      keyspace_,
+      {.capacity = under_json_limits ? kJsonCapacity : capacity_,
+       .value_bytes_max = under_json_limits ? agent::kContentsBytesMax : kStoredValueBytesMax});
   // Version 1 needs room for the new value beside the one that it replaces.
   if (under_json_limits && request.version == 1 && request.verb != Verb::Delete)
     transaction.reserve(request.value.size() + (request.verb == Verb::Put
@@ -129,7 +133,7 @@ base::Rope NumberedStore::export_slots(agent::SlotRange slots) const {
 }
 
 void NumberedStore::import_piece(std::string_view piece, agent::Effects& effects) {
-  KeyTable::is_page(piece) ? KeyValueStore::import_piece(piece, effects) : restore(piece);
+  Keyspace::is_piece(piece) ? KeyValueStore::import_piece(piece, effects) : restore(piece);
 }
 
 void NumberedStore::drop_slots(agent::SlotRange slots, agent::Effects& effects) {
@@ -139,8 +143,8 @@ void NumberedStore::drop_slots(agent::SlotRange slots, agent::Effects& effects) 
 
 std::string NumberedStore::checkpoint(const KeyTable& values) const {
   std::vector<std::pair<std::string_view, std::string_view>> entries;
-  values.scan({}, 0, [&](KeyTable::Position, std::string_view key, std::string_view value) {
-    entries.emplace_back(key, value);
+  values.scan({}, 0, [&](KeyTable::Position, std::string_view key, const Value& value) {
+    entries.emplace_back(key, value.string);
     return true;
   });
   std::sort(entries.begin(), entries.end());
@@ -156,7 +160,7 @@ void NumberedStore::restore(std::string_view checkpoint) {
   base::FieldReader from(checkpoint, ',');
   for (std::uint64_t left = from.number_in(from.string()); left > 0 && from.ok(); --left) {
     const std::string_view key = from.string();
-    table_.assign(key, from.string());
+    keyspace_.table(0).assign(key, {.string = from.string()});
   }
   while (from.more()) {
     Done& done = done_[from.number_in<std::uint16_t>(from.string())];
@@ -172,7 +176,7 @@ void NumberedStore::transfer(paxos::SnapshotMessage message, agent::Effects& eff
   for (const auto& [client, done] : done_) version += done.number;
   std::string last_writes;
   if (message.kind == Kind::Fetch) {
-    transfers_.cut(message, version, [this] { return checkpoint(table_); });
+    transfers_.cut(message, version, [this] { return checkpoint(keyspace_.table(0)); });
   } else if (const auto whole = transfers_.add(message); whole || message.version == version) {
     if (whole) install(*whole, effects);
     for (const auto& [client, done] : done_)
@@ -192,7 +196,7 @@ void NumberedStore::install(std::string_view checkpoint, agent::Effects& effects
     return !done_.contains(each.first) || done_.at(each.first).number < each.second.number;
   });
   if (!is_newer) return;
-  table_ = std::move(donor.table_);
+  keyspace_ = std::move(donor.keyspace_);
   done_ = std::move(donor.done_);
   effects.checkpoint(checkpoint);
   appended_ = 0;

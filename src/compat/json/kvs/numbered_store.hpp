@@ -44,7 +44,7 @@ class NumberedStore final : public KeyValueStore {
     std::string answer;
   };
 
-  void start(const agent::Recovered& recovered, agent::Effects& effects);
+  void start(const agent::Recovered& recovered);
   void serve_lines(std::string_view lines, agent::Effects& effects);
   /// Returns the size of the reply.
   std::size_t serve(std::string_view message, agent::Effects& effects);

@@ -1,0 +1,70 @@
+#pragma once
+
+// What a key holds. The numbers of ValueType and Clock are a stored format.
+
+#include <array>
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <string_view>
+
+#include "kvs/sequence.hpp"
+
+namespace ovid::agents {
+
+enum class ValueType : std::uint8_t { String, Hash, List, Set, SortedSet };
+
+/// As TYPE replies.
+inline std::string_view type_name(ValueType type) {
+  constexpr std::array<std::string_view, 5> kNames{"string", "hash", "list", "set", "zset"};
+  return kNames.at(static_cast<std::size_t>(type));
+}
+
+/// Relative deadlines (EXPIRE) use elapsed time, and absolute ones (EXPIREAT) Unix time.
+enum class Clock : std::uint8_t { Elapsed, Unix };
+
+struct Deadline {
+  Clock clock = Clock::Elapsed;
+  std::int64_t ms = 0;  ///< the last millisecond in which the key exists
+
+  bool operator==(const Deadline&) const = default;
+};
+
+inline std::int64_t saturated_sum(std::int64_t one, std::int64_t other) {
+  using Limits = std::numeric_limits<std::int64_t>;
+  std::int64_t sum = 0;
+  return !__builtin_add_overflow(one, other, &sum) ? sum : one < 0 ? Limits::min() : Limits::max();
+}
+
+struct StoreTime {
+  std::int64_t elapsed_ms = 0;
+  std::int64_t unix_ms = 0;
+
+  std::int64_t on(Clock clock) const { return clock == Clock::Unix ? unix_ms : elapsed_ms; }
+  /// Negative once the deadline has passed.
+  std::int64_t until(Deadline deadline) const {
+    return saturated_sum(deadline.ms, -on(deadline.clock));
+  }
+};
+
+/// A view, valid until the next change of the store.
+struct Value {
+  ValueType type = ValueType::String;
+  std::string_view string{};
+  const Sequence* collection = nullptr;  ///< null for a string
+  std::optional<Deadline> deadline{};
+};
+
+/// A value that survives changes. It shares large strings and collections with the store.
+struct RetainedValue {
+  ValueType type = ValueType::String;
+  base::Bytes string{};
+  Sequence collection{};
+  std::optional<Deadline> deadline{};
+
+  Value view() const {
+    return {type, string.view(), type == ValueType::String ? nullptr : &collection, deadline};
+  }
+};
+
+}  // namespace ovid::agents

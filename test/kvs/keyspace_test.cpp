@@ -1,0 +1,404 @@
+// Deadlines, watches, databases and levels, and what snapshots and moves make of them.
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <optional>
+#include <random>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "core/base/words.hpp"
+#include "kvs/command.hpp"
+#include "kvs/key_value_store.hpp"
+#include "kvs/redis_commands.hpp"
+
+namespace ovid::agents {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Words separated by spaces. Several commands, separated by commas, are a transaction.
+std::string encode(std::string_view commands) {
+  const bool is_transaction = commands.find(',') != std::string_view::npos;
+  std::string text;
+  for (; !commands.empty(); commands = base::halves_of(commands, ',').second) {
+    std::string words;
+    std::size_t count = 0;
+    for (auto left = base::halves_of(commands, ',').first; !left.empty();
+         left = base::first_word(left).second, ++count)
+      resp::append_bulk(words, base::first_word(left).first);
+    text += resp::header('*', count) + words;
+  }
+  return is_transaction ? fmt::format("{}{}{}", resp::kMulti, text, resp::kExec) : text;
+}
+
+/// A store with its host.
+class Shard final : private agent::Effects {
+ public:
+  explicit Shard(const base::Rope& image = {}, std::uint64_t incarnation = 1,
+                 std::size_t capacity = 1 << 30)
+      : store({capacity}) {
+    std::vector<std::string_view> pieces;
+    for (const base::Bytes& each : image) pieces.push_back(each.view());
+    store.set_level(2);
+    store.step(agent::Start{{}, 1, agent::Recovered{{}, pieces}, {incarnation}}, *this);
+  }
+
+  std::string call(const std::string& message) {
+    asked_time = false;
+    store.step(agent::Delivery{{agent::kFirstCallPort}, message}, *this);
+    return reply_;
+  }
+  /// The reply, with spaces for its line ends.
+  std::string operator()(std::string_view commands, const Envelope& envelope = {}) {
+    std::string text = call(encode_envelope(envelope) + encode(commands));
+    std::erase(text, '\r');
+    std::ranges::replace(text, '\n', ' ');
+    return text.substr(0, text.size() - 1);
+  }
+  Envelope watch(const std::string& key, Database database = 0) {
+    const std::string reply = (*this)("watch " + key, {database});
+    return {.watched = {{database, key, std::stoull(reply.substr(4))}}};
+  }
+  bool commits(const Envelope& watched) { return (*this)("ping,", watched) == "*1 +PONG"; }
+
+  void pass_without_timers(base::Duration duration) {
+    time = {time.unix_time + duration, time.elapsed + duration};
+  }
+  void pass(base::Duration duration) {
+    const base::Duration end = time.elapsed + duration;
+    while (due && *due <= end) {
+      pass_without_timers(std::max(*std::exchange(due, {}) - time.elapsed, 0ns));
+      store.step(agent::Timer{}, *this);
+    }
+    pass_without_timers(end - time.elapsed);
+  }
+  void import(const base::Rope& pieces, base::Duration shift) {
+    for (const base::Bytes& piece : pieces) store.import_shifted(piece.view(), shift, *this);
+  }
+  void move_to(Shard& other, agent::SlotRange slots = {}) {
+    other.import(store.export_slots(slots), other.time.elapsed - time.elapsed);
+    store.drop_slots(slots, *this);
+  }
+
+  KeyValueStore store;
+  agent::StepTime time{1'000'000s, 50s};
+  std::optional<base::Duration> due;
+  bool asked_time = false;
+  std::vector<std::string> notices;
+
+ private:
+  void send(const agent::Destination&, std::string_view contents) override { reply_ = contents; }
+  void timer(agent::TimerId, base::Duration min, base::Duration) override {
+    due = time.elapsed + min;
+  }
+  void reply(base::ClientId, base::Rope text) override { notices.push_back(base::flatten(text)); }
+  agent::StepTime step_time() override {
+    asked_time = true;
+    return time;
+  }
+  void cancel(agent::TimerId) override { FAIL(); }
+  void append(std::string_view) override { FAIL(); }
+  void checkpoint(std::string_view) override { FAIL(); }
+  void note(base::Severity, std::string_view) override { FAIL(); }
+  void crash(agent::Crash) override { FAIL(); }
+
+  std::string reply_;
+};
+
+/// Everything that a client can see.
+std::string contents_of(Shard& shard) {
+  std::string all = std::to_string(shard.store.state_bytes());
+  for (Database database = 0; database < 3; ++database) {
+    all += shard("keys *,dbsize", {database});
+    for (const char* key : {"a", "b", "c", "{a}1"})
+      all += shard(fmt::format("type {0},pttl {0},get {0},lrange {0} 0 -1,hgetall {0}", key),
+                   {database});
+  }
+  return all;
+}
+
+TEST(Expiry, ReadsAndPlainWritesDoNotAskForTheTime) {
+  Shard shard;
+  shard("set lease v px 100");
+  for (const char* command : {"set k v", "incr n", "get k", "get lease", "keys *", "dbsize"}) {
+    shard(command);
+    EXPECT_FALSE(shard.asked_time) << command;
+  }
+}
+
+TEST(Expiry, AKeyLastsItsTimeAndThenFreesItsMemoryUnread) {
+  Shard shard;
+  shard.pass(900us);
+  shard("set late v ex 5,set k v px 100,rpush list x,pexpire list 100");
+  shard.pass(100ms);
+  EXPECT_EQ(shard("exists k list"), ":2");
+  shard.pass(1ms);
+  EXPECT_EQ(shard("exists k list"), ":0");
+  shard.pass(5s);
+  EXPECT_EQ(shard.store.state_bytes(), 0U);
+  EXPECT_FALSE(shard.due) << "an idle store writes nothing";
+  EXPECT_EQ(parse_statistics(shard.call(std::string(kStatisticsRequest)))->expired_keys, 3U);
+}
+
+TEST(Expiry, AnEarlierDeadlineBringsTheTimerForward) {
+  Shard shard;
+  shard("set late v ex 100");
+  shard("set early v pxat 1000000010");
+  shard.pass(11ms);
+  EXPECT_EQ(shard("get early"), "$-1");
+}
+
+TEST(Expiry, ManyKeysGoInBoundedSteps) {
+  Shard shard;
+  for (int i = 0; i < 5000; ++i) shard(fmt::format("set {} v px 1", i));
+  shard.pass(2ms);
+  EXPECT_EQ(shard.store.state_bytes(), 0U);
+}
+
+TEST(Expiry, AKeyThatWasReportedGoneStaysGoneInEveryGrammar) {
+  Shard shard;
+  shard("set k v px 10");
+  shard.pass_without_timers(20ms);
+  EXPECT_EQ(shard("get k"), "$1 v") << "that time is not logged yet";
+  EXPECT_EQ(shard("ttl k"), ":-2");
+  Shard restarted(shard.store.snapshot());
+  Shard other({}, 2);
+  other.import(shard.store.export_slots({}), other.time.elapsed - shard.time.elapsed);
+  for (Shard* const each : {&shard, &restarted, &other}) {
+    EXPECT_EQ((*each)("get k,dbsize,keys *,scan 0"), "*4 $-1 :0 *0 *2 $1 0 *0");
+    EXPECT_EQ(each->call("get k"), "No such entry");
+    EXPECT_EQ(each->call("list"), "");
+    EXPECT_EQ((*each)("randomkey,incr k,ttl k"), "*3 $-1 :1 :-1");
+  }
+}
+
+TEST(Expiry, AJumpOfUnixTimeEndsOnlyAbsoluteDeadlines) {
+  Shard shard;
+  shard("set relative v ex 60,set absolute v exat 1000060");
+  shard.time.unix_time += 1h;
+  shard.pass(1s);
+  EXPECT_EQ(shard("ttl relative,ttl absolute"), "*2 :59 :-2");
+}
+
+TEST(Expiry, AMoveCarriesTheTimeThatRemainsToTheNanosecond) {
+  for (const base::Duration elapsed : {1'000'400us, 900'000'700us}) {
+    for (const bool has_expired : {false, true}) {
+      Shard source;
+      Shard target({}, 2);
+      target.time.elapsed = elapsed;
+      source("set k v px 100,hset h f v,pexpire h 100");
+      source.pass_without_timers(has_expired ? 101ms : 40ms);
+      EXPECT_EQ(source("pttl k"), has_expired ? ":-2" : ":60");
+      source.move_to(target);
+      EXPECT_EQ(target("exists k h"), has_expired ? ":0" : ":2");
+      target.pass(60'999us);
+      EXPECT_EQ(target("exists k h"), has_expired ? ":0" : ":2");
+      target.pass(2ms);
+      EXPECT_EQ(target.store.state_bytes() + source.store.state_bytes(), 0U);
+    }
+  }
+}
+
+TEST(Watch, EveryChangeAbortsTheTransaction) {
+  for (const char* change : {"set k v", "del k,set k v", "expire k 99", "flushdb", "flushall",
+                             "swapdb 0 1", "rename k other", "move k 1", "append k x"}) {
+    Shard shard;
+    shard("set k v");
+    const Envelope watched = shard.watch("k");
+    shard(change);
+    shard.watch("k");  // by another client
+    EXPECT_EQ(shard("set new v,", watched), "*-1") << change;
+    EXPECT_EQ(shard("exists new"), ":0");
+  }
+}
+
+TEST(Watch, NothingElseDoes) {
+  Shard shard;
+  shard("set k v");
+  const Envelope present = shard.watch("k");
+  const Envelope absent = shard.watch("k", 1);
+  shard("set {k}1 v,del {k}1,setnx k w,persist k,get k,swapdb 2 3");
+  shard("set k v", {2});
+  shard("flushdb,del k", {1});
+  EXPECT_TRUE(shard("set k w,setrange k 9999999 x").starts_with("-ERR value exceeds"));
+  shard.watch("k");
+  EXPECT_TRUE(shard.commits(present));
+  EXPECT_TRUE(shard.commits(absent));
+  shard("set k v,del k", {1});
+  EXPECT_TRUE(shard.commits(present));
+  EXPECT_FALSE(shard.commits(absent));
+}
+
+TEST(Watch, ExpiryCountsOnlyAfterTheWatch) {
+  Shard shard;
+  shard("set before v px 1,set after v px 50");
+  shard.pass_without_timers(10ms);
+  const Envelope before = shard.watch("before");
+  const Envelope after = shard.watch("after");
+  shard.pass_without_timers(50ms);
+  EXPECT_EQ(shard("set x v,", after), "*-1");
+  shard.pass(1ms);
+  EXPECT_FALSE(shard.commits(after));
+  EXPECT_TRUE(shard.commits(before));
+  shard.pass(1h);
+  EXPECT_FALSE(shard.commits(before));
+  EXPECT_FALSE(shard.due);
+}
+
+TEST(Watch, SurvivesRestartsAndMovesAndNeedsNoCapacity) {
+  Shard first({}, 1, 1);
+  const Envelope watched = first.watch("k");
+  Shard restarted(first.store.snapshot());
+  Shard target({}, 2);
+  restarted.move_to(target, agent::SlotRange::of_key("k"));
+  EXPECT_TRUE(target.commits(watched));
+  target("set k v");
+  target.watch("k");
+  EXPECT_FALSE(target.commits(watched));
+  const std::string request = encode_envelope(watched) + encode("ping,");
+  EXPECT_EQ(redis_scope(request).slots, agent::SlotRange::of_key("k"));
+}
+
+std::string random_write(std::mt19937& random) {
+  const std::vector<std::string_view> forms{"set {0} {1}",
+                                            "set {0} v ex 50",
+                                            "expireat {0} 2000000",
+                                            "persist {0}",
+                                            "del {0}",
+                                            "rpush {0} {2}",
+                                            "rpush {0} {2} {2} x",
+                                            "lpop {0}",
+                                            "hset {0} {1} {2}",
+                                            "rename {0} {1}",
+                                            "copy {0} {1} db 1 replace",
+                                            "move {0} 2",
+                                            "swapdb 0 1",
+                                            "swapdb 1 2",
+                                            "flushdb"};
+  const std::vector<std::string_view> keys{"a", "b", "c", "{a}1"};
+  const std::string_view form = forms[random() % forms.size()];
+  const std::string_view key = keys[random() % keys.size()];
+  return fmt::format(fmt::runtime(form), key, keys[random() % keys.size()], std::string(700, 'x'));
+}
+
+TEST(Keyspace, RollbackSnapshotsAndMovesPreserveEverything) {
+  std::mt19937 random(1);
+  Shard shard;
+  for (int round = 0; round < 40; ++round) {
+    const base::Rope earlier = shard.store.snapshot();
+    const std::string earlier_bytes = base::flatten(earlier);
+    std::string undone;
+    for (int i = 0; i < 12; ++i) {
+      shard(random_write(random), {static_cast<Database>(i % 2)});
+      undone += random_write(random) + ',';
+    }
+    const std::string expected = contents_of(shard);
+    shard.notices.clear();
+    ASSERT_TRUE(shard(undone + "setrange new 9999999 x").starts_with("-ERR value exceeds"));
+    ASSERT_TRUE(shard.notices.empty());
+    ASSERT_EQ(contents_of(shard), expected);
+    Shard restarted(shard.store.snapshot());
+    ASSERT_EQ(contents_of(restarted), expected);
+    Shard target({}, 2);
+    target.time.elapsed = 7h;
+    for (const agent::SlotRange slots : {agent::SlotRange{9000}, {0, 9000}})
+      restarted.move_to(target, slots);
+    ASSERT_EQ(contents_of(target), expected);
+    ASSERT_EQ(restarted.store.state_bytes(), 0U);
+    ASSERT_TRUE(base::flatten(earlier) == earlier_bytes);
+  }
+}
+
+TEST(Keyspace, ALargeCollectionTravelsInSmallPiecesEvenAcrossARestart) {
+  Shard source;
+  for (int i = 0; i < 300; ++i) source(fmt::format("rpush list {:0>500}", i));
+  const base::Rope pieces = source.store.export_slots({});
+  for (const base::Bytes& piece : pieces) EXPECT_LT(piece.size(), 4096U);
+  Shard target({}, 2);
+  target.import({pieces.begin(), pieces.begin() + 50}, {});
+  Shard restarted(target.store.snapshot(), 2);
+  restarted.import({pieces.begin() + 50, pieces.end()}, {});
+  EXPECT_TRUE(restarted("lrange list 0 -1") == source("lrange list 0 -1"));
+  EXPECT_EQ(restarted.call("get list"), "the key holds a list, not a string");
+
+  base::Rope damaged = pieces;
+  damaged.erase(damaged.begin() + 50);
+  EXPECT_EQ(Shard(damaged)("dbsize"), ":0");
+}
+
+TEST(Keyspace, ReplicasDrawTheSameRandomKeys) {
+  Shard shard;
+  shard("mset {t}1 v {t}2 v other v,randomkey");
+  Shard replica(shard.store.snapshot());
+  std::set<std::string> drawn;
+  for (int i = 0; i < 30; ++i)
+    EXPECT_EQ(*drawn.insert(shard("randomkey")).first, replica("randomkey"));
+  EXPECT_EQ(drawn.size(), 3U);
+}
+
+TEST(Keyspace, CommandsOnAllKeysWorkInParts) {
+  const agent::Traits traits = store_traits();
+  Shard shard({}, 1, 1000);
+  const auto in_parts = [&](const std::string& request) {
+    EXPECT_EQ(traits.scope(request).split, agent::Split::All);
+    return traits.merge(request, {shard.call(traits.narrow(request, {0, 9000})),
+                                  shard.call(traits.narrow(request, {9000}))});
+  };
+  shard("set a v ex 9,set b v");
+  EXPECT_EQ(in_parts(encode("swapdb 0 5")), resp::kOk);
+  const StoreStatistics usage = parse_statistics(in_parts(std::string(kStatisticsRequest))).value();
+  EXPECT_EQ(usage.capacity, 1000U);
+  EXPECT_EQ(usage.used_bytes, shard.store.state_bytes());
+  EXPECT_EQ(usage.databases[5].keys, 2U);
+  EXPECT_EQ(usage.databases[5].expires, 1U);
+  shard("del b", {5});
+  EXPECT_EQ(in_parts(encode_envelope({5, true}) + encode("randomkey")), resp::bulk("a"));
+}
+
+TEST(Levels, RequestsThatLevel1RefusedStayRefused) {
+  Shard shard;
+  shard.store.set_level(agent::kFirstLevel);
+  EXPECT_EQ(shard("set old v,set k v ex 9"), "*2 +OK -ERR key expiry is not supported");
+  EXPECT_EQ(shard("expire old 0"), "-ERR command 'expire' is not supported: keys do not expire");
+  EXPECT_TRUE(shard("del old,rename old k").starts_with("-ERR unknown command 'rename'"));
+  EXPECT_TRUE(shard("flushall", {1}).starts_with("-ERR Protocol error"));
+  shard("set large " + std::string(600'000, 'x'));
+  EXPECT_TRUE(shard("del old,mget large large").starts_with("-ERR reply exceeds"));
+  EXPECT_EQ(shard("exists old k"), ":1");
+  for (const base::Bytes& piece : shard.store.snapshot()) EXPECT_EQ(piece.view()[0], '\0');
+  shard.store.set_level(2);
+  EXPECT_TRUE(shard("set k v ex 9,mget large large").starts_with("*2 +OK *2"));
+}
+
+TEST(Levels, ATransactionWithARefusedCommandHasNoEffect) {
+  Shard shard;
+  for (const std::string refused : {"setbit k 1 1", "select 1", "watch k", "get", "nosuch"})
+    EXPECT_TRUE(shard("set k v," + refused).starts_with("-ERR")) << refused;
+  EXPECT_EQ(shard("dbsize"), ":0");
+}
+
+TEST(CommandTable, TheManualListsIt) {
+  std::ifstream file(OVID_REDIS_MANUAL);
+  std::string manual(std::istreambuf_iterator<char>(file), {});
+  const std::size_t begin = manual.find("| group | commands |");
+  const std::size_t end = manual.find("\n<!-- end of generated tables -->");
+  ASSERT_LT(begin, end);
+  ASSERT_NE(end, std::string::npos);
+  if (std::getenv("OVID_UPDATE_MANUAL"))
+    std::ofstream(OVID_REDIS_MANUAL) << manual.replace(begin, end - begin, redis::manual_tables());
+  else
+    EXPECT_EQ(manual.substr(begin, end - begin), redis::manual_tables())
+        << "run this test with OVID_UPDATE_MANUAL=1";
+}
+
+}  // namespace
+}  // namespace ovid::agents
