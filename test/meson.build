@@ -259,6 +259,7 @@ endforeach
 
 if gtest.found()
   test('unit keyspace', executable('unit_keyspace', 'kvs/keyspace_test.cpp',
+      'kvs/script_test.cpp',
       override_options: test_options, link_args: test_linker, link_with: kvs,
       cpp_args: '-DOVID_REDIS_MANUAL="@0@"'.format(meson.project_source_root() / 'docs/reference/redis.md'),
       dependencies: [core_dep, gtest]),

@@ -22,6 +22,7 @@ const std::vector<Family>& families() {
       {"lists", list_commands()},
       {"sets", set_commands()},
       {"sorted sets", sorted_set_commands()},
+      {"scripts", script_commands()},
       {"connection", connection_commands()},
   };
   return kFamilies;

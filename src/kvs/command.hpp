@@ -88,6 +88,7 @@ Commands hash_commands();
 Commands list_commands();
 Commands set_commands();
 Commands sorted_set_commands();
+Commands script_commands();
 Commands connection_commands();
 
 const std::vector<Family>& families();

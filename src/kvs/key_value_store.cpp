@@ -88,6 +88,7 @@ void KeyValueStore::answer(const agent::Delivery& request, agent::Effects& effec
   Transaction::Settings settings{capacity_, range.value_or(agent::SlotRange{}), level_, &effects};
   if (level_ > agent::kFirstLevel && request.port.value >= agent::kFirstCallPort)
     settings.reply_bytes_max = agent::kLargeReplyBytesMax;
+  settings.owns_all_slots = owns_all_slots_;
   Transaction transaction(keyspace_, settings);
   effects.send(agent::Route{{request.port.value}},
                message.starts_with('*') ? execute_redis(message, transaction)

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <string_view>
 
+#include "core/agent/callers.hpp"
 #include "core/agent/level.hpp"
 #include "kvs/keyspace.hpp"
 #include "ovid/agent/agent.hpp"
@@ -20,7 +21,8 @@ namespace ovid::agents {
 class KeyValueStore : public agent::Agent,
                       public agent::Snapshotting,
                       public agent::Shardable,
-                      public agent::Leveled {
+                      public agent::Leveled,
+                      public agent::SlotOwner {
  public:
   struct Service {
     std::size_t capacity = std::size_t{1} << 30;  ///< as KeyTable::bytes() counts
@@ -31,6 +33,7 @@ class KeyValueStore : public agent::Agent,
   void step(const agent::Event& event, agent::Effects& effects) override;
 
   void set_level(agent::Level level) override { level_ = level; }
+  void set_owns_all_slots(bool owns_all) override { owns_all_slots_ = owns_all; }
 
   base::Rope snapshot() const override;
   std::size_t state_bytes() const override { return keyspace_.bytes(); }
@@ -55,6 +58,7 @@ class KeyValueStore : public agent::Agent,
   void set_timer(std::int64_t pause_ms, agent::Effects& effects) const;
 
   agent::Level level_ = agent::kFirstLevel;
+  bool owns_all_slots_ = true;
 };
 
 /// How messages are routed to the store's shards.

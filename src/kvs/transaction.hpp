@@ -36,6 +36,7 @@ class Transaction {
     agent::Effects* clock = nullptr;  ///< null: time stands still
     std::size_t value_bytes_max = kStoredValueBytesMax;
     std::size_t reply_bytes_max = agent::kContentsBytesMax;
+    bool owns_all_slots = true;  ///< otherwise a script is confined to the slot of its keys
   };
   Transaction(Keyspace& keyspace, const Settings& settings)
       : keyspace_(keyspace), settings_(settings) {}

@@ -30,7 +30,8 @@ if meson.get_compiler('cpp').get_id() == 'clang'
     include_directories: includes, dependencies: [fmt, xxhash, nlohmann_json],
     build_by_default: false)
   fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, kvs_files,
-    cpp_args: fuzz_args, include_directories: includes, dependencies: fmt, build_by_default: false)
+    cpp_args: fuzz_args, include_directories: includes, dependencies: [fmt, scripting],
+    build_by_default: false)
   # The simulated network is compiled without coverage instrumentation: the fuzzer explores the
   # links, not the network around them.
   fuzz_network = static_library('fuzz_network', sim_network_files,

@@ -115,6 +115,8 @@ _IMPURE_NAMES = re.compile(
 
 # Keeps a trap for each thread, so that a failed check ends one seed of a parallel campaign.
 _CHECKS = "src/core/base/check.hpp"
+# These use C libraries, and keep an interpreter for each thread, but stay deterministic.
+_SCRIPTING = ("src/kvs/lua/", "src/kvs/script_cache.cpp")
 
 # Where these may be included; everywhere else they are out of place.
 _ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "drivers/net",
@@ -143,8 +145,9 @@ def check(root: pathlib.Path) -> List[Finding]:
             continue
         found += _misplaced(root, name)
         for line, target, angled in cpp_text.includes(source):
-            found += (Finding(name, line, what) for what in _wrong(layer, target, angled))
-        if layer in _PURE and name != _CHECKS:
+            if not (angled and name.startswith(_SCRIPTING)):
+                found += (Finding(name, line, what) for what in _wrong(layer, target, angled))
+        if layer in _PURE and not name.startswith((_CHECKS, *_SCRIPTING)):
             code = cpp_text.code(source)
             found += (Finding(name, cpp_text.line_of(code, hit.start()),
                               f"`{hit.group().rstrip('(:{; ')}` in {layer}, which is below the "

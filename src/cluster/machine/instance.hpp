@@ -84,6 +84,8 @@ class Instance {
   /// Whether the agent exists. If not, only a Boot may be run.
   bool warm() const { return agent_ != nullptr; }
   void discard() { agent_.reset(); }
+  /// For this agent and later ones; see agent::SlotOwner.
+  void set_owns_all_slots(bool owns_all);
   /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
   /// failure. `time` is what Effects::step_time() returns.
   Step run(const Input& input, agent::StepTime time = {});
@@ -107,6 +109,7 @@ class Instance {
   const CountState count_state_;
   std::unique_ptr<agent::Agent> agent_;
   bool needs_store_ = false;
+  bool owns_all_slots_ = true;
   Image parked_;  // Logging::Inputs: the state while there is no agent
 };
 

@@ -23,7 +23,8 @@ Wiring::Wiring(Layout applied, GroupId id, const FindKind& find)
       group(id),
       plan(layout.groups.at(id)),
       agent(plan.agent == kController ? AgentSpec{} : layout.spec.agents.at(plan.agent)),
-      find_kind(find) {
+      find_kind(find),
+      owns_all_slots(covers(plan.slots, {}) && !(layout.move && layout.move->from == group)) {
   std::set<std::string> connected;
   for_each_connection(layout.spec, plan.agent, [&](const std::string& other, std::uint16_t port) {
     connected.insert(other);

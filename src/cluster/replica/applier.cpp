@@ -57,6 +57,7 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
 
 Step Applier::step_agent(const Input& input, const Machine& machine) {
   const GroupId group = machine_->wiring().group;
+  instance_->set_owns_all_slots(machine.wiring().owns_all_slots);
   const auto* boot = std::get_if<Boot>(&input);
   if (boot && plan().logging != Logging::Inputs) {
     attributes_ = base::text_hash(encode(boot->attributes));

@@ -18,4 +18,12 @@ inline constexpr base::ClientId kListeners{std::numeric_limits<std::uint64_t>::m
 /// level 1 by itself.
 inline constexpr std::size_t kLargeReplyBytesMax = std::size_t{64} << 20;
 
+/// A second base class for an agent whose requests can touch slots outside their Scope.
+class SlotOwner {
+ public:
+  virtual ~SlotOwner() = default;
+  /// Called between steps, at the same point of the log on all replicas. True until then.
+  virtual void set_owns_all_slots(bool owns_all) = 0;
+};
+
 }  // namespace ovid::agent

@@ -1,0 +1,260 @@
+#include "kvs/lua/interpreter.hpp"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "kvs/lua/libraries.hpp"
+#include "kvs/lua/meter.hpp"
+#include "kvs/lua/replies.hpp"
+#include "kvs/script_cache.hpp"
+
+// Lua's errors use longjmp, so they are raised only where no variable has a destructor.
+
+namespace ovid::lua {
+namespace {
+
+constexpr std::size_t kCallWork = 300;
+
+/// Executes the command on the stack and pushes its reply. False if that is an error.
+bool call_host(lua_State* state) {
+  Meter& meter = Meter::of(state);
+  resp::Arguments command;
+  for (int i = 1; i <= lua_gettop(state); ++i) {
+    if (lua_type(state, i) == LUA_TNUMBER) {
+      push_string(state, fmt::format("{:.17g}", lua_tonumber(state, i)));
+      lua_replace(state, i);
+    } else if (lua_type(state, i) != LUA_TSTRING) {
+      return push_reply(state,
+                        "-ERR Lua redis lib command arguments must be strings or integers\r\n");
+    }
+    command.push_back(string_at(state, i));
+    meter.charge(kCallWork / 4 + command.back().size() / 4);
+  }
+  if (command.empty())
+    return push_reply(state,
+                      "-ERR Please specify at least one argument for this redis lib call\r\n");
+  meter.charge(kCallWork);
+  lua_getfield(state, LUA_REGISTRYINDEX, "resp3");
+  const auto reply = meter.host().call(command, lua_toboolean(state, -1) != 0);
+  if (!reply) throw Abort{};
+  return push_reply(state, *reply);
+}
+
+int redis_call(lua_State* state) {
+  return call_host(state) ? 1 : lua_error(state);
+}
+
+int redis_pcall(lua_State* state) {
+  call_host(state);
+  return 1;
+}
+
+template <bool kIsError>
+int make_reply(lua_State* state) {
+  if (lua_gettop(state) != 1 || lua_type(state, 1) != LUA_TSTRING) {
+    push_reply(state, "-ERR wrong number or type of arguments\r\n");
+    return 1;
+  }
+  std::string_view text = string_at(state, 1);
+  if (kIsError && text.starts_with('-')) text.remove_prefix(1);
+  lua_newtable(state);
+  lua_pushstring(state, kIsError && text.find(' ') == std::string_view::npos ? "ERR " : "");
+  push_string(state, text);
+  lua_concat(state, 2);
+  lua_setfield(state, -2, kIsError ? "err" : "ok");
+  return 1;
+}
+
+int hash_sha1(lua_State* state) {
+  if (lua_gettop(state) != 1) return luaL_error(state, "wrong number of arguments");
+  Meter::of(state).charge(kCallWork + 4 * string_at(state, 1).size());
+  push_string(state, agents::sha1_hex(string_at(state, 1)));
+  return 1;
+}
+
+int set_protocol(lua_State* state) {
+  const lua_Number version = lua_tonumber(state, 1);
+  if (version != 2 && version != 3) return luaL_error(state, "RESP version must be 2 or 3.");
+  lua_pushboolean(state, version == 3 ? 1 : 0);
+  lua_setfield(state, LUA_REGISTRYINDEX, "resp3");
+  return 0;
+}
+
+int return_true(lua_State* state) {
+  lua_pushboolean(state, 1);
+  return 1;
+}
+
+int return_nothing(lua_State* /*state*/) {
+  return 0;
+}
+
+/// Turns any error into a table with its text and the line of the script.
+int locate_error(lua_State* state) {
+  if (!lua_istable(state, 1)) {
+    lua_newtable(state);
+    lua_pushliteral(state, "ERR ");
+    push_string(state, lua_isstring(state, 1) != 0 ? string_at(state, 1) : luaL_typename(state, 1));
+    lua_concat(state, 2);
+    lua_setfield(state, -2, "err");
+  }
+  lua_Debug frame{};
+  for (int level = 1; frame.currentline <= 0 && lua_getstack(state, level, &frame) != 0; ++level)
+    lua_getinfo(state, "l", &frame);
+  lua_pushinteger(state, frame.currentline);
+  lua_setfield(state, LUA_REGISTRYINDEX, "line");
+  return 1;
+}
+
+constexpr luaL_Reg kRedisFunctions[] = {
+    {"call", redis_call},
+    {"pcall", redis_pcall},
+    {"error_reply", make_reply<true>},
+    {"status_reply", make_reply<false>},
+    {"sha1hex", hash_sha1},
+    {"setresp", set_protocol},
+    {"replicate_commands", return_true},
+    {"set_repl", return_nothing},
+    {"log", return_nothing},
+    {nullptr, nullptr},
+};
+
+constexpr std::string_view kPrelude = R"lua(
+redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING = 0, 1, 2, 3
+redis.REPL_NONE, redis.REPL_AOF, redis.REPL_REPLICA, redis.REPL_SLAVE, redis.REPL_ALL = 0, 1, 2, 2, 3
+redis.REDIS_VERSION, redis.REDIS_VERSION_NUM = "7.0.0", 0x070000
+KEYS, ARGV = {}, {}
+
+local protected_call, rawget, type = pcall, rawget, type
+local function error_as_text(ok, ...)
+  if not ok and type(...) == "table" and type(rawget(..., "err")) == "string" then
+    return false, rawget(..., "err")
+  end
+  return ok, ...
+end
+function pcall(...) return error_as_text(protected_call(...)) end
+
+setmetatable(_G, {
+  __index = function(_, name)
+    error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
+  end,
+  __newindex = function() error("Attempt to modify a readonly table", 2) end,
+})
+)lua";
+
+/// A state with its libraries loaded, as each script finds it.
+class Interpreter {
+ public:
+  Interpreter() {
+    lua_atpanic(state_, [](lua_State*) -> int { throw Abort{kOutOfMemory}; });
+    open_libraries(state_);
+    luaL_register(state_, "redis", kRedisFunctions);
+    load_source(state_, kPrelude, "=redis");
+    lua_call(state_, 0, 0);
+    lua_settop(state_, 0);
+    lua_gc(state_, LUA_GCCOLLECT, 0);
+    Meter::count_instructions(state_);
+    arena_.save();
+  }
+
+  /// Calls `work` with the state. Nothing of it is left afterwards.
+  template <typename Work>
+  Outcome use(Host& host, const Work& work) {
+    struct Restore {
+      Arena& arena;
+      ~Restore() { arena.restore(); }
+    } const restore{arena_};
+    meter_ = Meter(arena_, host);
+    try {
+      std::string reply = work(state_);
+      meter_.flush();
+      return {std::move(reply)};
+    } catch (const Abort& abort) {
+      return {abort.error.empty() ? "" : resp::error(abort.error), true};
+    }
+  }
+
+ private:
+  Arena arena_;
+  Meter meter_{arena_};
+  lua_State* const state_ = lua_newstate(Meter::allocate, &meter_);
+};
+
+Interpreter& interpreter() {
+  thread_local Interpreter instance;  // a cache: it is in the same state before every script
+  return instance;
+}
+
+/// The line "#!lua flags=...", without its end.
+std::string_view shebang_of(std::string_view body) {
+  return body.starts_with("#!") ? body.substr(0, body.find('\n')) : "";
+}
+
+/// Pushes the compiled script, or returns the error reply.
+std::string compile(lua_State* state, std::string_view body) {
+  const std::string_view shebang = shebang_of(body);
+  if (const auto engine = shebang.substr(0, shebang.find(' '));
+      !engine.empty() && engine != "#!lua")
+    return resp::error(fmt::format("ERR Unexpected engine in script shebang: {}", engine));
+  if (load_source(state, body.substr(shebang.size()), "@user_script") == 0) return {};
+  return resp::error(
+      fmt::format("ERR Error compiling script (new function): {}", string_at(state, -1)));
+}
+
+void fill_global(lua_State* state, const char* name, std::span<const std::string_view> values) {
+  lua_getglobal(state, name);
+  int index = 0;
+  for (const std::string_view value : values) {
+    push_string(state, value);
+    lua_rawseti(state, -2, ++index);
+  }
+  lua_pop(state, 1);
+}
+
+std::string execute(lua_State* state, const Script& script) {
+  lua_pushcfunction(state, locate_error);
+  if (std::string error = compile(state, script.body); !error.empty()) return error;
+  fill_global(state, "KEYS", script.keys);
+  fill_global(state, "ARGV", script.arguments);
+  const bool failed = lua_pcall(state, 0, 1, 1) != 0;
+  if (!failed) {
+    lua_getfield(state, LUA_REGISTRYINDEX, "resp3");
+    const bool script_resp3 = lua_toboolean(state, -1) != 0;
+    lua_pop(state, 1);
+    return pop_reply(state, {script.resp3, script_resp3});
+  }
+  if (lua_istable(state, -1)) {
+    lua_pushliteral(state, "err");
+    lua_rawget(state, -2);
+  }
+  const std::string_view text = string_at(state, -1);
+  lua_getfield(state, LUA_REGISTRYINDEX, "line");
+  return resp::error(
+      fmt::format("{} script: {}, on @user_script:{}.",
+                  text.empty() ? "ERR unknown error" : text.substr(0, kErrorBytesMax),
+                  agents::sha1_hex(script.body), lua_tointeger(state, -1)));
+}
+
+}  // namespace
+
+Outcome run(const Script& script, Host& host) {
+  return interpreter().use(host, [&](lua_State* state) { return execute(state, script); });
+}
+
+std::optional<std::string> syntax_error(std::string_view body) {
+  struct NoStore final : Host {
+    std::optional<std::string> call(const resp::Arguments&, bool) override { return {}; }
+    bool charge(std::size_t) override { return true; }
+    std::uint64_t random() override { return 0; }
+  } host;
+  Outcome outcome = interpreter().use(host, [&](lua_State* state) { return compile(state, body); });
+  if (outcome.reply.empty()) return std::nullopt;
+  return std::move(outcome.reply);
+}
+
+bool declares_no_writes(std::string_view body) {
+  return shebang_of(body).find("no-writes") != std::string_view::npos;
+}
+
+}  // namespace ovid::lua

@@ -1,0 +1,48 @@
+#pragma once
+
+// Runs the Lua scripts of EVAL. A result depends only on the script, its arguments and the host's
+// answers: each script starts from the same memory image, and its budget counts work, never time.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "kvs/resp.hpp"
+
+namespace ovid::lua {
+
+/// The store, as a script sees it.
+class Host {
+ public:
+  virtual ~Host() = default;
+  /// Executes a command and returns its reply. nullopt ends the script.
+  virtual std::optional<std::string> call(const resp::Arguments& command, bool resp3) = 0;
+  /// In units of roughly a nanosecond. False ends the script.
+  virtual bool charge(std::size_t work) = 0;
+  virtual std::uint64_t random() = 0;
+};
+
+struct Script {
+  std::string_view body;
+  std::span<const std::string_view> keys{};
+  std::span<const std::string_view> arguments{};
+  bool resp3 = false;  ///< the protocol of the reply
+};
+
+struct Outcome {
+  std::string reply{};   ///< an error if the script has failed; empty if the host has ended it
+  bool aborted = false;  ///< the script was ended from outside, and its writes must be undone
+};
+
+Outcome run(const Script& script, Host& host);
+
+/// The error reply for a script that does not compile.
+std::optional<std::string> syntax_error(std::string_view body);
+
+/// Whether the script begins with "#!lua flags=no-writes".
+bool declares_no_writes(std::string_view body);
+
+}  // namespace ovid::lua

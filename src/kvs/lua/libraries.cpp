@@ -1,0 +1,317 @@
+#include "kvs/lua/libraries.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cmath>
+#include <cstdint>
+#include <limits>
+
+#include "kvs/lua/meter.hpp"
+#include "kvs/lua/pattern_cost.hpp"
+
+extern "C" int luaopen_cjson(lua_State* state);
+
+// Lua's errors use longjmp, so no function here has a local variable with a destructor.
+
+namespace ovid::lua {
+namespace {
+
+constexpr std::size_t kElementWork = 20;
+constexpr std::size_t kAll = std::numeric_limits<std::size_t>::max();
+constexpr int kJsonDepthMax = 1000;  // as in cjson
+
+void charge(lua_State* state, std::size_t work) {
+  Meter::of(state).charge(work);
+}
+
+/// An optional argument, converted as the libraries do. Wide enough for differences.
+std::int64_t int_at(lua_State* state, int index, std::size_t otherwise) {
+  return static_cast<int>(luaL_optinteger(state, index, static_cast<lua_Integer>(otherwise)));
+}
+std::size_t at_least_zero(std::int64_t count) {
+  return count > 0 ? static_cast<std::size_t>(count) : 0;
+}
+std::size_t table_length(lua_State* state) {
+  return lua_istable(state, 1) ? lua_objlen(state, 1) : 0;
+}
+
+void charge_strings(lua_State* state) {
+  for (int i = lua_gettop(state); i > 0; --i)
+    charge(state, 100 + (lua_type(state, i) == LUA_TSTRING ? 2 * lua_objlen(state, i) : 0));
+}
+
+void charge_repeat(lua_State* state) {
+  charge(state, at_least_zero(int_at(state, 2, 0)) * (4 + string_at(state, 1).size()));
+}
+
+void charge_byte(lua_State* state) {
+  if (!lua_isnoneornil(state, 3))
+    charge(state, 4 * std::min<std::size_t>(string_at(state, 1).size(), LUAI_MAXCSTACK));
+}
+
+std::size_t search_start(lua_State* state) {
+  const auto size = static_cast<std::int64_t>(string_at(state, 1).size());
+  const std::int64_t start = luaL_optinteger(state, 3, 1);
+  return at_least_zero(std::min(start < 0 ? size + start : start - 1, size));
+}
+
+void charge_match(lua_State* state) {
+  charge_matches(Meter::of(state), string_at(state, 1), string_at(state, 2), search_start(state),
+                 1);
+}
+
+void charge_find(lua_State* state) {
+  const std::string_view pattern = string_at(state, 2);
+  const std::size_t special = pattern.find_first_of("^$*+?.([%-");
+  if (lua_toboolean(state, 4) == 0 && special < pattern.find('\0')) return charge_match(state);
+  charge_plain_search(Meter::of(state), string_at(state, 1), pattern, search_start(state));
+}
+
+void charge_gmatch(lua_State* state) {
+  // Here a leading caret is an ordinary character.
+  lua_pushstring(state, string_at(state, 2).starts_with('^') ? "%" : "");
+  push_string(state, string_at(state, 2));
+  lua_concat(state, 2);
+  charge_matches(Meter::of(state), string_at(state, 1), string_at(state, -1), 0, kAll);
+  lua_pop(state, 1);
+}
+
+void charge_gsub(lua_State* state) {
+  const std::string_view text = string_at(state, 1);
+  const std::string_view replacement = string_at(state, 3);
+  const std::size_t matches = charge_matches(Meter::of(state), text, string_at(state, 2), 0,
+                                             at_least_zero(int_at(state, 4, text.size() + 1)));
+  const auto references = static_cast<std::size_t>(std::ranges::count(replacement, '%'));
+  charge(state, matches * (kElementWork + replacement.size()) + (1 + references) * text.size());
+}
+
+/// table.insert and table.remove move the elements after the position.
+template <int kArgumentsWithPosition>
+void charge_shift(lua_State* state) {
+  if (lua_gettop(state) < kArgumentsWithPosition) return;
+  const std::size_t length = table_length(state);
+  charge(state, 8 * at_least_zero(static_cast<std::int64_t>(length) - int_at(state, 2, length)));
+}
+
+void charge_concat(lua_State* state) {
+  if (!lua_istable(state, 1)) return;
+  const std::int64_t last = int_at(state, 4, table_length(state));
+  for (std::int64_t i = int_at(state, 3, 1); i <= last; ++i) {
+    lua_rawgeti(state, 1, static_cast<int>(i));
+    const bool valid = lua_isstring(state, -1) != 0;
+    charge(state, kElementWork + string_at(state, -1).size() + string_at(state, 2).size());
+    lua_pop(state, 1);
+    if (!valid) return;
+  }
+}
+
+void charge_sort(lua_State* state) {
+  const std::size_t length = table_length(state);
+  for (std::size_t i = 1; i <= length; ++i) {
+    lua_rawgeti(state, 1, static_cast<int>(i));
+    const std::size_t bytes = lua_type(state, -1) == LUA_TSTRING ? lua_objlen(state, -1) : 0;
+    charge(state, (2 * kElementWork + bytes / 16) * std::bit_width(length));
+    lua_pop(state, 1);
+  }
+}
+
+void charge_traversal(lua_State* state) {
+  if (!lua_istable(state, 1)) return;
+  for (lua_pushnil(state); lua_next(state, 1) != 0; lua_pop(state, 1))
+    charge(state, 4 * kElementWork);
+}
+
+/// Finding the first key skips the slots of all removed ones.
+void charge_next(lua_State* state) {
+  if (lua_isnoneornil(state, 2)) charge(state, Meter::of(state).largest_block() / 256);
+}
+
+/// Also keeps the count from overflowing in the library.
+void charge_unpack(lua_State* state) {
+  const std::size_t count =
+      at_least_zero(int_at(state, 3, table_length(state)) - int_at(state, 2, 1));
+  if (count >= LUAI_MAXCSTACK) luaL_error(state, "too many results to unpack");
+  charge(state, 4 * count);
+}
+
+/// An upper bound on the JSON of the value on top, which may be exponential in its memory.
+std::size_t charge_json_value(lua_State* state, int depth) {
+  const bool is_string = lua_type(state, -1) == LUA_TSTRING;
+  std::size_t bytes = 32 + (is_string ? lua_objlen(state, -1) : 0);
+  charge(state, (lua_type(state, -1) == LUA_TNUMBER ? 300 : 64) + 2 * bytes);
+  if (!lua_istable(state, -1)) return bytes;
+  if (depth > kJsonDepthMax || lua_checkstack(state, 4) == 0)
+    luaL_error(state, "Cannot serialise, excessive nesting (%d)", depth);
+  for (lua_pushnil(state); lua_next(state, -2) != 0;) {
+    bytes += charge_json_value(state, depth + 1);
+    lua_pop(state, 1);
+    if (!lua_istable(state, -1)) bytes += charge_json_value(state, depth + 1);
+  }
+  return bytes;
+}
+
+/// cjson allocates buffers outside the arena, which would leak if the script ended inside it. So
+/// its memory is checked beforehand, and its work is charged afterwards.
+template <bool kEncodes>
+int call_json(lua_State* state) {
+  const std::size_t bytes = kEncodes ? 8 * (lua_gettop(state) > 0 ? charge_json_value(state, 1) : 0)
+                                     : 64 * string_at(state, 1).size();
+  if (bytes + (std::size_t{1} << 20) > Meter::of(state).available_bytes())
+    throw Abort{kOutOfMemory};
+  charge(state, bytes / 16);
+  Meter::of(state).defer();
+  return lua_tocfunction(state, lua_upvalueindex(2))(state);
+}
+
+template <void (*kCharge)(lua_State*)>
+int call_charged(lua_State* state) {
+  kCharge(state);
+  return lua_tocfunction(state, lua_upvalueindex(2))(state);
+}
+
+int to_string_without_address(lua_State* state) {
+  const void* address = lua_topointer(state, 1);
+  if (address == nullptr || luaL_getmetafield(state, 1, "__tostring") != 0)
+    return lua_tocfunction(state, lua_upvalueindex(2))(state);
+  const std::uintptr_t offset = reinterpret_cast<std::uintptr_t>(address) % Arena::kBytes;
+  // NOLINTNEXTLINE(performance-no-int-to-ptr)
+  lua_pushfstring(state, "%s: %p", luaL_typename(state, 1), reinterpret_cast<void*>(offset));
+  return 1;
+}
+
+int load_string(lua_State* state) {
+  luaL_checkstring(state, 1);
+  const char* name = luaL_optstring(state, 2, lua_tostring(state, 1));
+  if (load_source(state, string_at(state, 1), name) == 0) return 1;
+  lua_pushnil(state);
+  lua_insert(state, -2);
+  return 2;
+}
+
+/// Ignores the options that tune the collector, whose work is charged through allocations.
+int collect_garbage(lua_State* state) {
+  const std::string_view option = luaL_optstring(state, 1, "collect");
+  const int kibibytes = lua_gc(state, LUA_GCCOUNT, 0);
+  if (option == "collect") {
+    charge(state, 2048 * static_cast<std::size_t>(kibibytes));
+    lua_gc(state, LUA_GCCOLLECT, 0);
+  }
+  lua_pushinteger(state, option == "count" ? kibibytes : 0);
+  return 1;
+}
+
+int draw_random(lua_State* state) {
+  const double fraction = std::ldexp(static_cast<double>(Meter::of(state).random() >> 11), -53);
+  const int count = lua_gettop(state);
+  if (count > 2) return luaL_error(state, "wrong number of arguments");
+  const auto low = static_cast<double>(count == 2 ? luaL_checkinteger(state, 1) : 1);
+  const auto high = static_cast<double>(count > 0 ? luaL_checkinteger(state, count) : 1);
+  if (low > high) return luaL_argerror(state, count, "interval is empty");
+  lua_pushnumber(state, count == 0 ? fraction : std::floor(fraction * (high - low + 1)) + low);
+  return 1;
+}
+
+int seed_random(lua_State* state) {
+  Meter::of(state).seed(static_cast<std::uint64_t>(luaL_checkinteger(state, 1)));
+  return 0;
+}
+
+struct Replacement {
+  const char* library;
+  const char* name;
+  lua_CFunction function;  // null removes it; its upvalues are the original's, and the original
+};
+constexpr Replacement kReplacements[] = {
+    {"_G", "collectgarbage", collect_garbage},
+    {"_G", "dofile", nullptr},
+    {"_G", "error", call_charged<charge_strings>},
+    {"_G", "load", nullptr},
+    {"_G", "loadfile", nullptr},
+    {"_G", "loadstring", load_string},
+    {"_G", "newproxy", nullptr},
+    {"_G", "next", call_charged<charge_next>},
+    {"_G", "print", nullptr},
+    {"_G", "tonumber", call_charged<charge_strings>},
+    {"_G", "tostring", to_string_without_address},
+    {"_G", "unpack", call_charged<charge_unpack>},
+    {"cjson", "decode", call_json<false>},
+    {"cjson", "decode_max_depth", nullptr},
+    {"cjson", "encode", call_json<true>},
+    {"cjson", "encode_keep_buffer", nullptr},
+    {"cjson", "encode_max_depth", nullptr},
+    {"cjson", "encode_sparse_array", nullptr},
+    {"cjson", "new", nullptr},
+    {"math", "random", draw_random},
+    {"math", "randomseed", seed_random},
+    {"string", "byte", call_charged<charge_byte>},
+    {"string", "dump", nullptr},
+    {"string", "find", call_charged<charge_find>},
+    {"string", "format", call_charged<charge_strings>},
+    {"string", "gfind", nullptr},
+    {"string", "gmatch", call_charged<charge_gmatch>},
+    {"string", "gsub", call_charged<charge_gsub>},
+    {"string", "lower", call_charged<charge_strings>},
+    {"string", "match", call_charged<charge_match>},
+    {"string", "rep", call_charged<charge_repeat>},
+    {"string", "reverse", call_charged<charge_strings>},
+    {"string", "upper", call_charged<charge_strings>},
+    {"table", "concat", call_charged<charge_concat>},
+    {"table", "foreach", call_charged<charge_traversal>},
+    {"table", "foreachi", call_charged<charge_traversal>},
+    {"table", "insert", call_charged<charge_shift<3>>},
+    {"table", "maxn", call_charged<charge_traversal>},
+    {"table", "remove", call_charged<charge_shift<2>>},
+    {"table", "sort", call_charged<charge_sort>},
+};
+
+}  // namespace
+
+void open_libraries(lua_State* state) {
+  for (const lua_CFunction open :
+       {luaopen_base, luaopen_table, luaopen_string, luaopen_math, luaopen_cjson}) {
+    lua_settop(state, 0);
+    lua_pushcfunction(state, open);
+    lua_call(state, 0, 1);
+  }
+  lua_getfield(state, 1, "encode_keep_buffer");  // a buffer outside the arena cannot be restored
+  lua_pushboolean(state, 0);
+  lua_call(state, 1, 0);
+  lua_setglobal(state, "cjson");
+  for (const Replacement& each : kReplacements) {
+    lua_getglobal(state, each.library);
+    lua_getfield(state, 1, each.name);
+    if (lua_getupvalue(state, 2, 1) == nullptr) lua_pushnil(state);
+    lua_insert(state, 2);
+    if (each.function != nullptr)
+      lua_pushcclosure(state, each.function, 2);
+    else
+      lua_pushnil(state);
+    lua_setfield(state, 1, each.name);
+    lua_settop(state, 0);
+  }
+}
+
+int load_source(lua_State* state, std::string_view source, const char* name) {
+  if (source.starts_with(LUA_SIGNATURE[0])) {
+    lua_pushliteral(state, "precompiled code is not accepted");
+    return LUA_ERRSYNTAX;
+  }
+  charge(state, 32 * source.size());
+  // The parser of Lua 5.1 does not protect the chunk's name from the collector.
+  lua_pushstring(state, name);
+  const int status = luaL_loadbuffer(state, source.data(), source.size(), name);
+  lua_remove(state, -2);
+  return status;
+}
+
+std::string_view string_at(lua_State* state, int index) {
+  std::size_t size = 0;
+  const char* bytes = lua_tolstring(state, index, &size);
+  return bytes != nullptr ? std::string_view(bytes, size) : "";
+}
+
+void push_string(lua_State* state, std::string_view text) {
+  lua_pushlstring(state, text.empty() ? "" : text.data(), text.size());
+}
+
+}  // namespace ovid::lua

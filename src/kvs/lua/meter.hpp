@@ -1,0 +1,66 @@
+#pragma once
+
+// The budget and the random numbers of a running script.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include <lua.hpp>
+
+#include "kvs/lua/arena.hpp"
+#include "kvs/lua/interpreter.hpp"
+
+namespace ovid::lua {
+
+/// Ends a script. Lua's own errors use longjmp, so this exception passes every pcall. It leaves the
+/// state broken, which is harmless, because the arena is then restored.
+struct Abort {
+  std::string_view error{};  ///< empty if the host has ended the script
+};
+inline constexpr Abort kOutOfMemory{"OOM the script needs more than 128 MiB; it had no effect"};
+
+/// The allocator's user data, so every thread of the state can find it. Borrows the arena and host.
+class Meter {
+ public:
+  explicit Meter(Arena& arena) : arena_(&arena) {}
+  Meter(Arena& arena, Host& host) : arena_(&arena), host_(&host) {}
+
+  static Meter& of(lua_State* state);
+  /// A lua_Alloc.
+  static void* allocate(void* meter, void* block, std::size_t old_size, std::size_t size);
+  static void count_instructions(lua_State* state);
+
+  /// Throws Abort.
+  void charge(std::size_t work) {
+    deferred_ = false;
+    if ((pending_ += work) >= kBatch) flush();
+  }
+  void flush();
+  /// Allocations do not end the script until the next call of charge().
+  void defer() { deferred_ = true; }
+
+  /// The host seeds the generator unless the script does.
+  std::uint64_t random();
+  void seed(std::uint64_t value) { random_ = value; }
+
+  Host& host() const { return *host_; }
+  std::size_t available_bytes() const { return arena_->available(); }
+  std::size_t largest_block() const { return largest_block_; }
+
+ private:
+  static constexpr std::size_t kBatch = 10'000;
+  void inspect_last_block();
+
+  Arena* arena_;
+  Host* host_ = nullptr;  // null while the libraries are loaded
+  std::size_t pending_ = 0;
+  bool deferred_ = false;
+  std::optional<std::uint64_t> random_;
+  std::size_t largest_block_ = 0;
+  std::size_t longest_string_ = 0;
+  std::string_view last_block_;  // a large block that Lua has not yet initialized
+};
+
+}  // namespace ovid::lua

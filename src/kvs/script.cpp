@@ -1,0 +1,102 @@
+#include "kvs/script.hpp"
+
+#include <array>
+#include <span>
+
+#include "kvs/command.hpp"
+#include "kvs/lua/interpreter.hpp"
+
+namespace ovid::agents {
+namespace redis {
+namespace {
+
+class ScriptHost final : public lua::Host {
+ public:
+  ScriptHost(Transaction& txn, agent::SlotRange slots, bool may_write)
+      : txn_(txn), slots_(slots), may_write_(may_write) {}
+
+  std::optional<std::string> call(const Arguments& args, bool resp3) override {
+    const Command* const command = find_command(args[0]);
+    if (command == nullptr) return resp::error("ERR Unknown Redis command called from script");
+    if (!command->accepts(args))
+      return resp::error("ERR Wrong number of args calling Redis command from script");
+    if (command->has(kNoScript | kInternal) || command->run == nullptr)
+      return resp::error("ERR This Redis command is not allowed from script");
+    if (command->has(kWrite) && !may_write_)
+      return resp::error("ERR Write commands are not allowed from read-only scripts.");
+    if (!may_touch(*command, args)) {
+      txn_.fail(resp::error(
+          "CROSSSLOT with shards, a script may touch only the hash slot of its KEYS; it had no "
+          "effect"));
+      return std::nullopt;
+    }
+    const std::size_t start = txn_.reply_size();
+    txn_.set_resp3(resp3);
+    command->run(args, txn_);
+    if (txn_.failed()) return std::nullopt;
+    return txn_.take_reply(start);
+  }
+
+  bool charge(std::size_t work) override {
+    txn_.charge(work);
+    return !txn_.failed();
+  }
+  std::uint64_t random() override { return txn_.random(); }
+
+ private:
+  bool may_touch(const Command& command, const Arguments& args) const {
+    if (txn_.settings().owns_all_slots) return true;
+    std::optional<agent::SlotRange> touched;
+    include_slots(touched, command, args);
+    return !touched || touched == slots_;
+  }
+
+  Transaction& txn_;
+  const agent::SlotRange slots_;  // empty without keys
+  const bool may_write_;
+};
+
+template <bool kMayWrite>
+void eval(const Arguments& args, Transaction& txn) {
+  const auto count = integer_argument(args[2], txn);
+  if (!count) return;
+  if (*count < 0) return txn.reply_error("ERR Number of keys can't be negative");
+  if (*count > std::ssize(args) - 3)
+    return txn.reply_error("ERR Number of keys can't be greater than number of args");
+  const auto keys = std::span(args).subspan(3, static_cast<std::size_t>(*count));
+  const lua::Script script{args[1], keys, std::span(args).subspan(3 + keys.size()), txn.resp3()};
+  std::optional<agent::SlotRange> slots;
+  for (const std::string_view key : keys) include_key(slots, key);
+  ScriptHost host(txn, slots.value_or(agent::SlotRange{0, 0}),
+                  kMayWrite && !lua::declares_no_writes(script.body));
+  const Database selected = txn.database();
+  const lua::Outcome outcome = lua::run(script, host);
+  txn.select(selected);
+  txn.set_resp3(script.resp3);
+  if (!outcome.aborted)
+    txn.reply(outcome.reply);
+  else if (!txn.failed())
+    txn.fail(outcome.reply);
+}
+
+}  // namespace
+
+Commands script_commands() {
+  constexpr KeySpec kCounted{.count_at = 2};
+  static constexpr std::array<Command, 5> kRows{{
+      {"eval", -3, kCounted, kWrite | kNoScript, eval<true>},
+      {"eval_ro", -3, kCounted, kLogged | kNoScript, eval<false>},
+      {"evalsha", -3, kCounted, kInternal, nullptr},
+      {"evalsha_ro", -3, kCounted, kInternal, nullptr},
+      {"script", -2, kNoKeys, kInternal, nullptr},
+  }};
+  return kRows;
+}
+
+}  // namespace redis
+
+std::optional<std::string> script_syntax_error(std::string_view body) {
+  return lua::syntax_error(body);
+}
+
+}  // namespace ovid::agents

@@ -1,0 +1,15 @@
+#pragma once
+
+// The commands that run Lua scripts. The store executes only EVAL and EVAL_RO; a gateway turns
+// EVALSHA into them (script_cache.hpp).
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ovid::agents {
+
+/// The encoded error reply for a script that does not compile.
+std::optional<std::string> script_syntax_error(std::string_view body);
+
+}  // namespace ovid::agents

@@ -1,0 +1,142 @@
+// Lua scripts: their replies, sandbox, budget and determinism.
+
+#include "kvs/script.hpp"
+
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "kvs/redis_commands.hpp"
+#include "kvs/script_cache.hpp"
+
+namespace ovid::agents {
+namespace {
+
+using namespace std::string_literals;
+
+class ScriptTest : public testing::Test {
+ protected:
+  std::string run(const std::vector<std::string>& command) {
+    std::string message = resp::header('*', command.size());
+    for (const std::string& word : command) resp::append_bulk(message, word);
+    Transaction transaction(keyspace, settings);
+    return execute_redis(message, transaction);
+  }
+  std::string eval(const std::string& script) { return run({"eval", script, "1", "k", "arg"}); }
+
+  Keyspace keyspace;
+  Transaction::Settings settings{.capacity = 1 << 30, .level = 2};
+};
+
+TEST_F(ScriptTest, ConvertsValuesInBothDirections) {
+  EXPECT_EQ(eval("return {1.9, KEYS[1], ARGV[1], true, false, {ok = 'fine'}, nil, 5}"),
+            "*6\r\n:1\r\n$1\r\nk\r\n$3\r\narg\r\n:1\r\n$-1\r\n+fine\r\n");
+  EXPECT_EQ(eval("return redis.call('set', KEYS[1], 0.5).ok"), "$2\r\nOK\r\n");
+  EXPECT_EQ(eval("return redis.call('mget', KEYS[1], 'no')"), "*2\r\n$3\r\n0.5\r\n$-1\r\n");
+  EXPECT_EQ(eval("redis.setresp(3) redis.call('hset', 'h', 'f', 'v') "
+                 "return redis.call('hgetall', 'h').map.f"),
+            "$1\r\nv\r\n");
+  EXPECT_EQ(eval("return cjson.encode(cjson.decode('{\"a\":[1,null]}'))"),
+            resp::bulk("{\"a\":[1,null]}"));
+}
+
+TEST_F(ScriptTest, AnErrorKeepsEarlierWritesAsInRedis) {
+  const std::string script = "redis.call('set', 'k', 'x')\nredis.call('lpush', 'k', 1)";
+  EXPECT_EQ(eval(script),
+            "-WRONGTYPE Operation against a key holding the wrong kind of value script: " +
+                sha1_hex(script) + ", on @user_script:2.\r\n");
+  EXPECT_EQ(run({"get", "k"}), resp::bulk("x"));
+  EXPECT_EQ(eval("return redis.pcall('incr', 'k').err:sub(1, 9)"), resp::bulk("ERR value"));
+  EXPECT_TRUE(run({"eval_ro", "redis.call('del', 'k')", "0"}).starts_with("-ERR Write commands"));
+  EXPECT_TRUE(script_syntax_error("return (")->starts_with("-ERR Error compiling script"));
+}
+
+TEST_F(ScriptTest, HasNoFilesProcessesOrBytecode) {
+  for (const char* name : {"os", "io", "debug", "package", "require", "dofile", "loadfile", "load",
+                           "print", "newproxy", "module"})
+    EXPECT_EQ(eval("return rawget(_G, '"s + name + "')"), resp::kNull) << name;
+  EXPECT_EQ(eval("return string.dump"), resp::kNull);
+  EXPECT_EQ(eval("return select(2, loadstring('\\27Lua'))"),
+            resp::bulk("precompiled code is not accepted"));
+  EXPECT_TRUE(eval("\x1bLua").starts_with("-ERR Error compiling"));
+  EXPECT_TRUE(eval("return unpack({}, 0, 2^31 - 1)").starts_with("-ERR"));
+}
+
+TEST_F(ScriptTest, ExceedingABudgetHasNoEffectAndCannotBeCaught) {
+  for (const char* work : {
+           "while true do end",
+           "coroutine.resume(coroutine.create(function() while true do end end))",
+           "xpcall(function() while true do end end, function() while true do end end)",
+           "local t = {} while true do t[#t + 1] = ('x'):rep(2^16) .. #t end",
+           "local s = 'x' while true do s = s .. s end",
+           "local s = ('x'):rep(2^22) while true do local t = s .. 'y' end",
+           "string.rep('', 2^31 - 1)",
+           "('a'):rep(60):find(('a*'):rep(30) .. 'b')",
+           "('a'):rep(2^17):match(('a?'):rep(2^17))",
+           "('a'):rep(2^20):find(('a'):rep(2^19) .. 'b', 1, true)",
+           "('a'):rep(2^16):gsub('', ('b'):rep(2^16))",
+           "for _ in ('a'):rep(2^16):gmatch('.-b') do end",
+           "table.insert({}, -2^30, 1)",
+           "local t = {} for i = 1, 60 do t = {t, t} end cjson.encode(t)",
+           "while true do redis.call('set', 'k', ('v'):rep(2^19)) end",
+       }) {
+    const std::string reply =
+        eval("redis.call('set', 'k', 1) pcall(function() "s + (work[0] == '(' ? "return " : "") +
+             work + " end) return 'done'");
+    EXPECT_TRUE(reply.starts_with('-')) << work << ": " << reply;
+    EXPECT_EQ(reply.find("compiling"), std::string::npos) << reply;
+    EXPECT_EQ(run({"exists", "k"}), ":0\r\n") << work;
+  }
+  EXPECT_TRUE(eval("local t = {} t[1] = t return t").starts_with('-'));
+  EXPECT_EQ(eval("local sum = 0 for i = 1, 1e6 do sum = sum + i end return sum"),
+            ":500000500000\r\n");
+}
+
+TEST_F(ScriptTest, OrdinaryPatternsFitTheBudget) {
+  EXPECT_EQ(eval("return {(('x'):rep(5000) .. ':b:c'):match('^x-:(%a+):(.*)$')}"),
+            "*2\r\n$1\r\nb\r\n$1\r\nc\r\n");
+  EXPECT_EQ(
+      eval("return select(2, ('f(a(b)) aa, '):rep(9999):gsub('%f[%w]%a%b() (.)%1[^%s]?', ''))"),
+      ":9999\r\n");
+  for (const char* malformed : {"[a", "%", "(a", "a)", "%1", "%f", "%b", "[%", "[^"})
+    EXPECT_TRUE(eval("return ('a'):match('"s + malformed + "')").starts_with("-ERR")) << malformed;
+}
+
+TEST_F(ScriptTest, NothingDependsOnAddressesOrEarlierScripts) {
+  const std::string script =
+      "local t, seen = {}, {tostring({}), tostring(type), collectgarbage('count'), #('').rep('x', "
+      "2)} "
+      "for i = 1, 200 do t[i % 2 == 0 and {} or function() return i end] = i end "
+      "for _, i in pairs(t) do seen[#seen + 1] = i end return seen";
+  const std::string first = eval(script);
+  ASSERT_TRUE(first.starts_with("*204\r\n")) << first;
+  eval("string.rep = nil rawset(_G, 'left', {}) local t = {} for i = 1, 1e5 do t[i] = {} end");
+  EXPECT_EQ(eval(script), first);
+  EXPECT_EQ(eval("return rawget(_G, 'left')"), resp::kNull);
+  std::thread([&] { EXPECT_EQ(eval(script), first); }).join();  // another arena
+}
+
+TEST_F(ScriptTest, WithShardsAKeyOfAnotherSlotFailsTheWholeScript) {
+  const std::string script = "redis.call('set', '{k}1', 1) redis.pcall('set', 'other', 1)";
+  settings.owns_all_slots = false;
+  EXPECT_TRUE(eval(script).starts_with("-CROSSSLOT"));
+  EXPECT_TRUE(eval("return redis.call('dbsize')").starts_with("-CROSSSLOT"));
+  EXPECT_EQ(run({"dbsize"}), ":0\r\n");
+  settings.owns_all_slots = true;
+  EXPECT_EQ(eval(script), resp::kNull);
+  EXPECT_EQ(run({"dbsize"}), ":2\r\n");
+}
+
+TEST(ScriptCache, FindsScriptsByTheirSha1AndEvictsTheOldest) {
+  ScriptCache cache;
+  EXPECT_EQ(cache.add(""), "da39a3ee5e6b4b0d3255bfef95601890afd80709");
+  EXPECT_NE(cache.find("DA39A3EE5E6B4B0D3255BFEF95601890AFD80709"), nullptr);
+  const std::string large = cache.add(std::string(ScriptCache::kBytesMax, ' '));
+  EXPECT_EQ(cache.size(), 1U);
+  EXPECT_NE(cache.find(large), nullptr);
+}
+
+}  // namespace
+}  // namespace ovid::agents
