@@ -115,11 +115,14 @@ page_files = files(
   'analysis/view/page/search.js',
   'analysis/view/page/states.js',
 )
-page = custom_target('page.cpp',
-  input: ['analysis/view/page/join.py', 'analysis/view/page/page.html'], output: 'page.cpp',
-  depend_files: page_files,
-  command: [import('python').find_installation('python3'), '-B', '@INPUT@', '@OUTPUT@'])
-analysis = static_library('ovid_analysis', page, analysis_feed_files, analysis_view_files,
+join_page = [import('python').find_installation('python3'), '-B',
+  files('analysis/view/page/join.py'), '@INPUT@', '@OUTPUT@']
+page = custom_target(input: 'analysis/view/page/page.html', output: 'page.cpp',
+  depend_files: page_files, command: [join_page, 'analysis/view/page.hpp', 'ovid::view::kPage'])
+sequence_page = custom_target(input: 'analysis/view/page/sequence.html',
+  output: 'sequence_page.cpp', depend_files: 'analysis/view/page/sequence.js',
+  command: [join_page, 'analysis/view/sequence.hpp', 'ovid::view::kSequencePage'])
+analysis = static_library('ovid_analysis', page, sequence_page, analysis_feed_files, analysis_view_files,
   override_options: cold, dependencies: [core_dep, nlohmann_json])
 view_dep = declare_dependency(link_with: analysis, dependencies: core_dep)
 

@@ -35,6 +35,7 @@
 #include "server/options/box_options.hpp"
 #include "server/security/credentials.hpp"
 #include "server/security/node_keys.hpp"
+#include "server/service/agent_recording.hpp"
 #include "server/service/service_box.hpp"
 #include "server/terminal/terminal_thread.hpp"
 #include "sim/network/seeded_random.hpp"
@@ -85,6 +86,7 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   observe::Stream& stream = process.stream;
   observe::Chronicle chronicle(stream, Clocks());
   std::optional<NodeRecording> recording;
+  AgentRecording agent_recording(recording);
   const auto start_recording = [&] {
     if (!options.recording.wanted()) return;
     recording.emplace(
@@ -96,7 +98,10 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   sim::SeededRandom disturbing(box.seed ? *box.seed : process.random.next());
   std::vector<node::Hosted> agents = agents_of(options, memory, disturbing);
   cluster::Supervisor* supervisor =
-      box.grid.is_service() ? &add_supervisor(agents, options) : nullptr;
+      box.grid.is_service()
+          ? &add_supervisor(agents, options,
+                            options.recording.wanted() ? &agent_recording : nullptr)
+          : nullptr;
   if (!process.terminal && (supervisor || !box.grid.agents.empty()))  // they may print
     process.terminal.emplace(box.typed ? reader_of_terminal(box.kinds, box.grid, box.box)
                                        : std::nullopt);

@@ -1,4 +1,5 @@
 harness_files = files(
+  'agent_trace.cpp',
   'backup_checker.cpp',
   'box_services.cpp',
   'caller.cpp',

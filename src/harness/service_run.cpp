@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "config/topology.hpp"
+#include "harness/agent_trace.hpp"
 #include "harness/box_services.hpp"
 #include "harness/caller.hpp"
 #include "harness/change_stress.hpp"
@@ -51,6 +52,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_change_stress(*this));
   plugins_.push_back(std::make_unique<ProgressChecker>(*this));
   plugins_.push_back(make_operator(*this));
+  plugins_.push_back(make_agent_trace(*this));
 }
 
 bool ServiceRun::try_inject(const sim::Action& fault) {

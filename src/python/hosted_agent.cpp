@@ -8,6 +8,7 @@
 #include <tuple>
 #include <vector>
 
+#include "ovid/agent/describe.hpp"
 #include "ovid/agent/state.hpp"
 
 namespace ovid::python {
@@ -50,7 +51,7 @@ void perform_effect(const py::tuple& effect, agent::Effects& effects) {
   }
 }
 
-class HostedAgent : public agent::Agent {
+class HostedAgent : public agent::Agent, public agent::Describing {
  public:
   HostedAgent(const py::object& host, Watchdog& watchdog)
       : step_(hold(host.attr("step"))),
@@ -79,6 +80,22 @@ class HostedAgent : public agent::Agent {
       handle(effects, "on_start", start->incarnation.value, std::optional<py::bytes>(checkpoint),
              std::vector<py::bytes>(appended.begin(), appended.end()));
     }
+  }
+
+  py::object ask_host(const char* method, const auto&... arguments) const {
+    return step_->attr("__self__").attr(method)(arguments...);
+  }
+  std::string describe_message(std::string_view contents) const override {
+    const Gil gil;
+    return ask_host("describe_message", py::bytes(contents)).cast<std::string>();
+  }
+  std::string describe_timer(agent::TimerId id) const override {
+    const Gil gil;
+    return ask_host("describe_timer", id.value).cast<std::string>();
+  }
+  Fields describe_fields() const override {
+    const Gil gil;
+    return ask_host("describe_fields").cast<Fields>();
   }
 
  protected:

@@ -21,6 +21,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr std::size_t kLastAgentEvents = 60;
 constexpr std::size_t kLastEvents = 40;
 /// Answers may contain the texts of a whole run; the recording has more of them.
 constexpr std::size_t kLineBytesMax = 200;
@@ -204,6 +205,7 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
                      .record = options.record,
                      .broadcasts = options.broadcasts,
                      .names = options.names};
+  world.traces_links = options.traces_links || options.names.empty();
   if (options.service && options.draw)
     world.kills_inside_turns = SeededRandom(seed ^ 0x6b696c6c).chance(1, 2);
   std::shared_ptr<const Coverage> coverage;
@@ -290,7 +292,7 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
     if (line.ends_with(kNotWiped)) not_wiped.insert(action);
     if (line.starts_with("t=")) action = line;
     last.push_back(line);
-    if (last.size() > kLastEvents) last.pop_front();
+    if (last.size() > (options.names.empty() ? kLastEvents : kLastAgentEvents)) last.pop_front();
   });
   std::string text =
       fmt::format("seed {} violates an invariant: {}\n  faults needed, {} of {}:\n", seed,

@@ -82,6 +82,7 @@ struct CampaignOptions {
   bool wipes_any_disk = false;  ///< ignore Cast::permit_wipe
   bool progress = false;        ///< the cast also checks that no minority stalls it
   observe::Names names{};       ///< of the boxes of a service
+  bool traces_links = false;    ///< also if it is a service, whose trace shows its agents
 };
 
 /// The limit of unacknowledged bytes in a run whose seed does not draw it.

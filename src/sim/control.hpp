@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 
+#include "core/observe/agent_event.hpp"
 #include "ovid/base/time.hpp"
 #include "sim/faults/action.hpp"
 
@@ -37,6 +39,10 @@ class Control {
   virtual base::Time last_path_fault(base::NodeId /*a*/, base::NodeId /*b*/) const { return now(); }
   /// A long task that the run waits for has advanced, so the wait begins anew.
   virtual void note_progress() {}
+  /// Whether the run has a trace or a recording.
+  virtual bool traces_agents() const { return false; }
+  /// Adds one step or event to both, at the present time.
+  virtual void trace_agents(std::span<observe::AgentEvent> /*events*/) {}
   /// Without a call, `disk_cut` and `disk_rollback` are mere crashes.
   virtual void restrict_losses(const PermitLoss& /*permit*/) {}
 };

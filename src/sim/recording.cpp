@@ -37,6 +37,7 @@ void Recording::broken(base::Time now, std::string_view why) {
 void Recording::finish() {
   for (auto& [node, process] : processes_) process.writer.finish();
   processes_.clear();
+  agents_.finish();
 }
 
 }  // namespace ovid::sim

@@ -25,6 +25,7 @@ class Recording {
   /// In the node's `life`-th process; `local` is the time on its clock.
   void happened(base::NodeId node, int life, base::Time local, base::Time now,
                 const observe::Event& event);
+  void happened(const observe::AgentEvent& event) { agents_.write(event); }
   /// The node's process lives at the end of the run.
   void lives(base::NodeId node);
   void broken(base::Time now, std::string_view why);
@@ -41,6 +42,7 @@ class Recording {
   const std::int64_t nodes_;
   const record::Writer::Output output_;
   std::map<base::NodeId, Process> processes_;
+  record::Writer agents_{record::kNobody, nodes_, output_};
 };
 
 }  // namespace ovid::sim

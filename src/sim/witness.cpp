@@ -93,7 +93,8 @@ void Witness::happened(Host& host, const observe::Event& event) {
   const base::Time now = agenda_.now();
   if (recording_) recording_->happened(host.id(), host.life(), host.clock().local(now), now, event);
   checkers_.streams.happened(host.id(), event);
-  if (!trace_ || observe::severity_of(event) < kTraced || !observe::is_worth_a_line(event)) return;
+  const base::Severity least = traces_links_ ? kTraced : base::Severity::Error;
+  if (!trace_ || observe::severity_of(event) < least || !observe::is_worth_a_line(event)) return;
   trace(fmt::format("{:.6f} {} {}", seconds(now), names().title(host.id(), observe::peer_of(event)),
                     observe::text_of(event, names())));
 }
@@ -114,6 +115,25 @@ void Witness::mix(std::uint64_t value) {
 
 void Witness::trace(const std::string& line) {
   if (trace_) trace_(line);
+}
+
+void Witness::agents(std::span<observe::AgentEvent> events) {
+  for (observe::AgentEvent& each : events) {
+    each.at = agenda_.now().time_since_epoch();
+    if (recording_) recording_->happened(each);
+  }
+  if (trace_)
+    for (const std::string& line : agent_trace_.lines_of(events)) trace_(line);
+}
+
+void Witness::action(const Action& action, bool ends) {
+  if (!has_output()) return;
+  const std::string line = text_of(action, names());
+  trace((ends ? "end of: " : "") + line);
+  if (!recording_ || names().empty()) return;
+  recording_->happened({.kind = observe::AgentEvent::Kind::Fault,
+                        .text = (ends ? "end of " : "") + line.substr(line.find(' ') + 1),
+                        .at = agenda_.now().time_since_epoch()});
 }
 
 void Witness::tell(std::string_view what) {

@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "sim/checkers/checkers.hpp"
+#include "sim/faults/action.hpp"
 #include "sim/faults/kill_point.hpp"
 #include "sim/host.hpp"
 #include "sim/recording.hpp"
@@ -23,11 +25,13 @@ using Trace = std::function<void(const std::string&)>;
 
 class Witness final : public Observer {
  public:
-  Witness(Agenda& agenda, Checkers& checkers, Trace trace, std::optional<Recording> recording)
+  Witness(Agenda& agenda, Checkers& checkers, Trace trace, std::optional<Recording> recording,
+          bool traces_links = true)
       : agenda_(agenda),
         checkers_(checkers),
         trace_(std::move(trace)),
-        recording_(std::move(recording)) {}
+        recording_(std::move(recording)),
+        traces_links_(traces_links) {}
 
   /// How often a node has seen a peer come up or go down.
   std::uint64_t changes() const { return changes_; }
@@ -41,6 +45,10 @@ class Witness final : public Observer {
   void trace(const std::string& line);
   /// The same, with the time before it.
   void tell(std::string_view what);
+  bool has_output() const { return trace_ || recording_; }
+  /// Stamps one step or event of agents.
+  void agents(std::span<observe::AgentEvent> events);
+  void action(const Action& action, bool ends);
 
   void event(Host& host, agent::AgentId agent, const agent::Event& event) override;
   void effect(Host& host, agent::AgentId agent, const agent::Effect& effect) override;
@@ -65,6 +73,8 @@ class Witness final : public Observer {
   Checkers& checkers_;
   const Trace trace_;
   std::optional<Recording> recording_;
+  const bool traces_links_;
+  observe::AgentTrace agent_trace_;
   std::uint64_t changes_ = 0;
   std::uint64_t hash_ = 0;
   std::uint32_t left_ = 0;  // when the packet read last left its sender (wire::Envelope::sent)

@@ -38,7 +38,7 @@ World::World(const WorldOptions& options, std::vector<Action> actions, Trace tra
       random_(options.seed),
       checkers_(static_cast<std::size_t>(options.nodes), options.links, limits_),
       network_(options.nodes, traits_of(options), agenda_, random_, *this),
-      witness_(agenda_, checkers_, std::move(trace), recording_of(options)),
+      witness_(agenda_, checkers_, std::move(trace), recording_of(options), options.traces_links),
       states_(actions_.size()),
       liveness_(limits_, actions_, states_, hosts_, agenda_, network_, checkers_),
       convergence_(network_, checkers_),

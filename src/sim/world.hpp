@@ -68,6 +68,7 @@ struct WorldOptions {
   observe::Names names{};  ///< for the trace, findings and the recording
   /// The actions are a user's, so faults may begin late or never end.
   bool scenario = false;
+  bool traces_links = true;  ///< the trace has the events of nodes, besides those of agents
 };
 
 class World final : private Processes, private Control {
@@ -108,6 +109,8 @@ class World final : private Processes, private Control {
   void inject(Action action) override { injected_.push_back(std::move(action)); }
   base::Time last_fault(base::NodeId node) const override;
   base::Time last_path_fault(base::NodeId a, base::NodeId b) const override;
+  bool traces_agents() const override { return witness_.has_output(); }
+  void trace_agents(std::span<observe::AgentEvent> events) override { witness_.agents(events); }
   void note_progress() override { last_progress_ = now().time_since_epoch(); }
   void restrict_losses(const PermitLoss& permit) override { lives_.restrict_losses(permit); }
 

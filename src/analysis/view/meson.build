@@ -7,4 +7,6 @@ analysis_view_files = files(
   'page.cpp',
   'page_data.cpp',
   'run.cpp',
+  'sequence.cpp',
+  'sequence_figure.cpp',
 )

@@ -36,6 +36,7 @@ Process read(const record::Process& recorded, Run& run) {
                    [&](record::Closed&) { closed = true; },
                    [&](record::Broken&) {},  // told by the run
                    [&](record::Inputs&) {},
+                   [&](observe::AgentEvent&) {},  // see sequence.hpp
                    [&](auto& what) {
                      process.events.push_back({entry->stamp, std::move(what)});
                    },

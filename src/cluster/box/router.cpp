@@ -51,6 +51,8 @@ base::ClientId Router::connect(std::string agent, OnResult on_result, base::Dura
 
 void Router::call(base::ClientId client, std::string request) {
   Call& call = clients_.at(client).calls.emplace_back(Call{std::move(request), box_.now()});
+  if (box_.settings.trace)
+    trace(client, clients_.at(client), clients_.at(client).calls.size() - 1, nullptr);
   if (call.request.size() > agent::kContentsBytesMax)
     call.result = {Outcome::NotExecuted,
                    fmt::format("the request exceeds {} bytes", agent::kContentsBytesMax)};
@@ -69,6 +71,20 @@ void Router::disconnect(base::ClientId client) {
   if (const auto gone = clients_.extract(client))
     for (const Call& call : gone.mapped().calls)
       if (call.group != 0) forwarders_.at(call.group).withdraw(call.number);
+}
+
+void Router::trace(base::ClientId id, const Client& client, std::size_t position,
+                   const Result* result) {
+  using Traced = observe::AgentEvent::Kind;
+  const Traced kind = !result                               ? Traced::Invoke
+                      : result->outcome == Outcome::Replied ? Traced::Return
+                      : result->outcome == Outcome::Unknown ? Traced::Abandon
+                                                            : Traced::Refuse;
+  observe::AgentEvent event{
+      kind, client.agent, fmt::format("client{}@{}", id.value, box_.settings.box),
+      result ? result->text : client.calls[position].request,
+      base::text_hash(fmt::format("{} {}", id.value, client.first + position), box_.incarnation)};
+  box_.settings.trace->take({&event, 1}, false);
 }
 
 Forwarder* Router::forwarder(GroupId group) {
@@ -119,6 +135,7 @@ void Router::flush() {
          found = clients_.find(id)) {
       Client& client = found->second;
       Result result = *std::move(client.calls.front().result);
+      if (box_.settings.trace) trace(id, client, 0, &result);
       client.calls.pop_front();
       ++client.first;
       const auto on_result = client.on_result;

@@ -82,6 +82,8 @@ class Router final : public Calls {
     std::string text{};
   };
 
+  /// The call at this position begins, or has this result.
+  void trace(base::ClientId id, const Client& client, std::size_t position, const Result* result);
   const Kind* kind_of(const Client& client) const;
   void dispatch(base::ClientId id, Client& client);
   Assignment next_part(const std::string& agent, const Call& call) const;

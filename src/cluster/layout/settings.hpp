@@ -40,6 +40,7 @@ struct ClockValues {
 };
 
 class Observer;
+class TraceSink;
 struct DeathRecord;
 
 struct Settings {
@@ -52,6 +53,7 @@ struct Settings {
   std::function<std::shared_ptr<DeathRecord>()> open_death_record{};
   /// Reads the clocks at the moment of the call. Without it, the time of the turn serves as both.
   std::function<ClockValues()> read_clocks{};
+  TraceSink* trace = nullptr;  ///< gets the events of agents and their callers; may be null
 };
 
 /// The durable state of one shard of an agent, as Start::recovered presents it.

@@ -71,19 +71,20 @@ void Channels::end_session(const Wiring& wiring, GroupId peer) {
   }
 }
 
-void Channels::send(const Wiring& wiring, const RouteTarget& target, std::string text) {
-  if (!outlets_.contains(target.agent)) return;
+std::uint64_t Channels::send(const Wiring& wiring, const RouteTarget& target, std::string text) {
+  if (!outlets_.contains(target.agent)) return 0;
   Outlet& outlet = outlets_.at(target.agent);
   const Kind* kind = wiring.find_kind(wiring.layout.spec.agents.at(target.agent).type);
   const agent::SlotRange slots = scope_of(kind, text).slots;
-  if (!outlet.reached && !session(wiring.layout.owner(target.agent, slots).group).up) return;
+  if (!outlet.reached && !session(wiring.layout.owner(target.agent, slots).group).up) return 0;
   base::check(outlet.queue.empty() || outlet.queue.back().number <= last_number_,
               "message numbers ascend");
   outlet.queue.push_back({++last_number_, target.port, slots, std::move(text)});
   outlet.bytes += cost_of(outlet.queue.back());
-  if (outlet.bytes <= kOutletBytesMax) return;
+  if (outlet.bytes <= kOutletBytesMax) return last_number_;
   for (const auto& [peer, name] : wiring.peers)
     if (name == target.agent) expire(wiring, peer);
+  return 0;
 }
 
 bool Channels::reaches(const std::string& agent) const {

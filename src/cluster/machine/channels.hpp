@@ -63,7 +63,8 @@ class Channels {
   void reset(const Wiring& wiring);
   void expire(const Wiring& wiring, GroupId peer);
 
-  void send(const Wiring& wiring, const RouteTarget& target, std::string text);
+  /// Returns the number of the message, or 0 if it is dropped.
+  std::uint64_t send(const Wiring& wiring, const RouteTarget& target, std::string text);
   bool reaches(const std::string& agent) const;
   /// The next change of reachability, which the agent must then be given.
   std::optional<agent::Reach> next_reach(const Wiring& wiring);

@@ -83,6 +83,7 @@ class Instance {
 
   /// Whether the agent exists. If not, only a Boot may be run.
   bool warm() const { return agent_ != nullptr; }
+  const agent::Agent* agent() const { return agent_.get(); }
   void discard() { agent_.reset(); }
   /// For this agent and later ones; see agent::SlotOwner.
   void set_owns_all_slots(bool owns_all);

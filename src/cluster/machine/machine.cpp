@@ -58,11 +58,12 @@ Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image
   state_.channels.rewire(nullptr, *wiring_, state_.life);
 }
 
-bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out) {
+bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer) {
   const Version configured = wiring_->layout.version;
   const bool is_new = state_.phase == Phase::New;
   run_ = &run;
   out_ = out;
+  tracer_ = tracer;
   effect_bytes_ = 0;
   is_complete_ = true;
   const base::Incarnation before = state_.incarnation;
@@ -115,6 +116,7 @@ void Machine::deliver_call(BoxNumber box, const Request& call) {
   if (const auto port = calls.borrow(box, call, wiring_->reserved_ports)) {
     base::check(state_.phase == Phase::Running, "only a running agent gets calls");
     ++state_.deliveries;
+    if (tracer_) tracer_->from_caller(*this, box);
     step(agent::Delivery{{*port}, call.text});
     return;
   }
@@ -142,6 +144,7 @@ void Machine::on(const Packet& packet) {
       continue;
     }
     ++state_.deliveries;
+    if (tracer_) tracer_->from_peer(*this, packet, message);
     step(agent::Delivery{{message.port}, message.text});
   }
   // Waiting for the heartbeat paces an agent that fails in every session.
@@ -273,6 +276,7 @@ bool Machine::step(const Input& input) {
   Step done = (*run_)(input);
   state_.digest = done.digest(state_.digest);
   if (done.asked_time) record_use_of_time(input);
+  if (tracer_) tracer_->begin(*this, input, done);
   for (Operation& each : done.operations) {
     effect_bytes_ += each.text.size() + kOperationOverheadBytes;
     const bool sends = each.kind == Operation::Kind::Send || each.kind == Operation::Kind::SendOne;
@@ -281,6 +285,7 @@ bool Machine::step(const Input& input) {
       state_.channels.hold();
     perform(std::move(each));
   }
+  if (tracer_) tracer_->end(done);
   if (done.end == Step::End::Normal) return true;
 
   const std::string why = done.end == Step::End::Failure ? done.failure : "crashed";
@@ -347,8 +352,11 @@ void Machine::send(Operation operation) {
   const auto id = static_cast<std::uint16_t>(operation.id);
   const auto route = wiring_->agent.routes.find(id);
   if (route == wiring_->agent.routes.end()) {
-    if (!state_.calls.answer(id, std::move(operation.text), results()) &&
-        state_.unknown_routes.size() < kUnknownRoutesMax && state_.unknown_routes.insert(id).second)
+    const std::string traced = tracer_ ? operation.text : std::string();
+    const bool is_reply = state_.calls.answer(id, std::move(operation.text), results());
+    if (is_reply && tracer_) tracer_->replied(id, traced);
+    if (!is_reply && state_.unknown_routes.size() < kUnknownRoutesMax &&
+        state_.unknown_routes.insert(id).second)
       note(base::Severity::Warning,
            fmt::format("dropped a message to {}, which is neither a route nor an open call", id));
     return;
@@ -359,12 +367,15 @@ void Machine::send(Operation operation) {
   const bool to_all = operation.kind == Operation::Kind::Send;
   for (const RouteTarget& each : route->second)
     if (to_all || state_.channels.reaches(each.agent)) targets.push_back(&each);
-  for (std::size_t i = 0; i < targets.size(); ++i)
-    if (to_all || i == static_cast<std::size_t>(operation.min) % targets.size())
-      state_.channels.send(*wiring_, *targets[i], operation.text);
+  for (std::size_t i = 0; i < targets.size(); ++i) {
+    if (!to_all && i != static_cast<std::size_t>(operation.min) % targets.size()) continue;
+    const std::uint64_t number = state_.channels.send(*wiring_, *targets[i], operation.text);
+    if (tracer_) tracer_->sent(*this, targets[i]->agent, number, operation.text);
+  }
 }
 
 void Machine::note(base::Severity severity, std::string text) {
+  if (tracer_) tracer_->noted(text);
   if (out_) out_->local.emplace_back(agent::Note{severity, std::move(text)});
 }
 

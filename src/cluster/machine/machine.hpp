@@ -18,6 +18,7 @@
 #include "cluster/machine/call_table.hpp"
 #include "cluster/machine/channels.hpp"
 #include "cluster/machine/instance.hpp"
+#include "cluster/machine/tracer.hpp"
 
 namespace ovid::cluster {
 
@@ -85,7 +86,7 @@ class Machine {
 
   /// `out` may be null. False if the effects reached their limit before all calls or messages of
   /// the entry were delivered; applying it again delivers the next ones.
-  bool apply(const Entry& entry, const RunStep& run, Outputs* out);
+  bool apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer = nullptr);
 
   const Wiring& wiring() const { return *wiring_; }
   const MachineState& state() const { return state_; }
@@ -134,6 +135,7 @@ class Machine {
   // During apply():
   const RunStep* run_ = nullptr;
   Outputs* out_ = nullptr;
+  Tracer* tracer_ = nullptr;
   std::size_t effect_bytes_ = 0;
   bool is_complete_ = true;
 };

@@ -5,5 +5,6 @@ cluster_machine_files = files(
   'instance.cpp',
   'machine.cpp',
   'quarantine.cpp',
+  'tracer.cpp',
   'wiring.cpp',
 )

@@ -45,6 +45,7 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
   const Kind* kind =
       wiring->plan.agent == kController ? nullptr : box.settings.find_kind(wiring->agent.type);
   instance_.emplace(wiring->plan, kind, [&box](std::string_view name) { box.count_state(name); });
+  if (kind && box.settings.trace) tracer_.emplace(*box.settings.trace);
   if (wiring->plan.logging == Logging::Inputs) instance_->load(std::exchange(image, {}));
   machine_.emplace(wiring, std::move(header.state), std::move(image));
   notices_ = NoticeLog(machine_->state().notices);
@@ -75,6 +76,13 @@ Step Applier::step_agent(const Input& input, const Machine& machine) {
   return step;
 }
 
+/// The machine's current step.
+Step Applier::take_step(const Input& input) {
+  Step step = step_agent(input);
+  if (tracer_) tracer_->describe(*machine_, instance_->agent(), input, step);
+  return step;
+}
+
 void Applier::resume() {
   base::check(!warm() && !is_ahead(), "only a discarded agent is resumed");
   step_agent(machine_->boot());
@@ -97,8 +105,10 @@ void Applier::apply(std::string_view command, Outputs* out, bool recovering) {
     ahead_.pop_front();
   } else if (is_ahead()) {
     ahead_.clear();
+    if (tracer_) tracer_->forget();
     instance_->discard();
   }
+  if (tracer_) tracer_->set_replaying(recovering);
   const std::string joined = std::exchange(position_.partial, {});
   apply_batch(part.first ? part.bytes : joined, !has_run && !recovering, out);
 }
@@ -107,7 +117,7 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
   base::FieldReader transcript({});
   const Machine::RunStep run = [&](const Input& input) {
     Step step = plan().logging == Logging::Effects ? follow(input, transcript, runs_agent)
-                                                   : step_agent(input);
+                                                   : take_step(input);
     track_timers(input, step);
     for (const Operation& each : step.operations)
       if (each.is_notice()) notices_.add(each.text, box_.now());
@@ -120,7 +130,7 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
   for (base::FieldReader from(batch); from.more();) {
     const auto entry = decode_stored<Entry>(from.string());
     transcript = base::FieldReader(from.string());
-    machine_->apply(entry, run, out);
+    machine_->apply(entry, run, out, tracer());
     if (box_.settings.observer) box_.settings.observer->applied(*machine_);
     if (const auto* change = std::get_if<ChangeVoters>(&entry)) {
       position_.voters = change->voters;
@@ -140,7 +150,7 @@ Step Applier::follow(const Input& input, base::FieldReader& transcript, bool run
     return logged;
   }
   if (!runs_agent || !(warm() || std::holds_alternative<Boot>(input))) return logged;
-  const Step own = step_agent(input);
+  const Step own = take_step(input);
   if (is_held_back_ || own.digest() == logged.digest()) return logged;
   instance_->discard();
   if (divergence_.empty()) {
@@ -184,6 +194,7 @@ std::optional<Fire> Applier::take_due_timer() {
 
 void Applier::prepare_to_lead() {
   for (const agent::TimerId id : std::exchange(firing_, {})) timers_.set(id, box_.now());
+  if (tracer_) tracer_->forget();
   if (!std::exchange(ahead_, {}).empty()) instance_->discard();
   if (!warm() && machine_->state().phase == Phase::Running &&
       !box_.settings.find_kind(machine_->wiring().agent.type)->traits.volatile_state)

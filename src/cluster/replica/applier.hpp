@@ -82,6 +82,8 @@ class Applier {
   /// `machine` has the time of the step.
   Step step_agent(const Input& input, const Machine& machine);
   Step step_agent(const Input& input) { return step_agent(input, *machine_); }
+  /// Null unless the box is traced.
+  Tracer* tracer() { return tracer_ ? &*tracer_ : nullptr; }
   Instance& instance() { return *instance_; }
   bool warm() const { return instance_->warm(); }
   Image image() const;
@@ -105,6 +107,7 @@ class Applier {
  private:
   void apply_batch(std::string_view batch, bool runs_agent, Outputs* out);
   Step follow(const Input& input, base::FieldReader& transcript, bool runs_agent);
+  Step take_step(const Input& input);
   void track_timers(const Input& input, const Step& step);
   /// Starts an agent without volatile state where the others are.
   void resume();
@@ -113,6 +116,7 @@ class Applier {
   LogPosition position_;
   std::optional<Machine> machine_;
   std::optional<Instance> instance_;
+  std::optional<Tracer> tracer_;
   std::deque<std::uint64_t> ahead_;      // the last parts of batches that the agent has run early
   base::Timers<agent::TimerId> timers_;  // kept by followers too, so a failover does not delay them
   std::set<agent::TimerId> firing_;      // proposed, but not applied

@@ -61,14 +61,14 @@ void ReadQueue::answer(const Waiting& batch) {
   ReadResults done{reads.group, reads.batch};
   std::size_t bytes = 0;
   for (const Request& call : reads.calls) {
-    bytes += done.results.emplace_back(call.number, read(call)).second.text.size();
+    bytes += done.results.emplace_back(call.number, read(batch.from, call)).second.text.size();
     if (bytes > kReadResultBytes || !applier_.warm()) break;
   }
   for (auto& [number, result] : done.results) box_.park_if_large(batch.from, result);
   box_.post(batch.from, tagged(done));
 }
 
-Result ReadQueue::read(const Request& call) {
+Result ReadQueue::read(BoxNumber from, const Request& call) {
   const Machine& machine = applier_.machine();
   if (auto refusal = machine.refusal(call)) return *std::move(refusal);
   base::check(applier_.warm() && !applier_.is_ahead(), "a read sees only committed steps");
@@ -89,6 +89,8 @@ Result ReadQueue::read(const Request& call) {
   if (step.end != Step::End::Failure && (!replies || step.end != Step::End::Normal))
     step = {{}, Step::End::Failure, "must reply to a read-only call, and do nothing else"};
   if (box_.settings.observer) box_.settings.observer->stepped(machine, input, step, true);
+  if (Tracer* tracer = applier_.tracer())
+    tracer->read(machine, applier_.instance().agent(), from, input, step);
   if (step.end == Step::End::Normal) return {Outcome::Replied, std::move(step.operations[0].text)};
   if (applier_.plan().logging != Logging::Inputs) applier_.instance().discard();
   return {Outcome::NotExecuted, applier_.plan().agent + " " + step.failure};

@@ -50,7 +50,7 @@ class ReadQueue {
   };
 
   void answer(const Waiting& batch);
-  Result read(const Request& call);
+  Result read(BoxNumber from, const Request& call);
 
   Context& box_;
   Applier& applier_;

@@ -220,6 +220,8 @@ bool Term::add(Batch& batch, std::string_view entry) {
   base::FieldWriter transcript;
   const auto run = [&](const Input& input) {
     Step step = applier_.step_agent(input, *ahead_);
+    if (Tracer* tracer = applier_.tracer())
+      tracer->describe(*ahead_, applier_.instance().agent(), input, step);
     codec::put(transcript, step);
     return step;
   };

@@ -4,7 +4,9 @@
 // (analysis/view/sequence.hpp) are made from them.
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,7 +22,7 @@ struct AgentEvent {
   /// Recordings store these numbers, so new kinds come last.
   enum class Kind : std::uint8_t {
     // These begin a step.
-    Start,    ///< any but the agent's first is a restart
+    Start,    ///< any but the agent's first is a restart; `peer` may list its boxes
     Deliver,  ///< `text` arrives from `peer`; a second delivery of one `id` is a repetition
     Call,     ///< the request `text` arrives from the caller `peer`
     Timer,    ///< the timer named `text` fires
@@ -30,8 +32,8 @@ struct AgentEvent {
     Reply,   ///< `text` answers the call `id` of `peer`
     Change,  ///< the field `peer` now has the value `text`
     Note,    ///< a line of the agent's log
-    Crash,   ///< the agent has failed or lost its box; `text` may say why
     // Outside of steps.
+    Crash,      ///< the agent has failed or lost its box; `text` may say why
     Lose,       ///< the message `id` from `peer` to `agent` will never arrive
     Fault,      ///< such as "node1 is isolated"; `agent` is empty
     Violation,  ///< the check that failed; `agent` may be empty
@@ -50,15 +52,32 @@ struct AgentEvent {
   /// paired in order, so a hash of sender, receiver and contents will do.
   std::uint64_t id = 0;
   std::optional<base::Duration> at{};  ///< since the run began; none in a run without time
+  /// If not 0: the same in the events of one step, whichever replica reports them.
+  std::uint64_t step = 0;
 
+  bool begins_step() const { return kind <= Kind::Input; }
+  bool is_consequence() const { return kind >= Kind::Send && kind <= Kind::Note; }
   bool operator==(const AgentEvent&) const = default;
 };
 
 /// "start", "deliver" ...; "?" for a number that is no kind.
 std::string_view text_of(AgentEvent::Kind kind);
 
-/// One printable line for each step and consequence: "node1 -> node2 Prepare(ballot=(3, 1))". Lines
+/// Turns the events of one run into printable lines: "node1 -> node2 Prepare(ballot=(3, 1))". Lines
 /// begin with the time, or else with the number of the step.
+class AgentTrace {
+ public:
+  /// For whole steps, in order.
+  std::vector<std::string> lines_of(std::span<const AgentEvent> events);
+
+ private:
+  std::string describe(const AgentEvent& event);
+
+  std::uint64_t steps_ = 0;
+  std::set<std::string> started_;
+  std::map<std::uint64_t, std::uint64_t> undelivered_;  // sends, by id
+};
+
 std::vector<std::string> trace_of(std::span<const AgentEvent> events);
 
 }  // namespace ovid::observe

@@ -35,9 +35,12 @@ class Budget {
   /// Who has used all of it waits until so much is left: it tells runs of events, not single ones.
   static constexpr base::Duration kPause = std::chrono::milliseconds(1);
 
+  Budget() = default;
+  explicit Budget(base::Duration saved_max) : saved_max_(saved_max), left_(saved_max) {}
+
   /// Whether something may be told now: more than `least` is left, which may be a debt.
   bool allows(base::Time now, base::Duration least = {}) {
-    left_ = std::min(left_ + (now - looked_at_) / kShare, kSavedMax);
+    left_ = std::min(left_ + (now - looked_at_) / kShare, saved_max_);
     looked_at_ = now;
     return left_ > least;
   }
@@ -45,6 +48,7 @@ class Budget {
   void spend(base::Duration time) { left_ -= time; }
 
  private:
+  base::Duration saved_max_ = kSavedMax;
   base::Duration left_ = kSavedMax;
   base::Time looked_at_{};
 };

@@ -1,4 +1,5 @@
 core_observe_files = files(
+  'agent_event.cpp',
   'chronicle.cpp',
   'event.cpp',
   'names.cpp',

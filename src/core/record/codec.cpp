@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/shown.hpp"
+
 namespace ovid::record {
 namespace {
 
@@ -167,6 +169,14 @@ Schema make_schema(std::index_sequence<Index...>) {
   all.push_back({"promise_broken", {{"why", Type::Text}}});
   all.push_back({"simulated_by", {{"command", Type::Text}, {"scenario", Type::Text}}});
   all.push_back({"events_left_out", {{"kinds", Type::Text}}});
+  all.push_back({std::string(kAgentEventName),
+                 {{"kind", Type::Count},
+                  {"agent", Type::Text},
+                  {"peer", Type::Text},
+                  {"text", Type::Text},
+                  {"id", Type::Id},
+                  {"step", Type::Id},
+                  {"timed", Type::Flag}}});
   return all;
 }
 
@@ -195,6 +205,25 @@ void append_fields(std::string& to, const observe::Event& event) {
 observe::Event take_event(std::size_t kind, Input& from) {
   static constexpr auto kTakers = takers(std::make_index_sequence<kEventKinds>());
   return kTakers[kind](from);
+}
+
+void append_agent_event(std::string& to, const observe::AgentEvent& event) {
+  append_number(to, static_cast<std::uint64_t>(event.kind));
+  for (const std::string* text : {&event.agent, &event.peer, &event.text})
+    append_text(to, base::truncated(*text, kAgentTextBytesMax));
+  append_number(to, event.id);
+  append_number(to, event.step);
+  append_number(to, event.at ? 1 : 0);
+}
+
+observe::AgentEvent take_agent_event(const observe::Stamp& stamp, Input& from) {
+  observe::AgentEvent event;
+  event.kind = static_cast<observe::AgentEvent::Kind>(from.number());
+  for (std::string* text : {&event.agent, &event.peer, &event.text}) *text = from.text();
+  event.id = from.number();
+  event.step = from.number();
+  if (from.number() != 0) event.at = stamp.wall.time_since_epoch();
+  return event;
 }
 
 }  // namespace ovid::record

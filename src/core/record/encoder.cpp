@@ -48,6 +48,12 @@ std::string_view Encoder::encode(const observe::Stamp& stamp, const observe::Eve
   return finish_entry();
 }
 
+std::string_view Encoder::encode(const observe::Stamp& stamp, const observe::AgentEvent& event) {
+  begin_entry(stamp, kAgentEvent);
+  append_agent_event(bytes_, event);
+  return finish_entry();
+}
+
 std::string_view Encoder::encode_closed() {
   begin_entry({1, last_.at, last_.wall}, kClosed);
   return finish_entry();

@@ -30,6 +30,7 @@ class Encoder {
                                  const observe::Names& names = {});
   // Entries, for the present segment.
   std::string_view encode(const observe::Stamp& stamp, const observe::Event& event);
+  std::string_view encode(const observe::Stamp& stamp, const observe::AgentEvent& event);
   std::string_view encode_closed();
   /// From here on, events of these kinds may be missing.
   std::string_view encode_left_out(const observe::Stamp& stamp, std::string_view kinds);
@@ -42,7 +43,7 @@ class Encoder {
 
   Header header_;  // of the present segment
   observe::Stamp last_;
-  std::array<std::uint64_t, kLeftOut + 1> seen_{};  // last seq of each kind, in this segment
+  std::array<std::uint64_t, kAgentEvent + 1> seen_{};  // last seq of each kind, in this segment
   std::string bytes_;
 };
 

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/observe/agent_event.hpp"
 #include "core/observe/event.hpp"
 #include "core/observe/stamp.hpp"
 
@@ -50,7 +51,7 @@ struct Inputs {
 
 struct Entry {
   observe::Stamp stamp;
-  std::variant<observe::Event, Unknown, Missing, Closed, Broken, Inputs> what;
+  std::variant<observe::Event, Unknown, Missing, Closed, Broken, Inputs, observe::AgentEvent> what;
   bool operator==(const Entry&) const = default;
 };
 

@@ -1,4 +1,5 @@
 core_record_files = files(
+  'agent_events.cpp',
   'codec.cpp',
   'encoder.cpp',
   'format.cpp',

@@ -91,6 +91,7 @@ void Run::finish() {
         verdict_ = {entry->stamp.wall, broken->why};
       else if (auto* inputs = std::get_if<Inputs>(&entry->what))
         inputs_ = std::move(*inputs);
+    others_.push_back(processes_.back());
     processes_.pop_back();
   }
 }

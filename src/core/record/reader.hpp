@@ -65,6 +65,8 @@ class Run {
   const std::optional<Verdict>& verdict() const { return verdict_; }
   /// Only simulated runs have them.
   const std::optional<Inputs>& inputs() const { return inputs_; }
+  /// What belongs to no node, such as the events of simulated agents.
+  const std::vector<Process>& others() const { return others_; }
   /// Of the boxes of a service. "c+d" if an id has passed from a removed box to a new one.
   const observe::Names& names() const { return names_; }
 
@@ -74,6 +76,7 @@ class Run {
   void finish();
 
   std::vector<Process> processes_;
+  std::vector<Process> others_;
   std::optional<Verdict> verdict_;
   std::optional<Inputs> inputs_;
   observe::Names names_;

@@ -89,6 +89,8 @@ std::optional<Entry> SegmentReader::take_entry(Input& from) {
     entry.what = take_inputs(from);
   else if (place == kLeftOut)
     entry.what = Missing{std::string(from.text()), 0};
+  else if (place == kAgentEvent)
+    entry.what = take_agent_event(entry.stamp, from);
   else if (place != kClosed)
     entry.what = take_unknown(from);
   return entry;

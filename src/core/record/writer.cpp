@@ -16,6 +16,14 @@ void Writer::write(const observe::Stamp& stamp, const observe::Event& event) {
   segment_ += entry;
 }
 
+void Writer::write(const observe::AgentEvent& event) {
+  const base::Duration at = event.at.value_or(base::Duration());
+  const observe::Stamp stamp{++agent_events_, base::Time(at), observe::WallTime(at)};
+  if (segment_.size() >= kSegmentBytes) finish();
+  if (segment_.empty()) segment_ = encoder_.begin_segment(0, stamp);
+  segment_ += encoder_.encode(stamp, event);
+}
+
 void Writer::close() {
   if (!segment_.empty()) segment_ += encoder_.encode_closed();
 }

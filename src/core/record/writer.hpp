@@ -27,6 +27,8 @@ class Writer {
       : encoder_(node, nodes), output_(std::move(output)) {}
 
   void write(const observe::Stamp& stamp, const observe::Event& event);
+  /// For a writer for kNobody.
+  void write(const observe::AgentEvent& event);
   /// The last entry, see Closed. Nothing if there is no other.
   void close();
   // Each is the only entry of a writer for kNobody.
@@ -39,6 +41,7 @@ class Writer {
   Encoder encoder_;
   const Output output_;
   std::string segment_;  // the present one; empty: none
+  std::uint64_t agent_events_ = 0;
 };
 
 }  // namespace ovid::record

@@ -18,6 +18,7 @@ Reader = Callable[[Any], Any]
 _SCALARS = {str, int, float, bool, type(None)}
 _UNIONS = (typing.Union, types.UnionType)
 _CONCRETE: dict[Any, Any] = {Sequence: list, Mapping: dict, Set: set}
+RECORDS: dict[str, Any] = {}  # by name: the classes that were encoded or decoded, for traces
 _to_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 
 
@@ -122,6 +123,7 @@ def _fields(cls: Any) -> dict[str, Any]:
     if issubclass(cls, tuple):
         return {name: hints.get(name, Any) for name in getattr(cls, "_fields")}
     fields = dataclasses.fields(cls)
+    RECORDS[cls.__name__] = cls
     try:
         inspect.signature(cls).bind(**{each.name: None for each in fields if each.init})
     except TypeError as error:

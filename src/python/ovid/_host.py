@@ -2,6 +2,7 @@
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from . import _describe
 from ._agent import Keys, Message, Saved
 from ._codec import Payload, encode
 from ._errors import explain, write
@@ -58,6 +59,15 @@ class Host:
         if run and run.steps is not None:
             run.steps.append((self.label, self.steps, handler, arguments, effects))
         return effects
+
+    def describe_message(self, data: bytes) -> bytes:
+        return _describe.message(data)
+
+    def describe_timer(self, number: int) -> bytes:
+        return _describe.timer(self._context.timer_names.get(number, number))
+
+    def describe_fields(self) -> list[tuple[bytes, bytes]]:
+        return _describe.fields(self.agent)
 
     def on_start(self, incarnation: int, checkpoint: bytes | None, appended: list[bytes]) -> None:
         self._context.incarnation = incarnation

@@ -135,5 +135,5 @@ def _failure(report: str, test_file: str) -> SimulationFailure:
         if _run(["draw", recording[1], "-o", str(diagram)], {})[0] == 0:
             failure.diagram = diagram
             report = report.replace(recording[2], f"  diagram: {diagram}")
-    failure.args = (re.sub(r"\n  last events:(\n    .*)*", "", report).strip(),)
+    failure.args = (report.strip(),)
     return failure

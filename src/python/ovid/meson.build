@@ -7,6 +7,7 @@ package_files = [
   '_cluster.py',
   '_codec.py',
   '_coverage.py',
+  '_describe.py',
   '_determinism.py',
   '_errors.py',
   '_handlers.py',

@@ -19,6 +19,10 @@ constexpr base::Duration kMaking = std::chrono::nanoseconds(200);
 /// More than that is no work, but another process that had the processor.
 constexpr base::Duration kTookMax = std::chrono::microseconds(20);
 
+/// Steps resume when so much time is saved, so that they come in runs.
+constexpr base::Duration kStepsPause = std::chrono::milliseconds(50);
+constexpr std::string_view kStepKinds = "steps of agent_event";
+
 disk::Recording make(const NodeRecording::Options& options, base::NodeId self) {
   return options.file.empty()
              ? disk::make_next_recording(options.folder, fmt::format("{}", self.value))
@@ -55,6 +59,31 @@ void NodeRecording::take(const observe::Stamp& stamp, const observe::Event& even
   if ((has_new_names || !tape_->append(encoder_.encode(stamp, event))) && begin_segment(stamp))
     tape_->append(encoder_.encode(stamp, event));
   if (tape_) keep_to_budget(stamp);
+}
+
+bool NodeRecording::has_time_for_steps() {
+  if (!tape_) return false;
+  const base::Time now = net::now();
+  const bool was_without = without_steps_;
+  without_steps_ = !steps_budget_.allows(now, was_without ? kStepsPause : base::Duration());
+  if (without_steps_ && !was_without) {
+    const observe::Stamp stamp{0, now, std::chrono::system_clock::now()};
+    if (!tape_->append(encoder_.encode_left_out(stamp, kStepKinds)) && begin_segment(stamp))
+      tape_->append(encoder_.encode_left_out(stamp, kStepKinds));
+  }
+  return !without_steps_;
+}
+
+void NodeRecording::take(std::span<observe::AgentEvent> events) {
+  observe::Stamp stamp{0, net::now(), std::chrono::system_clock::now()};
+  for (observe::AgentEvent& each : events) {
+    stamp.seq = ++agent_events_;
+    each.at = stamp.wall.time_since_epoch();
+    if (tape_ && !tape_->append(encoder_.encode(stamp, each)) && begin_segment(stamp))
+      tape_->append(encoder_.encode(stamp, each));
+  }
+  // Making the events has taken about as long as writing them.
+  if (events.front().begins_step()) spend_on_steps(2 * (net::now() - stamp.at));
 }
 
 void NodeRecording::keep_to_budget(const observe::Stamp& stamp) {

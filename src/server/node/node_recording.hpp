@@ -4,12 +4,15 @@
 // last moment. See disk/tape.hpp.
 //
 // Recording takes at most a twentieth of the node's time (observe::Budget). If it would take more,
-// texts are left out for some time, and the recording says so.
+// texts are left out for some time, and the recording says so. The steps of agents have a
+// budget of their own, and their callers' events are never left out.
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "core/node/input_reader.hpp"
@@ -50,6 +53,12 @@ class NodeRecording final : public observe::Sink, public node::InputReader {
   /// To be called at least when a turn of the node begins.
   void read(const node::Input& input) override;
 
+  /// If not, the recording says that steps are missing.
+  bool has_time_for_steps();
+  void spend_on_steps(base::Duration time) { steps_budget_.spend(time); }
+  /// Stamps and writes one step, or one event of a caller.
+  void take(std::span<observe::AgentEvent> events);
+
  private:
   NodeRecording(disk::Recording made, const Options& options, base::NodeId self, std::int64_t nodes,
                 observe::Chronicle& chronicle, std::function<void(const std::string&)> tell);
@@ -65,6 +74,9 @@ class NodeRecording final : public observe::Sink, public node::InputReader {
   observe::Budget budget_;
   unsigned taken_ = 0;  // events
   bool without_texts_ = false;
+  observe::Budget steps_budget_{std::chrono::milliseconds(250)};  // Python needs long bursts
+  std::uint64_t agent_events_ = 0;
+  bool without_steps_ = false;
 };
 
 }  // namespace ovid::app

@@ -55,7 +55,8 @@ cluster::ClockValues read_system_clocks() {
 
 }  // namespace
 
-cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options) {
+cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
+                                    cluster::TraceSink* trace) {
   const BoxOptions& box = options.box;
   auto owned = cluster::make_supervisor(
       {.box = box.name(),
@@ -63,7 +64,8 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .find_kind = kind_finder(box.kinds),
        .open_death_record = [directory = options.data + "/" +
                                          box.name()] { return map_death_record(directory); },
-       .read_clocks = read_system_clocks});
+       .read_clocks = read_system_clocks,
+       .trace = trace});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});

@@ -29,7 +29,8 @@ struct InvalidSecret : base::CannotStart {
 };
 
 /// Appends the supervisor to the agents of a node.
-cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options);
+cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
+                                    cluster::TraceSink* trace = nullptr);
 
 /// What a box knows of its grid when its node starts.
 struct GridKnowledge : KnownGrid {

@@ -46,7 +46,7 @@ void FaultInjector::begin(std::size_t index) {
   const Action& action = actions_[index];
   ActionState& state = states_[index];
   state = {true, agenda_.now(), agenda_.now(), 0};
-  witness_.trace(text_of(action, witness_.names()));
+  witness_.action(action, false);
   troubles_.add(action, actions_, agenda_.now());
   switch (action.verb) {
     case Verb::Partition:
@@ -194,7 +194,7 @@ void FaultInjector::end(std::size_t index) {
   ActionState& state = states_[index];
   if (!std::exchange(state.on, false)) return;
   state.changed = agenda_.now();
-  witness_.trace(fmt::format("end of: {}", text_of(action, witness_.names())));
+  witness_.action(action, true);
   switch (action.verb) {
     case Verb::Partition:
     case Verb::Block:

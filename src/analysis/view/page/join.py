@@ -1,4 +1,4 @@
-"""Puts the page into one C++ source: join.py PAGE.html OUTPUT.cpp
+"""Puts the page into one C++ source: join.py PAGE.html OUTPUT.cpp HEADER CONSTANT
 
 The files that PAGE.html names with <link rel="stylesheet" ...> and <script src=...> stand in their
 places afterwards.
@@ -7,9 +7,9 @@ import pathlib
 import re
 import sys
 
-SOURCE = '''#include "analysis/view/page.hpp"
+SOURCE = '''#include "{}"
 
-const std::string_view ovid::view::kPage = R"page({})page";
+const std::string_view {} = R"page({})page";
 '''
 
 
@@ -24,5 +24,6 @@ def join(page: pathlib.Path) -> str:
 
 
 if __name__ == "__main__":
-    pathlib.Path(sys.argv[2]).write_text(SOURCE.format(join(pathlib.Path(sys.argv[1]))),
-                                         encoding="utf-8")
+    page, output, header, constant = sys.argv[1:]
+    pathlib.Path(output).write_text(SOURCE.format(header, constant, join(pathlib.Path(page))),
+                                    encoding="utf-8")

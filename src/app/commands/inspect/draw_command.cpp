@@ -1,6 +1,8 @@
 #include "app/commands/inspect/draw_command.hpp"
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <utility>
 
@@ -11,6 +13,7 @@
 #include "analysis/view/figure.hpp"
 #include "analysis/view/page.hpp"
 #include "analysis/view/page_data.hpp"
+#include "analysis/view/sequence.hpp"
 #include "app/commands/inspect/deflated.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
 #include "cli/arguments.hpp"
@@ -19,6 +22,7 @@
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
+#include "core/record/agent_events.hpp"
 #include "os/files.hpp"
 
 namespace ovid::app {
@@ -76,6 +80,25 @@ std::string picture_of(const view::Diagram& diagram, Form form) {
   return {};
 }
 
+void draw_agents(const record::AgentEvents& events, const DrawOptions& options) {
+  const Form form = options.form;
+  view::Sequence sequence(events.all, options.window,
+                          form == Form::Page     ? view::kSequencePageRowsMax
+                          : form == Form::Figure ? view::kSequenceFigureRowsMax
+                                                 : SIZE_MAX);
+  if (sequence.rows.empty()) throw base::CannotStart("no events to draw");
+  if (events.lacks_steps)
+    sequence.remarks.emplace_back("Some steps were dropped under load, or overwritten.");
+  write_file(options.output, form == Form::Page     ? view::page_of(sequence)
+                             : form == Form::Figure ? view::figure_of(sequence)
+                             : form == Form::ShiViz ? view::shiviz_log_of(sequence)
+                                                    : view::chrome_trace_of(sequence));
+  print_result(fmt::format("{}: {} on {}\n", base::on_one_line(options.output),
+                           base::counted(sequence.rows.size(), "event"),
+                           base::counted(sequence.lifelines.size(), "agent")));
+  for (const std::string& remark : sequence.remarks) print_error(remark + "\n");
+}
+
 }  // namespace
 
 void declare_draw(CLI::App& draw, RawDraw& raw) {
@@ -89,12 +112,14 @@ void declare_draw(CLI::App& draw, RawDraw& raw) {
   add_flag(draw, "--svg", raw.svg, "write an SVG figure of up to 500 events");
   add_flag(draw, "--shiviz", raw.shiviz, "write a log with vector clocks for ShiViz");
   add_flag(draw, "--chrome", raw.chrome, "write a JSON trace for Perfetto or chrome://tracing");
+  add_flag(draw, "--links", raw.links,
+           "for a service file: draw boxes, links and Paxos instead of the agents");
 }
 
 std::variant<DrawOptions, std::string> draw_options_of(const RawDraw& raw) {
   if (raw.svg + raw.shiviz + raw.chrome > 1)
     return "--svg, --shiviz and --chrome are mutually exclusive";
-  DrawOptions options{raw.files, raw.output, {}, Form::Page};
+  DrawOptions options{raw.files, raw.output, {}, Form::Page, raw.links};
   if (raw.svg) options.form = Form::Figure;
   if (raw.shiviz) options.form = Form::ShiViz;
   if (raw.chrome) options.form = Form::Chrome;
@@ -107,7 +132,14 @@ std::variant<DrawOptions, std::string> draw_options_of(const RawDraw& raw) {
 }
 
 int run_draw(const DrawOptions& options) {
-  const view::Diagram diagram(view::read(*RecordedRun(options.files)), options.window);
+  const RecordedRun run(options.files);
+  const record::AgentEvents agents =
+      options.links ? record::AgentEvents() : record::agent_events_of(*run);
+  if (std::ranges::any_of(agents.all, &observe::AgentEvent::begins_step)) {
+    draw_agents(agents, options);
+    return 0;
+  }
+  const view::Diagram diagram(view::read(*run), options.window);
   if (diagram.rows().empty()) throw base::CannotStart("no events to draw");
   write_file(options.output, picture_of(diagram, options.form));
   print_result(fmt::format("{}: {} on {}\n", base::on_one_line(options.output),

@@ -19,6 +19,7 @@ struct RawDraw {
   bool svg = false;
   bool shiviz = false;
   bool chrome = false;
+  bool links = false;
 };
 
 struct DrawOptions {
@@ -27,6 +28,7 @@ struct DrawOptions {
   std::string output;
   view::Window window;
   Form form = Form::Page;
+  bool links = false;  ///< draw the nodes, even if the recording has the events of agents
 };
 
 void declare_draw(CLI::App& draw, RawDraw& raw);

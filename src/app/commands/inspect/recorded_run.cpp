@@ -36,6 +36,13 @@ std::string in_words(const record::Inputs& inputs) {
   return "simulated by: " + inputs.command;
 }
 
+std::string in_words(const observe::AgentEvent& event) {
+  std::string text(observe::text_of(event.kind));
+  for (const std::string* part : {&event.agent, &event.peer, &event.text})
+    if (!part->empty()) text += " " + *part;
+  return "agent_event: " + text;
+}
+
 std::variant<record::Run, std::string> read(const std::vector<disk::FileBytes>& contents) {
   std::vector<record::File> files;
   for (const disk::FileBytes& each : contents)

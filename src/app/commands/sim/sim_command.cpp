@@ -352,6 +352,8 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
            "check that a store with a healthy majority answers every request within 3 s");
   add_flag(sim, "--coverage", raw.coverage, "print how often each rare state was reached");
   add_flag(sim, "--trace", raw.trace, "print every event of the first seed");
+  add_flag(sim, "--links", raw.links,
+           "with a service file: also trace sessions, elections and the logs of the boxes");
 }
 
 std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
@@ -377,6 +379,7 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   campaign.length = std::chrono::microseconds(static_cast<std::int64_t>(raw.seconds * 1e6));
   campaign.draw = raw.draw;
   campaign.progress = raw.progress;
+  campaign.traces_links = raw.links;
   if (const auto error = grid ? simulate_file(raw, options) : std::nullopt) return *error;
   campaign.fault_count = raw.fault_count;
   const double broadcasts = raw.broadcasts_per_s >= 0 ? raw.broadcasts_per_s

@@ -45,6 +45,7 @@ struct RawSim {
   int jobs = default_jobs();
   std::string script;
   bool trace = false;
+  bool links = false;
   std::string record;  // empty: only a run that breaks a promise is recorded
 };
 
