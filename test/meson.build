@@ -196,6 +196,7 @@ unit_tests = {
     'diagram_test.cpp',
     'drawn_times_test.cpp',
     'exports_test.cpp',
+    'sequence_test.cpp',
     'story.cpp',
   ],
   'sim': [

@@ -37,7 +37,7 @@ class MonitorTest(unittest.TestCase):
         self.assertIn(" box east peer west ", shown)
         self.assertNotRegex(shown, r"(?m)^\S+ (node|box \w+ peer) \d")
         for form, name in (("--chrome", '"box west"'), ("--shiviz", "\neast {")):
-            service.check("draw", recording, form, "-o", "diagram")
+            service.check("draw", recording, form, "--links", "-o", "diagram")
             self.assertIn(name, (service.directory / "diagram").read_text())
 
     def test_watch_top_the_log_and_recordings(self):
@@ -126,7 +126,7 @@ class MonitorTest(unittest.TestCase):
     def test_the_simulator(self):
         with Service(store()) as service:
             trace = service.check("sim", service.file, "--seeds", "1", "--faults", "crash",
-                                  "--trace", "--record", "run.ovr")
+                                  "--trace", "--links", "--record", "run.ovr")
             self.assertRegex(trace, r"t=\S+ crash (east|north|west)")
             self.assertNotRegex(trace, r"\b(node|peer) \d")
             self.assert_named(service, "run.ovr")

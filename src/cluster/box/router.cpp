@@ -75,11 +75,11 @@ void Router::disconnect(base::ClientId client) {
 
 void Router::trace(base::ClientId id, const Client& client, std::size_t position,
                    const Result* result) {
-  using Traced = observe::AgentEvent::Kind;
-  const Traced kind = !result                               ? Traced::Invoke
-                      : result->outcome == Outcome::Replied ? Traced::Return
-                      : result->outcome == Outcome::Unknown ? Traced::Abandon
-                                                            : Traced::Refuse;
+  using CallEvent = observe::AgentEvent::Kind;
+  const CallEvent kind = !result                               ? CallEvent::Invoke
+                         : result->outcome == Outcome::Replied ? CallEvent::Return
+                         : result->outcome == Outcome::Unknown ? CallEvent::Abandon
+                                                               : CallEvent::Refuse;
   observe::AgentEvent event{
       kind, client.agent, fmt::format("client{}@{}", id.value, box_.settings.box),
       result ? result->text : client.calls[position].request,

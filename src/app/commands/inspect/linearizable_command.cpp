@@ -17,6 +17,7 @@
 #include "analysis/history/checker.hpp"
 #include "analysis/history/drawing.hpp"
 #include "analysis/history/json_lines.hpp"
+#include "app/commands/inspect/recorded_calls.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
@@ -101,6 +102,15 @@ history::History parsed(const std::string& text, const LinearizableOptions& opti
 
 history::History recorded(const LinearizableOptions& options) {
   const RecordedRun run(options.paths);
+  if (const auto events = record::agent_events_of(*run); !events.all.empty()) {
+    RecordedCalls calls = calls_of(events, options.agents);
+    if (!calls.skipped_keys.empty())
+      print_error(fmt::format(
+          "warning: {} not checked, including {}: other commands may have "
+          "written them, or their values exceed 64 KiB\n",
+          base::counted(calls.skipped_keys.size(), "key"), name_of(*calls.skipped_keys.begin())));
+    return std::move(calls.history);
+  }
   if (options.configuration.empty()) return compat::history_of(*run, beginning_of(*run), nullptr);
   const auto grid = read_configuration(options.configuration, options.kinds);
   if (std::holds_alternative<Unusable>(grid))
@@ -176,6 +186,8 @@ void declare_linearizable(CLI::App& linearizable, LinearizableOptions& options) 
   add_integer(linearizable, "--mib", options.mib, 1, kMibMax, "memory limit for the search");
   add_text(linearizable, "--config", "FILE", options.configuration,
            "configuration of the recorded run; required if it has several stores");
+  add_text(linearizable, "--agents", "LIST", options.agents,
+           "agents of a recorded service that form one store; required if several were called");
   add_text(linearizable, "--history", "FILE", options.history,
            "write the parsed history to this file as JSON Lines");
   add_text(linearizable, "-o,--output", "FILE", options.output,

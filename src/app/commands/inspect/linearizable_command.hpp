@@ -14,6 +14,7 @@ namespace ovid::app {
 
 struct LinearizableOptions {
   std::vector<std::string> paths;       ///< one history, or recordings and folders with recordings
+  std::string agents;                   ///< of a service, separated by commas
   std::string configuration;            ///< of the boxes in the recordings; may be empty
   std::string history;                  ///< gets the history as JSON Lines; empty: none
   std::optional<history::Model> model;  ///< none: any operations

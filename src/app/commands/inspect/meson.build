@@ -4,6 +4,7 @@ app_commands_inspect_files = files(
   'draw_command.cpp',
   'linearizable_command.cpp',
   'record_command.cpp',
+  'recorded_calls.cpp',
   'recorded_run.cpp',
   'show_command.cpp',
 )
