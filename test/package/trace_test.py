@@ -69,9 +69,11 @@ def test_a_failure_shows_the_protocol_in_its_report_and_in_every_format(service)
         service, "run.ovr", "--chrome", "--links")
 
 
-def test_a_real_run_is_drawn_and_its_calls_are_checked(service, monkeypatch):
-    monkeypatch.setenv("OVID_RECORD_DIR", str(service.directory / "run"))
+def test_a_real_run_is_drawn_and_its_calls_are_checked(service):
     file = define(service, delay_ms=3_600_000, replicas=3)
+    (service.directory / "run").mkdir()
+    for box in "abc":
+        service.spawn(box, "run", service.file, box, "--record", f"run/{box}.ovr")
     service.start_all()
     with ovid.Client(file) as client:
         client.call("primary", "write 1")
@@ -112,7 +114,7 @@ def test_fields_have_no_addresses_and_survive_cycles_and_broken_reprs():
         pass
 
     agent, inner = Holder(), Holder()
-    agent.inner, inner.owner, agent.broken, agent.log = inner, agent, Broken(), list(range(9))
+    agent.inner, inner.owner, agent.broken, agent.log = inner, agent, Broken(), list(range(20))
     fields = dict(_describe.fields(agent))
     assert fields[b"inner"] == b"Holder(owner=...)" and fields[b"broken"] == b"Broken()"
     assert fields[b"log[8]"] == b"8"

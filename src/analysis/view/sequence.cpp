@@ -129,9 +129,19 @@ bool is_implied(const Sequence::Row& row) {
          });
 }
 
+/// A field such as `log` and its items such as `log[0]` replace each other.
+void set_field(std::map<std::string, std::string>& fields, const std::string& name,
+               const std::string& value) {
+  fields.erase(name.substr(0, name.find('[')));
+  fields.erase(fields.lower_bound(name + "["), fields.lower_bound(name + "\\"));  // '[' + 1
+  fields[name] = value;
+  if (value == "(removed)") fields.erase(name);
+}
+
 /// For the rows [first, end).
 void add_fields(Sequence& sequence, std::size_t first, std::size_t end) {
   std::vector<std::map<std::string, std::string>> fields(sequence.lifelines.size());
+  std::set<std::pair<std::size_t, std::string>> changed;
   for (std::size_t i = 0; i < end; ++i) {
     const Sequence::Row& row = sequence.rows[i];
     for (const observe::AgentEvent& each : row.consequences) {
@@ -139,8 +149,9 @@ void add_fields(Sequence& sequence, std::size_t first, std::size_t end) {
       const std::string before = std::exchange(fields[row.lifeline][each.peer], each.text);
       Sequence::Lifeline& lifeline = sequence.lifelines[row.lifeline];
       if (i < first || is_first_start(row)) continue;
-      if (!lifeline.last.contains(each.peer) && !before.empty()) lifeline.first[each.peer] = before;
-      lifeline.last[each.peer] = each.text;
+      if (changed.emplace(row.lifeline, each.peer).second && !before.empty())
+        lifeline.first[each.peer] = before;
+      set_field(lifeline.last, each.peer, each.text);
     }
   }
 }

@@ -32,7 +32,7 @@ constexpr int kGutter = 64;        // for times
 constexpr int kGapMin = 170;       // between lifelines
 constexpr int kSlant = 64;         // the room of an arrow beside its label
 constexpr int kHeads = 56;         // the height of the names
-constexpr std::size_t kWrap = 40;  // columns of a label
+constexpr std::size_t kWrap = 44;  // columns of a label
 constexpr std::size_t kLinesMax = 12;
 constexpr std::size_t kFieldsMax = 12;  // in one box
 
@@ -54,16 +54,19 @@ struct Label {
     std::string_view rest = printable;
     for (std::size_t count = 1; count == 1 || !rest.empty(); ++count) {
       std::size_t end = 0;
-      std::size_t columns = 0;
+      const std::size_t indent = count > 1 && wrap == kWrap ? 2 : 0;
+      std::size_t columns = indent;
       for (; end < rest.size() && columns < wrap; end += base::printable_bytes(rest.substr(end)))
         columns += base::printable_bytes(rest.substr(end)) > 2 ? 2U : 1U;  // these may be wide
       const std::size_t comma = rest.substr(0, end).rfind(", ");
       const std::size_t space = comma < end && comma > end / 2 ? comma + 1 : rest.rfind(' ', end);
       if (end < rest.size() && space < end && space > end / 2) {
-        columns -= std::min(columns, (end - space) / 2);
+        const std::string_view moved = rest.substr(space, end - space);
+        columns -= static_cast<std::size_t>(
+            std::ranges::count_if(moved, [](char c) { return (c & 0x80) == 0; }));
         end = space + 1;
       }
-      lines.emplace_back(rest.substr(0, end));
+      lines.emplace_back(indent, ' ').append(rest.substr(0, end));
       rest.remove_prefix(end);
       width = std::max(width, static_cast<int>(columns * 73 / 10));
       if (count < kLinesMax || rest.empty()) continue;
@@ -77,7 +80,9 @@ struct Label {
   /// With its top left corner at x, y.
   std::string draw(int x, int y, std::string_view attributes) const {
     std::string markup = is_cut ? "<title>" + svg::escape(whole) + "</title>" : "";
-    for (const std::string& line : lines) markup += svg::text(x, (y += kLine) - 4, line);
+    for (const std::string& line : lines)
+      markup += svg::text(x, (y += kLine) - 4, line,
+                          line.find("  ") < line.size() ? "xml:space='preserve'" : "");
     return fmt::format("<g {}>{}</g>", attributes, markup);
   }
 
@@ -108,13 +113,13 @@ std::string circle(int x, int y, int radius, std::string_view attributes) {
 /// Hides the lines behind it.
 std::string legible(const Label& label, int x, int y, std::string_view attributes) {
   return svg::rect(x - 2, y + 1, label.width + 4, label.height() - 1,
-                   "fill='white' fill-opacity='.88'") +
+                   "fill='white' fill-opacity='.78'") +
          label.draw(x, y, attributes);
 }
 std::string state_box(const Label& label, int x, int y) {
   if (label.lines.empty()) return {};
   return svg::rect(x, y, label.width + 12, label.height() + 4,
-                   "rx='3' fill='#fff7d6' stroke='#e3c75f' stroke-width='1'") +
+                   "rx='3' fill='#fff6cf' fill-opacity='.82' stroke='#e3c75f' stroke-width='1'") +
          label.draw(x + 6, y + 2, fill(kInk));
 }
 
@@ -172,7 +177,7 @@ class Drawing {
       if (row.event->kind == Kind::Violation) banner(row.event->text, "white", kRed);
     return svg::document(width_, y_ + 8,
                          "font-family='\"DejaVu Sans Mono\", Menlo, Consolas, monospace' "
-                         "stroke-width='1.5' xml:space='preserve'",
+                         "stroke-width='1.5'",
                          lifelines + back_ + arrows_ + front_ + heads());
   }
 

@@ -116,7 +116,7 @@ void Machine::deliver_call(BoxNumber box, const Request& call) {
   if (const auto port = calls.borrow(box, call, wiring_->reserved_ports)) {
     base::check(state_.phase == Phase::Running, "only a running agent gets calls");
     ++state_.deliveries;
-    if (tracer_) tracer_->from_caller(*this, box);
+    if (tracer_) tracer_->from_caller(box);
     step(agent::Delivery{{*port}, call.text});
     return;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <exception>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -34,10 +35,28 @@ std::string reach_text(const Wiring& wiring, const agent::Reach& reach) {
   return fmt::format("reaches {} of {}", reach.agents, fmt::join(names, ", "));
 }
 
-}  // namespace
-
 std::string caller_name(const Layout& layout, BoxNumber box) {
   return "client@" + layout.box_name(box);
+}
+
+}  // namespace
+
+agent::Describing::Fields changed_fields(const agent::Describing::Fields& before,
+                                         const agent::Describing::Fields& after) {
+  const auto whole_of = [](std::string_view name) { return name.substr(0, name.find('[')); };
+  std::map<std::string_view, std::string_view> former(before.begin(), before.end());
+  std::set<std::string_view> whole;
+  std::set<std::string_view> itemized;
+  agent::Describing::Fields changed;
+  for (const auto& [name, value] : after) {
+    const auto known = former.extract(name);
+    if (!known || known.mapped() != value) changed.emplace_back(name, value);
+    (whole_of(name) == name ? whole : itemized).insert(whole_of(name));
+  }
+  for (const auto& [name, value] : former)
+    if (!whole.contains(whole_of(name)) && !itemized.contains(name))
+      changed.emplace_back(name, "(removed)");
+  return changed;
 }
 
 Tracer::Description Tracer::description_of(const agent::Agent* agent, const Input& input,
@@ -80,14 +99,14 @@ void Tracer::read(const Machine& machine, const agent::Agent* agent, BoxNumber c
   description_ = description_of(agent, input, step, false);
   const std::string contents(event_in<agent::Delivery>(input)->contents);
   events_ = {{Traced::Call, machine.wiring().layout.group_name(machine.wiring().group),
-              caller_name(machine.wiring().layout, caller), message_text(contents)}};
+              caller_name(latest_, caller), message_text(contents)}};
   for (const Operation& reply : step.operations)
     add(Traced::Reply, events_.front().peer, message_text(reply.text));
   end(step);
 }
 
-void Tracer::from_caller(const Machine& machine, BoxNumber box) {
-  origin_ = {.kind = Traced::Call, .peer = caller_name(machine.wiring().layout, box)};
+void Tracer::from_caller(BoxNumber box) {
+  origin_ = {.kind = Traced::Call, .peer = caller_name(latest_, box)};
 }
 
 void Tracer::from_peer(const Machine& machine, const Packet& packet, const Numbered& message) {
@@ -134,7 +153,7 @@ void Tracer::begin_with(const Machine& machine, const Input& input) {
     event = {.kind = Traced::Timer, .text = name ? name.mapped() : std::to_string(timer->id.value)};
   } else if (std::holds_alternative<Boot>(input)) {
     std::vector<std::string> boxes;
-    for (const BoxNumber box : wiring.plan.boxes) boxes.push_back(wiring.layout.box_name(box));
+    for (const BoxNumber box : wiring.plan.boxes) boxes.push_back(latest_.box_name(box));
     event = {.kind = Traced::Start, .peer = fmt::format("{}", fmt::join(boxes, ", "))};
   } else if (const auto* reach = event_in<agent::Reach>(input)) {
     event.text = reach_text(wiring, *reach);
@@ -147,13 +166,9 @@ void Tracer::begin_with(const Machine& machine, const Input& input) {
 
 void Tracer::add_changes() {
   if (!description_.fields) return;
-  std::map<std::string, std::string> before = std::exchange(fields_, {});
-  for (auto& [name, value] : *description_.fields) {
-    const auto known = before.extract(name);
-    if (!known || known.mapped() != value) add(Traced::Change, name, value);
-    fields_.emplace(name, std::move(value));
-  }
-  for (const auto& [name, value] : before) add(Traced::Change, name, "(removed)");
+  for (auto& [name, value] : changed_fields(fields_, *description_.fields))
+    add(Traced::Change, std::move(name), std::move(value));
+  fields_ = *std::move(description_.fields);
 }
 
 void Tracer::sent(const Machine& machine, const std::string& to, std::uint64_t number,

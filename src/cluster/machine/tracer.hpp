@@ -32,13 +32,15 @@ class TraceSink {
   virtual void take(std::span<observe::AgentEvent> events, bool is_replay) = 0;
 };
 
-/// How the callers at this box are named.
-std::string caller_name(const Layout& layout, BoxNumber box);
+/// For events of kind Change. A field such as `log` may turn into items such as `log[0]`, and back.
+agent::Describing::Fields changed_fields(const agent::Describing::Fields& before,
+                                         const agent::Describing::Fields& after);
 
 /// Owned by a replica, and only if its box has a sink.
 class Tracer {
  public:
-  explicit Tracer(TraceSink& sink) : sink_(sink) {}
+  /// Borrows the latest layout of the box, which has the names of all boxes.
+  Tracer(TraceSink& sink, const Layout& latest) : sink_(sink), latest_(latest) {}
 
   /// Right after this copy of the agent has taken the machine's current step, which a leader does
   /// before the step is committed. `agent` may be null.
@@ -52,7 +54,7 @@ class Tracer {
             const Step& step);
 
   // The machine calls these, in this order, as it applies a step.
-  void from_caller(const Machine& machine, BoxNumber box);
+  void from_caller(BoxNumber box);
   void from_peer(const Machine& machine, const Packet& packet, const Numbered& message);
   void begin(const Machine& machine, const Input& input, const Step& step);
   /// `number` is 0 if the message is dropped, because its receiver cannot be reached.
@@ -79,9 +81,10 @@ class Tracer {
   std::string message_text(std::string_view contents) const;
 
   TraceSink& sink_;
+  const Layout& latest_;
   bool is_replay_ = false;
   std::map<std::uint64_t, Description> described_;  // by the number of the step
-  std::map<std::string, std::string> fields_;       // as last reported
+  agent::Describing::Fields fields_;                // as last reported
   std::map<agent::TimerId, std::string> timers_;    // the names of those that are set
   std::map<std::uint16_t, std::string> callers_;    // of open calls, by port
   Event origin_;                                    // of the next delivery

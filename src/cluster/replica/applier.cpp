@@ -45,7 +45,7 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
   const Kind* kind =
       wiring->plan.agent == kController ? nullptr : box.settings.find_kind(wiring->agent.type);
   instance_.emplace(wiring->plan, kind, [&box](std::string_view name) { box.count_state(name); });
-  if (kind && box.settings.trace) tracer_.emplace(*box.settings.trace);
+  if (kind && box.settings.trace) tracer_.emplace(*box.settings.trace, box.latest);
   if (wiring->plan.logging == Logging::Inputs) instance_->load(std::exchange(image, {}));
   machine_.emplace(wiring, std::move(header.state), std::move(image));
   notices_ = NoticeLog(machine_->state().notices);

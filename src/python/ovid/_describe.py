@@ -10,7 +10,7 @@ from typing import Any
 from ._codec import _UNIONS, RECORDS, Payload, _fields, _parts
 
 _DEPTH_MAX = 12
-_WHOLE_ITEMS_MAX = 8  # the items of a larger list or dict count as fields of their own
+_WHOLE_LENGTH_MAX = 40  # the items of a longer list or dict count as fields of their own
 
 
 def message(data: bytes) -> bytes:
@@ -30,18 +30,14 @@ def timer(name: object) -> bytes:
 def fields(agent: object) -> list[tuple[bytes, bytes]]:
     shown = []
     for name, value in _attributes(agent):
-        parts: Iterable[tuple[str, object]] = [(name, value)]
-        if isinstance(value, (dict, list)) and len(value) > _WHOLE_ITEMS_MAX:
+        text = _value(value, (id(agent),))
+        if isinstance(value, (dict, list)) and len(text) > _WHOLE_LENGTH_MAX:
             items = value.items() if isinstance(value, dict) else enumerate(value)
-            parts = [(name, _Verbatim("{...}" if isinstance(value, dict) else "[...]")),
-                     *((f"{name}[{_value(key, ())}]", item) for key, item in items)]
-        shown += [(_bytes(label), _bytes(_value(part, (id(agent),)))) for label, part in parts]
-    return shown
-
-
-class _Verbatim(str):
-    def __repr__(self) -> str:
-        return str(self)
+            shown += [(f"{name}[{_value(key, ())}]", _value(item, (id(agent), id(value))))
+                      for key, item in items]
+        else:
+            shown.append((name, text))
+    return [(_bytes(name), _bytes(text)) for name, text in shown]
 
 
 def _bytes(text: str) -> bytes:
@@ -77,6 +73,8 @@ def _value(value: Any, within: tuple[int, ...]) -> str:
     within += (id(value),)
     if isinstance(value, enum.Enum):
         return str(value.name)
+    if cls in (int, str, bool, float, bytes):
+        return repr(value)
     if isinstance(value, Payload):
         return message(value.data).decode(errors="backslashreplace")
     if isinstance(value, tuple) and hasattr(value, "_fields"):
@@ -93,8 +91,6 @@ def _value(value: Any, within: tuple[int, ...]) -> str:
             return text
     except Exception:  # a broken __repr__ is no failure of the agent
         pass
-    if isinstance(value, (str, bytes)):
-        return repr(value)
     return _call(cls.__name__, ((name, _value(each, within)) for name, each in _attributes(value)))
 
 
