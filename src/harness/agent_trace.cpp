@@ -1,40 +1,30 @@
 #include "harness/agent_trace.hpp"
 
-#include <cstdint>
-#include <set>
-#include <span>
+#include <vector>
 
-#include "cluster/machine/tracer.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
-namespace {
 
-class AgentTracePlugin final : public Plugin, public cluster::TraceSink {
- public:
-  explicit AgentTracePlugin(ServiceRun& run) : run_(run) {}
+void AgentTrace::lost(cluster::GroupId from, const cluster::RouteTarget& to,
+                      std::string_view text) {
+  if (run_.world().traces_agents()) lost_.insert(cluster::datagram_id(from, to, text));
+}
 
-  void configure(cluster::Settings& settings) override {
-    if (run_.world().traces_agents()) settings.trace = this;
-  }
+void AgentTrace::configure(cluster::Settings& settings) {
+  if (run_.world().traces_agents()) settings.trace = this;
+}
 
-  void take(std::span<observe::AgentEvent> events, bool /*is_replay*/) override {
-    const std::uint64_t step = events.front().step;
-    if (has_failed_ || (step != 0 && !reported_.insert(step).second)) return;
-    run_.world().trace_agents(events);
-    has_failed_ = run_.groups.violation().has_value();
-  }
-
- private:
-  ServiceRun& run_;
-  std::set<std::uint64_t> reported_;  // steps
-  bool has_failed_ = false;           // the rest of that turn is of no interest
-};
-
-}  // namespace
-
-std::unique_ptr<Plugin> make_agent_trace(ServiceRun& run) {
-  return std::make_unique<AgentTracePlugin>(run);
+void AgentTrace::take(std::span<observe::AgentEvent> events, bool /*is_replay*/) {
+  using Kind = observe::AgentEvent::Kind;
+  const std::uint64_t step = events.front().step;
+  if (has_failed_ || (step != 0 && !reported_.insert(step).second)) return;
+  std::vector<observe::AgentEvent> all(events.begin(), events.end());
+  for (const observe::AgentEvent& each : events)
+    if (each.kind == Kind::Send && lost_.extract(each.id))
+      all.push_back({Kind::Lose, each.peer, each.agent, each.text, each.id});
+  run_.world().trace_agents(all);
+  has_failed_ = run_.groups.violation().has_value();
 }
 
 }  // namespace ovid::harness

@@ -52,7 +52,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_change_stress(*this));
   plugins_.push_back(std::make_unique<ProgressChecker>(*this));
   plugins_.push_back(make_operator(*this));
-  plugins_.push_back(make_agent_trace(*this));
+  plugins_.push_back(std::make_unique<AgentTrace>(*this));
 }
 
 bool ServiceRun::try_inject(const sim::Action& fault) {

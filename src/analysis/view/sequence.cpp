@@ -72,11 +72,12 @@ class SequenceBuilder {
     return found == places_.end() ? 0 : found->second;
   }
 
-  std::optional<Sent> take_send(std::uint64_t id) {
+  std::optional<Sent> take_send(std::uint64_t id, bool latest = false) {
     const auto found = in_flight_.find(id);
     if (found == in_flight_.end()) return std::nullopt;
-    const Sent sent = found->second.front();
-    found->second.pop_front();
+    const auto taken = latest ? found->second.end() - 1 : found->second.begin();
+    const Sent sent = *taken;
+    found->second.erase(taken);
     if (found->second.empty()) in_flight_.erase(found);
     return sent;
   }
@@ -87,7 +88,7 @@ class SequenceBuilder {
 
   void add(const Event& event, std::span<const Event> consequences) {
     if (event.kind == AgentKind::Lose) {
-      if (const auto sent = take_send(event.id)) give_up(*sent, true);
+      if (const auto sent = take_send(event.id, true)) give_up(*sent, true);
       return;
     }
     if (event.kind > AgentKind::Violation || event.is_consequence()) return;

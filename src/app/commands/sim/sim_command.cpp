@@ -379,7 +379,7 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   campaign.length = std::chrono::microseconds(static_cast<std::int64_t>(raw.seconds * 1e6));
   campaign.draw = raw.draw;
   campaign.progress = raw.progress;
-  campaign.traces_links = raw.links;
+  campaign.traces_links = raw.links || !raw.script.empty();  // scenarios are about boxes
   if (const auto error = grid ? simulate_file(raw, options) : std::nullopt) return *error;
   campaign.fault_count = raw.fault_count;
   const double broadcasts = raw.broadcasts_per_s >= 0 ? raw.broadcasts_per_s
