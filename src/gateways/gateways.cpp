@@ -29,6 +29,7 @@ bool Gateways::is_current(const config::Gateway& running) const {
   return running.protocol == wanted.protocol && running.to == wanted.to &&
          running.requires_keys() == wanted.requires_keys() &&
          running.password_file == wanted.password_file && running.server_key == wanted.server_key &&
+         running.splits_commands == wanted.splits_commands &&
          running.listen.at(settings_.box) == wanted.listen.at(settings_.box);
 }
 
@@ -91,7 +92,13 @@ net::Address Gateways::address_of(const config::Gateway& gateway) {
 std::unique_ptr<net::Source> Gateways::open(const config::Gateway& gateway) {
   const net::Address address = address_of(gateway);
   const Secrets secrets = settings_.secrets(gateway);
-  RespServer server{.box = settings_.box, .agent = gateway.to, .passwords = secrets.passwords};
+  RespServer::Settings server{.box = settings_.box,
+                              .agent = gateway.to,
+                              .gateway = gateway.name,
+                              .passwords = secrets.passwords,
+                              .splits_commands = gateway.splits_commands,
+                              .port = gateway.listen.at(settings_.box).port,
+                              .connections_max = settings_.connections_max};
   settings_.loop.authenticator().set_server_key("gateway " + gateway.name, secrets.server_key);
   // An outdated gateway gives up its port only after everything else has been checked.
   if (!disk::Descriptor(net::listen_at({address.host, 0}, 1, 0)))

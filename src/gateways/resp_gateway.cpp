@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
@@ -24,19 +25,28 @@ constexpr std::chrono::milliseconds kAcceptRetry{100};
 /// A blocked client that reads nothing for this long is taken to be waiting for its write to end.
 constexpr std::chrono::seconds kBlockedTimeMax{2};
 
+std::string peer_text(const sockaddr_storage& peer, socklen_t size) {
+  std::array<char, NI_MAXHOST> host{};
+  std::array<char, NI_MAXSERV> port{};
+  getnameinfo(reinterpret_cast<const sockaddr*>(&peer), size, host.data(), host.size(), port.data(),
+              port.size(), NI_NUMERICHOST | NI_NUMERICSERV);
+  return std::string(host.data()) + ":" + port.data();
+}
+
 }  // namespace
 
-RespGateway::Connection::Connection(RespGateway& gateway, disk::Descriptor accepted)
+RespGateway::Connection::Connection(RespGateway& gateway, disk::Descriptor accepted,
+                                    std::string address)
     : socket(std::move(accepted)),
-      session(gateway.calls_, gateway.server_, ++gateway.accepted_,
-              [this, &gateway] { gateway.activate(*this); }) {}
+      session(
+          gateway.server_, ++gateway.accepted_, [this, &gateway] { gateway.activate(*this); },
+          std::move(address)) {}
 
-RespGateway::RespGateway(disk::Descriptor listener, RespServer server, cluster::Calls& calls,
-                         int& connections_left, Warn warn)
+RespGateway::RespGateway(disk::Descriptor listener, RespServer::Settings settings,
+                         cluster::Calls& calls, int& connections_left, Warn warn)
     : listener_(std::move(listener)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
-      server_(std::move(server)),
-      calls_(calls),
+      server_(calls, std::move(settings)),
       connections_left_(connections_left),
       warn_(std::move(warn)),
       scratch_(kReceiveBytes) {
@@ -55,28 +65,38 @@ bool RespGateway::watch(int descriptor, Connection* connection) {
 }
 
 net::Source::Wait RespGateway::wait(bool accepts_input) {
-  return {epoll_.number(),
-          accepts_input && !active_.empty() ? base::Time{} : std::min(accept_at_, unblock_at_)};
+  return {epoll_.number(), accepts_input && !active_.empty()
+                               ? base::Time{}
+                               : std::min({accept_at_, unblock_at_, server_.deadline()})};
 }
 
 void RespGateway::read(const Turn& turn) {
   if (turn.readable) take_events();
-  std::erase_if(active_, [this](const Connection* connection) {
-    if (!connection->closing) return false;
-    const int descriptor = connection->socket.number();
+  server_.begin_turn(turn.now);
+  close_connections();
+  if (accept_at_ <= turn.now) accept_clients(turn.now);
+  if (unblock_at_ <= turn.now) unblock_writers(turn.now);
+  // A session may activate others.
+  for (std::size_t i = 0; turn.accepts_input && i < active_.size(); ++i) {
+    Connection& connection = *active_[i];
+    receive(connection);
+    if (connection.hung_up) connection.session.hang_up();
+    connection.session.run();
+  }
+  server_.end_turn();
+}
+
+void RespGateway::close_connections() {
+  std::vector<int> closing;
+  std::erase_if(active_, [&](const Connection* connection) {
+    if (connection->closing) closing.push_back(connection->socket.number());
+    return connection->closing;
+  });
+  for (const int descriptor : closing) {
     // Closing is not enough if a child process shares the socket.
     epoll_ctl(epoll_.number(), EPOLL_CTL_DEL, descriptor, nullptr);
     connections_.erase(descriptor);
     ++connections_left_;
-    return true;
-  });
-  if (accept_at_ <= turn.now) accept_clients(turn.now);
-  if (unblock_at_ <= turn.now) unblock_writers(turn.now);
-  server_.connections = connections_.size();
-  if (!turn.accepts_input) return;
-  for (Connection* const connection : active_) {
-    receive(*connection);
-    connection->session.run();
   }
 }
 
@@ -99,8 +119,10 @@ void RespGateway::take_events() {
 
 void RespGateway::accept_clients(base::Time now) {
   for (int left = kAcceptsPerTurn; left > 0; --left) {
-    disk::Descriptor socket(
-        accept4(listener_.number(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    sockaddr_storage peer{};
+    socklen_t size = sizeof peer;
+    disk::Descriptor socket(accept4(listener_.number(), reinterpret_cast<sockaddr*>(&peer), &size,
+                                    SOCK_NONBLOCK | SOCK_CLOEXEC));
     const int descriptor = socket.number();
     if (!socket) {
       accept_at_ = errno == EAGAIN ? base::kNever : now + kAcceptRetry;
@@ -109,6 +131,7 @@ void RespGateway::accept_clients(base::Time now) {
     if (connections_left_ <= 0) {
       const std::string error = resp::error("ERR max number of clients reached");
       ::send(descriptor, error.data(), error.size(), MSG_NOSIGNAL);
+      ++server_.counters.rejected_connections;
       warn_("refused a client: too many connections");
       continue;
     }
@@ -121,7 +144,8 @@ void RespGateway::accept_clients(base::Time now) {
     set(IPPROTO_TCP, TCP_KEEPCNT, net::kKeepAliveProbes);
     set(IPPROTO_TCP, TCP_KEEPINTVL, net::kKeepAliveProbeSeconds);
     if (watch(descriptor,
-              &connections_.try_emplace(descriptor, *this, std::move(socket)).first->second))
+              &connections_.try_emplace(descriptor, *this, std::move(socket), peer_text(peer, size))
+                   .first->second))
       --connections_left_;
     else
       connections_.erase(descriptor);

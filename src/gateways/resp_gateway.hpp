@@ -22,7 +22,7 @@ class RespGateway final : public net::Source {
 
   /// Borrows `calls`, and the number of connections that all gateways together may still accept.
   /// Throws CannotStart.
-  RespGateway(disk::Descriptor listener, RespServer server, cluster::Calls& calls,
+  RespGateway(disk::Descriptor listener, RespServer::Settings settings, cluster::Calls& calls,
               int& connections_left, Warn warn);
   ~RespGateway() override;
 
@@ -32,7 +32,7 @@ class RespGateway final : public net::Source {
 
  private:
   struct Connection {
-    Connection(RespGateway& gateway, disk::Descriptor accepted);
+    Connection(RespGateway& gateway, disk::Descriptor accepted, std::string address);
 
     disk::Descriptor socket;
     RespSession session;
@@ -48,6 +48,7 @@ class RespGateway final : public net::Source {
 
   bool watch(int descriptor, Connection* connection);
   void take_events();
+  void close_connections();
   void accept_clients(base::Time now);
   void activate(Connection& connection);
   void receive(Connection& connection);
@@ -58,7 +59,6 @@ class RespGateway final : public net::Source {
   const disk::Descriptor listener_;
   const disk::Descriptor epoll_;  // edge-triggered
   RespServer server_;
-  cluster::Calls& calls_;
   int& connections_left_;
   const Warn warn_;
   base::Time accept_at_ = base::kNever;

@@ -14,6 +14,7 @@ harness_files = files(
   'progress_checker.cpp',
   'redis_clients.cpp',
   'redis_history.cpp',
+  'redis_waiters.cpp',
   'run.cpp',
   'scenario.cpp',
   'scripted.cpp',

@@ -92,8 +92,8 @@ class RedisClient final : public Client {
         box_(box),
         store_(store),
         context_(run.new_context(run.id_of(agent))),
-        server_{.box = box.name, .agent = agent},
-        calls_(run, box) {}
+        calls_(run, box),
+        server_(calls_, {box.name, agent}) {}
   RedisClient(const RedisClient&) = delete;
   ~RedisClient() override {
     calls_.detach();
@@ -106,10 +106,10 @@ class RedisClient final : public Client {
       ++run_.coverage.states[kDisconnected];
       return disconnect();
     }
-    if (expected_.empty() && box_.serves(server_.agent)) {
+    if (expected_.empty() && box_.serves(server_.settings.agent)) {
       if (!session_) {
         connection_ = ++store_.connections;
-        session_.emplace(calls_, server_, connection_, [this] {
+        session_.emplace(server_, connection_, [this] {
           if (reads_promptly_) exchange();
         });
       }
@@ -217,7 +217,7 @@ class RedisClient final : public Client {
   void receive(std::string reply) {
     if (expected_.empty() || !reply.starts_with(expected_.front().prefix))
       return run_.fail(fmt::format("the Redis gateway of {} replied \"{}\" instead of {}",
-                                   server_.agent, base::shown(reply),
+                                   server_.settings.agent, base::shown(reply),
                                    expected_.empty() ? "nothing" : expected_.front().prefix));
     Expected done = std::move(expected_.front());
     expected_.pop_front();
@@ -260,8 +260,8 @@ class RedisClient final : public Client {
   SimulatedBox& box_;
   RedisStore& store_;
   const app::WorkloadContext context_;
-  const gateways::RespServer server_;
   CheckedCalls calls_;
+  gateways::RespServer server_;
   std::optional<gateways::RespSession> session_;
   std::uint64_t connection_ = 0;
   std::string unsent_;
@@ -273,15 +273,7 @@ class RedisClient final : public Client {
 class RedisClients final : public Plugin {
  public:
   explicit RedisClients(ServiceRun& run) : run_(run) {
-    for (const config::Configuration& file : run.scenario.files)
-      for (const config::Gateway& gateway : file.gateways) {
-        const config::PhysicalId id = run.id_of(gateway.to);
-        const app::AgentKind& kind = run.kind_of(id);
-        // A kind that is derived from the store may have other commands, or invariants on its keys.
-        if (gateway.protocol == "resp" && is_checked_store(run, id) &&
-            kind.type.name == kind.type.protocol && !kind.promises)
-          stores_[gateway.to];
-      }
+    for (const std::string& agent : redis_stores(run)) stores_[agent];
     if (stores_.empty()) return;
     for (const char* name : {kCommitted, kUnknownOutcome, kDisconnected}) run.coverage.states[name];
   }
@@ -329,6 +321,20 @@ class RedisClients final : public Plugin {
 };
 
 }  // namespace
+
+std::set<std::string> redis_stores(ServiceRun& run) {
+  std::set<std::string> agents;
+  for (const config::Configuration& file : run.scenario.files)
+    for (const config::Gateway& gateway : file.gateways) {
+      const config::PhysicalId id = run.id_of(gateway.to);
+      const app::AgentKind& kind = run.kind_of(id);
+      // A kind that is derived from the store may have other commands, or invariants on its keys.
+      if (gateway.protocol == "resp" && is_checked_store(run, id) &&
+          kind.type.name == kind.type.protocol && !kind.promises)
+        agents.insert(gateway.to);
+    }
+  return agents;
+}
 
 std::unique_ptr<Plugin> make_redis_clients(ServiceRun& run) {
   return std::make_unique<RedisClients>(run);

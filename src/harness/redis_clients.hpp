@@ -4,6 +4,8 @@
 // and transactions.
 
 #include <memory>
+#include <set>
+#include <string>
 
 #include "harness/service_run.hpp"
 
@@ -11,6 +13,8 @@ namespace ovid::harness {
 
 /// Gives every box a client of each built-in store that has a Redis gateway, and checks their
 /// history. Their keys begin with "r:".
+/// The agents that get simulated Redis clients.
+std::set<std::string> redis_stores(ServiceRun& run);
 std::unique_ptr<Plugin> make_redis_clients(ServiceRun& run);
 
 }  // namespace ovid::harness

@@ -15,6 +15,7 @@
 #include "harness/operator.hpp"
 #include "harness/progress_checker.hpp"
 #include "harness/redis_clients.hpp"
+#include "harness/redis_waiters.hpp"
 #include "harness/wrong_clocks.hpp"
 #include "kinds/service_spec.hpp"
 #include "labs/chatroom/chatroom.hpp"
@@ -48,6 +49,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_wrong_clocks(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
+  plugins_.push_back(make_redis_waiters(*this));
   plugins_.push_back(make_message_checker(*this));
   plugins_.push_back(make_change_stress(*this));
   plugins_.push_back(std::make_unique<ProgressChecker>(*this));

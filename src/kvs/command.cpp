@@ -23,6 +23,7 @@ const std::vector<Family>& families() {
       {"sets", set_commands()},
       {"sorted sets", sorted_set_commands()},
       {"scripts", script_commands()},
+      {"Pub/Sub", pubsub_commands()},
       {"connection", connection_commands()},
   };
   return kFamilies;

@@ -89,6 +89,7 @@ Commands list_commands();
 Commands set_commands();
 Commands sorted_set_commands();
 Commands script_commands();
+Commands pubsub_commands();
 Commands connection_commands();
 
 const std::vector<Family>& families();

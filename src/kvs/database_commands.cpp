@@ -71,6 +71,14 @@ void echo(const Arguments& args, Transaction& txn) {
   txn.reply(args.size() == 1 ? "+PONG\r\n" : resp::arity_error("ping"));
 }
 
+/// For the rest of a transaction.
+void select_database(const Arguments& args, Transaction& txn) {
+  const auto database = database_argument(args[1], txn);
+  if (!database) return;
+  txn.select(*database);
+  txn.reply(resp::kOk);
+}
+
 constexpr auto kRows = std::to_array<Command>({
     {"dbsize", 1, kKeyspace, kRead, dbsize},
     {"flushdb", -1, kKeyspace, kWrite, flush<false>},
@@ -87,7 +95,8 @@ constexpr auto kConnectionRows = std::to_array<Command>({
     {"multi", 1, kNoKeys, kInternal, nullptr},
     {"exec", 1, kNoKeys, kInternal, nullptr},
     {"discard", 1, kNoKeys, kInternal, nullptr},
-    {"select", 2, kNoKeys, kInternal, nullptr},
+    {"select", 2, kNoKeys, kNoScript, select_database},
+    {"reset", 1, kNoKeys, kInternal, nullptr},
     {"auth", -2, kNoKeys, kInternal, nullptr},
     {"hello", -1, kNoKeys, kInternal, nullptr},
     {"client", -2, kNoKeys, kInternal, nullptr},

@@ -19,6 +19,7 @@ kvs_files = files(
   'lua/meter.cpp',
   'lua/pattern_cost.cpp',
   'lua/replies.cpp',
+  'pubsub.cpp',
   'redis_commands.cpp',
   'resp.cpp',
   'script.cpp',

@@ -170,10 +170,11 @@ std::string execute_redis(std::string_view message, Transaction& transaction) {
     return transaction.finish();
   }
   if (!alone) transaction.reply_array(commands);
-  for (; commands > 0 && !transaction.failed(); --commands) {
+  for (Database database = envelope.database; commands > 0 && !transaction.failed(); --commands) {
     if (!alone && resp::take_command(message, args)) command = redis::find_command(args[0]);
-    transaction.select(envelope.database);
+    transaction.select(database);
     command->run(args, transaction);
+    if (command->name == "select") database = transaction.database();
   }
   return transaction.finish();
 }

@@ -65,6 +65,12 @@ std::string bulk(std::string_view bytes) {
   return output;
 }
 
+std::string command(const Arguments& arguments) {
+  std::string encoded = header('*', arguments.size());
+  for (const std::string_view each : arguments) append_bulk(encoded, each);
+  return encoded;
+}
+
 std::string error(std::string_view text) {
   std::string output = "-";
   for (const char each : text) output += each == '\r' || each == '\n' ? ' ' : each;

@@ -40,6 +40,8 @@ bool take_command(std::string_view& input, Arguments& arguments);
 std::string header(char type, std::size_t number);
 void append_bulk(std::string& output, std::string_view bytes);
 std::string bulk(std::string_view bytes);
+/// An array of bulk strings.
+std::string command(const Arguments& arguments);
 /// `text` begins with the error code. Line breaks become spaces.
 std::string error(std::string_view text);
 std::string arity_error(std::string_view command);

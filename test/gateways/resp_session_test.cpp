@@ -32,33 +32,110 @@ class RespSessionTest : public testing::Test {
     return after_result(cluster::Outcome::Replied, std::move(text));
   }
 
+  std::string after_notice(cluster::Notice::Kind kind, std::string_view text = {}) {
+    calls_.notify({kind, text});
+    return replies();
+  }
+  std::string after_push() { return after_notice(cluster::Notice::Kind::Text, {"l\0k", 3}); }
+  std::string after_waiting(std::chrono::milliseconds duration) {
+    server_.begin_turn(server_.now() + duration);
+    return replies();
+  }
+  /// A second client that waits for key k, behind that of the fixture.
+  void block_other() {
+    other_.receive("BLPOP k 0\n");
+    other_.run();
+    calls_.complete({cluster::Outcome::Replied, "*-1\r\n"});
+  }
+  void SetUp() override { server_.begin_turn({}); }
+
   HeldCalls calls_;
-  const RespServer server_{"a", "kv"};
-  RespSession session_{calls_, server_, 1, [] {}};
+  RespServer server_{calls_, {.box = "a", .agent = "kv", .splits_commands = true}};
+  RespSession session_{server_, 1, [] {}};
+  RespSession other_{server_, 2, [] {}};
 };
 
-TEST_F(RespSessionTest, AnUnsupportedCommandAbortsTheWholeTransaction) {
-  EXPECT_EQ(after_sending("MULTI\nDEL old\nSETBIT new 1 1\nEXEC\n"), "+OK +QUEUED -ERR -EXECABORT");
+TEST_F(RespSessionTest, AnUnsupportedCommandOrUnknownScriptAbortsTheWholeTransaction) {
+  EXPECT_EQ(after_sending("MULTI\nDEL old\nXADD s * a b\nEXEC\n"), "+OK +QUEUED -ERR -EXECABORT");
+  EXPECT_EQ(after_sending("MULTI\nDEL old\nEVALSHA 00 0\nEXEC\n"),
+            "+OK +QUEUED -NOSCRIPT -EXECABORT");
   EXPECT_TRUE(calls_.open.empty());
-  EXPECT_EQ(after_sending("MULTI\nSET ex ex IFEQ ex GET\nSET k v bogus\n"), "+OK +QUEUED +QUEUED");
 }
 
-TEST_F(RespSessionTest, AfterARefusedSelectNoCommandReachesDatabase0) {
-  EXPECT_EQ(after_sending("SELECT 1\nFLUSHDB\nGET k\nPING\n"), "-ERR -ERR -ERR +PONG");
+TEST_F(RespSessionTest, AfterARefusedSelectNoCommandReachesAnotherDatabase) {
+  EXPECT_EQ(after_sending("SELECT 16\nFLUSHDB\nGET k\nPING\n"), "-ERR -ERR -ERR +PONG");
   EXPECT_EQ(after_sending("MULTI\nSET k v\nEXEC\n"), "+OK -ERR -EXECABORT");
-  EXPECT_EQ(after_sending("SELECT 0\nMULTI\nSELECT 2\nEXEC\nFLUSHDB\n"),
+  EXPECT_EQ(after_sending("SELECT 0\nMULTI\nSELECT x\nEXEC\nFLUSHDB\n"),
             "+OK +OK -ERR -EXECABORT -ERR");
   EXPECT_TRUE(calls_.open.empty());
-  EXPECT_EQ(after_sending("SELECT 0\nFLUSHDB\n"), "+OK");
+  EXPECT_EQ(after_sending("SELECT 0\nMULTI\nSELECT 1\nEXEC\nFLUSHDB\n"), "+OK +OK +QUEUED");
+  EXPECT_EQ(after_failure(), "*1 -CLUSTERDOWN -ERR");
+  EXPECT_TRUE(calls_.open.empty());
+}
+
+TEST_F(RespSessionTest, AFailedWatchFailsTheNextTransactionOnly) {
+  EXPECT_EQ(after_sending("WATCH k\nMULTI\nSET k v\nEXEC\n"), "");
+  EXPECT_EQ(after_result(cluster::Outcome::Unknown), "-TIMEOUT +OK +QUEUED *-1");
+  EXPECT_TRUE(calls_.open.empty());
+  EXPECT_EQ(after_sending("MULTI\nSET k v\nEXEC\n"), "+OK +QUEUED");
   EXPECT_EQ(calls_.open.size(), 1U);
 }
 
-TEST_F(RespSessionTest, ARefusedWatchFailsTheNextTransactionOnly) {
-  EXPECT_EQ(after_sending("WATCH k\nEXEC\nMULTI\nSET k v\nEXEC\n"),
-            "-ERR -ERR +OK -NOTEXECUTED -EXECABORT");
-  EXPECT_EQ(after_sending("MULTI\nSET k v\nDISCARD\n"), "+OK +QUEUED +OK");
-  EXPECT_EQ(after_sending("WATCH k\nUNWATCH\nMULTI\nSET k v\nEXEC\n"), "-ERR -ERR +OK +QUEUED");
-  EXPECT_EQ(calls_.open.size(), 1U);
+TEST_F(RespSessionTest, ABlockedClientCallsOnlyWhenWokenAndMissesNoWakeUp) {
+  after_sending("BLPOP k 0\nPING\n");
+  after_push();
+  EXPECT_EQ(after_reply("*-1\r\n"), "");
+  ASSERT_EQ(calls_.open.size(), 1U) << "it was woken during the attempt";
+  after_reply("*-1\r\n");
+  EXPECT_EQ(server_.deadline(), base::kNever);
+  EXPECT_TRUE(calls_.open.empty());
+  after_notice(cluster::Notice::Kind::Gap);
+  EXPECT_EQ(after_failure(), "");
+  after_waiting(std::chrono::seconds(1));
+  ASSERT_EQ(calls_.open.size(), 1U);
+  EXPECT_EQ(after_reply("+popped\r\n"), "+popped +PONG");
+}
+
+TEST_F(RespSessionTest, ATimeoutWaitsForTheAttemptInProgress) {
+  after_sending("BLPOP k 1\nBLPOP k 1\n");
+  EXPECT_EQ(after_waiting(std::chrono::seconds(2)), "");
+  EXPECT_EQ(after_reply("+popped\r\n"), "+popped");
+  after_reply("*-1\r\n");
+  EXPECT_EQ(after_waiting(std::chrono::milliseconds(999)), "");
+  EXPECT_EQ(after_waiting(std::chrono::milliseconds(1)), "*-1");
+}
+
+TEST_F(RespSessionTest, AClientThatIsGonePopsNothingAndPassesItsWakeUpOn) {
+  after_sending("BLPOP k 0\n");
+  after_reply("*-1\r\n");
+  block_other();
+  calls_.notify({cluster::Notice::Kind::Text, {"l\0k", 3}});
+  EXPECT_FALSE(other_.can_run());
+  session_.hang_up();
+  EXPECT_EQ(replies(), "-NOTEXECUTED");
+  EXPECT_TRUE(calls_.open.empty());
+  EXPECT_TRUE(other_.can_run());
+}
+
+TEST_F(RespSessionTest, ASubscriberIsDisconnectedIfItMayHaveMissedAMessage) {
+  after_sending("HELLO 3\n");
+  EXPECT_EQ(after_sending("SUBSCRIBE c\n"), "");
+  server_.end_turn();
+  after_notice(cluster::Notice::Kind::Start);
+  EXPECT_EQ(after_notice(cluster::Notice::Kind::Text, resp::command({"c", "m"})), "");
+  EXPECT_EQ(after_failure(), ">3 $9 subscribe $1 c :1 >3 $7 message $1 c $1 m");
+  EXPECT_FALSE(session_.finished());
+  after_notice(cluster::Notice::Kind::Gap);
+  EXPECT_TRUE(session_.finished());
+  EXPECT_FALSE(other_.finished());
+}
+
+TEST_F(RespSessionTest, APartlyExecutedSplitCommandDoesNotClaimToHaveNoEffect) {
+  after_sending("MSET a 1 b 2\nMGET a b\n");
+  EXPECT_EQ(after_reply("+OK\r\n"), "");
+  EXPECT_EQ(after_failure(), "-TIMEOUT");
+  EXPECT_EQ(after_reply("*1\r\n$-1\r\n"), "");
+  EXPECT_EQ(after_failure(), "-CLUSTERDOWN");
 }
 
 TEST_F(RespSessionTest, APipelineWithoutAnyEffectMayBeResent) {

@@ -5,6 +5,7 @@ modes:
   json     a JSON configuration and its terminals: kills, pauses and partitions
   calls    a service file and `ovid call`: also wiped disks and logs that are cut short
   redis    the same with Redis clients, which also increment counters
+  locks    redis, and clients that take a lock with a lease, and jobs with BLMOVE
   hosts    redis on five named hosts with keys and 50 ms of delay in each direction: also
            changing addresses and hanging name servers
   rolling  three such hosts restart in turn; no request may fail at the other two
@@ -29,13 +30,14 @@ import configurations
 from clients import CallClient, RedisClient, TerminalClient
 from cluster import OPERATOR, ROOT, Cluster, isolate
 from hosts import Hosts, require_hosts
+from locks_and_jobs import LocksAndJobs
 from nemesis import (BackupNemesis, ChangeNemesis, HostNemesis, Nemesis, RollingRestart,
                      ServiceNemesis)
 from service import Service
 from workload import Workload, check_counter
 
 RATES = {"json": 100, "calls": 10, "redis": 50, "hosts": 50, "rolling": 50, "changes": 50,
-         "backups": 50}
+         "backups": 50, "locks": 20}
 
 
 def parse_options():
@@ -151,8 +153,8 @@ def run_service(options, stack):
             workload.step()
 
     def watch_clients():
-        if concurrent.futures.wait([load], 0.02).done:
-            load.result()
+        for ended in concurrent.futures.wait(loads, 0.02).done:
+            ended.result()
 
     count = max(options.replicas, 5 if options.mode in ("hosts", "changes", "backups") else 3)
     boxes = [chr(ord("a") + index) for index in range(count)]
@@ -166,17 +168,24 @@ def run_service(options, stack):
         assert len(workload.failures) < 100, f"no write succeeds: {workload.failures[-1]}"
         workload.step()
     stopping = threading.Event()
-    with concurrent.futures.ThreadPoolExecutor(1) as thread:
-        load = thread.submit(serve_clients)
+    locks = options.mode == "locks" and LocksAndJobs(
+        nemesis.cluster, {box: nemesis.cluster.gateway(box) for box in boxes}, stopping,
+        options.seed)
+    tasks = [serve_clients, *(locks.tasks() if locks else [])]
+    with concurrent.futures.ThreadPoolExecutor(len(tasks)) as threads:
+        loads = [threads.submit(task) for task in tasks]
         try:
             inject_faults(nemesis, options.seconds, watch_clients)
             nemesis.settle()
         finally:
             stopping.set()
-        load.result()
+        for load in loads:
+            load.result()
     if options.mode == "backups":
         nemesis.finish()
     workload.finish(nemesis.cluster.settings()["boxes"], share_keys=True)
+    if locks:
+        locks.check()
     if options.mode == "rolling":
         failures = [each for each in workload.failures if not nemesis.explains(each)]
         assert not failures, f"requests failed at boxes that were up: {failures}"

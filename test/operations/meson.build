@@ -20,7 +20,7 @@ test('operations simulation long', python, args: ['-B', files('simulation_test.p
   env: {'OVID': ovid.full_path(), 'OVID_LONG': '1'}, depends: ovid, suite: 'long', timeout: 1800)
 
 test('operations workload', python, args: ['-B', files('workload_test.py')], suite: 'system')
-foreach mode : ['calls', 'redis', 'hosts', 'rolling', 'changes', 'backups']
+foreach mode : ['calls', 'redis', 'locks', 'hosts', 'rolling', 'changes', 'backups']
   foreach suite, seconds : {'faults': '8', 'long': '120'}
     test('chaos @0@ @1@ s'.format(mode, seconds), python,
       args: ['-B', files('chaos.py'), mode, '--seconds', seconds],
@@ -28,7 +28,8 @@ foreach mode : ['calls', 'redis', 'hosts', 'rolling', 'changes', 'backups']
   endforeach
 endforeach
 
-foreach name : ['json_snapshots', 'redis', 'redis_differential', 'zmq_gateway']
+foreach name : ['json_snapshots', 'redis', 'redis_applications', 'redis_differential',
+    'redis_waiting', 'zmq_gateway']
   test('operations ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
 endforeach

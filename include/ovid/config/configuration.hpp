@@ -81,6 +81,7 @@ struct Gateway {
   std::string password_file{};             ///< resp: as written; relative to the service file
   std::string server_key{};                ///< zmq: its own public key; empty: that of each box
   bool has_key_list = false;               ///< zmq: the file has `keys`, if only an empty list
+  bool splits_commands = false;            ///< resp: `cross_slot = "split"`
 
   /// Only the owners of `keys` are admitted: nobody, if there are none.
   bool requires_keys() const { return has_key_list || !keys.empty(); }

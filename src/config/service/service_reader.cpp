@@ -178,9 +178,10 @@ class ServiceReader {
     check_name(table.key, table.line, "gateways", complaints_);
     if (table.kind != Json::Kind::Object)
       return complaints_.add_unfit(table, key, "a table: [gateways.NAME]");
-    const Section section(table, key + ".",
-                          {"protocol", "to", "listen", "keys", "server_key", "password_file"},
-                          complaints_);
+    const Section section(
+        table, key + ".",
+        {"protocol", "to", "listen", "keys", "server_key", "password_file", "cross_slot"},
+        complaints_);
     Gateway& gateway = service_.gateways.emplace_back();
     gateway.name = table.key;
     gateway.protocol = section.choice("protocol", {"resp", "zmq"});
@@ -216,6 +217,10 @@ class ServiceReader {
                file->text.find('\0') != std::string::npos)
         complaints_.add_unfit(*file, key + ".password_file", "a path");
     }
+    if (section.find("cross_slot") && gateway.protocol == "zmq")
+      section.reject("cross_slot", "a zmq gateway does not split requests", "protocol = \"resp\"");
+    else if (section.find("cross_slot"))
+      gateway.splits_commands = section.choice("cross_slot", {"refuse", "split"}) == "split";
   }
 
   void read_destination(const Section& section, Gateway& gateway) const {

@@ -21,8 +21,14 @@ class Caller {
       : calls_(calls), agent_(std::move(agent)), on_result_(std::move(on_result)) {}
   Caller(const Caller&) = delete;
   Caller& operator=(const Caller&) = delete;
-  ~Caller() {
+  ~Caller() { abandon(); }
+
+  /// The open calls get no results, and may or may not take effect.
+  void abandon() {
     if (client_) calls_.disconnect(*client_);
+    client_.reset();
+    open_.clear();
+    open_bytes_ = 0;
   }
 
   bool has_room() const { return open_.size() < window_ && open_bytes_ < kWindowBytes; }

@@ -1,51 +1,45 @@
 #pragma once
 
-// The Redis commands that a gateway answers itself, because they concern the connection: AUTH,
-// HELLO, SELECT, CLIENT, INFO, COMMAND and CONFIG.
+// The settings of one Redis connection, and the commands that the gateway answers from them at
+// once. Each command has passed the arity check, and returns its reply.
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "gateways/protocol/resp_server.hpp"
 #include "kvs/resp.hpp"
 
 namespace ovid::gateways {
 
-/// What the connections of one gateway share.
-struct RespServer {
-  std::string box;
-  std::string agent;
-  std::vector<std::string> passwords{};  ///< any of them is accepted; empty: none is required
-  std::size_t connections = 0;
-};
-
 class ConnectionCommands {
  public:
   /// Borrows the server.
-  ConnectionCommands(const RespServer& server, std::uint64_t id)
-      : server_(server), id_(id), authenticated_(server.passwords.empty()) {}
+  ConnectionCommands(RespServer& server, std::uint64_t id) : server_(server), id_(id) { reset(); }
 
-  static bool handles(std::string_view command);
-  /// Requires handles(). Returns the reply.
-  std::string execute(const resp::Arguments& args);
-
-  bool authenticated() const { return authenticated_; }
-  bool uses_resp3() const { return resp3_; }
-
- private:
   std::string auth(const resp::Arguments& args);
   std::string hello(const resp::Arguments& args);
   std::string client(const resp::Arguments& args);
-  std::string config(const resp::Arguments& args) const;
-  std::string info(const resp::Arguments& args) const;
-  std::string set_name(std::string_view name);
-  std::string map_header(std::size_t pairs) const;
+  std::string script(const resp::Arguments& args);
+  void reset();
 
-  const RespServer& server_;
+  std::uint64_t id() const { return id_; }
+  const std::string& name() const { return name_; }
+  bool authenticated() const { return authenticated_; }
+  bool uses_resp3() const { return resp3_; }
+  std::string_view null() const { return resp3_ ? "_\r\n" : resp::kNull; }
+  std::string_view null_array() const { return resp3_ ? "_\r\n" : "*-1\r\n"; }
+  /// The header of what a subscriber receives.
+  std::string push_header(std::size_t size) const { return resp::header(resp3_ ? '>' : '*', size); }
+
+ private:
+  std::string set_name(std::string_view name);
+
+  RespServer& server_;
   const std::uint64_t id_;
-  bool authenticated_;
+  bool authenticated_ = false;
   bool resp3_ = false;
   std::string name_;
 };

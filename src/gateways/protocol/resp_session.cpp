@@ -6,36 +6,23 @@
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
+#include "gateways/protocol/server_info.hpp"
 #include "kvs/redis_commands.hpp"
 
 namespace ovid::gateways {
 namespace {
 
-/// Leaves room for the slot range that a shard's part begins with.
-constexpr std::size_t kRespRequestBytesMax = agent::kContentsBytesMax - 64;
 constexpr std::size_t kUnauthenticatedBytesMax = std::size_t{16} << 10;
 /// With this much unread output, a client's commands pause.
 constexpr std::size_t kUnreadBytesMax = std::size_t{1} << 20;
 /// Many clients write a whole pipeline before they read, so input is still accepted during a pause.
 constexpr std::size_t kPausedInputBytesMax = std::size_t{32} << 20;
+constexpr std::size_t kSubscriberBacklogBytesMax = std::size_t{32} << 20;
 constexpr std::size_t kRetainedBufferBytes = std::size_t{8} << 10;
 constexpr int kCommandsPerTurn = 512;
 constexpr std::string_view kResendCode = "-CLUSTERDOWN";
 constexpr std::string_view kNoResendCode = "-NOTEXECUTED";
 static_assert(kResendCode.size() == kNoResendCode.size(), "one replaces the other in place");
-
-/// The replies of the store differ between the two protocol versions only in their nulls.
-void append_reply(std::string& output, std::string_view reply, bool resp3) {
-  while (resp3 && reply.find('\n') != std::string_view::npos) {
-    std::string_view rest = reply;
-    const auto bulk_size = resp::take_header(rest, '$');
-    const std::string_view element = reply.substr(
-        0, reply.find('\n') + 1 + (bulk_size ? std::min(*bulk_size, rest.size()) + 2 : 0));
-    output += element == resp::kNull ? "_\r\n" : element;
-    reply.remove_prefix(element.size());
-  }
-  output += reply;
-}
 
 std::string failure_reply(const cluster::Result& result) {
   switch (result.outcome) {
@@ -63,11 +50,23 @@ void RespSession::Buffer::consume(std::size_t count) {
   if (bytes.capacity() > kRetainedBufferBytes + 4 * bytes.size()) bytes.shrink_to_fit();
 }
 
-RespSession::RespSession(cluster::Calls& calls, const RespServer& server, std::uint64_t id,
-                         std::function<void()> on_output)
-    : on_output_(std::move(on_output)),
+RespSession::RespSession(RespServer& server, std::uint64_t id, std::function<void()> on_output,
+                         std::string address)
+    : server_(server),
+      on_output_(std::move(on_output)),
+      address_(std::move(address)),
       connection_(server, id),
-      caller_(calls, server.agent, [this](const cluster::Result& result) { complete(result); }) {}
+      caller_(server.calls, server.settings.agent,
+              [this](cluster::Result result) { complete(std::move(result)); }) {
+  server_.clients.emplace(id, static_cast<RespClient*>(this));
+  ++server_.counters.connections;
+}
+
+RespSession::~RespSession() {
+  pop_.reset();
+  unsubscribe_all();
+  server_.clients.erase(connection_.id());
+}
 
 bool RespSession::wants_input() const {
   const bool paused = connection_.authenticated() && output().size() >= kUnreadBytesMax;
@@ -86,12 +85,15 @@ bool RespSession::unblock() {
 
 void RespSession::sent(std::size_t bytes) {
   output_.consume(bytes);
+  server_.counters.output_bytes += bytes;
   unblocked_ &= bytes == 0;
 }
 
 void RespSession::receive(std::string_view bytes) {
   input_.bytes += bytes;
+  server_.counters.input_bytes += bytes.size();
   input_ended_ = bytes.empty();
+  hung_up_ |= input_ended_;
   starved_ = false;
 }
 
@@ -99,31 +101,40 @@ std::size_t RespSession::unread_limit() const {
   return connection_.authenticated() ? kUnreadBytesMax : kUnauthenticatedBytesMax;
 }
 
-bool RespSession::has_output_room() const {
-  return output().size() + held_bytes_ + (withheld_ ? withheld_->replies.size() : 0) <
-         unread_limit();
+std::size_t RespSession::unread_bytes() const {
+  return output().size() + held_bytes_ + (withheld_ ? withheld_->replies.size() : 0);
+}
+
+bool RespSession::can_parse() const {
+  return pace_ == Pace::Free && !starved_ && caller_.has_room() && unread_bytes() < unread_limit();
+}
+
+/// A pop does not wait for the client to read, because other clients wait for its wake-up.
+bool RespSession::can_resume() const {
+  if (pop_) return hung_up_ || pop_->has_timed_out() || pop_->wants_attempt();
+  return pace_ == Pace::Deferred && open_.empty();
 }
 
 bool RespSession::can_run() const {
-  return (!starved_ && caller_.has_room() && has_output_room()) || can_end_pipeline();
+  return !dropped_ && (can_parse() || can_resume() || can_end_pipeline());
 }
 
 bool RespSession::finished() const {
-  return input_ended_ && starved_ && open_.empty() && !withheld_ && output().empty();
+  return dropped_ || (input_ended_ && starved_ && open_.empty() && pace_ == Pace::Free &&
+                      !withheld_ && output().empty());
 }
 
 std::size_t RespSession::buffered_bytes() const {
-  return input_.bytes.size() + parser_.text().size() + output_.bytes.size() + held_bytes_ +
-         (withheld_ ? withheld_->replies.size() : 0) +
-         (transaction_ ? transaction_->commands.size() : 0);
+  return input_.bytes.size() + parser_.text().size() + output_.consumed + unread_bytes() +
+         (transaction_ ? transaction_->commands.size() : 0) + watched_.bytes + topic_bytes_;
 }
 
 std::size_t RespSession::request_limit() const {
-  return connection_.authenticated() ? kRespRequestBytesMax : kUnauthenticatedBytesMax;
+  return connection_.authenticated() ? kRequestBytesMax : kUnauthenticatedBytesMax;
 }
 
 bool RespSession::can_end_pipeline() const {
-  return withheld_ && withheld_->calls_left == 0 && (starved_ || !has_output_room());
+  return withheld_ && withheld_->calls_left == 0 && (starved_ || unread_bytes() >= unread_limit());
 }
 
 /// A pipeline ends where the input runs out between two commands.
@@ -144,18 +155,24 @@ void RespSession::release(bool safe_to_resend) {
 }
 
 void RespSession::run() {
+  if (dropped_) return;
   if (can_end_pipeline()) end_pipeline();
+  if (pop_ && can_resume()) {
+    continue_pop();
+  } else if (can_resume()) {
+    pace_ = Pace::Free;
+    dispatch(current_command());
+  }
   std::string_view input = input_.view();
   resp::Arguments args;
-  for (int left = kCommandsPerTurn; left > 0; --left) {
-    if (starved_ || !caller_.has_room() || !has_output_room()) break;
+  for (int left = kCommandsPerTurn; left > 0 && can_parse(); --left) {
     switch (parser_.parse(input, request_limit())) {
       case RespParser::Status::Incomplete:
         starved_ = true;
         break;
       case RespParser::Status::Command:
-        if (std::string_view text = parser_.text(); resp::take_command(text, args))
-          dispatch(parser_.text(), args);
+        ++server_.counters.commands;
+        if (std::string_view text = parser_.text(); resp::take_command(text, args)) dispatch(args);
         break;
       case RespParser::Status::TooLarge:
         reject(resp::error(fmt::format("{} request exceeds the limit of {} bytes",
@@ -171,122 +188,126 @@ void RespSession::run() {
   input_.consume(input_.view().size() - input.size());
 }
 
-void RespSession::dispatch(const std::string& command, const resp::Arguments& args) {
-  const auto is = [&](std::string_view name) { return resp::is_keyword(args[0], name); };
-  if (is("quit")) {
-    input_ended_ = starved_ = true;
-    return reply(resp::kOk);
-  }
-  if (!connection_.authenticated() && !is("auth") && !is("hello"))
-    return reply(resp::error("NOAUTH Authentication required."));
-  const agents::CheckedCommand checked = agents::check_redis_command(args);
-  if (checked.error.empty()) return submit(command, args, checked.writes);
-  note_refusals(args);
-  if (ConnectionCommands::handles(args[0])) {
-    if (transaction_) return reject(resp::error("ERR Command not allowed inside a transaction"));
-    reply(connection_.execute(args));
-  } else if (!control_transaction(args)) {
-    reject(checked.error);
-  }
+resp::Arguments RespSession::current_command() const {
+  resp::Arguments args;
+  std::string_view text = parser_.text();
+  base::check(resp::take_command(text, args), "the parser keeps a command until it has ended");
+  return args;
 }
 
-void RespSession::note_refusals(const resp::Arguments& args) {
-  if (resp::is_keyword(args[0], "select") && args.size() == 2) select_refused_ = args[1] != "0";
-  if (resp::is_keyword(args[0], "watch")) watch_refused_ = true;
-  if (resp::is_keyword(args[0], "unwatch") && !transaction_) watch_refused_ = false;
-}
-
-/// A valid command of the store.
-void RespSession::submit(const std::string& command, const resp::Arguments& args, bool writes) {
-  const bool is_echo = resp::is_keyword(args[0], "ping") || resp::is_keyword(args[0], "echo");
-  if (select_refused_ && !is_echo)
-    reject(resp::error("ERR SELECT was refused: only database 0 exists; send SELECT 0 to use it"));
-  else if (transaction_ && watch_refused_)
-    reject(resp::error("NOTEXECUTED WATCH is not supported, so this transaction is refused"));
-  else if (transaction_)
-    enqueue(command, writes);
-  else if (is_echo && args.size() <= 2)
-    reply(args.size() == 1 ? "+PONG\r\n" : resp::bulk(args[1]));
-  else
-    call(command, {writes});
-}
-
-/// False if the command is not MULTI, EXEC or DISCARD.
-bool RespSession::control_transaction(const resp::Arguments& args) {
-  const bool multi = resp::is_keyword(args[0], "multi");
-  const bool exec = resp::is_keyword(args[0], "exec");
-  if (!multi && !exec && !resp::is_keyword(args[0], "discard")) return false;
-  if (transaction_ && (exec || (!multi && args.size() == 1))) watch_refused_ = false;
-  if (args.size() > 1 && !exec) {
-    reject(resp::arity_error(multi ? "multi" : "discard"));
-  } else if (multi && transaction_) {
-    reply(resp::error("ERR MULTI calls can not be nested"));
-  } else if (multi) {
-    transaction_ = Transaction{std::string(resp::kMulti)};
-    reply(resp::kOk);
-  } else if (auto ended = std::exchange(transaction_, std::nullopt); args.size() > 1) {
-    reply(
-        resp::error("EXECABORT Transaction discarded because of: wrong number of arguments for "
-                    "'exec' command"));
-  } else if (!ended) {
-    reply(resp::error(exec ? "ERR EXEC without MULTI" : "ERR DISCARD without MULTI"));
-  } else if (!exec) {
-    reply(resp::kOk);
-  } else if (ended->aborted) {
-    reply(resp::error("EXECABORT Transaction discarded because of previous errors."));
-  } else {
-    call(std::move(ended->commands += resp::kExec), ended->call);
-  }
-  return true;
-}
-
-void RespSession::enqueue(const std::string& command, bool writes) {
-  if (transaction_->commands.size() + command.size() + resp::kExec.size() > kRespRequestBytesMax)
-    return reject(resp::error(
-        fmt::format("ERR transaction exceeds the limit of {} bytes", kRespRequestBytesMax)));
-  if (!transaction_->aborted) transaction_->commands += command;
-  transaction_->call.writes |= writes;
-  ++transaction_->call.queued;
-  reply("+QUEUED\r\n");
-}
-
-void RespSession::call(std::string request, OpenCall open) {
-  open.resp3 = connection_.uses_resp3();
+void RespSession::call(std::string_view commands, OpenCall open, const Watched* watched) {
+  agents::Envelope envelope{database_, connection_.uses_resp3()};
+  if (watched)
+    for (const auto& [key, token] : watched->tokens)
+      envelope.watched.push_back({key.first, key.second, token});
+  if (commands.size() > kRequestBytesMax)  // with the script in place of its hash
+    return reply(
+        resp::error(fmt::format("ERR request exceeds the limit of {} bytes", kRequestBytesMax)));
+  if (open.purpose != Purpose::Reply && open.purpose != Purpose::Part) pace_ = Pace::Exclusive;
   open_.push_back(std::move(open));
-  caller_.call(std::move(request));
+  std::string request = agents::encode_envelope(envelope);
+  caller_.call(std::move(request.append(commands)));
 }
 
-void RespSession::complete(const cluster::Result& result) {
+void RespSession::complete(cluster::Result result) {
   using cluster::Outcome;
   base::check(!open_.empty(), "a result has its call");
   const OpenCall completed = open_.pop_front();
   const bool executed = result.outcome == Outcome::Replied || result.outcome == Outcome::Unknown;
   if (withheld_ && completed.writes && executed) release(false);
   const bool replied = result.outcome == Outcome::Replied && result.text.ends_with("\r\n");
-  if (replied && !result.text.starts_with('-')) {
-    append_reply(answered(), result.text, completed.resp3);
-  } else {
-    const std::string error = replied ? result.text : failure_reply(result);
-    const bool invites_resending = error.starts_with(kResendCode);
-    if (invites_resending && !withheld_) withheld_ = Withheld{};
-    // php-redis reads one reply for each queued command, whatever EXEC returns.
-    if (completed.queued > 0) answered() += resp::header('*', completed.queued);
-    for (std::size_t i = 0; i < std::max<std::size_t>(completed.queued, 1); ++i) {
-      if (invites_resending) withheld_->codes.push_back(answered().size());
-      answered() += error;
-    }
+  std::string text = replied ? std::move(result.text) : failure_reply(result);
+  switch (completed.purpose) {
+    case Purpose::Reply:
+      break;
+    case Purpose::Part:
+      text = splits_.front().add(text) ? splits_.pop_front().merge() : "";
+      break;
+    case Purpose::Pop:
+      if (keeps_waiting(text)) text.clear();
+      break;
+    case Purpose::Watch:
+      text = record_tokens(std::move(text));
+      break;
+    case Purpose::Statistics:
+      text = describe_server(current_command(), server_, connection_.uses_resp3(),
+                             agents::parse_statistics(text));
+      break;
+    case Purpose::Select:
+      if (text.starts_with('-'))
+        select_refused_ |= queued_database_ != database_;
+      else if (text != connection_.null_array())
+        database_ = queued_database_;
+      break;
+    case Purpose::Registration:
+      is_confirmed_ = subscription_count() > 0;
+      text.clear();
+      break;
   }
-  answered() += completed.followed_by;
-  held_bytes_ -= completed.followed_by.size();
+  if (pace_ == Pace::Exclusive && open_.empty() && !pop_) pace_ = Pace::Free;
+  answer(completed, std::move(text));
   if (withheld_ && withheld_->calls_left > 0 && --withheld_->calls_left == 0) release(true);
   on_output_();
 }
 
+void RespSession::answer(const OpenCall& call, std::string reply) {
+  if (reply.starts_with('-')) {
+    const bool invites_resending = reply.starts_with(kResendCode);
+    if (invites_resending && !withheld_) withheld_ = Withheld{};
+    // php-redis reads one reply for each queued command, whatever EXEC returns.
+    if (call.queued > 0) answered() += resp::header('*', call.queued);
+    for (std::size_t i = 0; i < std::max<std::size_t>(call.queued, 1); ++i) {
+      if (invites_resending) withheld_->codes.push_back(answered().size());
+      answered() += reply;
+    }
+  } else if (answered().empty() && reply.size() > answered().capacity()) {
+    answered() = std::move(reply);
+  } else {
+    answered() += reply;
+  }
+  answered() += call.followed_by;
+  held_bytes_ -= call.followed_by.size();
+}
+
+void RespSession::wake(std::size_t streak) {
+  pop_->wake(streak);
+  on_output_();
+}
+
+void RespSession::on_timer() {
+  pop_->on_timer(server_.now());
+  on_output_();
+}
+
+void RespSession::push(std::size_t count, std::string_view elements) {
+  if (dropped_ || unread_bytes() > kSubscriberBacklogBytesMax) return drop(false);
+  reply(connection_.push_header(count));
+  reply(elements);
+  on_output_();
+}
+
+void RespSession::on_registered() {
+  complete({cluster::Outcome::Replied, std::string(resp::kOk)});
+}
+
+void RespSession::drop(bool if_confirmed) {
+  if (if_confirmed && !is_confirmed_) return;
+  dropped_ = true;
+  on_output_();
+}
+
+std::string RespSession::describe() const {
+  const char flag = pop_ ? 'b' : transaction_ ? 'x' : subscription_count() > 0 ? 'P' : 'N';
+  return fmt::format(
+      "id={} addr={} name={} flags={} db={} sub={} psub={} multi={} omem={} resp={}\n",
+      connection_.id(), address_, connection_.name(), flag, int{database_}, topics_[0].size(),
+      topics_[1].size(), transaction_ ? static_cast<std::int64_t>(transaction_->call.queued) : -1,
+      unread_bytes(), connection_.uses_resp3() ? 3 : 2);
+}
+
 void RespSession::reply(std::string_view encoded) {
-  std::string& to = open_.empty() ? answered() : open_[open_.size() - 1].followed_by;
-  const std::size_t before = to.size();
-  append_reply(to, encoded, connection_.uses_resp3());
-  if (!open_.empty()) held_bytes_ += to.size() - before;
+  (open_.empty() ? answered() : open_[open_.size() - 1].followed_by) += encoded;
+  if (!open_.empty()) held_bytes_ += encoded.size();
 }
 
 void RespSession::reject(std::string_view error) {

@@ -1,32 +1,44 @@
 #pragma once
 
 // One Redis client, without its socket: turns received bytes into calls, and results into replies
-// in the order of the commands.
+// in the order of the commands. resp_session.cpp has the flow of both, and resp_dispatch.cpp what
+// each command does.
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "gateways/protocol/caller.hpp"
 #include "gateways/protocol/connection_commands.hpp"
+#include "gateways/protocol/gateway_commands.hpp"
 #include "gateways/protocol/resp_parser.hpp"
+#include "gateways/protocol/split_command.hpp"
 
 namespace ovid::gateways {
 
-class RespSession {
+class RespSession final : private RespClient {
  public:
-  /// Borrows `calls` and `server`. `on_output` is called after each result, which may have added to
-  /// output() or made can_run() true.
-  RespSession(cluster::Calls& calls, const RespServer& server, std::uint64_t id,
-              std::function<void()> on_output);
+  /// Borrows `server`. `on_output` is called after each event that may have added to output(), or
+  /// made can_run() or finished() true. With blocking pops or Pub/Sub, it must not use the session.
+  RespSession(RespServer& server, std::uint64_t id, std::function<void()> on_output,
+              std::string address = {});
+  RespSession(const RespSession&) = delete;
+  RespSession& operator=(const RespSession&) = delete;
+  ~RespSession() override;
 
   bool wants_input() const;
   /// Empty: the client has closed its side. Its complete commands are still answered.
   void receive(std::string_view bytes);
+  /// The client has closed its side, though input may be left. Blocking commands pop nothing more.
+  void hang_up() { hung_up_ = true; }
 
   /// Whether the session takes no more input until the client reads its replies.
   bool is_blocked() const;
@@ -46,6 +58,9 @@ class RespSession {
   std::size_t buffered_bytes() const;
 
  private:
+  /// Leaves room for the slot range that a shard's part begins with, and a plain envelope.
+  static constexpr std::size_t kRequestBytesMax = agent::kContentsBytesMax - 64;
+
   struct Buffer {
     std::string_view view() const { return std::string_view(bytes).substr(consumed); }
     void consume(std::size_t count);
@@ -53,10 +68,12 @@ class RespSession {
     std::string bytes;
     std::size_t consumed = 0;
   };
+  /// What the result of a call is for.
+  enum class Purpose : std::uint8_t { Reply, Part, Pop, Watch, Statistics, Select, Registration };
   struct OpenCall {
+    Purpose purpose = Purpose::Reply;
     bool writes = false;
-    std::size_t queued = 0;  // the commands of a transaction
-    bool resp3 = false;
+    std::size_t queued = 0;     // the commands of a transaction
     std::string followed_by{};  // the gateway's own replies to later commands
   };
   struct Transaction {
@@ -71,41 +88,97 @@ class RespSession {
     std::vector<std::size_t> codes{};  // the offsets of each CLUSTERDOWN
     std::size_t calls_left = 0;        // up to the pipeline's last write; 0: its end is not known
   };
+  struct Watched {
+    std::map<std::pair<agents::Database, std::string>, std::uint64_t> tokens{};
+    std::size_t bytes = 0;
+    bool failed = false;  // clients carry on after an error, so the transaction must fail too
+  };
+  /// While it is not Free, no input is parsed, so parser_.text() remains the current command.
+  enum class Pace : std::uint8_t {
+    Free,
+    Deferred,   // it starts once no call is open
+    Exclusive,  // it has started, and later commands depend on its result
+  };
+
+  void wake(std::size_t streak) override;
+  void on_timer() override;
+  void push(std::size_t count, std::string_view elements) override;
+  void on_registered() override;
+  void drop(bool if_confirmed) override;
+  std::string describe() const override;
 
   std::size_t request_limit() const;
   std::size_t unread_limit() const;
-  bool has_output_room() const;
+  std::size_t unread_bytes() const;
+  bool can_parse() const;
+  bool can_resume() const;
   bool can_end_pipeline() const;
   void end_pipeline();
   void release(bool safe_to_resend);
-  void dispatch(const std::string& command, const resp::Arguments& args);
-  void note_refusals(const resp::Arguments& args);
-  void submit(const std::string& command, const resp::Arguments& args, bool writes);
-  bool control_transaction(const resp::Arguments& args);
-  void enqueue(const std::string& command, bool writes);
-  void call(std::string request, OpenCall open);
-  void complete(const cluster::Result& result);
+  resp::Arguments current_command() const;
+  /// Adds the envelope.
+  void call(std::string_view commands, OpenCall open, const Watched* watched = nullptr);
+  void complete(cluster::Result result);
+  void answer(const OpenCall& call, std::string reply);
   /// Where the reply to the oldest unanswered command goes.
   std::string& answered() { return withheld_ ? withheld_->replies : output_.bytes; }
   void reply(std::string_view encoded);
   /// Replies with an error that also aborts an open transaction.
   void reject(std::string_view error);
 
+  void dispatch(const resp::Arguments& args);
+  void execute(const GatewayCommand& command, const resp::Arguments& args);
+  void queue(const GatewayCommand& command, const resp::Arguments& args);
+  void submit(std::string_view text, const resp::Arguments& args);
+  bool split(const agents::redis::Command& command, const resp::Arguments& args);
+  void evaluate(const GatewayCommand& command, const resp::Arguments& args);
+  void select(std::string_view index);
+  void reset();
+  bool refuses_database();
+
+  void enqueue(std::string_view command, bool writes);
+  void exec();
+  void watch(const resp::Arguments& args);
+  std::string record_tokens(std::string reply);
+
+  /// False if the command has been deferred.
+  bool run_alone();
+  void begin_pop(const agents::redis::Command& command, const resp::Arguments& args);
+  void continue_pop();
+  /// Whether the command goes on.
+  bool keeps_waiting(const std::string& reply);
+
+  std::size_t subscription_count() const { return topics_[0].size() + topics_[1].size(); }
+  void change_subscriptions(const GatewayCommand& command, const resp::Arguments& args);
+  void unsubscribe_all();
+
+  RespServer& server_;
   const std::function<void()> on_output_;
+  const std::string address_;
   ConnectionCommands connection_;
   RespParser parser_;
   Buffer input_;
   Buffer output_;
+  Pace pace_ = Pace::Free;
   base::Fifo<OpenCall> open_;
-  std::size_t held_bytes_ = 0;  // of all `followed_by`
+  base::Fifo<SplitCommand> splits_;  // of the open parts
+  std::size_t held_bytes_ = 0;       // of all `followed_by`
   std::optional<Transaction> transaction_;
   std::optional<Withheld> withheld_;
-  // Clients carry on after these refusals, so what relies on the refused command fails too.
-  bool select_refused_ = false;  // until SELECT 0
-  bool watch_refused_ = false;   // until EXEC, DISCARD or UNWATCH
+  Watched watched_;
+  agents::Database database_ = 0;
+  agents::Database queued_database_ = 0;  // after the commands of the transaction
+  /// Clients carry on after a refused SELECT, so commands on keys fail until one succeeds.
+  bool select_refused_ = false;
+  std::optional<BlockedPop> pop_;
+  std::array<std::set<std::string>, 2> topics_;  // by Topic
+  std::size_t topic_bytes_ = 0;
+  bool is_confirmed_ = false;  // it has been told of one of its present subscriptions
   bool unblocked_ = false;
   bool starved_ = true;  // the input has no complete command
   bool input_ended_ = false;
+  bool hung_up_ = false;
+  bool dropped_ = false;
   Caller caller_;
 };
 

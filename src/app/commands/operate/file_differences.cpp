@@ -45,6 +45,9 @@ void compare_gateways(const config::Gateway& from, const config::Gateway& to,
     steps.push_back(owner + (to.password_file.empty()
                                  ? ": stop requiring a password"
                                  : ": require the password in " + to.password_file));
+  if (from.splits_commands != to.splits_commands)
+    steps.push_back(owner + (to.splits_commands ? ": split" : ": stop splitting") +
+                    " commands on several slots");
   if (to.requires_keys() && to.keys.empty() && (!from.requires_keys() || !from.keys.empty()))
     steps.push_back(owner + ": admit nobody");
   if (is_open(to) && (!is_open(from) || (is_exposed(to) && !is_exposed(from))))

@@ -1,0 +1,67 @@
+#pragma once
+
+// What the connections of one Redis gateway share.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/layout/calls.hpp"
+#include "gateways/protocol/blocked_pop.hpp"
+#include "gateways/protocol/subscriptions.hpp"
+#include "kvs/script_cache.hpp"
+
+namespace ovid::gateways {
+
+/// Outlives its sessions. Its driver calls begin_turn(), runs them, and calls end_turn().
+class RespServer {
+ public:
+  struct Settings {
+    std::string box;
+    std::string agent;
+    std::string gateway{};
+    std::vector<std::string> passwords{};  ///< any of them is accepted; empty: none is required
+    bool splits_commands = false;          ///< see SplitCommand
+    std::uint16_t port = 0;
+    int connections_max = 0;
+  };
+  struct Counters {
+    std::uint64_t connections = 0;
+    std::uint64_t rejected_connections = 0;
+    std::uint64_t commands = 0;
+    std::uint64_t input_bytes = 0;
+    std::uint64_t output_bytes = 0;
+  };
+
+  /// Borrows `to_store`.
+  RespServer(cluster::Calls& to_store, Settings given);
+  RespServer(const RespServer&) = delete;
+  RespServer& operator=(const RespServer&) = delete;
+  ~RespServer();
+
+  void begin_turn(base::Time now);
+  void end_turn() { subscriptions.flush(now_); }
+  /// When the next turn is needed.
+  base::Time deadline() const;
+  base::Time now() const { return now_; }
+  base::Duration uptime() const { return now_ - started_; }
+
+  cluster::Calls& calls;
+  const Settings settings;
+  Counters counters;
+  RespClients clients;
+  Waiters waiters{clients};
+  Subscriptions subscriptions;
+  agents::ScriptCache scripts;
+
+ private:
+  void receive(const cluster::Notice& notice);
+
+  std::optional<base::ClientId> listener_;  // from the first turn on
+  base::Time started_{};
+  base::Time now_{};
+};
+
+}  // namespace ovid::gateways

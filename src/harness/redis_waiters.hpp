@@ -1,0 +1,15 @@
+#pragma once
+
+// Clients of a Redis gateway that wait: consumers of a queue, and subscribers. It checks that no
+// job goes to two consumers, that none stays queued while consumers wait, and that a subscriber
+// gets every message once and in order until its connection is closed.
+
+#include <memory>
+
+#include "harness/service_run.hpp"
+
+namespace ovid::harness {
+
+std::unique_ptr<Plugin> make_redis_waiters(ServiceRun& run);
+
+}  // namespace ovid::harness
