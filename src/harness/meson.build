@@ -5,6 +5,7 @@ harness_files = files(
   'caller.cpp',
   'campaign.cpp',
   'change_stress.cpp',
+  'cost_checker.cpp',
   'disk_losses.cpp',
   'group_checker.cpp',
   'mesh_gate.cpp',

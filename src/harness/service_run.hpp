@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cluster/box/supervisor.hpp"
+#include "harness/cost_checker.hpp"
 #include "harness/group_checker.hpp"
 #include "harness/plugin.hpp"
 #include "harness/run.hpp"
@@ -108,8 +109,19 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
   void proposed(cluster::GroupId group, const cluster::Voters& voters) override {
     run_.groups.proposed(group, voters);
   }
+  void batched(std::string_view entries, std::size_t limit) override {
+    cost_.batched(entries, limit);
+  }
+  void requested(cluster::BoxNumber from, const cluster::Fetch& fetch) override {
+    cost_.requested(from, fetch, run_.world().now());
+  }
+  void received(cluster::BoxNumber from, const cluster::Chunk& chunk) override {
+    cost_.received(from, chunk);
+  }
+  void disconnected(cluster::BoxNumber peer) override { cost_.disconnected(peer); }
 
   ServiceRun& run_;
+  CostChecker cost_{[this](const std::string& what) { run_.fail("box " + name + ": " + what); }};
   const std::unique_ptr<cluster::Supervisor> supervisor_;
   std::vector<std::unique_ptr<Client>> clients_;
   cluster::Report reported_;

@@ -44,6 +44,7 @@ void Box::step(const agent::Event& event, agent::Effects& effects) {
                    peers_.down(e.peer.value);
                    generations_->down(e.peer.value);
                    transfers.disconnect(e.peer.value);
+                   if (settings.observer) settings.observer->disconnected(e.peer.value);
                    clocks.disconnect(e.peer.value);
                    router_.review();  // now, because the peer may be back within this turn
                    needs_review_ = true;
@@ -116,7 +117,10 @@ void Box::receive(BoxNumber from, std::string_view text) {
     return perform(agent::Note{base::Severity::Warning,
                                "dropped a malformed message from box " + latest.box_name(from)});
   if (from != self && !peers_.is_compatible(from, *message)) return;
-  if (const auto* chunk = std::get_if<Chunk>(&*message)) transfers.receive(from, *chunk, now());
+  if (const auto* chunk = std::get_if<Chunk>(&*message)) {
+    transfers.receive(from, *chunk, now());
+    if (settings.observer) settings.observer->received(from, *chunk);
+  }
   if (const auto* fetch = std::get_if<Fetch>(&*message)) {
     transfers.record_request(from, now());
     if (!up.contains(from) || !replicas_.find(fetch->group)) return post(from, refusal_of(*fetch));
@@ -234,7 +238,10 @@ bool Box::work(const StoreStamp& stamp) {
   if (needs_review_) review();
   if (!typed_.empty()) feed_terminal();
   for (auto& [group, replica] : replicas_.all()) needs_report_ |= replica.turn();
-  for (const auto& [peer, fetch] : transfers.take_requests(now())) post(peer, tagged(fetch));
+  for (const auto& [peer, fetch] : transfers.take_requests(now())) {
+    post(peer, tagged(fetch));
+    if (settings.observer) settings.observer->requested(peer, fetch);
+  }
   router_.flush();
   return needs_report_ || fallback_layout_ || !local_.empty() || router_.has_work() ||
          can_release();

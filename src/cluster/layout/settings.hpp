@@ -32,6 +32,8 @@ struct Tuning {
   std::size_t retained_bytes = std::size_t{8} << 20;  ///< of log in memory, for lagging replicas
   std::size_t move_bytes = std::size_t{512} << 10;    ///< of slots that are unavailable together
   std::size_t pipeline_slots = 2;
+  /// Of entries and their effects. A batch ends with the entry that reaches it.
+  std::size_t batch_bytes = std::size_t{128} << 10;
 };
 
 struct ClockValues {

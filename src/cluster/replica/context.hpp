@@ -34,6 +34,11 @@ class Observer {
   virtual void applied(const Machine& /*machine*/) {}
   virtual void decided(GroupId group, paxos::Slot slot, std::string_view command) = 0;
   virtual void proposed(GroupId group, const Voters& voters) = 0;
+  // The cost of batches and transfers.
+  virtual void batched(std::string_view /*entries*/, std::size_t /*limit*/) {}
+  virtual void requested(BoxNumber /*from*/, const Fetch& /*fetch*/) {}
+  virtual void received(BoxNumber /*from*/, const Chunk& /*chunk*/) {}
+  virtual void disconnected(BoxNumber /*peer*/) {}
 };
 
 /// Implemented by the supervisor, which outlives its replicas.

@@ -17,8 +17,6 @@ constexpr int kRetryTicks = 25;
 /// How long calls wait for the routes of an agent that has just started.
 constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
 constexpr std::size_t kPendingBytesMax = std::size_t{32} << 20;
-/// Of entries and their effects. A batch ends with the entry that reaches it.
-constexpr std::size_t kBatchBytes = std::size_t{128} << 10;
 /// In the pending entries: stands for the timers that are due when the entry before it is added.
 constexpr std::string_view kDueTimers = "due timers";
 
@@ -245,18 +243,19 @@ bool Term::is_connecting() {
 }
 
 std::string Term::next_batch(const Timekeeper::Admission& admitted) {
+  const std::size_t batch_bytes = box_.settings.tuning.batch_bytes;
   Batch batch;
   if (admitted.timestamp) add(batch, tagged(*admitted.timestamp));
   for (std::size_t left = admitted.entries; left > 0; --left, pending_.pop_front()) {
     std::string& entry = pending_.front();
     if (entry == kDueTimers) {
       // Those that do not fit wait for the next move.
-      for (const std::size_t limit = batch.bytes + kBatchBytes; batch.bytes < limit;) {
+      for (const std::size_t limit = batch.bytes + batch_bytes; batch.bytes < limit;) {
         const auto fire = applier_.take_due_timer();
         if (!fire) break;
         add(batch, tagged(*fire));
       }
-    } else if (batch.bytes >= kBatchBytes) {
+    } else if (batch.bytes >= batch_bytes) {
       break;
     } else if (entry.starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
       delayed_.push_back(std::move(entry));
@@ -302,6 +301,7 @@ std::vector<std::string> Term::take_proposals() {
   if (!admitted) return {};
 
   const std::string bytes = next_batch(*admitted);
+  if (box_.settings.observer) box_.settings.observer->batched(bytes, tuning.batch_bytes);
   std::vector<std::string> commands;
   for (std::size_t at = 0; at == 0 || at < bytes.size(); at += tuning.chunk_bytes) {
     const std::uint64_t parent = std::exchange(last_part_, box_.next());
