@@ -79,6 +79,8 @@ TEST_F(ScriptTest, ExceedingABudgetHasNoEffectAndCannotBeCaught) {
            "('a'):rep(2^16):gsub('', ('b'):rep(2^16))",
            "for _ in ('a'):rep(2^16):gmatch('.-b') do end",
            "table.insert({}, -2^30, 1)",
+           "local t = {} for i = 1, 1e6 do t[i] = 1 end for i = 1, 1e6 do t[i] = nil end "
+           "while true do for _ in pairs(t) do end end",
            "local t = {} for i = 1, 60 do t = {t, t} end cjson.encode(t)",
            "while true do redis.call('set', 'k', ('v'):rep(2^19)) end",
        }) {

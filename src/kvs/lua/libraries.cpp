@@ -4,6 +4,7 @@
 #include <bit>
 #include <cmath>
 #include <cstdint>
+#include <cstring>
 #include <limits>
 
 #include "kvs/lua/meter.hpp"
@@ -115,15 +116,26 @@ void charge_sort(lua_State* state) {
   }
 }
 
+/// A traversal also skips the slots of removed keys. No function of Lua tells their number.
+void charge_slots(lua_State* state, int index) {
+  constexpr std::size_t kHashBitsOffset = 11;  // in a table of Lua 5.1
+  constexpr std::size_t kArraySizeOffset = 56;
+  if (!lua_istable(state, index)) return;
+  const auto* table = static_cast<const unsigned char*>(lua_topointer(state, index));
+  std::uint32_t array_size = 0;
+  std::memcpy(&array_size, table + kArraySizeOffset, sizeof array_size);
+  charge(state, ((std::size_t{1} << table[kHashBitsOffset]) + array_size) / 2);
+}
+
 void charge_traversal(lua_State* state) {
+  charge_slots(state, 1);
   if (!lua_istable(state, 1)) return;
   for (lua_pushnil(state); lua_next(state, 1) != 0; lua_pop(state, 1))
     charge(state, 4 * kElementWork);
 }
 
-/// Finding the first key skips the slots of all removed ones.
 void charge_next(lua_State* state) {
-  if (lua_isnoneornil(state, 2)) charge(state, Meter::of(state).largest_block() / 256);
+  if (lua_isnoneornil(state, 2)) charge_slots(state, 1);
 }
 
 /// Also keeps the count from overflowing in the library.
@@ -140,6 +152,7 @@ std::size_t charge_json_value(lua_State* state, int depth) {
   std::size_t bytes = 32 + (is_string ? lua_objlen(state, -1) : 0);
   charge(state, (lua_type(state, -1) == LUA_TNUMBER ? 300 : 64) + 2 * bytes);
   if (!lua_istable(state, -1)) return bytes;
+  charge_slots(state, -1);
   if (depth > kJsonDepthMax || lua_checkstack(state, 4) == 0)
     luaL_error(state, "Cannot serialise, excessive nesting (%d)", depth);
   for (lua_pushnil(state); lua_next(state, -2) != 0;) {
@@ -230,6 +243,7 @@ constexpr Replacement kReplacements[] = {
     {"_G", "loadstring", load_string},
     {"_G", "newproxy", nullptr},
     {"_G", "next", call_charged<charge_next>},
+    {"_G", "pairs", call_charged<charge_next>},
     {"_G", "print", nullptr},
     {"_G", "tonumber", call_charged<charge_strings>},
     {"_G", "tostring", to_string_without_address},
