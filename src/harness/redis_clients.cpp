@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -18,39 +19,43 @@
 #include "harness/caller.hpp"
 #include "harness/checked_calls.hpp"
 #include "harness/redis_history.hpp"
+#include "harness/redis_workload.hpp"
+#include "harness/wrong_clocks.hpp"
 
 namespace ovid::harness {
 namespace {
 
 constexpr const char* kCommitted = "Redis transaction committed";
+constexpr const char* kWatchHeld = "Redis transaction committed after WATCH";
+constexpr const char* kWatchFailed = "Redis transaction aborted by WATCH";
 constexpr const char* kUnknownOutcome = "Redis request with an unknown outcome";
 constexpr const char* kDisconnected = "Redis client disconnected with open requests";
 constexpr const char* kUndecided = "Redis history too ambiguous to check";
 
-/// Three keys with one hash tag. Linearizability is local, so each tag is checked alone. A tag is
+/// Linearizability is local, so each tag is checked alone. A tag is
 /// replaced after some operations, or one with an unknown outcome: that keeps the search small, and
 /// spreads data over the slots.
 struct Tag {
   static constexpr std::size_t kIssuedMax = 40;
   enum class FinalRead : std::uint8_t { Due, Open, Done };
 
-  std::string key(std::uint64_t index) const {
-    return fmt::format("r:{{{}}}{}", number, "abc"[index]);
-  }
-
-  std::size_t number = 0;
+  RedisKeys keys;
   std::size_t issued_left = kIssuedMax;
   FinalRead final_read = FinalRead::Due;
   std::vector<RedisOperation> history{};
 };
 static_assert(Tag::kIssuedMax < kRedisOperationsMax);
 
+/// Redis counts whole milliseconds.
+constexpr std::chrono::milliseconds kRounding{1};
+
 /// What the clients of one store share.
 struct RedisStore {
   /// One of the two tags in use.
   Tag& choose(const app::RandomBelow& random) {
     Tag*& tag = active[random(active.size())];
-    if (!tag || tag->issued_left == 0) tag = &tags.emplace_back(Tag{tags.size()});
+    if (!tag || tag->issued_left == 0)
+      tag = &tags.emplace_back(Tag{RedisKeys::draw(tags.size(), random)});
     --tag->issued_left;
     return *tag;
   }
@@ -131,26 +136,11 @@ class RedisClient final : public Client {
 
   bool one_in(std::uint64_t count) const { return context_.random(count) == 0; }
 
-  RedisCommand draw_command(const Tag& tag) const {
-    const std::uint64_t first = context_.random(3);
-    const std::string key = tag.key(first);
-    const std::string other = tag.key((first + 1) % 3);
-    const std::string value = "v" + context_.unique() + std::string(one_in(50) ? 2000 : 0, 'x');
-    std::vector<RedisCommand> all{{"GET", key},
-                                  {"MGET", tag.key(0), tag.key(1), tag.key(2)},
-                                  {"MGET", key, other},
-                                  {"EXISTS", key, other},
-                                  {"STRLEN", key},
-                                  {"SET", key, value},
-                                  {"SET", key, value, "NX"},
-                                  {"SET", key, value, "XX", "GET"},
-                                  {"SETNX", key, value},
-                                  {"MSET", key, value, other, value},
-                                  {"APPEND", key, value},
-                                  {"INCR", key},
-                                  {"GETDEL", key},
-                                  {"DEL", key, other}};
-    return std::move(all[context_.random(all.size())]);
+  base::Duration wall_time() const {
+    return kSimulatedEpoch + run_.world().now().time_since_epoch();
+  }
+  RedisCommand draw_queued(const Tag& tag) const {
+    return tag.keys.draw_command(context_, std::nullopt);
   }
 
   void send(const RedisCommand& command, Expected expected) {
@@ -158,41 +148,61 @@ class RedisClient final : public Client {
     for (const std::string& word : command) resp::append_bulk(unsent_, word);
     expected.operation.connection = connection_;
     expected.operation.invoked = ++store_.moment;
+    expected.operation.sent_at = wall_time();
     expected_.push_back(std::move(expected));
   }
 
   void send_pipeline() {
+    if (watched_) send_transaction(*watched_);
     for (std::uint64_t left = one_in(2) ? 1 : 1 + context_.random(one_in(8) ? 12 : 4); left > 0;
          --left) {
       Tag& tag = store_.choose(context_.random);
-      if (one_in(3)) {
+      if (!watched_ && one_in(6))
+        send_watch(tag);
+      else if (one_in(3))
         send_transaction(tag);
-      } else {
-        const RedisCommand command = draw_command(tag);
-        send(command, {.tag = &tag, .operation = {{command}}});
-      }
+      else
+        send_alone(tag, tag.keys.draw_command(context_, wall_time()));
     }
   }
 
+  void send_alone(Tag& tag, const RedisCommand& command) {
+    send(command, {.tag = &tag, .operation = {{command}}});
+  }
+
+  /// The next transaction is on this tag, in this pipeline or the next.
+  void send_watch(Tag& tag) {
+    tag.issued_left -= std::min<std::size_t>(tag.issued_left, 1);
+    watched_ = &tag;
+    watch_ = ++store_.moment;
+    const RedisCommand command{"WATCH", tag.keys.key(context_.random(3))};
+    send(command, {.tag = &tag, .operation = {.commands = {command}, .watch = watch_}});
+  }
+
   /// Some are discarded, or aborted by a malformed command, and must have no effect.
-  void send_transaction(Tag& tag) {
-    RedisOperation transaction{{}, true};
+  void send_transaction(Tag& chosen) {
+    RedisOperation transaction{
+        .commands = {}, .is_transaction = true, .watch = watched_ ? watch_ : 0};
+    Tag& tag = watched_ ? *std::exchange(watched_, nullptr) : chosen;
     send({"MULTI"}, {"+OK"});
     for (std::uint64_t left = 1 + context_.random(4); left > 0; --left)
-      send(transaction.commands.emplace_back(draw_command(tag)), {"+QUEUED"});
+      send(transaction.commands.emplace_back(draw_queued(tag)), {"+QUEUED"});
     if (one_in(10)) return send({"DISCARD"}, {"+OK"});
     if (!one_in(10)) return send({"EXEC"}, {.tag = &tag, .operation = std::move(transaction)});
     send({"GET"}, {"-ERR"});
-    send(draw_command(tag), {"+QUEUED"});
+    send(draw_queued(tag), {"+QUEUED"});
     send({"EXEC"}, {"-EXECABORT"});
   }
 
   void send_final_reads() {
+    if (std::exchange(watched_, nullptr)) send({"UNWATCH"}, {"+OK"});
     for (Tag& tag : store_.tags) {
       if (tag.final_read != Tag::FinalRead::Due) continue;
       tag.final_read = Tag::FinalRead::Open;
-      const RedisCommand read{"MGET", tag.key(0), tag.key(1), tag.key(2)};
-      send(read, {.tag = &tag, .operation = {{read}}, .is_final_read = true});
+      const RedisOperation reads{tag.keys.read_all(), true};
+      send({"MULTI"}, {"+OK"});
+      for (const RedisCommand& read : reads.commands) send(read, {"+QUEUED"});
+      send({"EXEC"}, {.tag = &tag, .operation = reads, .is_final_read = true});
     }
   }
 
@@ -229,10 +239,16 @@ class RedisClient final : public Client {
       if (done.is_final_read) done.tag->final_read = Tag::FinalRead::Due;
       return;
     }
+    if (done.operation.watch != 0 && done.operation.is_transaction) {
+      const bool is_aborted = reply == "*-1\r\n";  // which is always safe
+      ++run_.coverage.states[is_aborted ? kWatchFailed : kWatchHeld];
+      if (is_aborted) return;
+    }
     ++run_.coverage.operations;
     if (done.operation.is_transaction) ++run_.coverage.states[kCommitted];
     if (done.is_final_read) done.tag->final_read = Tag::FinalRead::Done;
     done.operation.returned = ++store_.moment;
+    done.operation.answered_at = wall_time();
     if (!store_.restored) done.operation.reply = std::move(reply);
     record(std::move(done));
   }
@@ -253,6 +269,7 @@ class RedisClient final : public Client {
   void disconnect() {
     for (Expected& open : std::exchange(expected_, {})) abandon(std::move(open));
     session_.reset();
+    watched_ = nullptr;
     unsent_.clear();
   }
 
@@ -264,6 +281,8 @@ class RedisClient final : public Client {
   gateways::RespServer server_;
   std::optional<gateways::RespSession> session_;
   std::uint64_t connection_ = 0;
+  Tag* watched_ = nullptr;
+  std::int64_t watch_ = 0;  // names that WATCH
   std::string unsent_;
   std::size_t sendable_ = 0;    // of those, before the next tick
   bool reads_promptly_ = true;  // otherwise at the next tick
@@ -275,7 +294,8 @@ class RedisClients final : public Plugin {
   explicit RedisClients(ServiceRun& run) : run_(run) {
     for (const std::string& agent : redis_stores(run)) stores_[agent];
     if (stores_.empty()) return;
-    for (const char* name : {kCommitted, kUnknownOutcome, kDisconnected}) run.coverage.states[name];
+    for (const char* name : {kCommitted, kWatchHeld, kWatchFailed, kUnknownOutcome, kDisconnected})
+      run.coverage.states[name];
   }
 
   void started(SimulatedBox& box) override {
@@ -292,14 +312,16 @@ class RedisClients final : public Plugin {
       for (const Tag& tag : store.tags)
         if (tag.final_read != Tag::FinalRead::Done &&
             run_.groups.layout().spec.agents.contains(agent))
-          return fmt::format("the Redis gateway of {} does not answer for {}", agent, tag.key(0));
+          return fmt::format("the Redis gateway of {} does not answer for {}", agent,
+                             tag.keys.key(0));
     return std::nullopt;
   }
 
   void finish() override {
     for (const auto& [agent, store] : stores_)
       for (const Tag& tag : store.tags) {
-        const RedisVerdict outcome = check_redis_history(tag.history);
+        const RedisVerdict outcome =
+            check_redis_history(tag.history, deadline_tolerance(run_, agent) + kRounding);
         if (outcome.verdict == history::Verdict::Undecided) ++run_.coverage.states[kUndecided];
         if (outcome.verdict == history::Verdict::NotLinearizable)
           return run_.fail(fmt::format("the Redis history of {} is not linearizable: {}", agent,

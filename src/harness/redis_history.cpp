@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -11,78 +10,10 @@
 #include <fmt/ranges.h>
 
 #include "core/base/check.hpp"
-#include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::harness {
 namespace {
-
-class RedisModel {
- public:
-  /// Returns the reply.
-  std::string execute(const RedisOperation& operation) {
-    std::string reply =
-        operation.is_transaction ? fmt::format("*{}\r\n", operation.commands.size()) : "";
-    for (const RedisCommand& command : operation.commands) reply += execute(command);
-    return reply;
-  }
-
-  std::map<std::string, std::string> values;
-
- private:
-  static std::string integer(std::size_t number) { return fmt::format(":{}\r\n", number); }
-
-  std::string get(const std::string& key) const {
-    const auto found = values.find(key);
-    if (found == values.end()) return "$-1\r\n";
-    return fmt::format("${}\r\n{}\r\n", found->second.size(), found->second);
-  }
-
-  std::string set(const RedisCommand& command) {
-    const auto has = [&](const char* option) {
-      return std::find(command.begin() + 3, command.end(), option) != command.end();
-    };
-    const bool applies = !has(values.contains(command[1]) ? "NX" : "XX");
-    const std::string old = get(command[1]);
-    if (applies) values[command[1]] = command[2];
-    return has("GET") ? old : applies ? "+OK\r\n" : "$-1\r\n";
-  }
-
-  std::string increment(const std::string& key) {
-    const auto old = base::numbers::whole<std::size_t>(values.try_emplace(key, "0").first->second);
-    if (!old) return "-ERR value is not an integer or out of range\r\n";
-    values[key] = std::to_string(*old + 1);
-    return integer(*old + 1);
-  }
-
-  std::string execute(const RedisCommand& command) {
-    const std::string& name = command[0];
-    const std::string& key = command[1];
-    if (name == "GET") return get(key);
-    if (name == "SET") return set(command);
-    if (name == "SETNX") return integer(values.emplace(key, command[2]).second ? 1 : 0);
-    if (name == "APPEND") return integer(values[key].append(command[2]).size());
-    if (name == "STRLEN") return integer(values.contains(key) ? values[key].size() : 0);
-    if (name == "INCR") return increment(key);
-    if (name == "GETDEL") {
-      const std::string old = get(key);
-      values.erase(key);
-      return old;
-    }
-    if (name == "MSET") {
-      for (std::size_t i = 1; i < command.size(); i += 2) values[command[i]] = command[i + 1];
-      return "+OK\r\n";
-    }
-    base::check(name == "MGET" || name == "DEL" || name == "EXISTS", "the model has the command");
-    std::string array = fmt::format("*{}\r\n", command.size() - 1);
-    std::size_t found = 0;
-    for (std::size_t i = 1; i < command.size(); ++i) {
-      array += get(command[i]);
-      found += name == "DEL" ? values.erase(command[i]) : values.count(command[i]);
-    }
-    return name == "MGET" ? array : integer(found);
-  }
-};
 
 std::string on_one_line(std::string_view reply) {
   std::string text;
@@ -94,8 +25,8 @@ std::string on_one_line(std::string_view reply) {
 /// Sets of operations are bit masks.
 class RedisSearch {
  public:
-  explicit RedisSearch(const std::vector<RedisOperation>& operations)
-      : operations_(operations), predecessors_(operations.size()) {
+  RedisSearch(const std::vector<RedisOperation>& operations, base::Duration tolerance)
+      : operations_(operations), tolerance_(tolerance), predecessors_(operations.size()) {
     for (std::size_t i = 0; i < operations.size(); ++i) {
       const RedisOperation& earlier = operations[i];
       if (!earlier.reply) continue;
@@ -110,16 +41,14 @@ class RedisSearch {
   RedisVerdict run() {
     if (extend(0, {})) return {};
     if (visited_.size() >= kStatesMax) return {history::Verdict::Undecided};
-    std::vector<std::string> state;
-    for (const auto& [key, value] : longest_model_.values)
-      state.push_back(key + "=" + base::truncated(value, 60));
     std::string text =
         fmt::format("the longest valid order has {} of {} operations and ends with [{}]",
-                    std::popcount(longest_), operations_.size(), fmt::join(state, " "));
+                    std::popcount(longest_), operations_.size(), longest_model_.text());
     for (std::size_t i = 0; i < operations_.size(); ++i)
       if (operations_[i].reply && is_ready(i, longest_))
-        text += fmt::format("; {} (there: {})", text_of(operations_[i]),
-                            on_one_line(RedisModel(longest_model_).execute(operations_[i])));
+        text += fmt::format(
+            "; {} (there: {})", text_of(operations_[i]),
+            on_one_line(RedisModel(longest_model_).execute(operations_[i], tolerance_)));
     return {history::Verdict::NotLinearizable, text};
   }
 
@@ -134,7 +63,7 @@ class RedisSearch {
   /// Whether the order that has led to `model` can be completed.
   bool extend(std::uint64_t done, const RedisModel& model) {
     if ((required_ & ~done) == 0) return true;
-    if (visited_.size() >= kStatesMax || !visited_.emplace(done, model.values).second) return false;
+    if (visited_.size() >= kStatesMax || !visited_.emplace(done, model).second) return false;
     if (std::popcount(done & required_) > std::popcount(longest_ & required_)) {
       longest_ = done;
       longest_model_ = model;
@@ -143,27 +72,41 @@ class RedisSearch {
       for (std::size_t i = 0; i < operations_.size(); ++i) {
         const RedisOperation& operation = operations_[i];
         if (operation.reply.has_value() != known || !is_ready(i, done)) continue;
-        RedisModel next = model;
-        const std::string reply = next.execute(operation);
-        const bool fits = known ? reply == *operation.reply : next.values != model.values;
-        if (fits && extend(done | bit(i), next)) return true;
+        if (extend_with(i, done, model)) return true;
       }
     return false;
   }
 
+  /// Tries the operation next, after each subset of its keys has expired.
+  bool extend_with(std::size_t index, std::uint64_t done, const RedisModel& model) {
+    const RedisOperation& operation = operations_[index];
+    const std::vector<std::string> keys = model.expirable(operation);
+    for (std::uint64_t subset = 0; subset < bit(keys.size()); ++subset) {
+      RedisModel next = model;
+      for (std::size_t i = 0; i < keys.size(); ++i)
+        if ((subset & bit(i)) != 0) next.expire(keys[i]);
+      const std::string reply = next.execute(operation, tolerance_);
+      const bool fits = operation.reply ? reply == *operation.reply : next != model;
+      if (fits && extend(done | bit(index), next)) return true;
+    }
+    return false;
+  }
+
   const std::vector<RedisOperation>& operations_;
+  const base::Duration tolerance_;
   std::vector<std::uint64_t> predecessors_;  // by operation: those that must take effect before it
   std::uint64_t required_ = 0;               // those with a reply
-  std::set<std::pair<std::uint64_t, std::map<std::string, std::string>>> visited_;
+  std::set<std::pair<std::uint64_t, RedisModel>> visited_;
   std::uint64_t longest_ = 0;
   RedisModel longest_model_;
 };
 
 }  // namespace
 
-RedisVerdict check_redis_history(const std::vector<RedisOperation>& operations) {
+RedisVerdict check_redis_history(const std::vector<RedisOperation>& operations,
+                                 base::Duration tolerance) {
   base::check(operations.size() <= kRedisOperationsMax, "a set of operations fits a bit mask");
-  return RedisSearch(operations).run();
+  return RedisSearch(operations, tolerance).run();
 }
 
 std::string text_of(const RedisOperation& operation) {

@@ -3,33 +3,17 @@
 // Decides whether a history of Redis commands and transactions on a few keys is linearizable with
 // respect to a sequential model, by the search of Wing and Gong ("Testing and Verifying Concurrent
 // Objects", 1993) with a cache of visited states. A transaction is one operation, so this also
-// checks atomicity and isolation. The model shares no code with the store.
+// checks atomicity and isolation. A key may expire before any operation that returns after
+// its deadline, and then stays expired in the rest of the order.
 
 #include <cstddef>
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "analysis/history/checker.hpp"
+#include "harness/redis_model.hpp"
 
 namespace ovid::harness {
-
-/// The name in capitals, then the arguments. The model has GET, SET (with NX, XX and GET), SETNX,
-/// GETDEL, DEL, EXISTS, APPEND, STRLEN, INCR, MGET and MSET.
-using RedisCommand = std::vector<std::string>;
-
-/// A command or transaction that has taken effect, or may have.
-struct RedisOperation {
-  std::vector<RedisCommand> commands;
-  bool is_transaction = false;  ///< otherwise there is one command
-  /// Operations of one connection take effect in the order of their invocations, unless the outcome
-  /// of the earlier one is unknown.
-  std::uint64_t connection = 0;
-  std::int64_t invoked = 0;
-  std::int64_t returned = 0;
-  std::optional<std::string> reply{};  ///< in RESP2; nullopt: the outcome is unknown
-};
 
 inline constexpr std::size_t kRedisOperationsMax = 64;
 
@@ -39,8 +23,10 @@ struct RedisVerdict {
   std::string explanation{};
 };
 
-/// All keys are absent at first. Precondition: at most kRedisOperationsMax operations.
-RedisVerdict check_redis_history(const std::vector<RedisOperation>& operations);
+/// All keys are absent at first, and a deadline may end `tolerance` early.
+/// Precondition: at most kRedisOperationsMax operations.
+RedisVerdict check_redis_history(const std::vector<RedisOperation>& operations,
+                                 base::Duration tolerance = {});
 
 /// On one line, for messages.
 std::string text_of(const RedisOperation& operation);

@@ -54,5 +54,51 @@ TEST(RedisHistory, AnUnknownOutcomeTakesEffectLateOrNeverButWhollyAndOnce) {
             Verdict::NotLinearizable);
 }
 
+/// Alone on its connection. It takes 10 ms.
+RedisOperation command_at(std::int64_t ms, RedisCommand command, const char* reply) {
+  return {.commands = {std::move(command)},
+          .connection = static_cast<std::uint64_t>(ms),
+          .invoked = ms,
+          .returned = ms + 10,
+          .reply = reply,
+          .sent_at = std::chrono::milliseconds(ms),
+          .answered_at = std::chrono::milliseconds(ms + 10)};
+}
+
+TEST(RedisHistory, AKeyExpiresLateButNeverEarlyAndStaysExpired) {
+  const RedisOperation set = command_at(0, {"SET", "a", "1", "PX", "100"}, "+OK\r\n");
+  const auto exists = [](std::int64_t ms, const char* reply) {
+    return command_at(ms, {"EXISTS", "a"}, reply);
+  };
+  EXPECT_EQ(verdict_of({set, exists(90, ":0\r\n")}), Verdict::Linearizable);
+  EXPECT_EQ(verdict_of({set, exists(500, ":1\r\n"), exists(600, ":0\r\n")}), Verdict::Linearizable);
+  EXPECT_EQ(verdict_of({set, exists(89, ":0\r\n")}), Verdict::NotLinearizable);
+  EXPECT_EQ(verdict_of({set, exists(500, ":0\r\n"), exists(600, ":1\r\n")}),
+            Verdict::NotLinearizable);
+  EXPECT_EQ(verdict_of({set, command_at(20, {"PTTL", "a"}, ":70\r\n")}), Verdict::Linearizable);
+  for (const char* wrong : {":69\r\n", ":101\r\n", ":-1\r\n"})
+    EXPECT_EQ(verdict_of({set, command_at(20, {"PTTL", "a"}, wrong)}), Verdict::NotLinearizable);
+}
+
+TEST(RedisHistory, ATransactionCommitsOnlyIfItsWatchedKeyIsUnchanged) {
+  RedisOperation watch = command_at(0, {"WATCH", "a"}, "+OK\r\n");
+  RedisOperation exec = command_at(40, {"SET", "b", "1"}, "*1\r\n+OK\r\n");
+  exec.is_transaction = true;
+  watch.watch = exec.watch = 1;
+  EXPECT_EQ(verdict_of({watch, command_at(20, {"INCR", "c"}, ":1\r\n"), exec}),
+            Verdict::Linearizable);
+  EXPECT_EQ(verdict_of({watch, command_at(20, {"INCR", "a"}, ":1\r\n"), exec}),
+            Verdict::NotLinearizable);
+}
+
+TEST(RedisHistory, NoElementGoesToTwoClients) {
+  const RedisOperation push = command_at(0, {"RPUSH", "a", "x"}, ":1\r\n");
+  const RedisOperation pop = command_at(20, {"LPOP", "a"}, "$1\r\nx\r\n");
+  EXPECT_EQ(verdict_of({push, pop, command_at(21, {"LPOP", "a"}, "$-1\r\n")}),
+            Verdict::Linearizable);
+  EXPECT_EQ(verdict_of({push, pop, command_at(21, {"LPOP", "a"}, "$1\r\nx\r\n")}),
+            Verdict::NotLinearizable);
+}
+
 }  // namespace
 }  // namespace ovid::harness
