@@ -222,13 +222,15 @@ inline void a_move_and_a_backup_carry_the_remaining_time() {
       source.group('a'), [&](auto capture) { images.push_back(capture.value().image); });
   source.until([&] { return !images.empty(); });
   LeaseGrid target;
-  target.clock_errors = grid.clock_errors;
+  target.clock_errors['a'].wall = std::chrono::hours(1);
   target.operate([&](cluster::Supervisor& box, std::uint64_t token) {
     return box.restore("x", images, true, token);
   });
   target.settle();
   const auto left = std::stoll(target.call('b', "left"));
   require(left > 46'000 && left < 50'500, "left: " + std::to_string(left));
+  const std::chrono::milliseconds unix_time(std::stoll(target.call('b', "unix")));
+  require(unix_time < TestGrid::kEpoch + std::chrono::minutes(1), "one box has set the Unix time");
 }
 
 }  // namespace ovid::test::scenarios

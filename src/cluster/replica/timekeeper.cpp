@@ -42,13 +42,21 @@ void Timekeeper::tick() {
   needs_anchors_ |= step > kWallStepMin;
 }
 
+/// A group that is being restored begins with one voter, whose clocks nobody could outvote.
+bool Timekeeper::is_stopped() const {
+  return applier_.plan().agent == kController ||
+         (applier_.plan().restored && !state().timestamp.is_fresh &&
+          box_.latest.groups.at(applier_.machine().wiring().group).restored);
+}
+
 bool Timekeeper::wants_batch(bool is_drained) const {
+  if (is_stopped()) return false;
   return round_ ||
          (is_drained && state().uses_time && (needs_anchors_ || state().timestamp.anchors.empty()));
 }
 
 std::optional<Timekeeper::Admission> Timekeeper::admit(std::size_t pending, bool is_drained) {
-  if (applier_.plan().agent == kController) return Admission{pending};
+  if (is_stopped()) return Admission{pending};
   const bool is_due =
       state().uses_time && (box_.now() >= stamped_at_ + kTimestampReuse || wants_batch(is_drained));
   is_idle_ = false;

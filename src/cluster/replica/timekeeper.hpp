@@ -44,6 +44,7 @@ class Timekeeper {
 
   const MachineState& state() const { return applier_.machine().state(); }
   const Voters& voters() const { return applier_.position().voters; }
+  bool is_stopped() const;
   std::optional<Timestamp> stale_timestamp();
   bool is_complete(const ClockReadings& readings, std::size_t pending) const;
 
