@@ -127,7 +127,7 @@ class WrongClocks final : public Plugin {
 
   base::Duration tolerance(const std::string& agent) const {
     if (unprotected_.contains(agent)) return ovid::agent::kTimerMax;
-    return faulty_ && faulty_->has_been_slow() ? cluster::kClockLeadMax : base::Duration();
+    return faulty_ && faulty_->has_been_slow() ? 2 * cluster::kClockLeadMax : base::Duration();
   }
 
  private:

@@ -26,6 +26,8 @@ inline const std::map<std::string, void (*)()> kAll{
     {"time_passes_across_failovers_and_restarts", time_passes_across_failovers_and_restarts},
     {"a_restart_that_waits_for_the_clocks_happens_once",
      a_restart_that_waits_for_the_clocks_happens_once},
+    {"a_voter_that_missed_a_round_keeps_no_uncounted_time",
+     a_voter_that_missed_a_round_keeps_no_uncounted_time},
     {"one_wrong_clock_ends_no_lease", one_wrong_clock_ends_no_lease},
     {"a_correction_of_unix_time_ends_no_lease", a_correction_of_unix_time_ends_no_lease},
     {"a_lease_does_not_begin_in_the_past", a_lease_does_not_begin_in_the_past},

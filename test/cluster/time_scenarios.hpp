@@ -6,6 +6,8 @@
 
 #include "probe.hpp"
 
+#include "cluster/machine/group_clock.hpp"
+
 namespace ovid::test::scenarios {
 
 /// Holds one lease, in the last slot. "left" and "unix" are read-only, and reply in milliseconds.
@@ -139,6 +141,25 @@ inline void one_wrong_clock_ends_no_lease() {
     const auto warnings = clock_warnings(grid['b'].supervisor->reports());
     require(warnings.size() == 1, "expected one warning");
     contains(warnings[0], std::string("box ") + wrong + ": its clock is 3600 s ahead of");
+  }
+}
+
+/// Only the clock of voter 1 is wrong. Voter 0 has no anchor, or one that was lowered.
+inline void a_voter_that_missed_a_round_keeps_no_uncounted_time() {
+  using std::chrono::seconds;
+  const cluster::Voters voters{{0, 1}, {1, 1}, {2, 1}};
+  for (const bool has_anchor : {false, true}) {
+    cluster::Timestamp last;
+    const auto round = [&](const std::map<cluster::BoxNumber, int>& clocks) {
+      cluster::ClockRound read{.leader = 1};
+      for (const auto& [box, shown] : clocks) read.readings[box] = {seconds(shown)};
+      last = fresh_timestamp(last, majority_time(last, read.readings, voters), read, voters);
+      return last.time.elapsed;
+    };
+    if (has_anchor) round({{0, 0}, {1, 0}, {2, 0}});
+    round({{1, 30}, {2, 0}});
+    const base::Duration taken = round({{0, 60}, {1, 60}});
+    require(round({{0, 61}, {1, 9000}, {2, 61}}) - taken <= seconds(1), "the time has leapt");
   }
 }
 

@@ -41,6 +41,14 @@ agent::StepTime majority_time(const Timestamp& last, const ClockReadings& readin
           std::max(last.time.elapsed, reached_by_majority(std::move(estimates), voters.size()))};
 }
 
+bool has_witness(const Timestamp& last, const ClockReadings& readings, const Voters& voters) {
+  const auto witnesses = std::ranges::count_if(last.anchors, [&](const auto& each) {
+    return voters.contains(each.first) && readings.contains(each.first) &&
+           each.second.lag <= kClockLeadMax;
+  });
+  return 2 * witnesses > std::ssize(voters);
+}
+
 Timestamp fresh_timestamp(const Timestamp& last, agent::StepTime time, const ClockRound& round,
                           const Voters& voters) {
   // What the group has not counted by now must never be counted, because a deadline may begin
@@ -54,11 +62,14 @@ Timestamp fresh_timestamp(const Timestamp& last, agent::StepTime time, const Clo
     const base::Duration estimate = elapsed_by(last, box, reading).value_or(least);
     const base::Duration most = time.elapsed + (box == round.leader ? base::Duration() : lead);
     uncounted = std::max(uncounted, estimate - most);
-    next.anchors[box] = {reading, std::clamp(estimate, least, most)};
+    const base::Duration elapsed = std::clamp(estimate, least, most);
+    next.anchors[box] = {reading, elapsed, std::max(base::Duration(), time.elapsed - elapsed)};
   }
+  if (!has_witness(last, round.readings, voters)) return next;  // `uncounted` may be too small
   for (const auto& [box, anchor] : last.anchors)
     if (voters.contains(box))  // absent ones may have seen that time pass too
-      next.anchors.emplace(box, ClockAnchor{anchor.reading, anchor.elapsed - uncounted});
+      next.anchors.emplace(
+          box, ClockAnchor{anchor.reading, anchor.elapsed - uncounted, anchor.lag + uncounted});
   return next;
 }
 

@@ -31,8 +31,9 @@ using ClockReadings = std::map<BoxNumber, ClockReading>;
 struct ClockAnchor {
   ClockReading reading{};
   base::Duration elapsed{};
+  base::Duration lag{};  ///< by which its estimate may be too low even if its clocks are right
 
-  static auto fields(auto& self) { return std::tie(self.reading, self.elapsed); }
+  static auto fields(auto& self) { return std::tie(self.reading, self.elapsed, self.lag); }
 };
 
 /// A log entry: the time of the steps that follow it. Only ever the first entry of a batch.
@@ -49,6 +50,9 @@ struct Timestamp {
 /// What a majority of the voters' clocks have reached, and at least `last.time`.
 agent::StepTime majority_time(const Timestamp& last, const ClockReadings& readings,
                               const Voters& voters);
+
+/// Whether the readings include a right clock that knows how much time has passed since `last`.
+bool has_witness(const Timestamp& last, const ClockReadings& readings, const Voters& voters);
 
 /// A round of readings that began after `last` was chosen.
 struct ClockRound {

@@ -71,9 +71,10 @@ std::optional<Timekeeper::Admission> Timekeeper::admit(std::size_t pending, bool
   const bool follows_fresh = last_ && last_->is_fresh;
   ClockRound round{box_.clocks.since(round_->number), box_.self};
   round.readings[box_.self] = round_->own;
-  if ((!follows_fresh && !is_drained) || !is_complete(round.readings, pending)) return std::nullopt;
-
   Timestamp before = follows_fresh ? *last_ : state().timestamp;
+  if ((!follows_fresh && !is_drained) || !is_complete(before, round.readings, pending))
+    return std::nullopt;
+
   round.duration = std::max(base::Duration(), box_.clocks.own().monotonic - round_->own.monotonic);
   before.time.unix_time = std::max(before.time.unix_time, estimate().unix_time);
   // This origin lets a group without a log continue after a restart.
@@ -97,17 +98,21 @@ std::optional<Timestamp> Timekeeper::stale_timestamp() {
 }
 
 /// A majority suffices. But the first round of a term has to account for the time without a leader,
-/// and one without inputs is for anchors, so these briefly wait for all voters that are up.
-bool Timekeeper::is_complete(const ClockReadings& readings, std::size_t pending) const {
+/// and one without inputs is for anchors, so these briefly wait for all voters that are up. One
+/// without a witness waits for those whose anchors it would drop.
+bool Timekeeper::is_complete(const Timestamp& before, const ClockReadings& readings,
+                             std::size_t pending) const {
+  const bool wants_all = !last_ || pending == 0;
+  const bool wants_anchored = !has_witness(before, readings, voters());
   std::size_t replied = 0;
   bool expects_more = false;
   for (const auto& [box, id] : voters()) {
     replied += readings.count(box);
-    expects_more |= !readings.contains(box) && box_.up.contains(box);
+    expects_more |= !readings.contains(box) && box_.up.contains(box) &&
+                    (wants_all || (wants_anchored && before.anchors.contains(box)));
   }
-  const bool is_patient = state().uses_time && (!last_ || pending == 0);
   return 2 * replied > voters().size() &&
-         !(is_patient && expects_more && box_.now() < round_->began + kTick);
+         !(state().uses_time && expects_more && box_.now() < round_->began + kTick);
 }
 
 }  // namespace ovid::cluster

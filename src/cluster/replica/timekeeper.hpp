@@ -46,7 +46,8 @@ class Timekeeper {
   const Voters& voters() const { return applier_.position().voters; }
   bool is_stopped() const;
   std::optional<Timestamp> stale_timestamp();
-  bool is_complete(const ClockReadings& readings, std::size_t pending) const;
+  bool is_complete(const Timestamp& before, const ClockReadings& readings,
+                   std::size_t pending) const;
 
   Context& box_;
   const Applier& applier_;
