@@ -1,30 +1,57 @@
 #include "harness/agent_trace.hpp"
 
-#include <vector>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <span>
 
+#include "cluster/machine/tracer.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
+namespace {
 
-void AgentTrace::lost(cluster::GroupId from, const cluster::RouteTarget& to,
-                      std::string_view text) {
-  if (run_.world().traces_agents()) lost_.insert(cluster::datagram_id(from, to, text));
-}
+class AgentTracePlugin final : public Plugin, public cluster::TraceSink {
+ public:
+  explicit AgentTracePlugin(ServiceRun& run) : run_(run) {}
 
-void AgentTrace::configure(cluster::Settings& settings) {
-  if (run_.world().traces_agents()) settings.trace = this;
-}
+  void configure(cluster::Settings& settings) override {
+    if (run_.world().traces_agents()) settings.trace = this;
+  }
 
-void AgentTrace::take(std::span<observe::AgentEvent> events, bool /*is_replay*/) {
-  using Kind = observe::AgentEvent::Kind;
-  const std::uint64_t step = events.front().step;
-  if (has_failed_ || (step != 0 && !reported_.insert(step).second)) return;
-  std::vector<observe::AgentEvent> all(events.begin(), events.end());
-  for (const observe::AgentEvent& each : events)
-    if (each.kind == Kind::Send && lost_.extract(each.id))
-      all.push_back({Kind::Lose, each.peer, each.agent, each.text, each.id});
-  run_.world().trace_agents(all);
-  has_failed_ = run_.groups.violation().has_value();
+  void take(std::span<observe::AgentEvent> events, bool /*is_replay*/) override {
+    const std::uint64_t step = events.front().step;
+    if (has_failed_ || (step != 0 && !reported_.insert(step).second)) return;
+    run_.world().trace_agents(events);
+    has_failed_ = run_.groups.violation().has_value();
+    for (const observe::AgentEvent& each : events) {
+      if (each.kind != observe::AgentEvent::Kind::Send || !run_.scenario.is_unreliable) continue;
+      losses_[each.id] = {observe::AgentEvent::Kind::Lose, each.peer, each.agent, each.text,
+                          each.id};
+      if (lost_early_.erase(each.id) > 0) lost(each.id);
+    }
+  }
+
+  void lost(std::uint64_t trace_id) override {
+    if (has_failed_ || !run_.world().traces_agents()) return;
+    if (auto loss = losses_.extract(trace_id))
+      run_.world().trace_agents({&loss.mapped(), 1});
+    else
+      lost_early_.insert(trace_id);
+  }
+
+ private:
+  ServiceRun& run_;
+  std::set<std::uint64_t> reported_;                     // steps
+  std::map<std::uint64_t, observe::AgentEvent> losses_;  // to report if a sent message is lost
+  std::set<std::uint64_t> lost_early_;
+  bool has_failed_ = false;  // the rest of that turn is of no interest
+};
+
+}  // namespace
+
+std::unique_ptr<Plugin> make_agent_trace(ServiceRun& run) {
+  return std::make_unique<AgentTracePlugin>(run);
 }
 
 }  // namespace ovid::harness

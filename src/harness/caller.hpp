@@ -3,12 +3,16 @@
 // Simulated clients that call agents through the sessions of the ZeroMQ gateway, with the requests
 // of AgentKind::calls.
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "analysis/history/recorder.hpp"
+#include "harness/call_plan.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
@@ -20,10 +24,11 @@ bool is_checked_store(const Run& run, config::PhysicalId agent);
 /// stores are linearizable.
 class Callers final : public Plugin {
  public:
-  explicit Callers(ServiceRun& run) : run_(run) {}
+  explicit Callers(ServiceRun& run);
 
   void started(SimulatedBox& box) override;
   void finish() override;
+  std::string describe() const override;
 
   history::Recorder history;     ///< its keys are "KEY of AGENT"
   std::int64_t moment = 0;       ///< the clock of the history: counts invocations and results
@@ -31,8 +36,18 @@ class Callers final : public Plugin {
 
  private:
   class Caller;
+  /// The caller of an agent other than a store. It outlives the processes of its box, so that its
+  /// requests do not depend on the faults.
+  struct Planned {
+    std::vector<CallSlot> slots{};
+    std::size_t passed = 0;                         // of them
+    std::size_t requests = 0;                       // taken from the workload
+    std::optional<app::WorkloadContext> context{};  // which the workload may refer to
+    std::optional<app::TerminalWorkload> workload{};
+  };
 
   ServiceRun& run_;
+  std::map<std::pair<cluster::BoxNumber, config::PhysicalId>, Planned> planned_;
   std::map<std::string, std::vector<std::string>> final_reads_;  // by store: of keys used only once
 };
 

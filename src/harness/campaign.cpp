@@ -123,8 +123,13 @@ std::string simulate(std::vector<config::Configuration> files, const app::AgentK
   campaign.service = true;
   campaign.nodes = static_cast<int>(scenario.boxes.size());
   if (!scenario.specs.empty()) campaign.names = observe::Names(scenario.boxes);
-  campaign.cast = [scenario](std::uint64_t seed) {
-    return Run::cast_of(make_run(scenario, seed, scenario.randomize));
+  campaign.message_faults = scenario.has_message_faults;
+  campaign.cast = [scenario](std::uint64_t seed, const sim::CampaignOptions& options) {
+    Scenario reduced = scenario;
+    reduced.reduction = options.reduction;
+    if (options.reduction.plain) reduced.faults.clear();
+    reduced.length = sim::length_of(options);
+    return Run::cast_of(make_run(std::move(reduced), seed, scenario.randomize));
   };
   return make_run(scenario, 0, false)->describe();
 }

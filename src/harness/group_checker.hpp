@@ -37,6 +37,10 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   void saw_layout(const cluster::Layout& layout);
   void saw_report(cluster::BoxNumber box, const cluster::Report& report);
   void called(const std::string& agent, const std::string& request);
+  /// The network will deliver this message once more.
+  void repeated(const std::string& agent, const std::string& message) {
+    ++texts_[{agent, message}].undelivered;
+  }
   void returned(const std::string& agent, const std::string& request,
                 const cluster::Result& result);
 

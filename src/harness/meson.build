@@ -1,7 +1,9 @@
 harness_files = files(
+  'agent_network.cpp',
   'agent_trace.cpp',
   'backup_checker.cpp',
   'box_services.cpp',
+  'call_plan.cpp',
   'caller.cpp',
   'campaign.cpp',
   'change_stress.cpp',
@@ -10,6 +12,7 @@ harness_files = files(
   'group_checker.cpp',
   'mesh_gate.cpp',
   'message_checker.cpp',
+  'message_faults.cpp',
   'operator.cpp',
   'operator_network.cpp',
   'progress_checker.cpp',

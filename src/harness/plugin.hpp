@@ -3,6 +3,7 @@
 // How clients, operators, faults and checkers take part in the run of a service file. Each has a
 // file of its own, and is listed in the constructor of ServiceRun.
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -38,11 +39,15 @@ class Plugin {
   virtual void started(SimulatedBox& /*box*/) {}
   /// Like Client::tick, for every box.
   virtual void tick(SimulatedBox& /*box*/) {}
+  /// In every turn of every box, before its supervisor does the turn's work.
+  virtual void turn_ends(SimulatedBox& /*box*/) {}
   /// A replica on this box has applied a step or served a read; see cluster::Observer.
   virtual void stepped(SimulatedBox& /*box*/, const cluster::Machine& /*machine*/,
                        const cluster::Input& /*input*/, const cluster::Step& /*step*/,
                        bool /*is_read*/) {}
   virtual void applied(const cluster::Machine& /*machine*/) {}
+  /// The unreliable network has lost a message, perhaps before the step that sends it is traced.
+  virtual void lost(std::uint64_t /*trace_id*/) {}
   /// The agent's data is about to be replaced by a backup.
   virtual void restored(const std::string& /*agent*/) {}
   /// Overrides the rule that a disk is wiped only if every group keeps a majority.

@@ -12,6 +12,7 @@
 #include "core/agent/forwarding.hpp"
 #include "core/base/shown.hpp"
 #include "harness/judged.hpp"
+#include "ovid/agent/liveness.hpp"
 #include "sim/network/seeded_random.hpp"
 
 namespace ovid::harness {
@@ -46,6 +47,12 @@ class StateCounter final : public agent::Agent {
   sim::Coverage& coverage_;
 };
 
+/// Empty if these invariants have no liveness properties.
+std::string liveness_names(const agent::Promises& invariants) {
+  const auto* liveness = dynamic_cast<const agent::Liveness*>(&invariants);
+  return liveness ? liveness->liveness_names() : "";
+}
+
 std::string title_of(config::PhysicalId id, const config::AgentPlan& plan) {
   return plan.name.empty() ? fmt::format("{} {}", plan.type, id.value) : plan.name;
 }
@@ -75,7 +82,11 @@ sim::Cast Run::cast_of(const std::shared_ptr<Run>& run) {
                 for (const auto& [type, invariants] : run->invariants_) invariants->calm();
               },
           .permit_wipe = [run](base::NodeId box) { return run->permit_wipe(box); },
-          .unanswered = [run] { return run->pending(); },
+          .unanswered =
+              [run] {
+                const auto what = run->pending();
+                return what ? what : run->unmet_liveness();
+              },
           .coverage = {run, &run->coverage}};
 }
 
@@ -136,8 +147,21 @@ std::optional<std::string> Run::pending() const {
   return std::nullopt;
 }
 
+std::optional<std::string> Run::unmet_liveness() {
+  for (const auto& [type, invariants] : invariants_) {
+    auto* liveness = dynamic_cast<agent::Liveness*>(invariants.get());
+    if (!liveness || live_.contains(type)) continue;
+    if (auto what = liveness->eventually()) return what;
+    live_.insert(type);
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> Run::finish() {
   for (const auto& [type, invariants] : invariants_) {
+    if (const std::string names = liveness_names(*invariants);
+        !names.empty() && !live_.contains(type))
+      coverage.skipped[names] = 1;
     invariants->finish();
     if (const auto& what = invariants->violation()) return what;
   }
@@ -153,9 +177,12 @@ std::string Run::describe() const {
   std::map<std::string, std::vector<std::string>> agents;  // by what is said of them
   for (const auto& [id, plan] : grid.agents) {
     std::set<std::string> checks{builtin_check(id)};
-    for (const auto& [type, invariants] : invariants_)
-      if (type == plan.type || invariants->covers_agent(id.value))
-        checks.insert(invariants->invariant_names());
+    for (const auto& [type, invariants] : invariants_) {
+      if (type != plan.type && !invariants->covers_agent(id.value)) continue;
+      checks.insert(invariants->invariant_names());
+      if (const std::string names = liveness_names(*invariants); !names.empty())
+        checks.insert("eventually " + names);
+    }
     checks.erase("");
     const std::string title = title_of(id, plan);
     for (const std::string& check : checks) agents["checked: " + check].push_back(title);

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -69,9 +70,12 @@ class Run {
   std::map<std::string, std::shared_ptr<agent::Promises>> invariants_;  // by type
 
  private:
+  /// The first liveness property that has not held yet.
+  std::optional<std::string> unmet_liveness();
   app::TerminalWorkload terminal_workload(config::PhysicalId agent, int incarnation) const;
 
   std::map<config::PhysicalId, box::Scripted::Progress> terminal_clients_;  // the latest of each
+  std::set<std::string> live_;  // the types whose liveness properties have held
 };
 
 }  // namespace ovid::harness

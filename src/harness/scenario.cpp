@@ -1,5 +1,6 @@
 #include "harness/scenario.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
@@ -24,13 +25,21 @@ Scenario::Scenario(std::vector<config::Configuration> all_files, const app::Agen
       randomize(campaign.draw),
       checks_progress(campaign.progress),
       faults(campaign.faults),
-      length(campaign.length) {
+      planned_length(campaign.length),
+      length(campaign.length),
+      is_unreliable(campaign.delivery == sim::Delivery::Unreliable),
+      requires_replies(campaign.requires_replies),
+      restarts_agents(std::ranges::count(faults, sim::Verb::Crash) > 0 &&
+                      campaign.fault_count == 0 && files.size() == 1) {
   for (const config::Configuration& file : files)
     for (const config::Box& box : file.boxes) boxes[box.name];
   cluster::BoxNumber next = 0;
   for (auto& [name, number] : boxes) number = next++;
   for (const config::Configuration& file : files)
     if (file.is_service()) specs.push_back(simulated_spec(*this, file));
+  for (const cluster::Spec& spec : specs)
+    for (const auto& [name, agent] : spec.agents)
+      has_message_faults |= !agent.routes.empty() && (campaign.delays || is_unreliable);
 }
 
 void Scenario::replace(std::size_t index, config::Configuration file) {

@@ -31,7 +31,13 @@ struct Scenario {
   bool randomize;                                   ///< `--draw all`
   bool checks_progress;                             ///< `--progress`
   sim::Faults faults;                               ///< those that the campaign may inject
-  base::Duration length;
+  base::Duration planned_length;
+  base::Duration length;  ///< after the cuts of the reduction
+  sim::Reduction reduction{};
+  bool is_unreliable;               ///< `--network unreliable`
+  bool requires_replies;            ///< `--require-replies`
+  bool has_message_faults = false;  ///< there are routes, and faults for them
+  bool restarts_agents;
 };
 
 }  // namespace ovid::harness

@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "config/topology.hpp"
+#include "harness/agent_network.hpp"
 #include "harness/agent_trace.hpp"
 #include "harness/box_services.hpp"
 #include "harness/caller.hpp"
@@ -50,11 +51,13 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
   plugins_.push_back(make_redis_waiters(*this));
-  plugins_.push_back(make_message_checker(*this));
+  plugins_.push_back(std::make_unique<AgentNetwork>(*this));
+  network_ = find<AgentNetwork>();
+  if (!scenario.is_unreliable) plugins_.push_back(make_message_checker(*this));
   plugins_.push_back(make_change_stress(*this));
   plugins_.push_back(std::make_unique<ProgressChecker>(*this));
   plugins_.push_back(make_operator(*this));
-  plugins_.push_back(std::make_unique<AgentTrace>(*this));
+  plugins_.push_back(make_agent_trace(*this));
 }
 
 bool ServiceRun::try_inject(const sim::Action& fault) {
@@ -68,6 +71,7 @@ void ServiceRun::add_kind(const std::string& type, const app::AgentKind& kind) {
   if (kind.type.protocol != config::kStoreProtocol)  // whose rare states are those of JSON files
     for (const std::string& name : kind.rare_states) coverage.states[name];
   cluster::Kind& added = cluster_kinds_[type] = app::cluster_kind(kind);
+  added.bypasses_channels = scenario.is_unreliable;
   if (!kind.talks_to_person) return;
   added.make = [this, make = added.make](const std::string& name,
                                          const config::Attributes& attributes) {
@@ -165,10 +169,8 @@ std::string ServiceRun::builtin_check(config::PhysicalId agent) const {
 std::string ServiceRun::describe() const {
   std::string lines;
   for (const auto& plugin : plugins_) lines += plugin->describe();
-  return lines +
-         "checked: replicas agree, messages and calls take effect at most once, every group "
-         "recovers\n" +
-         Run::describe();
+  return lines + "checked: replicas agree, " + (scenario.is_unreliable ? "" : "messages and ") +
+         "calls take effect at most once, every group recovers\n" + Run::describe();
 }
 
 SimulatedBox::SimulatedBox(ServiceRun& run, cluster::BoxNumber node)
@@ -191,6 +193,8 @@ void SimulatedBox::step(const agent::Event& event, agent::Effects& effects) {
   if (ticks) return tick();
   for (const auto& client : clients_)
     if (client->intercept(event, effects)) return;
+  if (timer && timer->id == agent::kTurnEnd)
+    for (const auto& plugin : run_.plugins_) plugin->turn_ends(*this);
   supervisor_->step(event, effects);
   const auto own = supervisor_->reports().find(number);
   if (!timer || own == supervisor_->reports().end() || own->second == reported_) return;
@@ -205,6 +209,16 @@ void SimulatedBox::tick() {
     if (auto what = client->pending()) run_.pending_requests_[name] = *std::move(what);
   }
   for (const auto& plugin : run_.plugins_) plugin->tick(*this);
+}
+
+void SimulatedBox::transmits(const cluster::Machine& machine, cluster::Packet& packet) {
+  run_.network_->transmits(machine, packet);
+}
+
+base::Duration SimulatedBox::timer_duration(const cluster::Machine& machine,
+                                            const cluster::Operation& timer, std::uint64_t ordinal,
+                                            base::Duration drawn) {
+  return run_.network_->timer_duration(machine, timer, ordinal, drawn);
 }
 
 void SimulatedBox::stepped(const cluster::Machine& machine, const cluster::Input& input,

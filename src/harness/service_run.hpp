@@ -19,6 +19,8 @@
 
 namespace ovid::harness {
 
+class AgentNetwork;
+
 /// Its `grid` is Scenario::united().
 class ServiceRun final : public Run {
  public:
@@ -29,6 +31,9 @@ class ServiceRun final : public Run {
   /// Tells all plugins. Call it before the restore is submitted.
   void restored(const std::string& agent) {
     for (const auto& plugin : plugins_) plugin->restored(agent);
+  }
+  void lost(std::uint64_t trace_id) {
+    for (const auto& plugin : plugins_) plugin->lost(trace_id);
   }
   /// Precondition: a box has started.
   sim::Control& world() const { return *world_; }
@@ -75,6 +80,7 @@ class ServiceRun final : public Run {
   std::map<std::string, config::PhysicalId> ids_;
   std::map<std::string, cluster::Kind> cluster_kinds_;  // by type
   std::vector<std::unique_ptr<Plugin>> plugins_;
+  AgentNetwork* network_ = nullptr;                      // one of them
   std::map<std::string, std::string> pending_requests_;  // by box, as of its last tick
   int incarnations_ = 0;                                 // of clients
 };
@@ -119,6 +125,9 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
     cost_.received(from, chunk);
   }
   void disconnected(cluster::BoxNumber peer) override { cost_.disconnected(peer); }
+  void transmits(const cluster::Machine& machine, cluster::Packet& packet) override;
+  base::Duration timer_duration(const cluster::Machine& machine, const cluster::Operation& timer,
+                                std::uint64_t ordinal, base::Duration drawn) override;
 
   ServiceRun& run_;
   CostChecker cost_{[this](const std::string& what) { run_.fail("box " + name + ": " + what); }};

@@ -59,7 +59,8 @@ agent::Scope scope_of(const py::object& kind, std::string_view message) {
 /// What a worker process sends of a verdict.
 auto fields_of(sim::Verdict& verdict) {
   return std::tie(verdict.violation, verdict.trace_hash, verdict.delivered, verdict.faults,
-                  verdict.coverage.operations, verdict.coverage.states);
+                  verdict.coverage.operations, verdict.coverage.states, verdict.coverage.warnings,
+                  verdict.coverage.skipped);
 }
 
 template <typename... Fields>
@@ -111,6 +112,11 @@ class Loader final : public app::CampaignRunner {
     const Gil gil;
     pool->attr("finish")(runs.failed);
     return runs;
+  }
+
+  std::string skipped_checks() const override {
+    const Gil gil;
+    return runtime_->attr("skipped_checks")().cast<std::string>();
   }
 
  private:

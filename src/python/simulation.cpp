@@ -8,12 +8,13 @@
 #include <vector>
 
 #include "config/topology.hpp"
+#include "ovid/agent/liveness.hpp"
 
 namespace ovid::python {
 namespace {
 
 /// Reports each logical step to an ovid._run.Run, and to the kind's own invariants.
-class PythonInvariants final : public agent::Promises {
+class PythonInvariants final : public agent::Promises, public agent::Liveness {
  public:
   PythonInvariants(const py::object& run, std::unique_ptr<agent::Promises> own)
       : run_(hold(run)), stepped_(hold(run.attr("stepped"))), own_(std::move(own)) {}
@@ -60,6 +61,21 @@ class PythonInvariants final : public agent::Promises {
   std::string invariant_names() const override {
     const Gil gil;
     return (own_ ? own_->invariant_names() + ", " : "") + run_->attr("names").cast<std::string>();
+  }
+
+  std::optional<std::string> eventually() override {
+    if (auto* own = dynamic_cast<agent::Liveness*>(own_.get()))
+      if (auto what = own->eventually()) return what;
+    const Gil gil;
+    return run_->attr("unmet")().cast<std::optional<std::string>>();
+  }
+
+  std::string liveness_names() const override {
+    const auto* own = dynamic_cast<const agent::Liveness*>(own_.get());
+    const std::string first = own ? own->liveness_names() : "";
+    const Gil gil;
+    const auto second = run_->attr("liveness_names").cast<std::string>();
+    return first + (first.empty() || second.empty() ? "" : ", ") + second;
   }
 
   bool covers_agent(std::uint16_t agent) const override {

@@ -82,10 +82,14 @@ base::Duration broadcasts_until(const CampaignOptions& options, const PathQualit
       kLastBytes + kLastLongTexts * static_cast<std::int64_t>(options.long_text_bytes);
   const base::Duration end = options.silent_end + path.time_of(bytes) + kLastDelays * path.delay +
                              (path.loss_percent > 0 ? kLastTimeouts : 0s);
-  return std::max(base::Duration{}, options.length - end);
+  return std::max(base::Duration{}, length_of(options) - end);
 }
 
 }  // namespace
+
+base::Duration length_of(const CampaignOptions& options) {
+  return std::min(options.length, options.reduction.actual(quiet_from(options.length)) + kRecovery);
+}
 
 bool may_crash(const Faults& faults) {
   return std::any_of(faults.begin(), faults.end(),
@@ -120,7 +124,15 @@ Drawn drawn_by(const CampaignOptions& options, std::uint64_t seed) {
 
 namespace {
 
+/// Boxes that are down or slow leave a protocol little time to go wrong, so some seeds have only
+/// message faults.
+bool spares_boxes(const CampaignOptions& options, std::uint64_t seed) {
+  return options.message_faults && options.draw && options.fault_count == 0 &&
+         SeededRandom(seed ^ 0x7370617265).chance(options.delivery == Delivery::Ordered ? 1 : 2, 3);
+}
+
 std::vector<Action> schedule_of(const CampaignOptions& options, std::uint64_t seed) {
+  if (spares_boxes(options, seed)) return {};
   const Drawn drawn = drawn_by(options, seed);
   return make_schedule({.nodes = drawn.nodes,
                         .length = options.length,
@@ -165,19 +177,34 @@ bool has_creatures(const CampaignOptions& options, std::uint64_t seed) {
 /// Creatures crash only if the options contain faults that end processes, and early enough for the
 /// nodes to be back at the end of the run.
 base::Duration crashes_until(const CampaignOptions& options) {
-  return may_crash(options.faults) ? quiet_from(options.length) : base::Duration{};
+  return may_crash(options.faults) ? quiet_from(length_of(options)) : base::Duration{};
 }
 
 }  // namespace
 
 std::vector<std::size_t> chosen_faults(const CampaignOptions& options, std::uint64_t seed) {
-  const std::size_t count = schedule_of(options, seed).size();
-  std::vector<std::size_t> chosen(count);
+  const std::vector<Action> schedule = schedule_of(options, seed);
+  std::vector<std::size_t> chosen(schedule.size());
   std::iota(chosen.begin(), chosen.end(), std::size_t{0});
-  if (!options.only_faults) return chosen;
-  chosen = *options.only_faults;
-  std::erase_if(chosen, [count](std::size_t index) { return index >= count; });
+  if (options.only_faults) chosen = *options.only_faults;
+  std::erase_if(chosen, [&](std::size_t index) {
+    if (index >= schedule.size()) return true;
+    const Action& fault = schedule[index];
+    return fault.lasting > 0s && options.reduction.omits(fault.at, fault.at + fault.lasting);
+  });
   return chosen;
+}
+
+std::vector<Action> actions_of(const CampaignOptions& options, std::uint64_t seed) {
+  const std::vector<Action> schedule = schedule_of(options, seed);
+  std::vector<Action> actions;
+  for (const std::size_t index : chosen_faults(options, seed)) {
+    Action& fault = actions.emplace_back(schedule[index]);
+    const base::Duration end = options.reduction.actual(fault.at + fault.lasting);
+    fault.at = options.reduction.actual(fault.at);
+    if (fault.lasting > 0s) fault.lasting = std::max<base::Duration>(end - fault.at, 1us);
+  }
+  return actions;
 }
 
 std::shared_ptr<const Coverage> set_cast(WorldOptions& world, Cast cast) {
@@ -193,7 +220,7 @@ std::shared_ptr<const Coverage> set_cast(WorldOptions& world, Cast cast) {
 Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
   const Drawn drawn = drawn_by(options, seed);
   WorldOptions world{.nodes = drawn.nodes,
-                     .seed = seed,
+                     .seed = seed ^ (options.reduction.variant << 40),
                      .make_agents = options.make_agents,
                      .links = drawn.links,
                      .promised = options.promised,
@@ -210,9 +237,9 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
     world.kills_inside_turns = SeededRandom(seed ^ 0x6b696c6c).chance(1, 2);
   std::shared_ptr<const Coverage> coverage;
   if (options.cast) {
-    coverage = set_cast(world, options.cast(seed));
+    coverage = set_cast(world, options.cast(seed, options));
     if (options.wipes_any_disk) world.permit_wipe = nullptr;
-    world.calm_at = quiet_from(options.length);
+    world.calm_at = quiet_from(length_of(options));
   } else if (has_creatures(options, seed)) {
     world.make_agents = creatures_of(drawn.nodes, seed);
     world.creatures = true;
@@ -224,9 +251,13 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
     if (world.restless) world.sync.max = std::min(world.sync.max, kRestlessSyncMax);
     world.crashes_until = crashes_until(options);
   }
-  const std::vector<Action> schedule = schedule_of(options, seed);
-  std::vector<Action> actions;
-  for (const std::size_t index : chosen_faults(options, seed)) actions.push_back(schedule[index]);
+  if (options.reduction.plain || spares_boxes(options, seed)) {
+    world.kills_inside_turns = false;
+    world.sync = {};
+    world.network.latency_min = options.network.latency_min;
+    world.network.latency_max = options.network.latency_max;
+  }
+  std::vector<Action> actions = actions_of(options, seed);
   const auto is_permanent = [](const Action& fault) {
     return (fault.verb == Verb::Crash || fault.verb == Verb::Partition) && fault.lasting == 0s;
   };
@@ -240,8 +271,9 @@ Verdict run_seed(const CampaignOptions& options, std::uint64_t seed, Trace trace
   World world(setting.world, std::move(setting.actions), std::move(trace));
   const base::CheckTrap trap;
   try {
-    world.run(options.length);
-    world.check_convergence();
+    const base::Duration length = length_of(options);
+    world.run(std::min(length, options.stop_at.value_or(length)));
+    if (options.stop_at.value_or(length) >= length) world.check_convergence();
   } catch (const base::CheckFailed&) {
     // The trap has its text.
   }
@@ -251,7 +283,8 @@ Verdict run_seed(const CampaignOptions& options, std::uint64_t seed, Trace trace
           world.delivered(),
           faults,
           world.killed(),
-          setting.coverage ? *setting.coverage : Coverage()};
+          setting.coverage ? *setting.coverage : Coverage(),
+          world.elapsed()};
 }
 
 std::vector<std::size_t> shrink(CampaignOptions options, std::uint64_t seed) {
@@ -282,7 +315,32 @@ std::string repeated(const std::string& command, const CampaignOptions& options,
   return again;
 }
 
+namespace {
+
+/// The message faults and calls of a run, as far as they fit on a screen.
+std::string text_of(const Usage& usage) {
+  static constexpr std::size_t kListedMax = 20;
+  const auto list = [](std::string_view title, const auto& items, const auto& detail) {
+    std::string text = fmt::format("  {} needed, {}:\n", title, items.size());
+    for (std::size_t i = 0; i < std::min(items.size(), kListedMax); ++i)
+      text += fmt::format("    t={:.3f} {}{}\n", base::in_ms(items[i].at) / 1000, items[i].text,
+                          detail(items[i]));
+    return items.empty() ? "" : text + (items.size() > kListedMax ? "    ...\n" : "");
+  };
+  std::vector<Usage::Fault> faults = usage.message_faults;
+  std::ranges::stable_sort(faults, {}, &Usage::Fault::at);
+  const auto until = [](const Usage::Fault& fault) {
+    return fault.end > fault.at ? fmt::format(", until t={:.3f}", base::in_ms(fault.end) / 1000)
+                                : "";
+  };
+  return list("agent faults", faults, until) +
+         list("calls", usage.calls, [](const Usage::Call&) { return ""; });
+}
+
+}  // namespace
+
 std::string report(const CampaignOptions& options, std::uint64_t seed, const std::string& command) {
+  const std::vector<Action> actions = actions_of(options, seed);
   const std::vector<std::size_t> faults = chosen_faults(options, seed);
   const std::vector<Action> schedule = schedule_of(options, seed);
   std::deque<std::string> last;
@@ -297,11 +355,14 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
   std::string text =
       fmt::format("seed {} violates an invariant: {}\n  faults needed, {} of {}:\n", seed,
                   verdict.violation.value_or("?"), faults.size(), schedule.size());
-  for (const std::size_t index : faults)
-    text += fmt::format("    {}: {}{}\n", index, text_of(schedule[index], options.names),
-                        not_wiped.contains(text_of(schedule[index], options.names))
-                            ? " (not wiped: a power cut)"
-                            : "");
+  for (std::size_t i = 0; i < faults.size(); ++i) {
+    const std::string fault = text_of(actions[i], options.names);
+    text += fmt::format("    {}: {}{}\n", faults[i], fault,
+                        not_wiped.contains(fault) ? " (not wiped: a power cut)" : "");
+  }
+  text += text_of(verdict.coverage.usage);
+  for (const auto& [warning, runs] : verdict.coverage.warnings)
+    text += "  warning: " + warning + "\n";
   if (const PathQuality path = drawn_by(options, seed).network.path; !path.perfect())
     text += fmt::format("  all paths: {}\n", text_of(path));
   text += "  last events:\n";

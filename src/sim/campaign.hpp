@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "sim/faults/schedule.hpp"
+#include "sim/reduction.hpp"
 #include "sim/world.hpp"
 
 namespace ovid::sim {
@@ -25,6 +26,9 @@ enum class Creatures : std::uint8_t { Never, BySeed, Always };
 struct Coverage {
   std::uint64_t operations = 0;  ///< lines of the workload that got a reply
   std::map<std::string, std::uint64_t, std::less<>> states{};  ///< visits to rare states, by name
+  std::map<std::string, std::uint64_t> warnings{};             ///< in how many runs each came up
+  std::map<std::string, std::uint64_t> skipped{};  ///< how many runs lacked each of these checks
+  Usage usage{};                                   ///< of a single run
 };
 
 /// The agents of one run.
@@ -43,6 +47,12 @@ struct Cast {
 
 /// Returns the coverage of the cast.
 std::shared_ptr<const Coverage> set_cast(WorldOptions& world, Cast cast);
+
+/// What may happen to the messages between the agents of a service.
+enum class Delivery : std::uint8_t {
+  Ordered,     ///< the contract of routes: in order and once, after any delay
+  Unreliable,  ///< they are also lost, repeated and reordered
+};
 
 struct CampaignOptions {
   int nodes = 5;  ///< 0: the seed decides, 1 to 9
@@ -65,7 +75,7 @@ struct CampaignOptions {
   Host::MakeAgents make_agents;
   /// Instead of make_agents, for agents that depend on the seed or are judged together; may be
   /// empty.
-  std::function<Cast(std::uint64_t seed)> cast{};
+  std::function<Cast(std::uint64_t seed, const CampaignOptions& options)> cast{};
   std::vector<std::string> questions{};  ///< lines for agents of make_agents, sent to get answers
   /// Clients send nothing in this last part of a run, so that all they have sent can arrive. On
   /// poor paths that part is longer.
@@ -83,7 +93,16 @@ struct CampaignOptions {
   bool progress = false;        ///< the cast also checks that no minority stalls it
   observe::Names names{};       ///< of the boxes of a service
   bool traces_links = false;    ///< also if it is a service, whose trace shows its agents
+  Delivery delivery = Delivery::Ordered;
+  bool delays = false;            ///< the fault `delay`, which the cast injects
+  bool message_faults = false;    ///< the cast has routes, and disturbs the messages on them
+  bool requires_replies = false;  ///< a call that goes unanswered without any fault is a failure
+  Reduction reduction{};
+  std::optional<base::Duration> stop_at{};  ///< ends the run there, without its final checks
 };
+
+/// Of a run, after the cuts of its reduction.
+base::Duration length_of(const CampaignOptions& options);
 
 /// The limit of unacknowledged bytes in a run whose seed does not draw it.
 inline std::size_t unacked_bytes_max(const CampaignOptions& options) {
@@ -104,6 +123,7 @@ struct Verdict {
   std::uint64_t faults = 0;      ///< number of faults in the run
   std::vector<Killed> killed{};  ///< inside a turn, in the order in which it happened
   Coverage coverage{};
+  base::Duration ended{};
 };
 
 /// The parameters of one run: those that the seed has drawn, and the others as in the options.
@@ -117,6 +137,9 @@ Drawn drawn_by(const CampaignOptions& options, std::uint64_t seed);
 
 /// Indices of a seed's faults in its schedule: all, or those of only_faults that exist.
 std::vector<std::size_t> chosen_faults(const CampaignOptions& options, std::uint64_t seed);
+
+/// Those faults, at their actual times.
+std::vector<Action> actions_of(const CampaignOptions& options, std::uint64_t seed);
 
 /// What a World needs to do a seed's run.
 struct Setting {
@@ -133,7 +156,8 @@ Verdict run_seed(const CampaignOptions& options, std::uint64_t seed, Trace trace
 /// one of them is left out. Precondition: the seed breaks a promise with these options.
 std::vector<std::size_t> shrink(CampaignOptions options, std::uint64_t seed);
 
-/// The command, and which seed and which of its faults: it does this run again.
+/// The command, and which seed and which of its faults: it does this run again, if it has the
+/// reduction already.
 std::string repeated(const std::string& command, const CampaignOptions& options,
                      std::uint64_t seed);
 

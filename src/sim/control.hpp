@@ -37,6 +37,12 @@ class Control {
   virtual base::Time last_fault(base::NodeId /*node*/) const { return now(); }
   /// The same for the path between two nodes, in either direction. A poor one counts as healthy.
   virtual base::Time last_path_fault(base::NodeId /*a*/, base::NodeId /*b*/) const { return now(); }
+  /// Whether any fault has begun.
+  virtual bool has_had_fault() const { return true; }
+  /// Whether a partition, a block or a hold keeps messages from passing now.
+  virtual bool is_blocked(base::NodeId /*from*/, base::NodeId /*to*/) const { return false; }
+  /// The node takes a turn at this time or before. Each turn forgets all such requests.
+  virtual void wake_at(base::NodeId /*node*/, base::Time /*at*/) {}
   /// A long task that the run waits for has advanced, so the wait begins anew.
   virtual void note_progress() {}
   /// Whether the run has a trace or a recording.

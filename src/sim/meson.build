@@ -6,6 +6,8 @@ sim_files = files(
   'lives.cpp',
   'past_life.cpp',
   'recording.cpp',
+  'reduction.cpp',
+  'shrinker.cpp',
   'witness.cpp',
   'world.cpp',
   'zoo.cpp',

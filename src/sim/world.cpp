@@ -120,6 +120,12 @@ base::Time World::last_path_fault(NodeId a, NodeId b) const {
   });
 }
 
+bool World::has_had_fault() const {
+  return sequence_.begun() > 0 || std::ranges::any_of(hosts_, [this](const auto& each) {
+           return last_fault(each->id()) != base::Time();
+         });
+}
+
 void World::begin_injected() {
   const auto place = static_cast<std::ptrdiff_t>(sequence_.begun());
   for (Action& action : injected_) action.at = now().time_since_epoch();

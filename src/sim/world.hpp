@@ -90,6 +90,7 @@ class World final : private Processes, private Control {
 
   const std::optional<std::string>& violation() const { return checkers_.findings.first(); }
   std::uint64_t delivered() const { return checkers_.sessions.delivered(); }
+  base::Duration elapsed() const { return agenda_.now().time_since_epoch(); }
   /// A hash of everything that has happened.
   std::uint64_t trace_hash() const { return witness_.hash(); }
   /// The processes that were killed inside a turn, in the order in which it happened.
@@ -111,6 +112,11 @@ class World final : private Processes, private Control {
   base::Time last_path_fault(base::NodeId a, base::NodeId b) const override;
   bool traces_agents() const override { return witness_.has_output(); }
   void trace_agents(std::span<observe::AgentEvent> events) override { witness_.agents(events); }
+  bool has_had_fault() const override;
+  bool is_blocked(base::NodeId from, base::NodeId to) const override {
+    return from != to && (network_.blocked(from, to) || network_.holds(from, to));
+  }
+  void wake_at(base::NodeId node, base::Time at) override { host(node).wake(at); }
   void note_progress() override { last_progress_ = now().time_since_epoch(); }
   void restrict_losses(const PermitLoss& permit) override { lives_.restrict_losses(permit); }
 

@@ -5,8 +5,8 @@ if python_package.length() > 0
     'PYTHONPATH': meson.project_build_root() / 'src/python',
   }
   package_runner = ['-B', files('run.py')]
-  foreach name : ['boxes', 'codec', 'examples', 'loading', 'mistakes', 'peers', 'scripts',
-      'simulate', 'time', 'trace', 'tutorial'] + (
+  foreach name : ['boxes', 'codec', 'examples', 'loading', 'mistakes', 'network', 'peers',
+      'scripts', 'simulate', 'time', 'trace', 'tutorial'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)

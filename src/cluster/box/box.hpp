@@ -31,6 +31,7 @@ class Box final : public Supervisor, private Context {
   const Layout& layout() const override { return latest; }
   const Reports& reports() const override { return up; }
   std::map<GroupId, GroupMetrics> metrics() const override;
+  Term* term(GroupId group) override { return replicas_.term(group); }
   void backup(GroupId group, std::function<void(std::optional<Capture>)> done) override;
   Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) override;
   Refusal abort() override;

@@ -18,6 +18,8 @@
 
 namespace ovid::cluster {
 
+class Term;
+
 /// Owned by its node, at the same place in every box, and used on the loop's thread inside a turn.
 /// Lines of agent::kTerminal go to the first interactive agent of the box.
 class Supervisor : public agent::Agent {
@@ -32,6 +34,8 @@ class Supervisor : public agent::Agent {
   /// With this box's own, once it has started. Counters of other boxes are up to 200 ms old.
   virtual const Reports& reports() const = 0;
   virtual std::map<GroupId, GroupMetrics> metrics() const = 0;
+  /// For the simulator. Null unless the group's leader is here.
+  virtual Term* term(GroupId group) = 0;
 
   struct Capture {
     Image image;

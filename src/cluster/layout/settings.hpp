@@ -20,6 +20,7 @@ struct Kind {
       make;
   agent::Traits traits{};
   bool interactive = false;
+  bool bypasses_channels = false;  ///< the simulator carries its messages, as datagrams
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;

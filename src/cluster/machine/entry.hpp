@@ -113,6 +113,25 @@ struct Packet {
   }
 };
 
+/// A message outside of any session. Only the simulator's unreliable network proposes it.
+struct Datagram {
+  static constexpr std::string_view kName = "datagram";
+  GroupId from = 0;
+  std::uint64_t life = 0;  ///< of the sender
+  std::uint64_t number = 0;
+  std::uint16_t port = 0;
+  std::string_view text{};
+  agent::SlotRange slots{};
+
+  /// Of the `count`th message of a step, for traces.
+  static std::uint64_t number_of(std::uint64_t step, std::uint64_t count) {
+    return (step << 24) + count;
+  }
+  static auto fields(auto& self) {
+    return std::tie(self.from, self.life, self.number, self.port, self.text, self.slots);
+  }
+};
+
 struct Expire {
   static constexpr std::string_view kName = "expire";
   GroupId peer = 0;
@@ -150,6 +169,6 @@ struct Import {
 };
 
 using Entry = std::variant<Requests, Packet, Fire, TerminalInput, Expire, Restart, Import,
-                           Configure, ChangeVoters, RaiseLevel, Timestamp>;
+                           Configure, ChangeVoters, RaiseLevel, Timestamp, Datagram>;
 
 }  // namespace ovid::cluster

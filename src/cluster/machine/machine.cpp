@@ -151,6 +151,17 @@ void Machine::on(const Packet& packet) {
   if (out_ && responds && receiver == state_.incarnation) out_->packets.insert(packet.from);
 }
 
+void Machine::on(const Datagram& datagram) {
+  const GroupPlan& plan = wiring_->plan;
+  if (plan.fenced || !covers(plan.slots, datagram.slots) || wiring_->has_lost(datagram.slots, 0))
+    return;
+  ++state_.deliveries;
+  if (tracer_)
+    tracer_->from_peer(*this, {.from = datagram.from, .sender = {datagram.life}},
+                       {datagram.number});
+  step(agent::Delivery{{datagram.port}, datagram.text});
+}
+
 void Machine::on(const Fire& fire) {
   const auto timer = state_.timers.find(fire.id);
   if (timer == state_.timers.end() || timer->second.serial != fire.serial) return;
@@ -273,6 +284,7 @@ void Machine::tell_reach() {
 bool Machine::step(const Input& input) {
   if (state_.phase != Phase::Running) return false;
   ++state_.steps;
+  datagrams_ = 0;
   Step done = (*run_)(input);
   state_.digest = done.digest(state_.digest);
   if (done.asked_time) record_use_of_time(input);
@@ -350,8 +362,7 @@ void Machine::perform(Operation operation) {
 
 void Machine::send(Operation operation) {
   const auto id = static_cast<std::uint16_t>(operation.id);
-  const auto route = wiring_->agent.routes.find(id);
-  if (route == wiring_->agent.routes.end()) {
+  if (!wiring_->agent.routes.contains(id)) {
     const std::string traced = tracer_ ? operation.text : std::string();
     const bool is_reply = state_.calls.answer(id, std::move(operation.text), results());
     if (is_reply && tracer_) tracer_->replied(id, traced);
@@ -363,15 +374,21 @@ void Machine::send(Operation operation) {
   }
   if (operation.text.size() > agent::kContentsBytesMax)
     return note(base::Severity::Warning, fmt::format("dropped an oversized message to {}", id));
-  std::vector<const RouteTarget*> targets;
-  const bool to_all = operation.kind == Operation::Kind::Send;
-  for (const RouteTarget& each : route->second)
-    if (to_all || state_.channels.reaches(each.agent)) targets.push_back(&each);
-  for (std::size_t i = 0; i < targets.size(); ++i) {
-    if (!to_all && i != static_cast<std::size_t>(operation.min) % targets.size()) continue;
-    const std::uint64_t number = state_.channels.send(*wiring_, *targets[i], operation.text);
-    if (tracer_) tracer_->sent(*this, targets[i]->agent, number, operation.text);
+  const bool bypasses = wiring_->find_kind(wiring_->agent.type)->bypasses_channels;
+  for (const RouteTarget* target : targets_of(operation)) {
+    const std::uint64_t number = bypasses ? Datagram::number_of(state_.steps, ++datagrams_)
+                                          : state_.channels.send(*wiring_, *target, operation.text);
+    if (tracer_) tracer_->sent(*this, target->agent, number, operation.text);
   }
+}
+
+std::vector<const RouteTarget*> Machine::targets_of(const Operation& send) const {
+  std::vector<const RouteTarget*> targets;
+  const bool to_all = send.kind == Operation::Kind::Send;
+  for (const RouteTarget& each : wiring_->agent.routes.at(static_cast<std::uint16_t>(send.id)))
+    if (to_all || state_.channels.reaches(each.agent)) targets.push_back(&each);
+  if (to_all || targets.empty()) return targets;
+  return {targets[static_cast<std::size_t>(send.min) % targets.size()]};
 }
 
 void Machine::note(base::Severity severity, std::string text) {

@@ -98,10 +98,13 @@ class Machine {
   bool flushed() const { return state_.channels.flushed(*wiring_); }
   /// The result of a call that the agent must not get.
   std::optional<Result> refusal(const Request& call) const;
+  /// The receivers of a send. Precondition: its route exists.
+  std::vector<const RouteTarget*> targets_of(const Operation& send) const;
 
  private:
   void on(const Requests& requests);
   void on(const Packet& packet);
+  void on(const Datagram& datagram);
   void on(const Fire& fire);
   void on(const TerminalInput& input);
   void on(const Expire& expire);
@@ -137,6 +140,7 @@ class Machine {
   Outputs* out_ = nullptr;
   Tracer* tracer_ = nullptr;
   std::size_t effect_bytes_ = 0;
+  std::uint64_t datagrams_ = 0;  // of the current step
   bool is_complete_ = true;
 };
 

@@ -16,11 +16,6 @@ namespace {
 
 using Traced = observe::AgentEvent::Kind;
 
-/// Names the message or step with this number, of one life of a group.
-std::uint64_t trace_id(std::uint64_t group, std::uint64_t life, std::uint64_t number) {
-  return base::text_hash(fmt::format("{} {} {}", group, life, number));
-}
-
 template <typename Type>
 const Type* event_in(const Input& input) {
   return std::get_if<Type>(std::get_if<agent::Event>(&input));
@@ -41,8 +36,8 @@ std::string caller_name(const Layout& layout, BoxNumber box) {
 
 }  // namespace
 
-std::uint64_t datagram_id(GroupId from, const RouteTarget& to, std::string_view text) {
-  return base::text_hash(text, trace_id(from, base::text_hash(to.agent), to.port));
+std::uint64_t trace_id(std::uint64_t group, std::uint64_t life, std::uint64_t number) {
+  return base::text_hash(fmt::format("{} {} {}", group, life, number));
 }
 
 agent::Describing::Fields changed_fields(const agent::Describing::Fields& before,
@@ -119,14 +114,6 @@ void Tracer::from_peer(const Machine& machine, const Packet& packet, const Numbe
              .id = trace_id(packet.from, packet.sender.life, message.number)};
 }
 
-void Tracer::from_datagram(const Machine& machine, GroupId from, std::uint16_t port,
-                           std::string_view text) {
-  const Wiring& wiring = machine.wiring();
-  origin_ = {.kind = Traced::Deliver,
-             .peer = wiring.layout.groups.contains(from) ? wiring.layout.group_name(from) : "?",
-             .id = datagram_id(from, {wiring.plan.agent, port}, text)};
-}
-
 void Tracer::begin(const Machine& machine, const Input& input, const Step& step) {
   const auto described = described_.extract(machine.state().steps);
   description_ = described ? std::move(described.mapped()) : Description();
@@ -191,10 +178,6 @@ void Tracer::sent(const Machine& machine, const std::string& to, std::uint64_t n
   add(Traced::Send, to, message_text(text), id);
   if (number == 0)
     lost_.push_back({Traced::Lose, to, events_.front().agent, events_.back().text, id, {}, id});
-}
-
-void Tracer::sent_datagram(const RouteTarget& to, std::string_view text) {
-  add(Traced::Send, to.agent, message_text(text), datagram_id(group_, to, text));
 }
 
 void Tracer::replied(std::uint16_t port, std::string_view text) {

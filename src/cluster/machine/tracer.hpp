@@ -32,8 +32,8 @@ class TraceSink {
   virtual void take(std::span<observe::AgentEvent> events, bool is_replay) = 0;
 };
 
-/// Pairs the events of a message that travels outside of the channels.
-std::uint64_t datagram_id(GroupId from, const RouteTarget& to, std::string_view text);
+/// Names the message or step with this number, of one life of a group.
+std::uint64_t trace_id(std::uint64_t group, std::uint64_t life, std::uint64_t number);
 
 /// For events of kind Change. A field such as `log` may turn into items such as `log[0]`, and back.
 agent::Describing::Fields changed_fields(const agent::Describing::Fields& before,
@@ -59,13 +59,10 @@ class Tracer {
   // The machine calls these, in this order, as it applies a step.
   void from_caller(BoxNumber box);
   void from_peer(const Machine& machine, const Packet& packet, const Numbered& message);
-  void from_datagram(const Machine& machine, GroupId from, std::uint16_t port,
-                     std::string_view text);
   void begin(const Machine& machine, const Input& input, const Step& step);
   /// `number` is 0 if the message is dropped, because its receiver cannot be reached.
   void sent(const Machine& machine, const std::string& to, std::uint64_t number,
             std::string_view text);
-  void sent_datagram(const RouteTarget& to, std::string_view text);
   void replied(std::uint16_t port, std::string_view text);
   void noted(std::string_view text);
   void end(const Step& step);

@@ -171,14 +171,16 @@ void Applier::track_timers(const Input& input, const Step& step) {
   if (std::holds_alternative<Boot>(input)) timers_ = {};
   if (const auto* fired = std::get_if<agent::Timer>(std::get_if<agent::Event>(&input)))
     cancel(fired->id);
+  std::uint64_t ordinal = 0;
   for (const Operation& each : step.operations) {
     if (each.kind != Operation::Kind::Timer && each.kind != Operation::Kind::Cancel) continue;
     const agent::TimerId id{static_cast<std::uint32_t>(each.id)};
     cancel(id);
-    if (each.kind == Operation::Kind::Timer)
-      timers_.set(id,
-                  box_.now() + std::max(base::Duration(1), box_.between(base::Duration(each.min),
-                                                                        base::Duration(each.max))));
+    if (each.kind == Operation::Kind::Cancel) continue;
+    base::Duration duration = box_.between(base::Duration(each.min), base::Duration(each.max));
+    if (Observer* observer = box_.settings.observer)
+      duration = observer->timer_duration(*machine_, each, ordinal++, duration);
+    timers_.set(id, box_.now() + std::max(base::Duration(1), duration));
   }
 }
 

@@ -39,6 +39,14 @@ class Observer {
   virtual void requested(BoxNumber /*from*/, const Fetch& /*fetch*/) {}
   virtual void received(BoxNumber /*from*/, const Chunk& /*chunk*/) {}
   virtual void disconnected(BoxNumber /*peer*/) {}
+  /// A leader is about to send this packet. Messages that are removed from its end are offered
+  /// again, at the latest after Term::transmit.
+  virtual void transmits(const Machine& /*machine*/, Packet& /*packet*/) {}
+  /// May choose another duration within the range of a timer, which is a step's `ordinal`th.
+  virtual base::Duration timer_duration(const Machine& /*machine*/, const Operation& /*timer*/,
+                                        std::uint64_t /*ordinal*/, base::Duration drawn) {
+    return drawn;
+  }
 };
 
 /// Implemented by the supervisor, which outlives its replicas.

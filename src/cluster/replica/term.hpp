@@ -45,6 +45,8 @@ class Term {
   void tick();
   /// Sends the outputs of committed slots.
   void release();
+  /// Makes the next release() send the messages that are waiting.
+  void transmit() { has_outputs_ = true; }
   /// The next commands for Paxos.
   std::vector<std::string> take_proposals();
   base::Time next_timer() const { return pauses_timers() ? base::kNever : applier_.next_timer(); }

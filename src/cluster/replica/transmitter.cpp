@@ -34,6 +34,7 @@ void Transmitter::send(const std::set<GroupId>& wanted) {
     Packet packet = channels.packet_for(machine_.wiring(), group, peer.sent);
     if (std::exchange(peer.routed, packet.routed) != packet.routed || is_new)
       packet = channels.packet_for(machine_.wiring(), group, 0);
+    if (box_.settings.observer) box_.settings.observer->transmits(machine_, packet);
     if (packet.after == 0) peer.stalled_ticks = 0;
     if (!packet.messages.empty()) peer.sent = packet.messages.back().number;
     if (!packet.messages.empty() || is_new || wanted.contains(group))

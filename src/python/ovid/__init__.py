@@ -12,13 +12,14 @@ from ._native import VERSION
 from ._peer import Peer
 from ._simulate import SimulationFailure, simulate
 from ._step import StepError
-from ._world import Call, Caller, Operation, World, assert_linearizable, at_end, invariant
+from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
+                     invariant)
 
 __version__ = VERSION
 __all__ = [
     "Cluster", "Peer", "cluster", "on",
     "Agent", "Call", "CallError", "Caller", "Client", "DecodeError", "Keys", "Message",
     "NotExecuted", "Operation", "OutcomeUnknown", "Payload", "Saved", "ShardedAgent",
-    "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "invariant",
-    "simulate",
+    "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "eventually",
+    "invariant", "simulate",
 ]

@@ -17,7 +17,7 @@ Verdict = tuple[Any, ...]  # the violation or None, and then counters (loader.cp
 # Takes the seed, a list in which to record the steps, and whether this is a rerun.
 RunSeed = Callable[[int, list[Step] | None, bool], Verdict]
 _RERUN_EVERY = 32
-_NO_VERDICT: Verdict = (None, 0, 0, 0, 0, {})
+_NO_VERDICT: Verdict = (None, 0, 0, 0, 0, {}, {}, {})
 
 
 class Result(NamedTuple):

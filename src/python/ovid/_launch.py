@@ -48,6 +48,7 @@ def environment() -> dict[str, str]:
 class TestCode:
     invariants: list[Invariant]
     workloads: dict[str, Workload]
+    other_checks: list[str] = dataclasses.field(default_factory=list)  # that the test has imported
 
     def save(self, path: str) -> None:
         if in_command:

@@ -17,13 +17,16 @@ ByPort = list[tuple[int, bytes]]
 class Run:
     def __init__(self, agents: dict[int, str], invariants: list[Invariant],
                  steps: list[Step] | None) -> None:
-        self.names = ", ".join([*(each.name for each in invariants), "determinism"])
+        self.names = ", ".join(
+            [*(each.name for each in invariants if not each.eventually), "determinism"])
+        self._unmet = [each for each in invariants if each.eventually]
+        self.liveness_names = ", ".join(each.name for each in self._unmet)
         self.steps = steps  # None unless the run is compared with another
         self.types: set[str] = set()
         self.traceback = ""
         self._agents = agents
         self._each_step = [each for each in invariants if not each.at_end]
-        self._at_end = [each for each in invariants if each.at_end]
+        self._at_end = [each for each in invariants if each.at_end and not each.eventually]
         self._world = World(self._running)
         self._failure: str | None = None
         self._time = 0
@@ -62,6 +65,16 @@ class Run:
     def finish(self) -> str | None:
         remaining, self._at_end = self._at_end, []
         return self._check(remaining)
+
+    def unmet(self) -> str | None:
+        """Runs the `eventually` checks that have not passed yet, and returns the first failure."""
+        if self._failure:
+            return None  # finish() reports it
+        self.traceback = ""
+        while self._unmet and not self._check(self._unmet[:1]):
+            del self._unmet[0]
+        failure, self._failure = self._failure, None
+        return failure
 
     def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
         self._callers += 1

@@ -8,12 +8,14 @@ from typing import Any
 
 from . import _native
 from ._campaign import Pool, Verdict, abandon, serve
+from ._checks import inherited_checks, unimported_checks, unused_checks
 from ._determinism import Clocks, Step
 from ._errors import exit_now, explain, handler_stack, write
 from ._host import Host
 from ._kind import Kind, LoadError
 from ._launch import TEST_VARIABLE, WORKER_VARIABLE, TestCode
 from ._run import Run
+from ._world import Invariant
 
 
 def _called(name: str, agents: list[str]) -> list[str]:
@@ -77,10 +79,26 @@ class Runtime:
                 write(2, f"ovid: workload for unknown agent {min(unknown)}; "
                          f"expected one of {', '.join(agents.values())}\n")
                 exit_now(2)
-            found = [each for kind in self._kinds.values() for each in kind.invariants]
-            self.run = Run(agents, list(dict.fromkeys(found + self._test.invariants)), self._steps)
+            self.run = Run(agents, self._checks(), self._steps)
         self.run.types.add(type_name)
         return self.run
+
+    def _checks(self) -> list[Invariant]:
+        found = [each for kind in self._kinds.values()
+                 for each in kind.invariants + inherited_checks(kind.cls)]
+        return list(dict.fromkeys(found + self._test.invariants))
+
+    def skipped_checks(self) -> str:
+        """Returns a line for the summary, unless all known checks run."""
+        if not self._kinds and not self._test_file:
+            return ""
+        checks = self._checks()
+        running = {each.name for each in checks}
+        names = unused_checks(checks) + unimported_checks(self._directory) + [
+            each for each in self._test.other_checks if each.rpartition(".")[2] not in running]
+        if not names:
+            return ""
+        return f"not checked: outside the agents' modules ({', '.join(dict.fromkeys(names))})\n"
 
     def requests(self, type_name: str, agent: str, seed: int) -> Callable[[], object] | None:
         kind = self._kinds.get(type_name)

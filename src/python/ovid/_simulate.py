@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from . import _coverage
+from ._checks import unused_checks
 from ._cluster import Cluster, file_in
 from ._launch import COMMAND, TEST_VARIABLE, TestCode, environment
 from ._world import Check, T, Workload, invariant
@@ -34,7 +35,8 @@ class SimulationFailure(AssertionError):
 def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
              faults: str | Iterable[str] = "all", invariants: Iterable[Check] = (),
              workloads: Mapping[str, Workload] | None = None, seconds: float | None = None,
-             options: Iterable[str] = (), expect_replies: bool = True) -> str:
+             options: Iterable[str] = (), expect_replies: bool = True,
+             network: str = "ordered", require_replies: bool = False) -> str:
     """Simulates a service on all cores, and returns the summary.
 
     Args:
@@ -46,6 +48,8 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         seconds: The virtual duration of each run; 30 by default.
         options: Further arguments of ``ovid sim``, such as ["--apply", "new.toml"].
         expect_replies: False if the service answers no calls, such as one driven by timers.
+        network: "ordered", or "unreliable" to also lose, repeat and reorder the agents' messages.
+        require_replies: Fail, instead of warning, if a call goes unanswered without any fault.
 
     Invariants and workloads run in other processes, on copies of the variables that they use.
 
@@ -56,17 +60,14 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         TypeError: An argument has the wrong type.
     """
     __tracebackhide__ = True  # for pytest
-    if isinstance(seeds, int):
-        seeds = range(1, seeds + 1)
-    if isinstance(seeds, range):
-        if not seeds or seeds.step != 1:
-            raise ValueError("seeds must be consecutive, and at least one")
-        seeds = f"{seeds[0]}..{seeds[-1]}"
-    if not isinstance(seeds, str):
-        raise TypeError(f'seeds must be a count, a range or text such as "1..9", not {seeds!r}')
+    seeds = _seeds_text(seeds)
     if not isinstance(faults, str):
         faults = ",".join(_listed("faults", faults)) or "none"
     options = [str(each) for each in _listed("options", options)]
+    if network != "ordered":
+        options += ["--network", str(network)]
+    if require_replies:
+        options.append("--require-replies")
     if seconds is not None:
         options += ["--seconds", str(seconds)]
     if workloads and not (isinstance(workloads, Mapping)
@@ -76,6 +77,7 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
                     dict(workloads or {}))
     if isinstance(file, Cluster) and not file.takes_calls and not workloads:
         expect_replies = False
+    test.other_checks = unused_checks(test.invariants)
     directory = tempfile.mkdtemp(prefix="ovid-sim-")
     test_file, failure = os.path.join(directory, "test.pickle"), None
     try:
@@ -87,7 +89,8 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         if status == 0:
             if expect_replies and "0 operations completed" in report.splitlines():
                 raise AssertionError(_NO_REPLIES)
-            return report
+            warnings = "".join(re.findall(r"^warning: .*\n", errors, re.MULTILINE))
+            return report.replace("\ntrace hash ", f"\n{warnings}trace hash ")
         if not (seed := re.match(r"seed (\d+)", report)):
             raise (ValueError if status == 2 else RuntimeError)(
                 f"ovid sim exited with status {status}\n{errors}{report}".strip())
@@ -97,6 +100,18 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
     finally:
         if not (failure and failure.replay):
             shutil.rmtree(directory)
+
+
+def _seeds_text(seeds: int | range | str) -> str:
+    if isinstance(seeds, int):
+        seeds = range(1, seeds + 1)
+    if isinstance(seeds, range):
+        if not seeds or seeds.step != 1:
+            raise ValueError("seeds must be consecutive, and at least one")
+        seeds = f"{seeds[0]}..{seeds[-1]}"
+    if not isinstance(seeds, str):
+        raise TypeError(f'seeds must be a count, a range or text such as "1..9", not {seeds!r}')
+    return seeds
 
 
 def _listed(name: str, values: Iterable[T]) -> list[T]:

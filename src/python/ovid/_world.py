@@ -57,6 +57,7 @@ def is_lazy(function: object) -> bool:
 class Invariant:
     check: Check
     at_end: bool
+    eventually: bool = False
 
     def __post_init__(self) -> None:
         if not callable(self.check):
@@ -75,7 +76,7 @@ class Invariant:
 def invariant(check: Check) -> Invariant:
     """Marks a function to run after every step. It fails by raising, or by returning False.
 
-    The simulator uses all such functions in the modules that the service file names.
+    The simulator uses all such functions in the modules of the agents' classes and base classes.
     """
     return check if isinstance(check, Invariant) else Invariant(check, at_end=False)
 
@@ -83,6 +84,15 @@ def invariant(check: Check) -> Invariant:
 def at_end(check: Check) -> Invariant:
     """Like `invariant`, but the function runs once, at the end of each run."""
     return Invariant(check, at_end=True)
+
+
+def eventually(check: Check) -> Invariant:
+    """Like `invariant`, but the function only has to pass once, after the faults have healed.
+
+    It runs when the workload has ended, and then every virtual second for up to 30 s. Runs with a
+    permanent fault skip it, and the summary counts them.
+    """
+    return Invariant(check, at_end=True, eventually=True)
 
 
 class Caller:

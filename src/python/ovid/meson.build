@@ -3,6 +3,7 @@ package_files = [
   '__main__.py',
   '_agent.py',
   '_campaign.py',
+  '_checks.py',
   '_client.py',
   '_cluster.py',
   '_codec.py',

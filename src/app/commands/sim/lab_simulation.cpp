@@ -24,7 +24,7 @@ namespace {
 constexpr base::Duration kChatSilentEnd = std::chrono::seconds(10);
 
 void choose_chats(sim::CampaignOptions& campaign) {
-  campaign.cast = [crashes = sim::may_crash(campaign.faults)](std::uint64_t seed) {
+  campaign.cast = [crashes = sim::may_crash(campaign.faults)](std::uint64_t seed, const auto&) {
     return chats(crashes, seed);
   };
   campaign.make_agents = [](const sim::Birth&) {
@@ -38,7 +38,7 @@ void choose_chats(sim::CampaignOptions& campaign) {
 void choose_lab(Lab lab, sim::CampaignOptions& campaign) {
   if (lab == Lab::None) return;
   if (lab == Lab::Paxos) return choose_chats(campaign);
-  campaign.cast = [crashes = sim::may_crash(campaign.faults)](std::uint64_t seed) {
+  campaign.cast = [crashes = sim::may_crash(campaign.faults)](std::uint64_t seed, const auto&) {
     return playlists(crashes, seed);
   };
   // A scenario says itself what the masters ask for.

@@ -37,6 +37,8 @@ class Progress {
     if (verdict.violation) failed_ = std::min(failed_.value_or(number), number);
     sum_.coverage.operations += verdict.coverage.operations;
     for (const auto& [name, count] : verdict.coverage.states) sum_.coverage.states[name] += count;
+    for (const auto& [text, runs] : verdict.coverage.warnings) sum_.coverage.warnings[text] += runs;
+    for (const auto& [names, runs] : verdict.coverage.skipped) sum_.coverage.skipped[names] += runs;
     ended_.emplace(number, Figures{verdict.trace_hash, verdict.delivered, verdict.faults});
     while (!ended_.empty() && ended_.begin()->first == added_) {
       add(ended_.begin()->second);

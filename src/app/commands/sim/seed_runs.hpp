@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "config/kind_loader.hpp"
 #include "sim/campaign.hpp"
@@ -43,6 +44,8 @@ class CampaignRunner : public KindLoader {
   virtual SeedRuns run_campaign(const SeedRange& range, int jobs,
                                 const std::function<sim::Verdict(std::uint64_t)>& run,
                                 const std::function<void(std::uint64_t)>& tell) = 0;
+  /// Lines for the summary that name the checks which exist, but do not run.
+  virtual std::string skipped_checks() const = 0;
 };
 
 /// Leaves the campaign to the CampaignRunner of these kinds, if they have one.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
+#include <filesystem>
 #include <iterator>
 #include <limits>
 #include <memory>
@@ -9,6 +11,7 @@
 #include <string_view>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "app/commands/sim/seed_runs.hpp"
@@ -27,6 +30,7 @@
 #include "os/files.hpp"
 #include "os/resources.hpp"
 #include "server/options/configuration_file.hpp"
+#include "sim/shrinker.hpp"
 
 namespace ovid::app {
 namespace {
@@ -77,6 +81,10 @@ void choose(SimAgents agents, sim::CampaignOptions& campaign) {
 const Choices<Lab> kLabs{
     {"none", Lab::None}, {"threephase", Lab::ThreePhase}, {"paxos", Lab::Paxos}};
 const Choices<bool> kDraw{{"all", true}, {"none", false}};
+const Choices<sim::Delivery> kNetworks{{"ordered", sim::Delivery::Ordered},
+                                       {"unreliable", sim::Delivery::Unreliable}};
+/// A longer `--case` goes into a file.
+constexpr std::size_t kCaseBytesMax = 72;
 /// The size of a scenario's grid, because a scenario names nodes.
 constexpr int kScriptNodes = 5;
 
@@ -114,7 +122,8 @@ bool faults_wanted(const sim::CampaignOptions& campaign) {
 
 /// If the seed decides the size of the grid, a grid of one node may have no faults.
 bool faults_expected(const sim::CampaignOptions& campaign) {
-  return faults_wanted(campaign) && (campaign.nodes != 0 || campaign.only_faults);
+  return faults_wanted(campaign) &&
+         ((campaign.nodes != 0 && !campaign.message_faults) || campaign.only_faults);
 }
 
 /// Reads the options about faults, paths and whether the grid must be healthy. Returns what is
@@ -124,7 +133,15 @@ std::optional<std::string> choose_faults(const RawSim& raw, sim::CampaignOptions
   if (!raw.file.empty() && wanted == "all") wanted = "all,disk,disk_wipe";
   campaign.wipes_any_disk = raw.faults != "all";
   if (raw.lab != Lab::None && raw.faults == "all") wanted = faults_of(raw.lab);
-  auto faults = sim::parse_faults(wanted);
+  std::vector<std::string_view> of_boxes;
+  for (std::size_t at = 0; at <= wanted.size();) {
+    const std::string_view word = base::halves_of(std::string_view(wanted).substr(at), ',').first;
+    at += word.size() + 1;
+    campaign.delays |= raw.script.empty() && (word == "all" || word == "delay");
+    if (word != "delay") of_boxes.push_back(word);
+  }
+  auto faults =
+      sim::parse_faults(of_boxes.empty() ? "none" : fmt::format("{}", fmt::join(of_boxes, ",")));
   if (const auto* what = std::get_if<std::string>(&faults))
     return fmt::format("--faults: {}", *what);
   campaign.faults = std::get<sim::Faults>(std::move(faults));
@@ -157,6 +174,9 @@ std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options)
   const bool is_service = files.front().is_service();
   if (!raw.script.empty()) options.campaign.faults.clear();  // the harness injects none of its own
   options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign);
+  for (const AgentKind& kind : raw.kinds)
+    if (const auto* runner = dynamic_cast<const CampaignRunner*>(kind.loader.get()))
+      options.checks += runner->skipped_checks();
   if (is_service && raw.faults == "all" && !raw.healthy)
     for (const sim::Verb loss : {sim::Verb::DiskCut, sim::Verb::DiskCopy})
       options.campaign.faults.push_back(loss);
@@ -186,10 +206,66 @@ int no_fault(const SimOptions& options) {
   return 2;
 }
 
+/// Whether the run differs from the one that its seed and --only-faults give.
+bool has_case(const sim::CampaignOptions& campaign) {
+  return campaign.reduction != sim::Reduction() ||
+         (campaign.message_faults && campaign.only_faults);
+}
+
 /// For a run of this seed, with these faults.
 SimRecording recording_of(const SimOptions& options, const sim::CampaignOptions& campaign,
                           std::uint64_t seed) {
-  return {options.record, seed, {sim::repeated(options.command, campaign, seed), ""}};
+  const std::string command =
+      options.command + (has_case(campaign) ? " --case " + text_of(campaign.reduction) : "");
+  return {options.record, seed, {sim::repeated(command, campaign, seed), ""}};
+}
+
+/// Lines for the summary on the checks that these runs had to leave out.
+std::string skipped_in(const sim::Coverage& coverage, std::uint64_t runs) {
+  std::string lines;
+  for (const auto& [names, count] : coverage.skipped)
+    lines += fmt::format("not checked in {} of {} runs, where a fault never healed: {}\n", count,
+                         runs, names);
+  return lines;
+}
+
+void print_warnings(const sim::Coverage& coverage, std::uint64_t runs) {
+  for (const auto& [text, count] : coverage.warnings)
+    print_error(fmt::format("warning: {} (in {} of {} runs)\n", text, count, runs));
+}
+
+/// After the trace of one run.
+void print_checks(const SimOptions& options, const sim::Coverage& coverage, bool held) {
+  if (held) print_error(options.checks + skipped_in(coverage, 1));
+  print_warnings(coverage, 1);
+}
+
+/// The argument of --case: the text itself or, if that is long, a temporary file that has it.
+std::string short_case(const std::string& text, std::uint64_t seed) try {
+  if (text.size() <= kCaseBytesMax) return text;
+  std::string path =
+      std::filesystem::temp_directory_path() / fmt::format("ovid-case-{}-XXXXXX", seed);
+  const int file = mkstemp(path.data());
+  if (file < 0) return text;
+  const bool is_written = ::write(file, text.data(), text.size()) == std::ssize(text);
+  return ::close(file) == 0 && is_written ? replay_argument(path) : text;
+} catch (const std::filesystem::filesystem_error&) {
+  return text;
+}
+
+int report_failure(const SimOptions& options, std::uint64_t seed) {
+  sim::CampaignOptions campaign = options.campaign;
+  if (options.shrink && campaign.names.empty())
+    campaign.only_faults = sim::shrink(campaign, seed);
+  else if (options.shrink)
+    campaign = sim::shrink_service(std::move(campaign), seed);
+  SimRecording recording = recording_of(options, campaign, seed);
+  campaign.record = recording.output();
+  const std::string command = has_case(campaign) ? options.command + " --case " +
+                                                       short_case(text_of(campaign.reduction), seed)
+                                                 : options.command;
+  print_result(base::printable_lines(sim::report(campaign, seed, command)) + recording.tell());
+  return 1;
 }
 
 int run_range(const SimOptions& options) {
@@ -203,23 +279,16 @@ int run_range(const SimOptions& options) {
       [&](std::uint64_t seed) { return sim::run_seed(options.campaign, seed); },
       show ? tell : std::function<void(std::uint64_t)>());
   if (show) print_error(fmt::format("\r{:70}\r", ""));
-  if (runs.failed) {
-    sim::CampaignOptions campaign = options.campaign;
-    campaign.only_faults = sim::shrink(campaign, *runs.failed);
-    SimRecording recording = recording_of(options, campaign, *runs.failed);
-    campaign.record = recording.output();
-    print_result(base::printable_lines(sim::report(campaign, *runs.failed, options.command)) +
-                 recording.tell());
-    return 1;
-  }
+  if (runs.failed) return report_failure(options, *runs.failed);
   if (runs.faults == 0 && faults_expected(options.campaign)) return no_fault(options);
   print_result(fmt::format(
       "{} seeds, {} nodes, {:g} s each: all invariants held; {} records delivered\n", runs.seeds,
       options.campaign.nodes == 0 ? "1 to 9" : fmt::format("{}", options.campaign.nodes),
       std::chrono::duration<double>(options.campaign.length).count(), runs.delivered));
   if (options.campaign.service)
-    print_result(
-        fmt::format("{} operations completed\n{}", runs.coverage.operations, options.checks));
+    print_result(fmt::format("{} operations completed\n{}{}", runs.coverage.operations,
+                             options.checks, skipped_in(runs.coverage, runs.seeds)));
+  print_warnings(runs.coverage, runs.seeds);
   if (options.campaign.service && runs.coverage.operations == 0)
     print_error("warning: no request got a reply; check the return routes and the workload\n");
   if (options.coverage) {
@@ -258,6 +327,7 @@ int run_traced(const SimOptions& options) {
   const sim::Verdict verdict = sim::run_seed(campaign, options.seeds.first, print_line);
   if (verdict.violation) print_line("broken: " + *verdict.violation);
   print_line(fmt::format("trace hash {:016x}", verdict.trace_hash));
+  print_checks(options, verdict.coverage, !verdict.violation);
   tell_recording(options, verdict.violation.has_value(), recording);
   return verdict.violation ? 1 : 0;
 }
@@ -288,8 +358,79 @@ int run_script(const SimOptions& options) {
   } else if (const sim::Action* left = world.left()) {
     print_line("the run ended before this action: " + text_of(*left));
   }
+  if (coverage) print_checks(options, *coverage, !world.violation() && !world.left());
   tell_recording(options, world.violation().has_value(), recording);
   return world.violation() || world.left() ? 1 : 0;
+}
+
+/// Reads the options that select a part of a seed's run. Returns what is wrong.
+std::optional<std::string> choose_part(const RawSim& raw, sim::CampaignOptions& campaign) {
+  if (!raw.only_faults.empty()) {
+    campaign.only_faults = read_fault_numbers(raw.only_faults);
+    if (!campaign.only_faults)
+      return fmt::format("--only-faults {} is not none or a list of numbers in 0..{}",
+                         raw.only_faults, kFaultsMax - 1);
+    if (campaign.message_faults) campaign.reduction.message_faults.emplace();
+  }
+  if (raw.reduction.empty()) return std::nullopt;
+  if (!raw.script.empty()) return "--case cannot be combined with --script";
+  auto reduction = sim::parse_reduction(raw.reduction);
+  if (std::string text; !reduction && read_file(raw.reduction, text, kScriptBytesMax).empty())
+    reduction = sim::parse_reduction(base::halves_of(text, '\n').first);
+  if (!reduction)
+    return fmt::format("--case {} is neither a case from a report nor a file that has one",
+                       raw.reduction);
+  campaign.reduction = *std::move(reduction);
+  return std::nullopt;
+}
+
+/// Empty unless an option is given that only a service file can obey.
+std::string_view service_option_in(const RawSim& raw) {
+  if (raw.delivery != sim::Delivery::Ordered) return "--network unreliable";
+  if (raw.faults == "delay") return "--faults delay";
+  if (raw.require_replies) return "--require-replies";
+  return raw.reduction.empty() ? "" : "--case";
+}
+
+/// The options that affect a run and differ from their defaults, without those that select one.
+std::string command_of(const RawSim& raw) {
+  const RawSim usual;
+  std::string command = raw.program + " sim";
+  if (!raw.file.empty()) command += " " + replay_argument(raw.file);
+  const auto append = [&]<typename Value>(std::string_view name, Value RawSim::*field,
+                                          const auto& shown) {
+    if (raw.*field != usual.*field) command += fmt::format(" {} {}", name, shown);
+  };
+  append("--nodes", &RawSim::nodes, raw.nodes);
+  append("--seconds", &RawSim::seconds, raw.seconds);
+  append("--faults", &RawSim::faults, raw.faults);
+  append("--network", &RawSim::delivery, word_of(kNetworks, raw.delivery));
+  append("--fault-count", &RawSim::fault_count, raw.fault_count);
+  append("--draw", &RawSim::draw, word_of(kDraw, raw.draw));
+  append("--agents", &RawSim::agents, word_of(kAgents, raw.agents));
+  append("--silence-ms-max", &RawSim::silence_ms_max, raw.silence_ms_max);
+  append("--broadcasts-per-s", &RawSim::broadcasts_per_s, raw.broadcasts_per_s);
+  append("--unacked-kib-max", &RawSim::unacked_kib_max, raw.unacked_kib_max);
+  append("--long-text-bytes", &RawSim::long_text_bytes, raw.long_text_bytes);
+  append("--lab", &RawSim::lab, word_of(kLabs, raw.lab));
+  append("--path", &RawSim::path, raw.path);
+  append("--apply", &RawSim::apply, replay_argument(raw.apply));
+  if (raw.healthy) command += " --healthy";
+  if (raw.progress) command += " --progress";
+  if (raw.require_replies) command += " --require-replies";
+  return command;
+}
+
+void declare_service_options(CLI::App& sim, RawSim& raw) {
+  add(sim, "--network", "ordered|unreliable", take_choice(raw.delivery, kNetworks),
+      "between the agents of a service file; ordered: in order and once, as in production; "
+      "unreliable: messages are also lost, repeated and reordered")
+      .shown_default("ordered");
+  add_flag(sim, "--require-replies", raw.require_replies,
+           "fail, instead of warning, if a call goes unanswered although there was no fault");
+  add_flag(sim, "--no-shrink", raw.no_shrink, "report a failed run as it is");
+  add_text(sim, "--case", "CASE", raw.reduction,
+           "run only the calls, message faults and time that a failure's report has kept");
 }
 
 }  // namespace
@@ -304,12 +445,13 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
   add_real(sim, "--seconds", raw.seconds, 1, 100000,
            "virtual seconds per run; only permanent faults extend into the last 6");
   add_text(sim, "--seeds", "FIRST..LAST", raw.seeds, "a seed or a range, such as 1..10000");
-  add_text(sim, "--faults", "LIST", raw.faults,
-           "all, none, or some of: crash pause partition block cut refuse slow late drift "
-           "duplicate corrupt forge poor power_cut disk_slow disk_full disk_error disk_damage "
-           "disk_wipe disk_cut disk_copy, "
-           "separated by commas; disk: power_cut to disk_damage; all: crash to forge and, with a "
-           "configuration, disk and wipes of redundant disks; with a service file, all but poor");
+  add_text(
+      sim, "--faults", "LIST", raw.faults,
+      "all, none, or some of: crash pause partition block cut refuse slow late drift "
+      "duplicate corrupt forge delay poor power_cut disk_slow disk_full disk_error disk_damage "
+      "disk_wipe disk_cut disk_copy, "
+      "separated by commas; disk: power_cut to disk_damage; all: crash to forge and, with a "
+      "configuration, disk and wipes of redundant disks; with a service file, all but poor");
   add_integer(sim, "--fault-count", raw.fault_count, 0, kFaultsMax,
               "faults per run; 0: random, 1 to 12");
   add_text(sim, "--only-faults", "LIST", raw.only_faults,
@@ -350,6 +492,7 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
            "recorded); view it with ovid draw");
   add_flag(sim, "--progress", raw.progress,
            "check that a store with a healthy majority answers every request within 3 s");
+  declare_service_options(sim, raw);
   add_flag(sim, "--coverage", raw.coverage, "print how often each rare state was reached");
   add_flag(sim, "--trace", raw.trace, "print every event of the first seed");
   add_flag(sim, "--links", raw.links,
@@ -363,12 +506,6 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
     return fmt::format("--seeds {} is not a seed in 0..{} or a range of them, first..last",
                        raw.seeds, kSeedMax);
   options.seeds = *seeds;
-  if (!raw.only_faults.empty()) {
-    options.campaign.only_faults = read_fault_numbers(raw.only_faults);
-    if (!options.campaign.only_faults)
-      return fmt::format("--only-faults {} is not none or a list of numbers in 0..{}",
-                         raw.only_faults, kFaultsMax - 1);
-  }
   options.only_faults = raw.only_faults;
   sim::CampaignOptions& campaign = options.campaign;
   if (const auto wrong = choose_faults(raw, campaign)) return *wrong;
@@ -380,8 +517,14 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   campaign.draw = raw.draw;
   campaign.progress = raw.progress;
   campaign.traces_links = raw.links || !raw.script.empty();  // scenarios are about boxes
-  if (const auto error = grid ? simulate_file(raw, options) : std::nullopt) return *error;
+  campaign.delivery = raw.delivery;
+  campaign.requires_replies = raw.require_replies;
   campaign.fault_count = raw.fault_count;
+  if (const auto error = grid ? simulate_file(raw, options) : std::nullopt) return *error;
+  if (const std::string_view option = service_option_in(raw);
+      !option.empty() && campaign.names.empty())
+    return fmt::format("{} needs a service file", option);
+  if (const auto wrong = choose_part(raw, campaign)) return *wrong;
   const double broadcasts = raw.broadcasts_per_s >= 0 ? raw.broadcasts_per_s
                             : grid                    ? 0
                                                       : kBroadcastsPerSecond;
@@ -406,19 +549,8 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   options.trace = raw.trace;
   options.coverage = raw.coverage;
   options.record = raw.record;
-  options.command = fmt::format(
-      "{} sim {}--nodes {} --seconds {} --faults {} --fault-count {} "
-      "--draw {} --agents {} --silence-ms-max {} --broadcasts-per-s {} --unacked-kib-max {} "
-      "--long-text-bytes {}",
-      raw.program, raw.file.empty() ? "" : replay_argument(raw.file) + " ", campaign.nodes,
-      raw.seconds, raw.faults, raw.fault_count, word_of(kDraw, raw.draw),
-      word_of(kAgents, raw.agents), raw.silence_ms_max, broadcasts, raw.unacked_kib_max,
-      raw.long_text_bytes);
-  if (raw.lab != Lab::None) options.command += fmt::format(" --lab {}", word_of(kLabs, raw.lab));
-  if (!raw.path.empty()) options.command += " --path " + raw.path;
-  if (!raw.apply.empty()) options.command += " --apply " + replay_argument(raw.apply);
-  if (raw.healthy) options.command += " --healthy";
-  if (raw.progress) options.command += " --progress";
+  options.shrink = !raw.no_shrink;
+  options.command = command_of(raw);
   return options;
 }
 

@@ -30,6 +30,10 @@ struct RawSim {
   std::string seeds = "1..100";
   std::string faults = "all";
   std::string only_faults;  // empty: all
+  std::string reduction;    // --case
+  bool no_shrink = false;
+  sim::Delivery delivery = sim::Delivery::Ordered;
+  bool require_replies = false;
   int fault_count = 0;
   SimAgents agents = SimAgents::Both;
   Lab lab = Lab::None;  // whose agents run instead
@@ -58,6 +62,7 @@ struct SimOptions {
   std::string record;  ///< the file for the recording of one run; may be empty
   bool trace = false;
   bool coverage = false;
+  bool shrink = true;
   std::string checks;       ///< lines for the summary of a configuration
   std::string only_faults;  ///< as typed
   std::string command;      ///< to be typed to repeat the run, without seeds

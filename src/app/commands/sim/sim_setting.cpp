@@ -48,10 +48,12 @@ std::variant<sim::Setting, std::string> setting_of(const SimOptions& options,
   world.names = campaign.names;
   world.scenario = true;
   world.broadcasts_until = campaign.length;
-  if (campaign.service) sim::set_cast(world, campaign.cast(world.seed));
+  auto coverage =
+      campaign.service ? sim::set_cast(world, campaign.cast(world.seed, campaign)) : nullptr;
   world.permit_wipe = nullptr;
   world.links.unacked_bytes_max = sim::unacked_bytes_max(campaign);
-  return sim::Setting{std::move(world), std::get<std::vector<sim::Action>>(std::move(actions))};
+  return sim::Setting{std::move(world), std::get<std::vector<sim::Action>>(std::move(actions)),
+                      std::move(coverage)};
 }
 
 std::variant<Repetition, std::string> repetition_of(const record::Inputs& inputs,
@@ -61,7 +63,7 @@ std::variant<Repetition, std::string> repetition_of(const record::Inputs& inputs
   const auto& options = std::get<SimOptions>(parsed);
   const sim::CampaignOptions& campaign = options.campaign;
   if (inputs.scenario.empty())
-    return Repetition{sim::setting_of(campaign, options.seeds.first), campaign.length};
+    return Repetition{sim::setting_of(campaign, options.seeds.first), sim::length_of(campaign)};
   auto setting = setting_of(options, inputs.scenario);
   if (auto* what = std::get_if<std::string>(&setting)) return std::move(*what);
   return Repetition{std::get<sim::Setting>(std::move(setting)), campaign.length};
