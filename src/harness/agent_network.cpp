@@ -47,6 +47,8 @@ bool is_triggered(MessageFault::Trigger trigger, const cluster::Wiring& wiring,
       return delivery && !is_message && messages > 0;
     case MessageFault::Trigger::Broadcast:
       return is_message && messages > 1;
+    case MessageFault::Trigger::Answer:
+      return is_message && messages == 1 && !stores;
     case MessageFault::Trigger::Send:
     case MessageFault::Trigger::None:
       break;

@@ -34,7 +34,7 @@ class FaultPlanner {
       if (options_.unreliable && random_.chance(1, 2)) add_noise(Kind::Lose);
     }
     if (options_.unreliable && random_.chance(1, 2)) add_noise(Kind::Repeat);
-    if (options_.restarts && random_.chance(1, 2)) add_restarts();
+    if (options_.restarts && random_.chance(is_turbulent_ ? 4 : 3, 6)) add_restarts();
     std::ranges::stable_sort(faults_, {}, &MessageFault::at);
     return std::move(faults_);
   }
@@ -93,7 +93,7 @@ class FaultPlanner {
   /// Hits a share of the messages on all channels, all the time.
   void add_turbulence(Kind kind, std::uint64_t percent) {
     const base::Duration window = scale(64ms, 256ms);
-    const base::Duration by = log_uniform(random_, 40ms, 640ms);
+    const base::Duration by = log_uniform(random_, 20ms, 640ms);
     for (base::Duration at{}; at < options_.until; at += window)
       add_to_channels({.kind = kind, .at = at, .lasting = window, .by = by, .percent = percent},
                       100);
@@ -108,14 +108,15 @@ class FaultPlanner {
   }
 
   void add_restarts() {
-    const base::Duration pace = scale(80ms, is_turbulent_ ? 640ms : 5120ms);
+    const base::Duration pace = is_turbulent_ ? scale(50ms, 400ms) : scale(160ms, 5120ms);
+    constexpr std::array kTriggers{Trigger::Send, Trigger::Store, Trigger::Answer, Trigger::Answer};
     for (base::Duration at = random_.between(pace / 4, 2 * pace), gap; at < options_.until;
          at += gap) {
       gap = random_.between(pace / 4, 2 * pace);
       faults_.push_back({.kind = Kind::Restart,
                          .at = at,
                          .by = lag(),
-                         .trigger = random_.chance(2, 3) ? Trigger::Send : Trigger::Store,
+                         .trigger = kTriggers[random_.below(kTriggers.size())],
                          .patience = gap});
     }
   }

@@ -33,6 +33,7 @@ struct MessageFault {
     Store,
     Call,       ///< a call makes it send to an agent
     Broadcast,  ///< a message makes it send to several
+    Answer,     ///< a message makes it send one, without storing anything
   };
 
   Kind kind = Kind::Lose;

@@ -18,7 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 
 /// In steps of agents and delivered records, plus kShrinkRunCost for each run.
-constexpr std::uint64_t kShrinkBudget = 1'500'000;
+constexpr std::uint64_t kShrinkBudget = 1'000'000;
 constexpr std::uint64_t kShrinkRunCost = 300;
 constexpr std::uint64_t kShrinkVariants = 6;
 /// The grid is founded by then.
