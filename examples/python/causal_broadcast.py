@@ -1,8 +1,9 @@
 """Causal broadcast with vector clocks: nobody sees an answer before its question.
 
-A call posts its text. With `bug = true`, members only keep the posts of each author in order.
+A call posts its text. Members exchange their clocks, and send again what was lost. With
+`bug = true`, they only keep the posts of each author in order.
 """
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 
 import ovid
@@ -16,14 +17,14 @@ class Post:
 
 
 @dataclass
-class Resend:
-    delivered: int  # so many posts of the receiver have arrived
+class Delivered:
+    count: int  # of the receiver's posts
 
 
 class Member(ovid.Agent):
-    def __init__(self, me: int, peers: list[int], bug: bool = False) -> None:
-        self.me, self.peers, self.bug = me, peers, bug
-        self.clock = dict.fromkeys([me, *peers], 0)
+    def __init__(self, interval: float = 1.0, bug: bool = False) -> None:
+        self.interval, self.bug = interval, bug
+        self.clock: dict[int, int] = dict.fromkeys(self.instances(), 0)
         self.delivered: list[Post] = []
         self.waiting: dict[tuple[int, int], Post] = {}  # by author and sequence number
 
@@ -31,43 +32,44 @@ class Member(ovid.Agent):
         self.delivered = [each.decode(Post) for each in saved.appended]
         for post in self.delivered:
             self.clock[post.author] += 1
+        self.set_timer("repair", self.interval)
 
-    def on_reach(self, route: str | int, agents: int) -> None:
-        if agents:
-            self.send(route, Resend(self.clock[int(route)]))
+    @ovid.on
+    def post(self, text: str, caller: ovid.Peer) -> None:
+        post = Post(self.id, dict(self.clock), text[:1000])
+        self.deliver(post)
+        self.send(self.peers, post)
+        self.send(caller, "posted")
 
-    def on_message(self, message: ovid.Message) -> None:
-        if message.is_call:
-            post = Post(self.me, dict(self.clock), message.text[:1000])
-            self.deliver(post)
-            for peer in self.peers:
-                self.send(peer, post)
-            return message.reply("posted")
-        match message.decode(Post | Resend):
-            case Resend(delivered):
-                for post in [each for each in self.delivered if each.author == self.me][delivered:]:
-                    message.reply(post)
-            case Post(author, after) as post if after[author] >= self.clock[author]:
-                self.waiting[author, after[author]] = post
-                while ready := self.take_ready():
-                    self.deliver(ready)
+    @ovid.on
+    def receive(self, m: Post) -> None:
+        if m.after[m.author] >= self.clock[m.author]:
+            self.waiting[m.author, m.after[m.author]] = m
+        while ready := [key for key in self.clock.items() if self.is_ready(key)]:
+            self.deliver(self.waiting.pop(ready[0]))
 
-    def take_ready(self) -> Post | None:
-        for expected in self.clock.items():
-            post = self.waiting.get(expected)
-            if post and (self.bug or all(self.clock[m] >= n for m, n in post.after.items())):
-                return self.waiting.pop(expected)
-        return None
+    def is_ready(self, key: tuple[int, int]) -> bool:
+        return key in self.waiting and (self.bug or all(
+            self.clock[member] >= count for member, count in self.waiting[key].after.items()))
 
     def deliver(self, post: Post) -> None:
         self.append(post)
         self.delivered.append(post)
         self.clock[post.author] += 1
-        self.log(f"member {post.author} says {post.text}")
+
+    def on_timer(self, name: Hashable) -> None:
+        for peer in self.peers:
+            self.send(peer, Delivered(self.clock[peer]))
+        self.set_timer("repair", self.interval)
+
+    @ovid.on
+    def repair(self, m: Delivered, sender: ovid.Peer) -> None:
+        for post in [each for each in self.delivered if each.author == self.id][m.count:]:
+            self.send(sender, post)
 
     @staticmethod
     def workload(caller: ovid.Caller) -> Iterator[str]:
-        for _ in range(20):
+        for _ in range(10):
             yield caller.unique()
 
 
@@ -83,5 +85,13 @@ def causal_order(world: ovid.World) -> None:
                 if index >= latest:
                     latest, cause = index, post.text
                 else:
-                    assert post.author != author.me, \
-                        f"member {reader.me} delivered {post.text} before its cause {cause}"
+                    assert post.author != author.id, \
+                        f"{reader.id.name} delivered {post.text} before its cause {cause}"
+
+
+@ovid.eventually
+def all_deliver_all(world: ovid.World) -> None:
+    for reader in world.all(Member):
+        for author in world.all(Member):
+            assert reader.clock[author.id] == author.clock[author.id], \
+                f"{reader.id.name} lacks posts of {author.id.name}"

@@ -14,7 +14,7 @@ import ovid
 HEARTBEAT = 0.3  # seconds; new entries wait for the next one, and travel together
 ELECTION_TIMEOUT = (0.28, 0.7)  # too short on purpose, so that leaders change often
 BATCH_MAX = 50  # entries in a message
-REQUEST_BYTES_MAX = 1000
+REQUEST_LENGTH_MAX = 1000
 
 
 @dataclass(frozen=True)
@@ -62,13 +62,9 @@ class Record:
     entries: list[Entry]
 
 
-Rpc = RequestVote | Vote | AppendEntries | Appended
-
-
 class Server(ovid.Agent):
-    def __init__(self, me: int, peers: list[int], bug: bool = False) -> None:
-        self.me, self.peers, self.bug = me, peers, bug
-        self.majority = (len(peers) + 1) // 2 + 1
+    def __init__(self, bug: bool = False) -> None:
+        self.bug = bug
         # Durable:
         self.term = 0
         self.voted_for: int | None = None
@@ -77,10 +73,10 @@ class Server(ovid.Agent):
         self.role = "follower"
         self.commit_index = 0
         self.values: dict[str, str] = {}
-        self.votes: set[int] = set()
-        self.next_index: dict[int, int] = {}
-        self.match_index: dict[int, int] = {}
-        self.callers: dict[int, int] = {}  # ports by index
+        self.votes: set[ovid.Peer] = set()
+        self.next_index: dict[ovid.Peer, int] = {}
+        self.match_index: dict[ovid.Peer, int] = {}
+        self.callers: dict[int, ovid.Peer] = {}  # by index
 
     def on_start(self, saved: ovid.Saved) -> None:
         for each in saved.appended:
@@ -99,21 +95,17 @@ class Server(ovid.Agent):
         else:
             self.replicate()
 
-    def on_message(self, message: ovid.Message) -> None:
-        if message.is_call:
-            return self.on_request(message)
-        rpc: Rpc = message.decode(Rpc)
-        if rpc.term > self.term:
-            self.step_down(rpc.term)
-        match rpc:
-            case RequestVote():
-                message.reply(self.vote(message.port, rpc))
-            case AppendEntries():
-                message.reply(self.accept(rpc))
-            case Vote(self.term, granted=True) if self.role == "candidate":
-                self.count_vote(message.port)
-            case Appended(self.term) if self.role == "leader":
-                self.on_appended(message.port, rpc)
+    def observe(self, term: int) -> None:
+        """A message of a later term makes any server a follower."""
+        if term <= self.term:
+            return
+        if self.role == "leader":
+            self.cancel_timer("heartbeat")
+            self.set_timer("election", *ELECTION_TIMEOUT)
+        self.role, self.term, self.voted_for = "follower", term, None
+        self.save()
+        self.send(self.callers.values(), "outcome unknown")
+        self.callers = {}
 
     # Leader election
 
@@ -122,51 +114,46 @@ class Server(ovid.Agent):
         return self.entries[-1].term, len(self.entries) - 1
 
     def start_election(self) -> None:
-        self.role, self.term, self.voted_for = "candidate", self.term + 1, self.me
+        self.role, self.term, self.voted_for = "candidate", self.term + 1, self.id
+        self.votes = set()
         self.save()
         self.set_timer("election", *ELECTION_TIMEOUT)
-        for peer in self.peers:
-            self.send(peer, RequestVote(self.term, *self.last()))
-        self.votes.clear()
-        self.count_vote(self.me)
+        self.send(self.peers, RequestVote(self.term, *self.last()))
+        self.vote(Vote(self.term, granted=True), self.id)
 
-    def vote(self, candidate: int, rpc: RequestVote) -> Vote:
-        granted = (rpc.term == self.term and self.voted_for in (None, candidate)
-                   and (rpc.last_term, rpc.last_index) >= self.last())
+    @ovid.on
+    def request_vote(self, m: RequestVote, candidate: ovid.Peer) -> None:
+        self.observe(m.term)
+        granted = (m.term == self.term and self.voted_for in (None, candidate)
+                   and (m.last_term, m.last_index) >= self.last())
         if granted:
             self.voted_for = candidate
             self.save()
             self.set_timer("election", *ELECTION_TIMEOUT)
-        return Vote(self.term, granted)
+        self.send(candidate, Vote(self.term, granted))
 
-    def count_vote(self, voter: int) -> None:
-        self.votes.add(voter)
-        if len(self.votes) >= self.majority:
-            self.log(f"leader of term {self.term}")
-            self.role = "leader"
-            self.next_index = dict.fromkeys(self.peers, len(self.entries))
-            self.match_index = dict.fromkeys(self.peers, 0)
-            self.cancel_timer("election")
-            self.replicate()
-
-    def step_down(self, term: int) -> None:
-        if self.role == "leader":
-            self.cancel_timer("heartbeat")
-            self.set_timer("election", *ELECTION_TIMEOUT)
-        self.role, self.term, self.voted_for = "follower", term, None
-        self.save()
-        while self.callers:
-            self.send(self.callers.popitem()[1], "outcome unknown")
+    @ovid.on
+    def vote(self, m: Vote, voter: ovid.Peer) -> None:
+        self.observe(m.term)
+        if self.role == "candidate" and m.term == self.term and m.granted:
+            self.votes.add(voter)
+            if len(self.votes) >= self.majority:
+                self.role = "leader"
+                self.next_index = dict.fromkeys(self.peers, len(self.entries))
+                self.match_index = dict.fromkeys(self.peers, 0)
+                self.cancel_timer("election")
+                self.replicate()
 
     # Log replication
 
-    def on_request(self, request: ovid.Message) -> None:
-        if len(request.data) > REQUEST_BYTES_MAX:
-            return request.reply("error: request too long")
+    @ovid.on
+    def request(self, command: str, caller: ovid.Peer) -> None:
+        if len(command) > REQUEST_LENGTH_MAX:
+            return self.send(caller, "error: request too long")
         if self.role != "leader":
-            return request.reply("error: not the leader")
-        self.callers[len(self.entries)] = request.port
-        self.entries.append(Entry(self.term, request.text))
+            return self.send(caller, "error: not the leader")
+        self.callers[len(self.entries)] = caller
+        self.entries.append(Entry(self.term, command))
         self.save(len(self.entries) - 1)
         self.advance_commit_index()
 
@@ -175,34 +162,40 @@ class Server(ovid.Agent):
             self.send_entries(peer)
         self.set_timer("heartbeat", HEARTBEAT)
 
-    def send_entries(self, peer: int) -> None:
+    def send_entries(self, peer: ovid.Peer) -> None:
         index = self.next_index[peer]
         self.send(peer, AppendEntries(self.term, index - 1, self.entries[index - 1].term,
                                       self.entries[index:index + BATCH_MAX], self.commit_index))
 
-    def accept(self, rpc: AppendEntries) -> Appended:
-        if rpc.term < self.term:
-            return Appended(self.term, False, self.commit_index)
+    @ovid.on
+    def append_entries(self, m: AppendEntries, leader: ovid.Peer) -> None:
+        self.observe(m.term)
+        if m.term < self.term:
+            return self.send(leader, Appended(self.term, False, self.commit_index))
         self.role = "follower"
         self.set_timer("election", *ELECTION_TIMEOUT)
-        index = rpc.previous_index
-        if index >= len(self.entries) or self.entries[index].term != rpc.previous_term:
-            return Appended(self.term, False, min(index, len(self.entries)) - 1)
-        end = index + len(rpc.entries)
-        if self.entries[index + 1:end + 1] != rpc.entries:  # a duplicate must not truncate the log
-            self.entries[index + 1:] = rpc.entries
+        index = m.previous_index
+        if index >= len(self.entries) or self.entries[index].term != m.previous_term:
+            return self.send(leader, Appended(self.term, False, min(index, len(self.entries)) - 1))
+        end = index + len(m.entries)
+        if self.entries[index + 1:end + 1] != m.entries:  # a duplicate must not truncate the log
+            self.entries[index + 1:] = m.entries
             self.save(index + 1)
-        self.commit(min(rpc.commit_index, end))
-        return Appended(self.term, True, end)
+        self.commit(min(m.commit_index, end))
+        self.send(leader, Appended(self.term, True, end))
 
-    def on_appended(self, peer: int, rpc: Appended) -> None:
-        if rpc.success:
-            self.match_index[peer] = max(self.match_index[peer], rpc.index)
-            self.next_index[peer] = self.match_index[peer] + 1
+    @ovid.on
+    def appended(self, m: Appended, follower: ovid.Peer) -> None:
+        self.observe(m.term)
+        if self.role != "leader" or m.term != self.term:
+            return
+        if m.success:
+            self.match_index[follower] = max(self.match_index[follower], m.index)
+            self.next_index[follower] = self.match_index[follower] + 1
             self.advance_commit_index()
-        elif self.match_index[peer] <= rpc.index < self.next_index[peer] - 1:
-            self.next_index[peer] = rpc.index + 1
-            self.send_entries(peer)
+        elif self.match_index[follower] <= m.index < self.next_index[follower] - 1:
+            self.next_index[follower] = m.index + 1
+            self.send_entries(follower)
 
     def advance_commit_index(self) -> None:
         index = sorted([len(self.entries) - 1, *self.match_index.values()])[-self.majority]
@@ -236,25 +229,30 @@ class Server(ovid.Agent):
 def election_safety(world: ovid.World) -> None:
     for server in world.all(Server):
         if server.role == "leader":
-            leader = world.memory.setdefault(("leader", server.term), server.me)
-            assert leader == server.me, f"term {server.term} has two leaders"
+            leader = world.memory.setdefault(("leader", server.term), server.id)
+            assert leader == server.id, f"term {server.term} has two leaders"
 
 
 @ovid.invariant
 def leader_completeness(world: ovid.World) -> None:
     """A server that could win the next election has every entry that is committed."""
-    servers = world.memory.setdefault("servers", {})  # also those that are down
-    servers |= world.agents
-    for leader in servers.values():
-        index = leader.commit_index
-        if index <= world.memory.get("committed", 0):
-            continue
-        world.memory["committed"], entry = index, leader.entries[index]
-        for name, server in servers.items():
-            votes = sum(server.last() >= voter.last() for voter in servers.values())
-            assert votes < server.majority or server.entries[index:index + 1] == [entry], (
-                f"entry {index} of term {entry.term} was committed in term {leader.term}, "
-                f"but {name} can still be elected and overwrite it")
+    servers = world.all(Server)
+    index, entry = world.memory["committed"] = max(
+        [world.memory.get("committed", (0, Entry(0, ""))),
+         *((each.commit_index, each.entries[each.commit_index]) for each in servers)],
+        key=lambda committed: committed[0])
+    for server in servers:
+        if server.entries[index:index + 1] != [entry]:
+            assert sum(server.last() >= voter.last() for voter in servers) < server.majority, (
+                f"entry {index} of term {entry.term} is committed, but {server.id.name} can still "
+                "be elected and overwrite it")
+
+
+@ovid.eventually
+def a_leader_replicates_its_log(world: ovid.World) -> None:
+    servers = world.all(Server)
+    assert any(all(each.entries[:len(leader.entries)] == leader.entries for each in servers)
+               for leader in servers if leader.role == "leader"), "no leader has replicated its log"
 
 
 @ovid.at_end

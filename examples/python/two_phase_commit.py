@@ -29,12 +29,13 @@ class Decision:
 
 
 class Coordinator(ovid.Agent):
-    def __init__(self, participants: list[int]) -> None:
-        self.participants = participants
+    def __init__(self) -> None:
+        # Durable:
         self.last = 0
         self.committed: set[int] = set()
-        self.callers: dict[int, int] = {}  # the ports of undecided transactions
-        self.missing: dict[int, set[int]] = {}  # their participants that have not voted
+        # Volatile, for the undecided transactions:
+        self.callers: dict[int, ovid.Peer] = {}
+        self.missing: dict[int, set[ovid.Peer]] = {}  # the participants that have not voted
 
     def on_start(self, saved: ovid.Saved) -> None:
         for record in saved.appended:
@@ -44,27 +45,26 @@ class Coordinator(ovid.Agent):
                 case Decision(transaction):
                     self.committed.add(transaction)
 
-    def on_message(self, message: ovid.Message) -> None:
-        if message.is_call:
-            return self.begin(message.port)
-        vote = message.decode(Vote)
-        if vote.transaction not in self.missing:  # decided, or forgotten in a crash and so aborted
-            return message.reply(Decision(vote.transaction, vote.transaction in self.committed))
-        self.missing[vote.transaction].discard(message.port)
-        if not vote.yes or not self.missing[vote.transaction]:
-            self.decide(vote.transaction, commit=vote.yes)
+    @ovid.on
+    def begin(self, request: str, caller: ovid.Peer) -> None:
+        self.last += 1
+        self.callers[self.last] = caller
+        self.missing[self.last] = set(self.instances("participant"))
+        self.append(Prepare(self.last))
+        self.send("participant", Prepare(self.last))
+        self.set_timer(self.last, TIMEOUT)
+
+    @ovid.on
+    def vote(self, m: Vote, participant: ovid.Peer) -> None:
+        if m.transaction not in self.missing:  # decided, or forgotten in a crash and so aborted
+            return self.send(participant, Decision(m.transaction, m.transaction in self.committed))
+        self.missing[m.transaction].discard(participant)
+        if not m.yes or not self.missing[m.transaction]:
+            self.decide(m.transaction, commit=m.yes)
 
     def on_timer(self, name: Hashable) -> None:
         assert isinstance(name, int)
         self.decide(name, commit=False)
-
-    def begin(self, caller: int) -> None:
-        self.last += 1
-        self.callers[self.last], self.missing[self.last] = caller, set(self.participants)
-        self.append(Prepare(self.last))
-        for participant in self.participants:
-            self.send(participant, Prepare(self.last))
-        self.set_timer(self.last, TIMEOUT)
 
     def decide(self, transaction: int, commit: bool) -> None:
         del self.missing[transaction]
@@ -72,8 +72,7 @@ class Coordinator(ovid.Agent):
         if commit:
             self.committed.add(transaction)
             self.append(Decision(transaction, commit))
-        for participant in self.participants:
-            self.send(participant, Decision(transaction, commit))
+        self.send("participant", Decision(transaction, commit))
         self.send(self.callers.pop(transaction), "committed" if commit else "aborted")
 
     @staticmethod
@@ -83,10 +82,9 @@ class Coordinator(ovid.Agent):
 
 
 class Participant(ovid.Agent):
-    routes = {"coordinator": 1}
-
     def __init__(self, bug: bool = False) -> None:
         self.bug = bug
+        self.prepared: set[int] = set()
         self.committed: set[int] = set()
         self.aborted: set[int] = set()
 
@@ -94,16 +92,16 @@ class Participant(ovid.Agent):
         for record in saved.appended:
             self.apply(record.decode(Prepare | Decision))
 
-    def on_message(self, message: ovid.Message) -> None:
-        if message.is_call:
-            return message.reply(f"{len(self.committed)} committed")
-        match message.decode(Prepare | Decision):
-            case Prepare(transaction):
-                yes = self.random.random() < 0.9
-                self.record(Prepare(transaction) if yes else Decision(transaction, commit=False))
-                self.send("coordinator", Vote(transaction, yes))
-            case decision:
-                self.record(decision)
+    @ovid.on
+    def prepare(self, m: Prepare, coordinator: ovid.Peer) -> None:
+        if m.transaction not in self.prepared | self.committed | self.aborted:
+            yes = self.random.random() < 0.9
+            self.record(m if yes else Decision(m.transaction, commit=False))
+            self.send(coordinator, Vote(m.transaction, yes))
+
+    @ovid.on
+    def decision(self, m: Decision) -> None:
+        self.record(m)
 
     def on_timer(self, name: Hashable) -> None:
         assert isinstance(name, int)
@@ -118,8 +116,10 @@ class Participant(ovid.Agent):
 
     def apply(self, record: Prepare | Decision) -> None:
         if isinstance(record, Prepare):
+            self.prepared.add(record.transaction)
             self.set_timer(record.transaction, TIMEOUT)
         else:
+            self.prepared.discard(record.transaction)
             self.cancel_timer(record.transaction)
             (self.committed if record.commit else self.aborted).add(record.transaction)
 
@@ -131,3 +131,9 @@ def atomicity(world: ovid.World) -> None:
         for other in participants:
             both = one.committed & other.aborted
             assert not both, f"transaction {min(both)} was both committed and aborted"
+
+
+@ovid.eventually
+def nobody_stays_prepared(world: ovid.World) -> None:
+    for each in world.all(Participant):
+        assert not each.prepared, f"{each.id.name} waits for transaction {min(each.prepared)}"

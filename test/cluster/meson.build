@@ -8,9 +8,11 @@ endif
 
 tickets = executable('tickets', meson.project_source_root() / 'examples/tickets/main.cpp',
   link_args: test_linker, link_whole: libraries, dependencies: app_dep)
+election = executable('election', meson.project_source_root() / 'examples/election/main.cpp',
+  link_args: test_linker, link_whole: libraries, dependencies: app_dep)
 stream = executable('stream', 'stream_main.cpp',
   override_options: cold, link_args: test_linker, dependencies: app_dep)
-simulators = {'tickets': tickets, 'stream': stream}
+simulators = {'tickets': tickets, 'election': election, 'stream': stream}
 foreach line : import('fs').read('campaigns.ini').split('\n')
   if line.startswith('[')
     name = line.strip('[]')

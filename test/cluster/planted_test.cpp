@@ -41,7 +41,8 @@ std::map<std::string, ovid::sim::CampaignOptions> read_campaigns() {
   std::string name;
   for (std::string line; std::getline(file, line);) {
     if (line.starts_with('[')) name = line.substr(1, line.size() - 2);
-    if (line.starts_with("run = ") && name != "tickets")  // which has a program of its own
+    const bool has_own_program = name == "tickets" || name == "election";
+    if (line.starts_with("run = ") && !has_own_program)
       campaigns[name] = campaign_of(line.substr(6));
   }
   campaigns[""] = campaigns.at("store");

@@ -1,0 +1,40 @@
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <variant>
+
+#include "voter.hpp"
+#include <ovid/app/program.hpp>
+
+/// Observes the heartbeats that the voters of a simulated run send.
+class OneLeaderPerTerm final : public ovid::agent::Promises {
+ public:
+  void turn_of(std::uint16_t agent) override { agent_ = agent; }
+  void event(const ovid::agent::Event&) override {}
+  void effect(const ovid::agent::Effect& effect) override {
+    const auto* send = std::get_if<ovid::agent::Send>(&effect);
+    if (send && send->contents.starts_with("heartbeat") &&
+        senders_.emplace(send->contents, agent_).first->second != agent_)
+      broken("two leaders have sent " + send->contents);
+  }
+  void stepped() override {}
+  void finish() override {
+    if (senders_.empty()) broken("no leader was elected");
+  }
+  std::string invariant_names() const override { return "one leader per term"; }
+
+ private:
+  std::uint16_t agent_ = 0;
+  std::map<std::string, std::uint16_t> senders_;
+};
+
+int main(int argc, char** argv) {
+  const ovid::app::AgentKind voter{
+      .type = {.name = "voter"},
+      .make = [](const auto& attributes) { return std::make_unique<Voter>(attributes); },
+      .promises = [](const auto&) { return std::make_unique<OneLeaderPerTerm>(); },
+      .restless = true,
+      .calls = [](const auto& context) { return ovid::app::TerminalWorkload{context.unique}; }};
+  return ovid::app::program(argc, argv, {voter});
+}
