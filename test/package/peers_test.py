@@ -103,6 +103,10 @@ def test_ids_stay_with_their_data_when_the_set_changes(service):
     service.define("members.Greeter", instances=2)
     refused = service.run("apply", service.file, "--yes")
     assert refused.returncode != 0 and "data of it3 would be deleted" in refused.stderr
+    route = ask("it1", "self._ovid.directory.route_to(2)")
+    service.define("members.Greeter", instances=3, routes={route: "it1"})
+    refused = service.run("apply", service.file, "--yes")
+    assert refused.returncode != 0 and f"of it2 know it as route {route}" in refused.stderr
 
 
 @pytest.mark.parametrize("settings, others, error", [

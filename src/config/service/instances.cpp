@@ -49,7 +49,7 @@ void PeerWiring::number_agents(const Configuration& service) {
     }
   // A file is too short to use up all numbers.
   for (const auto& [id, peers] : peers_)
-    for (std::uint64_t hash = base::text_hash(service.agents.at(id).name);; ++hash) {
+    for (std::uint64_t hash = base::fnv1a(service.agents.at(id).name);; ++hash) {
       numbers_[id] = static_cast<std::uint16_t>(agent::kFirstPeerRoute + hash % kNumbers);
       if (taken.insert(numbers_[id]).second) break;
     }
