@@ -11,6 +11,7 @@ import ovid
 
 Ballot = tuple[int, int]  # a round, and the id of its proposer
 Vote = tuple[Ballot, str]
+Durable = tuple[Ballot, Ballot, Vote | None, str | None]
 
 
 @dataclass
@@ -62,8 +63,8 @@ class Node(ovid.Agent):
 
     def on_start(self, saved: ovid.Saved) -> None:
         if saved.checkpoint:
-            self.ballot, self.promised, self.vote, self.chosen = saved.checkpoint.decode(
-                tuple[Ballot, Ballot, Vote | None, str | None])
+            durable: Durable = saved.checkpoint.decode(Durable)
+            self.ballot, self.promised, self.vote, self.chosen = durable
         self.set_timer("retry", self.timeout, 2 * self.timeout)
 
     def save(self) -> None:

@@ -237,10 +237,11 @@ def election_safety(world: ovid.World) -> None:
 def leader_completeness(world: ovid.World) -> None:
     """A server that could win the next election has every entry that is committed."""
     servers = world.all(Server)
-    index, entry = world.memory["committed"] = max(
-        [world.memory.get("committed", (0, Entry(0, ""))),
-         *((each.commit_index, each.entries[each.commit_index]) for each in servers)],
-        key=lambda committed: committed[0])
+    index, entry = world.memory.get("committed", (0, Entry(0, "")))
+    for server in servers:
+        if server.commit_index > index:
+            index, entry = server.commit_index, server.entries[server.commit_index]
+            world.memory["committed"] = index, entry
     for server in servers:
         if server.entries[index:index + 1] != [entry]:
             assert sum(server.last() >= voter.last() for voter in servers) < server.majority, (
