@@ -7,6 +7,7 @@ subdir('app/commands/chat')
 subdir('app/commands/config')
 subdir('app/commands/deploy')
 subdir('app/commands/doctor')
+subdir('app/commands/explore')
 subdir('app/commands/grid')
 subdir('app/commands/inspect')
 subdir('app/commands/keys')
@@ -38,6 +39,7 @@ subdir('core/store')
 subdir('core/wire')
 subdir('drivers/disk')
 subdir('drivers/net')
+subdir('explore')
 subdir('gateways')
 subdir('gateways/protocol')
 subdir('harness')
@@ -209,6 +211,9 @@ operate = static_library('ovid_operate', app_commands_operate_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json])
 harness = static_library('ovid_harness', harness_files,
   override_options: cold, dependencies: core_dep)
+explore = static_library('ovid_explore', explore_files, dependencies: core_dep)
+explore_command = static_library('ovid_explore_command', app_commands_explore_files,
+  override_options: cold, dependencies: net_dep)
 deploy = static_library('ovid_deploy', app_commands_deploy_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json, tomlplusplus])
 commands = static_library('ovid_commands',
@@ -226,9 +231,9 @@ commands = static_library('ovid_commands',
   override_options: cold, kwargs: app_settings)
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
-libraries = [core, drivers, paxos, cluster, kvs, sim, history, three_phase_commit, server,
+libraries = [core, explore, drivers, paxos, cluster, kvs, sim, history, three_phase_commit, server,
   gateways, compat, kinds, analysis, config, service_file, security, deploy, operator, service,
-  operate, harness, commands]
+  operate, harness, explore_command, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -173,12 +173,21 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
     raw.program = surroundings.program;
     return sim_options_of(raw);
   };
+  const auto explore_options = [&surroundings](ExploreOptions& options) {
+    options.program = surroundings.program;
+    return as_typed(options);
+  };
   return {
       command("sim",
               {"[FILE] [options]", "run grids in the deterministic simulator",
                "--seeds --seconds --nodes --faults --record --trace --coverage",
                "examples/store.toml --seeds 1..20"},
               declare_sim, sim_options),
+      command("explore",
+              {"FILE [options]", "search the schedules of a service's agents",
+               "--network --seconds --exhaustive --calls --timers --restarts --replay",
+               "examples/python/raft.toml --network unreliable"},
+              declare_explore, explore_options),
       command("replay",
               {"FILE [options]", "replay one simulated node, for debugging", "--node --at",
                "run.ovr --node 2"},

@@ -8,6 +8,7 @@
 #include "app/commands/config/plan_command.hpp"
 #include "app/commands/deploy/deploy_command.hpp"
 #include "app/commands/doctor/doctor_command.hpp"
+#include "app/commands/explore/explore_command.hpp"
 #include "app/commands/grid/grid_command.hpp"
 #include "app/commands/inspect/data_command.hpp"
 #include "app/commands/inspect/draw_command.hpp"
@@ -34,7 +35,7 @@ using Parsed = std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, Sh
                             DrawOptions, ReplayOptions, DoctorOptions, WatchOptions, TopOptions,
                             RecordOptions, MetricsOptions, CheckOptions, KeysOptions, PlanOptions,
                             GridOptions, LinearizableOptions, OperatorOptions, BenchOptions,
-                            DeployOptions, ProbeOptions, Answer>;
+                            DeployOptions, ProbeOptions, ExploreOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

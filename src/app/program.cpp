@@ -213,6 +213,7 @@ struct Serve {
   int operator()(const BenchOptions& options) const { run_bench(options); }
   int operator()(const OperatorOptions& options) const { return ended(options.run(options)); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
+  int operator()(const ExploreOptions& options) const { return ended(run_explore(options)); }
   int operator()(const NewOptions& options) const { return ended(run_new(options)); }
   int operator()(const DataOptions& options) const { return ended(run_data(options)); }
   int operator()(const ShowOptions& options) const { return ended(run_show(options)); }

@@ -12,6 +12,7 @@
 #include "core/base/shown.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
 #include "harness/checked_calls.hpp"
+#include "kinds/service_spec.hpp"
 #include "kvs/store_operation.hpp"
 
 namespace ovid::harness {
@@ -20,13 +21,7 @@ namespace {
 constexpr base::Duration kSlotLatenessMax = std::chrono::milliseconds(500);
 
 bool has_callers(const Run& run, config::PhysicalId agent) {
-  const app::AgentKind& kind = run.kind_of(agent);
-  // The history of a store is checkable only if it has all writes.
-  if (kind.calls && kind.type.protocol != config::kStoreProtocol) return true;
-  for (const auto& [id, plan] : run.grid.agents)
-    for (const auto& [route, targets] : plan.routes)
-      if (std::ranges::count(targets, agent, &config::Target::agent) > 0) return false;
-  return !kind.talks_to_person;
+  return app::has_callers(run.grid, agent, run.kind_of(agent));
 }
 
 }  // namespace

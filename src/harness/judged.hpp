@@ -4,11 +4,24 @@
 #include <memory>
 #include <utility>
 
+#include "cluster/machine/instance.hpp"
 #include "core/agent/observed.hpp"
 #include "ovid/agent/promises.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::box {
+
+/// Shows a step of a service's agent to its invariants.
+inline void show_step(agent::Promises& promises, config::PhysicalId id, const agent::Event& event,
+                      const cluster::Step& step) {
+  promises.turn_of(id.value);
+  promises.event(event);
+  for (const cluster::Operation& each : step.operations) promises.effect(effect_of(each));
+  if (step.end != cluster::Step::End::Normal)
+    promises.effect(agent::CrashNode{
+        step.end == cluster::Step::End::Crash ? agent::Crash::AtOnce : agent::Crash::WhenSent});
+  promises.stepped();
+}
 
 class Judged final : public agent::Observed {
  public:

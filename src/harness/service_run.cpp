@@ -116,15 +116,8 @@ void ServiceRun::check_invariants(const std::string& name, const agent::Event& e
   const config::PhysicalId id = id_of(name);
   const auto invariants = invariants_of(id);
   if (!invariants) return;
-  if (!kind_of(id).talks_to_person) {  // those are instrumented
-    invariants->turn_of(id.value);
-    invariants->event(event);
-    for (const cluster::Operation& each : step.operations) invariants->effect(effect_of(each));
-    if (step.end != cluster::Step::End::Normal)
-      invariants->effect(agent::CrashNode{
-          step.end == cluster::Step::End::Crash ? agent::Crash::AtOnce : agent::Crash::WhenSent});
-    invariants->stepped();
-  }
+  if (!kind_of(id).talks_to_person)  // those are instrumented
+    box::show_step(*invariants, id, event, step);
   if (invariants->violation()) fail(name + ": " + *invariants->violation());
 }
 

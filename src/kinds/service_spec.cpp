@@ -1,5 +1,6 @@
 #include "kinds/service_spec.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -8,6 +9,7 @@
 
 #include "config/kind_loader.hpp"
 #include "config/registry.hpp"
+#include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 
 namespace ovid::app {
@@ -33,6 +35,16 @@ cluster::Spec spec_of(const config::Configuration& service, const AgentKinds& ki
       agent.logging = cluster::Logging::None;
   }
   return spec;
+}
+
+bool has_callers(const config::Configuration& service, config::PhysicalId agent,
+                 const AgentKind& kind) {
+  // The history of a store is checkable only if it has all writes.
+  if (kind.calls && kind.type.protocol != config::kStoreProtocol) return true;
+  for (const auto& [id, plan] : service.agents)
+    for (const auto& [route, targets] : plan.routes)
+      if (std::ranges::count(targets, agent, &config::Target::agent) > 0) return false;
+  return !kind.talks_to_person;
 }
 
 cluster::Kind cluster_kind(const AgentKind& kind) {

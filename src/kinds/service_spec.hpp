@@ -13,6 +13,10 @@ inline constexpr const char* kServiceAgentAttribute = "ovid.agent";
 /// Makes one agent of each entry, to learn whether it needs a store.
 cluster::Spec spec_of(const config::Configuration& service, const AgentKinds& kinds);
 
+/// Whether simulated callers send requests to this agent.
+bool has_callers(const config::Configuration& service, config::PhysicalId agent,
+                 const AgentKind& kind);
+
 cluster::Kind cluster_kind(const AgentKind& kind);
 cluster::FindKind kind_finder(const AgentKinds& kinds);
 

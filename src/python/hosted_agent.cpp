@@ -82,8 +82,9 @@ class HostedAgent : public agent::Agent, public agent::Describing {
     }
   }
 
+  py::object host() const { return step_->attr("__self__"); }
   py::object ask_host(const char* method, const auto&... arguments) const {
-    return step_->attr("__self__").attr(method)(arguments...);
+    return host().attr(method)(arguments...);
   }
   std::string describe_message(std::string_view contents) const override {
     const Gil gil;
@@ -159,6 +160,11 @@ std::unique_ptr<agent::Agent> make_hosted_agent(const py::object& host, Watchdog
   if (host.attr("kind").attr("shardable").cast<bool>())
     return std::make_unique<HostedShard>(host, watchdog);
   return std::make_unique<HostedAgent>(host, watchdog);
+}
+
+py::object host_of(const agent::Agent* agent) {
+  const auto* const hosted = dynamic_cast<const HostedAgent*>(agent);
+  return hosted ? hosted->host() : py::none();
 }
 
 }  // namespace ovid::python

@@ -15,4 +15,7 @@ namespace ovid::python {
 /// Call it with the GIL. The watchdog must outlive the agent.
 std::unique_ptr<agent::Agent> make_hosted_agent(const py::object& host, Watchdog& watchdog);
 
+/// None if the agent is null or not written in Python. Call it with the GIL.
+py::object host_of(const agent::Agent* agent);
+
 }  // namespace ovid::python

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <vector>
 
+#include "python/exploration.hpp"
 #include "python/hosted_agent.hpp"
 #include "python/simulation.hpp"
 
@@ -68,9 +69,10 @@ void assign(std::tuple<Fields&...> fields, const py::object& values) {
   fields = values.cast<std::tuple<Fields...>>();
 }
 
-class Loader final : public app::CampaignRunner {
+class Loader final : public app::CampaignRunner, public PythonLanguage {
  public:
-  explicit Loader(const py::object& runtime) : runtime_(hold(runtime)) {
+  explicit Loader(const py::object& runtime)
+      : PythonLanguage(hold(runtime)), runtime_(hold(runtime)) {
     if (runtime.attr("replaying").cast<bool>()) watchdog_.stop();  // a debugger may take its time
     if (runtime.attr("simulating").cast<bool>())
       watchdog_.give_up_with(hold(runtime.attr("stuck")));

@@ -17,6 +17,7 @@ if not python_headers.found() or not pybind11.found() or not cpp.has_header('Pyt
 endif
 
 python_files = files(
+  'exploration.cpp',
   'hosted_agent.cpp',
   'loader.cpp',
   'module.cpp',

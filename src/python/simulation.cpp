@@ -125,10 +125,12 @@ bool is_routed_to(const app::WorkloadContext& context) {
 
 void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
   const std::string& type = kind.type.name;
-  kind.promises = [runtime, type, own = kind.promises](const config::Configuration& grid) {
+  kind.promises = [runtime, type, own = kind.promises](
+                      const config::Configuration& grid) -> std::unique_ptr<agent::Promises> {
     std::map<std::uint16_t, std::string> names;
     for (const auto& [id, plan] : grid.agents) names[id.value] = agent_name(grid, id);
     const Gil gil;
+    if (runtime->attr("searching").cast<bool>()) return own ? own(grid) : nullptr;
     return std::make_unique<PythonInvariants>(runtime->attr("run_for")(type, names),
                                               own ? own(grid) : nullptr);
   };

@@ -63,6 +63,7 @@ _COMMANDS = {
     **{f"app/commands/{name}": _BELOW_COMMANDS for name in (
         "chat", "config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new", "operate")},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
+    "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "explore"},
     "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "harness"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
@@ -79,9 +80,10 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "kinds": _LIBRARIES - {"kinds"},
     **_SERVER,
     "harness": {*_LIBRARIES, *_SIM},
+    "explore": {*_LIBRARIES, *_SIM, "harness"},
     **_COMMANDS,
     "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS},
-    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim"},
+    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "explore"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }
 

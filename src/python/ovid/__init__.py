@@ -7,9 +7,11 @@ from ._agent import Agent, Keys, Message, Saved, ShardedAgent
 from ._client import CallError, Client, NotExecuted, OutcomeUnknown
 from ._cluster import Cluster, cluster
 from ._codec import DecodeError, Payload
+from ._explore import Exploration, explore
 from ._handlers import on
 from ._native import VERSION
 from ._peer import Peer
+from ._search import constraint, sometimes
 from ._simulate import SimulationFailure, simulate
 from ._step import StepError
 from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
@@ -17,7 +19,7 @@ from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end
 
 __version__ = VERSION
 __all__ = [
-    "Cluster", "Peer", "cluster", "on",
+    "Cluster", "Peer", "cluster", "on", "Exploration", "constraint", "explore", "sometimes",
     "Agent", "Call", "CallError", "Caller", "Client", "DecodeError", "Keys", "Message",
     "NotExecuted", "Operation", "OutcomeUnknown", "Payload", "Saved", "ShardedAgent",
     "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "eventually",

@@ -37,9 +37,9 @@ def main() -> int:
     sys.dont_write_bytecode = True  # the cache misses an edit that keeps a file's size and second
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-    simulating = arguments[:1] in (["sim"], ["replay"])
+    simulating = arguments[:1] in (["sim"], ["replay"], ["explore"])
     replaying = simulating and (arguments[0] == "replay" or any(
-        each.partition("=")[0] in ("--trace", "--script") for each in arguments))
+        each.partition("=")[0] in ("--trace", "--script", "--replay") for each in arguments))
     if replaying or not simulating:  # a campaign outlives its workers
         signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     _protect_streams(simulating, replaying)

@@ -49,6 +49,7 @@ class TestCode:
     invariants: list[Invariant]
     workloads: dict[str, Workload]
     other_checks: list[str] = dataclasses.field(default_factory=list)  # that the test has imported
+    conditions: list[Any] = dataclasses.field(default_factory=list)  # each a _search.Condition
 
     def save(self, path: str) -> None:
         if in_command:

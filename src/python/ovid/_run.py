@@ -1,5 +1,5 @@
 """Follows one simulated run, and executes its invariants and workloads."""
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ._codec import Payload
@@ -16,7 +16,7 @@ ByPort = list[tuple[int, bytes]]
 
 class Run:
     def __init__(self, agents: dict[int, str], invariants: list[Invariant],
-                 steps: list[Step] | None) -> None:
+                 steps: list[Step] | None, watchers: Iterable[Invariant] = ()) -> None:
         self.names = ", ".join(
             [*(each.name for each in invariants if not each.eventually), "determinism"])
         self._unmet = [each for each in invariants if each.eventually]
@@ -25,7 +25,7 @@ class Run:
         self.types: set[str] = set()
         self.traceback = ""
         self._agents = agents
-        self._each_step = [each for each in invariants if not each.at_end]
+        self._each_step = [each for each in invariants if not each.at_end] + list(watchers)
         self._at_end = [each for each in invariants if each.at_end and not each.eventually]
         self._world = World(self._running)
         self._failure: str | None = None
@@ -36,7 +36,7 @@ class Run:
         self._started: dict[tuple[str, int], Replicas] = {}  # by name and incarnation
         self._current: dict[str, Replicas] = {}  # those whose start is the latest in the log
 
-    def started(self, host: Host, incarnation: int) -> Replicas:
+    def started(self, host: Host, incarnation: int) -> Replicas | None:
         return self._started.setdefault((host.name, incarnation), Replicas(host))
 
     def stepped(self, agent: int, incarnation: int | None, requests: ByPort,

@@ -15,6 +15,7 @@ from ._host import Host
 from ._kind import Kind, LoadError
 from ._launch import TEST_VARIABLE, WORKER_VARIABLE, TestCode
 from ._run import Run
+from ._search import Condition, Search, conditions_of, watchers
 from ._world import Invariant
 
 
@@ -38,12 +39,15 @@ class Runtime:
         self._clocks = Clocks() if self._worker else None
         self._test_file = os.environ.get(TEST_VARIABLE) if simulating else None
         self._test = TestCode.load(self._test_file) if self._test_file else TestCode([], {})
-        self.has_test_code = bool(self._test.invariants or self._test.workloads)
+        self.has_test_code = bool(self._test.invariants or self._test.workloads
+                                  or self._test.conditions)
         self._directory = "."
         self._kinds: dict[str, Kind] = {}
         self._logged: set[str] = set()
         self._steps: list[Step] | None = None
         self._rerun = False
+        self.searching = False  # `run` is a Search
+        self.reached: dict[str, bool] = {}  # the `sometimes` checks of `ovid explore`
 
     def search_beside(self, file: bytes) -> None:
         self._directory = os.path.dirname(os.path.abspath(os.fsdecode(file)))
@@ -79,7 +83,8 @@ class Runtime:
                 write(2, f"ovid: workload for unknown agent {min(unknown)}; "
                          f"expected one of {', '.join(agents.values())}\n")
                 exit_now(2)
-            self.run = Run(agents, self._checks(), self._steps)
+            self.run = Run(agents, self._checks(), self._steps,
+                           self._watchers() if sys.argv[1:2] == ["explore"] else ())
         self.run.types.add(type_name)
         return self.run
 
@@ -87,6 +92,16 @@ class Runtime:
         found = [each for kind in self._kinds.values()
                  for each in kind.invariants + inherited_checks(kind.cls)]
         return list(dict.fromkeys(found + self._test.invariants))
+
+    def _conditions(self, constraints: bool) -> list[Condition]:
+        found = conditions_of(kind.cls for kind in self._kinds.values()) + self._test.conditions
+        return [each for each in dict.fromkeys(found) if each.is_constraint == constraints]
+
+    def _watchers(self) -> list[Invariant]:
+        return watchers(self._conditions(constraints=False), self.reached)
+
+    def new_search(self, agents: list[str]) -> Search:
+        return Search(agents, self._checks(), self._conditions(constraints=True), self._watchers())
 
     def skipped_checks(self) -> str:
         """Returns a line for the summary, unless all known checks run."""

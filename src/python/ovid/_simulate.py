@@ -26,6 +26,7 @@ class SimulationFailure(AssertionError):
 
     __module__ = "ovid"
     seed: int
+    """0 if `explore` has found the failure without a random walk."""
     diagram: Path | None = None
     """The run as an HTML page; None if the failure does not repeat."""
     replay: str | None = None
@@ -62,21 +63,34 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
     __tracebackhide__ = True  # for pytest
     seeds = _seeds_text(seeds)
     if not isinstance(faults, str):
-        faults = ",".join(_listed("faults", faults)) or "none"
-    options = [str(each) for each in _listed("options", options)]
+        faults = ",".join(listed("faults", faults)) or "none"
+    options = [str(each) for each in listed("options", options)]
     if network != "ordered":
         options += ["--network", str(network)]
     if require_replies:
         options.append("--require-replies")
     if seconds is not None:
         options += ["--seconds", str(seconds)]
+    if isinstance(file, Cluster) and not file.takes_calls and not workloads:
+        expect_replies = False
+    report, errors = run_test("sim", file, ["--seeds", seeds, "--faults", faults, *options],
+                              invariants, workloads)
+    if expect_replies and "0 operations completed" in report.splitlines():
+        raise AssertionError(_NO_REPLIES)
+    warnings = "".join(re.findall(r"^warning: .*\n", errors, re.MULTILINE))
+    return report.replace("\ntrace hash ", f"\n{warnings}trace hash ")
+
+
+def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
+             invariants: Iterable[Check], workloads: Mapping[str, Workload] | None,
+             conditions: Iterable[object] = ()) -> tuple[str, str]:
+    """Runs ``ovid sim`` or ``ovid explore`` with a test's code. Returns its output and errors."""
+    __tracebackhide__ = True
     if workloads and not (isinstance(workloads, Mapping)
                           and all(map(callable, workloads.values()))):
         raise TypeError("workloads must map agent names to functions that yield requests")
-    test = TestCode([invariant(each) for each in _listed("invariants", invariants)],
-                    dict(workloads or {}))
-    if isinstance(file, Cluster) and not file.takes_calls and not workloads:
-        expect_replies = False
+    test = TestCode([invariant(each) for each in listed("invariants", invariants)],
+                    dict(workloads or {}), conditions=list(conditions))
     test.other_checks = unused_checks(test.invariants)
     directory = tempfile.mkdtemp(prefix="ovid-sim-")
     test_file, failure = os.path.join(directory, "test.pickle"), None
@@ -84,18 +98,16 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         test.save(test_file)
         with _coverage.collected() as measuring:
             status, report, errors = _run(
-                ["sim", file_in(file, directory), "--seeds", seeds, "--faults", faults, *options],
+                [command, file_in(file, directory), *arguments],
                 {TEST_VARIABLE: test_file, "TMPDIR": directory, **measuring})
         if status == 0:
-            if expect_replies and "0 operations completed" in report.splitlines():
-                raise AssertionError(_NO_REPLIES)
-            warnings = "".join(re.findall(r"^warning: .*\n", errors, re.MULTILINE))
-            return report.replace("\ntrace hash ", f"\n{warnings}trace hash ")
-        if not (seed := re.match(r"seed (\d+)", report)):
+            return report, errors
+        seed = re.match(r"seed (\d+)", report)
+        if not seed and not (command == "explore" and status == 1 and report):
             raise (ValueError if status == 2 else RuntimeError)(
-                f"ovid sim exited with status {status}\n{errors}{report}".strip())
+                f"ovid {command} exited with status {status}\n{errors}{report}".strip())
         failure = _failure(report, test_file)
-        failure.seed = int(seed[1])
+        failure.seed = int(seed[1]) if seed else 0
         raise failure
     finally:
         if not (failure and failure.replay):
@@ -114,7 +126,7 @@ def _seeds_text(seeds: int | range | str) -> str:
     return seeds
 
 
-def _listed(name: str, values: Iterable[T]) -> list[T]:
+def listed(name: str, values: Iterable[T]) -> list[T]:
     if isinstance(values, str) or not isinstance(values, Iterable):
         raise TypeError(f"{name} must be a list, not {values!r}")
     return list(values)
@@ -128,7 +140,7 @@ def _run(arguments: list[str], variables: dict[str, str]) -> tuple[int, str, str
         try:
             errors = ""
             for line in process.stderr or ():
-                if re.fullmatch(r"\d+ of \d+ seeds\n", line):
+                if re.fullmatch(r"\d+ (of \d+ seeds|s: .*)\n", line):
                     sys.stderr.write(line)
                 else:
                     errors += line

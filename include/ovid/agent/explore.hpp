@@ -1,0 +1,29 @@
+#pragma once
+// Optional capabilities for `ovid explore`. Random walks need none of them.
+
+#include <map>
+#include <string>
+
+namespace ovid::agent {
+
+/// A second base class of an Agent or of Promises, with which an exhaustive search merges equal
+/// states. Without it, two objects are equal only if they have had the same events.
+class Comparable {
+ public:
+  virtual ~Comparable() = default;
+  /// Any bytes, equal only for objects that will behave alike. Timers and saved values need not be
+  /// included. Called between steps.
+  virtual std::string comparable_state() const = 0;
+};
+
+/// A second base class of Promises. Called after each step.
+class SearchConditions {
+ public:
+  virtual ~SearchConditions() = default;
+  /// An exhaustive search checks a state that is out of bounds, but neither counts nor expands it.
+  virtual bool in_bounds() const { return true; }
+  /// By name, whether each condition holds now. Exploration fails if one never does.
+  virtual std::map<std::string, bool> sometimes() const { return {}; }
+};
+
+}  // namespace ovid::agent

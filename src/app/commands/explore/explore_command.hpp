@@ -1,0 +1,41 @@
+#pragma once
+
+// `ovid explore`: searches the schedules of a service's agents (src/explore).
+
+#include <string>
+
+#include "app/commands/sim/seed_runs.hpp"
+#include "cli/arguments.hpp"
+#include "ovid/app/agent_kinds.hpp"
+
+namespace ovid::app {
+
+/// Negative numbers and empty texts were not given.
+struct ExploreOptions {
+  std::string file;
+  AgentKinds kinds{};
+  std::string program = "ovid";
+  std::string network{};
+  bool exhaustive = false;
+  double seconds = -1;
+  int calls = -1;
+  int timers = -1;
+  int restarts = -1;
+  int disconnects = -1;
+  int depth = -1;
+  int callers = 2;
+  int memory_mib = -1;
+  int walks = -1;
+  std::string seed = "1";
+  int jobs = default_jobs();
+  std::string replay{};
+  std::string save{};
+  std::string record{};
+};
+
+void declare_explore(CLI::App& explore, ExploreOptions& options);
+
+/// Exit status: 0 if all checks held, 1 if one failed, 2 for invalid files, 130 after SIGINT.
+int run_explore(const ExploreOptions& options);
+
+}  // namespace ovid::app

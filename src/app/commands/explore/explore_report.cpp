@@ -1,0 +1,171 @@
+#include "app/commands/explore/explore_report.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <system_error>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "app/commands/sim/sim_setting.hpp"
+#include "cli/results.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
+#include "core/record/agent_events.hpp"
+#include "drivers/disk/recordings.hpp"
+#include "os/files.hpp"
+#include "ovid/agent/liveness.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr std::size_t kReportedLinesMax = 300;
+constexpr std::size_t kReportedLineBytesMax = 300;
+
+struct Traced {
+  std::unique_ptr<explore::Execution> execution;
+  explore::Schedule schedule;  // without the steps of settling
+  std::string early_timer;
+};
+
+/// Settles only as long as it takes to fail in the same way, because the rest shows nothing new.
+Traced trace_failure(const explore::Model& model, const explore::Trial& failure) {
+  for (int stages = 0;; ++stages) {
+    auto execution = std::make_unique<explore::Execution>(model, failure.schedule.seed, true);
+    for (const explore::Step& step : failure.schedule.steps) execution->take(step);
+    Traced traced{nullptr, execution->schedule(), execution->early_timer()};
+    traced.schedule.settles = failure.schedule.settles;
+    if (failure.schedule.settles) {
+      explore::settle(*execution, stages);
+      execution->finish();
+    }
+    if (failure.schedule.settles && execution->violation() != failure.violation &&
+        stages < explore::kSettleStages)
+      continue;
+    traced.execution = std::move(execution);
+    return traced;
+  }
+}
+
+std::vector<observe::AgentEvent> without_initial_fields(std::vector<observe::AgentEvent> events) {
+  using Kind = observe::AgentEvent::Kind;
+  const auto end = std::ranges::find_if(events, [](const observe::AgentEvent& each) {
+    return each.kind != Kind::Start && each.kind != Kind::Change && each.kind != Kind::Send;
+  });
+  events.erase(std::remove_if(events.begin(), end,
+                              [](const auto& each) { return each.kind == Kind::Change; }),
+               end);
+  return events;
+}
+
+std::string replay_command(const ExploreOptions& options, const std::string& schedule) {
+  return fmt::format("{} explore {}{} --replay {}", options.program, replay_argument(options.file),
+                     options.callers == ExploreOptions().callers
+                         ? ""
+                         : fmt::format(" --callers {}", options.callers),
+                     replay_argument(schedule));
+}
+
+/// Returns lines that say where the files are. A failure does not hide the violation.
+std::string save_files(const ExploreOptions& options, const explore::Execution& execution,
+                       const std::string& schedule) try {
+  const disk::Recording recording =
+      options.record.empty()
+          ? disk::make_next_recording(std::filesystem::temp_directory_path(), "ovid-explore")
+          : disk::make_recording(options.record);
+  std::string path = options.replay.empty() ? options.save : options.replay;
+  if (path.empty()) path = std::filesystem::path(recording.path).replace_extension(".schedule");
+  if (options.replay.empty()) write_file(path, schedule);
+  const std::string command = replay_command(options, path);
+  disk::append(recording, record::recording_of(execution.events(), {command, ""}));
+  return fmt::format(
+      "  schedule: {0}\n  replay: {1}\n  recording: {2}\n  picture: ovid draw {2} -o run.html\n",
+      path, command, recording.path);
+} catch (const std::runtime_error& error) {
+  return fmt::format("  not saved: {}\n{}", error.what(), schedule);
+}
+
+std::string early_timer_note(const std::string& early_timer) {
+  if (early_timer.empty()) return {};
+  return fmt::format(
+      "  note: {}.\n  explore ignores durations; if safety depends on them, use ovid sim.\n",
+      early_timer);
+}
+
+}  // namespace
+
+void report_violation(const ExploreOptions& options, const explore::Model& model,
+                      const explore::Trial& failure, const std::string& subject,
+                      const std::string& origin) {
+  const Traced traced = trace_failure(model, failure);
+  const std::string& violation = *failure.violation;
+  std::string text = fmt::format("{} violates an invariant: {}\n  counterexample, {} steps ({}):\n",
+                                 subject, violation, traced.schedule.steps.size(), origin);
+  const std::vector<std::string> lines =
+      observe::trace_of(without_initial_fields(traced.execution->events()));
+  for (std::size_t i = 0; i < std::min(lines.size(), kReportedLinesMax); ++i)
+    text += fmt::format("    {}\n", base::truncated(lines[i], kReportedLineBytesMax));
+  if (lines.size() > kReportedLinesMax)
+    text += fmt::format("    ... and {} more lines\n", lines.size() - kReportedLinesMax);
+  if (failure.schedule.settles)
+    text += "  The check still failed after a long run without faults.\n";
+  const std::string file = fmt::format("# {}\n{}", base::on_one_line(violation),
+                                       explore::text_of(model, traced.schedule));
+  print_result(base::printable_lines(text + early_timer_note(traced.early_timer) +
+                                     save_files(options, *traced.execution, file)));
+}
+
+int replay_schedule(const ExploreOptions& options, const explore::Model& model,
+                    const explore::Schedule& schedule) {
+  explore::Execution execution(model, schedule.seed, true);
+  std::size_t printed = 0;
+  const auto print_trace = [&] {  // after each step, for a debugger
+    const std::vector<std::string> lines = observe::trace_of(execution.events());
+    for (; printed < lines.size(); ++printed) print_result(lines[printed] + "\n");
+  };
+  std::size_t skipped = 0;
+  for (const explore::Step& step : schedule.steps) {
+    if (execution.violation()) break;
+    if (!execution.take(step)) {
+      print_result(fmt::format("not possible: {}\n", explore::text_of(model, step)));
+      ++skipped;
+    }
+    print_trace();
+  }
+  const std::string early_timer = execution.early_timer();
+  std::optional<std::string> violation = execution.violation();
+  if (!violation && schedule.settles) violation = explore::run_schedule(model, schedule).violation;
+  if (violation)
+    print_result(base::printable_lines(fmt::format("the schedule violates an invariant: {}\n{}",
+                                                   *violation, early_timer_note(early_timer))));
+  else
+    print_result(fmt::format("{} of {} steps replayed: all invariants held\n",
+                             schedule.steps.size() - skipped, schedule.steps.size()));
+  if (violation || !options.record.empty())
+    print_result(base::printable_lines(save_files(options, execution, {})));
+  return violation ? 1 : 0;
+}
+
+std::string describe_checks(const explore::Model& model) {
+  const explore::Invariants invariants(model);
+  std::map<std::string, std::vector<std::string>> agents;  // by what is said of them
+  for (explore::Index agent = 0; agent < model.agents.size(); ++agent) {
+    const agent::Promises* const own = invariants.of(agent);
+    const std::string& name = model.agents[agent].name;
+    agents[own ? "checked: " + own->invariant_names() : "not checked: agents without invariants"]
+        .push_back(name);
+    const auto* const liveness = dynamic_cast<const agent::Liveness*>(own);
+    if (liveness && !liveness->liveness_names().empty())
+      agents["checked: eventually " + liveness->liveness_names()].push_back(name);
+  }
+  std::string lines;
+  for (const auto& [what, names] : agents)
+    lines += fmt::format("{} ({})\n", what, fmt::join(names, ", "));
+  const auto* const runner = dynamic_cast<const CampaignRunner*>(model.language);
+  return runner ? lines + runner->skipped_checks() : lines;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,26 @@
+#pragma once
+
+// What `ovid explore` prints and saves of a schedule.
+
+#include <string>
+
+#include "explore/walk.hpp"
+
+#include "app/commands/explore/explore_command.hpp"
+
+namespace ovid::app {
+
+/// Prints a violation with its trace, and saves its schedule and its recording. `subject` is what
+/// violates an invariant, and `origin` says how the schedule was found.
+void report_violation(const ExploreOptions& options, const explore::Model& model,
+                      const explore::Trial& failure, const std::string& subject,
+                      const std::string& origin);
+
+/// Runs a saved schedule and prints its trace. Returns the exit status.
+int replay_schedule(const ExploreOptions& options, const explore::Model& model,
+                    const explore::Schedule& schedule);
+
+/// Lines for the summary.
+std::string describe_checks(const explore::Model& model);
+
+}  // namespace ovid::app

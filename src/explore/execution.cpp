@@ -1,0 +1,245 @@
+#include "explore/execution.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "cluster/machine/tracer.hpp"
+
+namespace ovid::explore {
+namespace {
+
+using Event = observe::AgentEvent;
+
+/// The first word, which in most protocols is the type of a message.
+std::string_view type_of(std::string_view text) {
+  const auto is_letter = [](unsigned char each) { return std::isalpha(each) != 0 || each == '_'; };
+  const auto* const first = std::ranges::find_if(text, is_letter);
+  return {first, std::find_if_not(first, text.end(), is_letter)};
+}
+
+}  // namespace
+
+Execution::Execution(const Model& model, std::uint64_t seed, bool traced, const Bounds& bounds)
+    : Rules(model, seed),
+      traced_(traced),
+      invariants_(model),
+      state_(initial_state(bounds)),
+      schedule_{seed},
+      fields_(model.agents.size()) {
+  for (Index agent = 0; agent < model.agents.size(); ++agent)
+    processes_.emplace_back(model, agent, seed);
+}
+
+bool Execution::take(const Step& step) {
+  Move move{step.action, step.subject};
+  if (step.action == Action::Deliver || step.action == Action::Lose) {
+    const auto found = find_message(step);
+    if (!found) return false;
+    move.subject = *found;
+  } else if (step.action == Action::Timer) {
+    const std::vector<Timer>& all = processes_[step.subject].timers();
+    move.timer =
+        static_cast<std::uint32_t>(std::ranges::find(all, step.text, &Timer::name) - all.begin());
+  }
+  return make(move, step.id, step.action == Action::Call && step.id == 0 ? &step.text : nullptr);
+}
+
+/// Prefers the same sending step, then the same text, then a first delivery.
+std::optional<MessageId> Execution::find_message(const Step& step) const {
+  const bool ordered = model_.network == Network::Ordered;
+  const bool repeats = !ordered && step.action == Action::Deliver;
+  std::optional<MessageId> best;
+  int best_score = 0;
+  for (std::size_t i = 0; i < (repeats ? messages_.size() : state_.messages.size()); ++i) {
+    const MessageId id = repeats ? static_cast<MessageId>(i) : state_.messages[i];
+    const Message& candidate = messages_[id];
+    const History& history = histories_[id];
+    if (candidate.channel != step.subject || !history.sent || history.lost) continue;
+    const std::string shown = step.sender == 0 ? describe(id) : std::string();
+    const bool same_text = candidate.text == step.text || (step.sender == 0 && shown == step.text);
+    const bool same_type = type_of(candidate.text) == type_of(step.text) ||
+                           (step.sender == 0 && type_of(shown) == type_of(step.text));
+    const bool same_sender = history.sender == step.sender;
+    const int score = 8 * (same_sender && same_type) + 4 * same_text + !history.delivered;
+    const bool fits = candidate.port == step.port && (same_text || same_type);
+    if (fits && score > best_score) std::tie(best, best_score) = std::pair(id, score);
+    if (ordered) break;
+  }
+  return best;
+}
+
+std::string Execution::describe(MessageId id) const {
+  const Message& described = messages_[id];
+  return processes_[model_.channels[described.channel].to].describing().describe_message(
+      described.text);
+}
+
+Step Execution::described(const Move& move) {
+  Step step = step_of(state_, move);
+  if (move.action != Action::Deliver && move.action != Action::Lose) return step;
+  if (!traced_) {
+    step.sender = histories_[move.subject].sender;
+    return step;
+  }
+  Step readable = step;
+  readable.text = describe(move.subject);
+  const auto found = find_message(readable);  // a description may be ambiguous
+  return found && messages_[*found].text == step.text ? readable : step;
+}
+
+std::vector<Step> Execution::enabled() {
+  std::vector<Move> moves;
+  if (violation_) return {};
+  add_moves(moves);
+  if (model_.network == Network::Unreliable)
+    for (const MessageId id : state_.messages) moves.push_back({Action::Lose, id});
+  std::vector<Step> steps;
+  steps.reserve(moves.size());
+  for (const Move& move : moves) steps.push_back(described(move));
+  return steps;
+}
+
+bool Execution::make(const Move& move, std::uint32_t id, const std::string* request) {
+  if (violation_ || !(request ? state_.started : allows(state_, move))) return false;
+  Step& step = schedule_.steps.emplace_back(request ? Step{move.action, move.subject, *request}
+                                                    : described(move));
+  step.id = id != 0 || request ? id : last_id_ + 1;
+  last_id_ = std::max(last_id_, step.id);
+  std::vector<MessageId> in_flight;
+  if (traced_) in_flight = state_.messages;
+  if (traced_ && move.action == Action::Timer) trace_timer(move);
+  if (move.action == Action::Lose) histories_[move.subject].lost = true;
+  if (move.action == Action::Deliver) histories_[move.subject].delivered = true;
+  const auto first_new = static_cast<MessageId>(messages_.size());
+  apply(state_, move, request);
+  for (MessageId each = first_new; traced_ && each < messages_.size(); ++each)
+    if (histories_[each].sent) in_flight.push_back(each);
+  if (move.action == Action::Deliver) std::erase(state_.messages, move.subject);
+  for (const MessageId each : in_flight)
+    if (!violation_ && !histories_[each].delivered &&
+        std::ranges::count(state_.messages, each) == 0)
+      trace_message(Event::Kind::Lose, each);
+  if (crashes_forever_) fail("an agent crashes again after each restart", {});
+  return true;
+}
+
+void Execution::finish() {
+  schedule_.settles = !violation_;
+  if (auto why = violation_ ? std::nullopt : invariants_.finish()) fail(*std::move(why), {});
+}
+
+void Execution::fail(std::string why, const std::string& agent) {
+  if (violation_) return;
+  if (traced_) events_.push_back({Event::Kind::Violation, agent, {}, why});
+  violation_ = std::move(why);
+}
+
+const Rules::Output* Execution::run(State& state, Index agent, const Input& input) {
+  if (violation_) return nullptr;
+  const std::string& name = model_.agents[agent].name;
+  if (traced_) trace_input(agent, input);
+  const Performed performed = perform(processes_[agent], input, state.now);
+  digest_ = performed.step.digest(digest_);
+  output_ = output_of(performed);
+  if (traced_) trace_effects(performed);
+  if (performed.failed()) {
+    fail(fmt::format("agent {} at \"{}\": {}", name, agent::text_of(performed.event),
+                     performed.step.failure.empty() ? "crashed" : performed.step.failure),
+         name);
+  } else if (const auto why = invariants_.observe(performed)) {
+    fail(name + ": " + *why, name);
+  }
+  return violation_ ? nullptr : &output_;
+}
+
+const std::vector<Timer>& Execution::timers(const State& /*state*/, Index agent) const {
+  return processes_[agent].timers();
+}
+
+MessageId Execution::add_message(Message message) {
+  messages_.push_back(std::move(message));
+  histories_.push_back({schedule_.steps.back().id});
+  return static_cast<MessageId>(messages_.size() - 1);
+}
+
+void Execution::sent(MessageId id, bool lost) {
+  histories_[id].sent = true;
+  histories_[id].lost = lost;
+  if (traced_) trace_message(Event::Kind::Send, id);
+}
+
+void Execution::trace_message(Event::Kind kind, MessageId id) {
+  const Channel& channel = model_.channels[messages_[id].channel];
+  Event event{kind, model_.agents[channel.to].name, model_.agents[channel.from].name, describe(id),
+              id + std::uint64_t{1}};
+  if (kind == Event::Kind::Send) std::swap(event.agent, event.peer);
+  events_.push_back(std::move(event));
+}
+
+void Execution::trace_input(Index agent, const Input& input) {
+  const Actor& actor = model_.agents[agent];
+  const Process& stepped = processes_[agent];
+  if (input.kind == Input::Kind::Start) {
+    events_.push_back({Event::Kind::Start, actor.name});
+  } else if (input.kind == Input::Kind::Timer) {
+    events_.push_back({Event::Kind::Timer, actor.name, {}, stepped.timers()[input.subject].name});
+  } else if (input.kind == Input::Kind::Reach) {
+    const Step& step = schedule_.steps.back();
+    if (step.action != Action::Connect && step.action != Action::Disconnect) return;
+    events_.push_back({Event::Kind::Input,
+                       actor.name,
+                       {},
+                       fmt::format("{} {}", step.action == Action::Connect ? "reaches" : "loses",
+                                   model_.agents[model_.channels[step.subject].to].name)});
+  } else if (const Message& arrived = messages_[input.subject]; arrived.channel == kNone) {
+    events_.push_back(
+        {Event::Kind::Call, actor.name, fmt::format("caller{}", schedule_.steps.back().subject + 1),
+         stepped.describing().describe_message(arrived.text), input.subject + std::uint64_t{1}});
+    calls_[{agent, arrived.port}] = events_.back();
+  } else {
+    trace_message(Event::Kind::Deliver, input.subject);
+  }
+}
+
+void Execution::trace_effects(const Performed& performed) {
+  using Kind = cluster::Operation::Kind;
+  const std::string& name = model_.agents[performed.agent].name;
+  const agent::Describing& describing = processes_[performed.agent].describing();
+  agent::Describing::Fields fields = describing.describe_fields();
+  const std::size_t before = events_.size();
+  for (const auto& [field, value] : cluster::changed_fields(fields_[performed.agent], fields))
+    events_.push_back({Event::Kind::Change, name, field, value});
+  fields_[performed.agent] = std::move(fields);
+  for (const cluster::Operation& each : performed.step.operations) {
+    if (each.kind == Kind::Note) events_.push_back({Event::Kind::Note, name, {}, each.text});
+    if (each.kind != Kind::Send && each.kind != Kind::Reply) continue;
+    const auto call =
+        calls_.find({performed.agent, each.kind == Kind::Reply ? kTerminalPort : each.id});
+    if (call == calls_.end()) continue;
+    events_.push_back({Event::Kind::Reply, name, call->second.peer,
+                       describing.describe_message(each.text), call->second.id});
+  }
+  if (output_.crashed) events_.push_back({Event::Kind::Crash, name, {}, performed.step.failure});
+  // The connections that come with a start are shown only if the agent reacts to them.
+  const auto* reach = std::get_if<agent::Reach>(&performed.event);
+  const Action action = schedule_.steps.back().action;
+  if (reach && action != Action::Connect && action != Action::Disconnect &&
+      (events_.size() > before || !output_.sends.empty()))
+    events_.insert(events_.begin() + static_cast<std::ptrdiff_t>(before),
+                   {Event::Kind::Input, name, {}, agent::text_of(performed.event)});
+}
+
+void Execution::trace_timer(const Move& move) {
+  const Timer& fired = processes_[move.subject].timers()[move.timer];
+  for (Index agent = 0; agent < processes_.size(); ++agent)
+    for (const Timer& other : processes_[agent].timers())
+      if (early_timer_.empty() && other.latest < fired.earliest)
+        early_timer_ =
+            fmt::format("timer {} of {} fires early: timer {} of {} is due before it", fired.name,
+                        model_.agents[move.subject].name, other.name, model_.agents[agent].name);
+}
+
+}  // namespace ovid::explore

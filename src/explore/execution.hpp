@@ -1,0 +1,95 @@
+#pragma once
+
+// One schedule, run step by step on live agents. To go back, make a new Execution and repeat the
+// steps.
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "explore/rules.hpp"
+
+#include "core/observe/agent_event.hpp"
+
+namespace ovid::explore {
+
+class Execution final : public Rules {
+ public:
+  /// If `traced`, it collects events, and its steps have messages as their receivers describe them.
+  Execution(const Model& model, std::uint64_t seed, bool traced = false, const Bounds& bounds = {});
+
+  /// Takes the step, or the most similar one: a message of the same type will do. False if none is
+  /// possible, as after a violation.
+  bool take(const Step& step);
+  /// Those that are possible now, with losses. A delivered message has left the list, but on an
+  /// unreliable network take() delivers it again.
+  std::vector<Step> enabled();
+  void lift_bounds() { state_.left = {}; }
+  /// Runs the final checks. No step may follow.
+  void finish();
+
+  // The same for schedulers, without the cost of texts.
+  void add_moves(std::vector<Move>& moves) { Rules::add_moves(state_, moves); }
+  bool make(const Move& move) { return make(move, 0, nullptr); }
+
+  const std::optional<std::string>& violation() const { return violation_; }
+  /// The steps so far.
+  const Schedule& schedule() const { return schedule_; }
+  /// Its messages are those that have been neither delivered nor lost.
+  const State& state() const { return state_; }
+  const Process& process(Index agent) const { return processes_[agent]; }
+  const Invariants& invariants() const { return invariants_; }
+  /// Of all steps and their effects; the same whenever the schedule is.
+  std::uint64_t digest() const { return digest_; }
+
+  // If traced.
+  const std::vector<observe::AgentEvent>& events() const { return events_; }
+  /// The first timer that has overtaken one that was certain to be due before it; may be empty.
+  const std::string& early_timer() const { return early_timer_; }
+
+ private:
+  struct History {
+    std::uint32_t sender = 0;  // Step::id
+    bool sent = false;
+    bool lost = false;
+    bool delivered = false;
+  };
+
+  bool make(const Move& move, std::uint32_t id, const std::string* request);
+  std::optional<MessageId> find_message(const Step& step) const;
+  std::string describe(MessageId id) const;
+  Step described(const Move& move);
+  void fail(std::string why, const std::string& agent);
+
+  const Output* run(State& state, Index agent, const Input& input) override;
+  const std::vector<Timer>& timers(const State& state, Index agent) const override;
+  MessageId add_message(Message message) override;
+  void sent(MessageId id, bool lost) override;
+
+  void trace_input(Index agent, const Input& input);
+  void trace_effects(const Performed& performed);
+  void trace_message(observe::AgentEvent::Kind kind, MessageId id);
+  void trace_timer(const Move& move);
+
+  const bool traced_;
+  Invariants invariants_;
+  std::deque<Process> processes_;
+  State state_;
+  Schedule schedule_;
+  std::vector<History> histories_;  // by message
+  Output output_;
+  std::uint32_t last_id_ = 0;
+  std::uint64_t digest_ = 0;
+  std::optional<std::string> violation_;
+
+  std::vector<observe::AgentEvent> events_;
+  std::vector<agent::Describing::Fields> fields_;                         // by agent
+  std::map<std::pair<Index, std::uint64_t>, observe::AgentEvent> calls_;  // by agent and port
+  std::string early_timer_;
+};
+
+}  // namespace ovid::explore

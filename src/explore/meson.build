@@ -1,0 +1,11 @@
+explore_files = files(
+  'execution.cpp',
+  'model.cpp',
+  'process.cpp',
+  'rules.cpp',
+  'schedule.cpp',
+  'search.cpp',
+  'shrink.cpp',
+  'state_set.cpp',
+  'walk.cpp',
+)

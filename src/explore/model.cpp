@@ -1,0 +1,109 @@
+#include "explore/model.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "config/kind_loader.hpp"
+#include "config/registry.hpp"
+#include "kinds/service_spec.hpp"
+#include "sim/network/seeded_random.hpp"
+
+namespace ovid::explore {
+
+Model::Model(config::Configuration service, app::AgentKinds kinds, Network on,
+             int callers_per_agent)
+    : grid(std::move(service)), network(on), kinds_(std::move(kinds)) {
+  for (const app::AgentKind& kind : kinds_)
+    if (auto* found = dynamic_cast<Language*>(kind.loader.get())) language = found;
+  const cluster::Spec spec = app::spec_of(grid, kinds_);
+  for (const auto& [id, plan] : grid.agents) {
+    const app::AgentKind& kind = app::kind_of(kinds_, plan);
+    agents.push_back({plan.name,
+                      id,
+                      &kind,
+                      app::cluster_kind(kind),
+                      {.agent = plan.name, .logging = spec.agents.at(plan.name).logging}});
+  }
+  for (Index from = 0; from < agents.size(); ++from) {
+    Actor& actor = agents[from];
+    for (const auto& [route, targets] : spec.agents.at(actor.name).routes)
+      for (const cluster::RouteTarget& target : targets) {
+        const Index to = agent_named(target.agent);
+        const Index channel = add_channel(from, to);
+        const Index reverse = add_channel(to, from);
+        channels[channel].reverse = reverse;
+        channels[reverse].reverse = channel;
+        channels[channel].ports.insert(target.port);
+        actor.routes[route].push_back({channel, target.port});
+        actor.reserved_ports.insert(route);
+        agents[to].reserved_ports.insert(target.port);
+      }
+    const int count = actor.kind->talks_to_person                     ? 1
+                      : app::has_callers(grid, actor.id, *actor.kind) ? callers_per_agent
+                                                                      : 0;
+    for (int i = 0; i < count; ++i) {
+      actor.callers.push_back(static_cast<Index>(callers.size()));
+      callers.push_back(from);
+    }
+  }
+}
+
+Index Model::agent_named(std::string_view name) const {
+  const auto found = std::ranges::find(agents, name, &Actor::name);
+  return found == agents.end() ? kNone : static_cast<Index>(found - agents.begin());
+}
+
+Index Model::channel_between(Index from, Index to) const {
+  for (const Index channel : agents[from].channels)
+    if (channels[channel].to == to) return channel;
+  return kNone;
+}
+
+Index Model::add_channel(Index from, Index to) {
+  if (const Index known = channel_between(from, to); known != kNone) return known;
+  agents[from].channels.push_back(static_cast<Index>(channels.size()));
+  channels.push_back({from, to});
+  return agents[from].channels.back();
+}
+
+Workloads::Workloads(const Model& model, std::uint64_t seed) {
+  sim::SeededRandom seeds(seed);
+  for (const Index agent : model.callers) {
+    const Actor& actor = model.agents[agent];
+    const app::WorkloadContext context{
+        model.grid, actor.id,
+        [this, random = std::make_shared<sim::SeededRandom>(seeds.next())](std::uint64_t bound) {
+          sampled_ |= bound > 1;
+          return random->below(bound);
+        },
+        [caller = callers_.size() + 1, count = std::make_shared<int>()] {
+          return fmt::format("{}.{}", caller, ++*count);
+        }};
+    const bool types = actor.kind->talks_to_person;
+    const config::Attributes& attributes = model.grid.agents.at(actor.id).attributes;
+    if (types && attributes.has("script")) {
+      callers_.push_back({nullptr, false, attributes.texts("script")});
+      continue;
+    }
+    const auto& make = types ? actor.kind->workload : actor.kind->calls;
+    app::TerminalWorkload workload = make ? make(context) : app::TerminalWorkload{context.unique};
+    callers_.push_back({std::move(workload.next), !types || workload.awaits_replies});
+  }
+  if (model.language) sampled_ = false;  // it has only seeded its own generators
+}
+
+const std::string* Workloads::request(Index caller, std::uint32_t number) {
+  Caller& from = callers_[caller];
+  while (from.next && from.requests.size() <= number) {
+    if (auto next = from.next())
+      from.requests.push_back(*std::move(next));
+    else
+      from.next = nullptr;
+  }
+  return number < from.requests.size() ? &from.requests[number] : nullptr;
+}
+
+}  // namespace ovid::explore

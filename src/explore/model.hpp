@@ -1,0 +1,107 @@
+#pragma once
+
+// A service file as the explorer sees it: agents, the channels between them, and callers. Boxes,
+// replicas and shards do not appear.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "explore/language.hpp"
+
+#include "cluster/layout/settings.hpp"
+#include "ovid/app/agent_kinds.hpp"
+
+namespace ovid::explore {
+
+/// Of an agent, a channel or a caller in its Model.
+using Index = std::uint32_t;
+inline constexpr Index kNone = ~Index{0};
+
+enum class Network : std::uint8_t { Ordered, Unreliable };
+
+/// One direction between two agents. A route in either direction makes both.
+struct Channel {
+  Index from = 0;
+  Index to = 0;
+  Index reverse = 0;
+  std::set<std::uint16_t> ports{};  ///< at which its messages arrive
+};
+
+struct Target {
+  Index channel = 0;
+  std::uint16_t port = 0;
+};
+
+struct Actor {
+  std::string name;
+  config::PhysicalId id;
+  const app::AgentKind* kind = nullptr;
+  cluster::Kind factory{};
+  cluster::GroupPlan plan{};
+  std::map<std::uint16_t, std::vector<Target>> routes{};
+  std::vector<Index> channels{};             ///< that leave it
+  std::set<std::uint16_t> reserved_ports{};  ///< by routes, so that no call may use them
+  std::vector<Index> callers{};
+};
+
+/// Used by one thread. With a Language, only the newest Execution of a process may take steps.
+class Model {
+ public:
+  Model(config::Configuration service, app::AgentKinds kinds, Network on, int callers_per_agent);
+  Model(const Model&) = delete;
+
+  /// kNone if there is none.
+  Index agent_named(std::string_view name) const;
+  Index channel_between(Index from, Index to) const;
+
+  const config::Configuration grid;
+  const Network network;
+  std::vector<Actor> agents;
+  std::vector<Channel> channels;
+  std::vector<Index> callers;  ///< the agent of each
+  Language* language = nullptr;
+
+  /// Called before each step of an agent; may be empty.
+  std::function<void()> on_step;
+  /// By name, whether each condition of agent::SearchConditions has held.
+  mutable std::map<std::string, bool> sometimes;
+  /// Whether any schedule has had a call, and a reply.
+  mutable bool has_called = false;
+  mutable bool has_replied = false;
+
+ private:
+  Index add_channel(Index from, Index to);
+
+  const app::AgentKinds kinds_;
+};
+
+/// The requests of all callers. They depend on the seed, but not on the schedule.
+class Workloads {
+ public:
+  Workloads(const Model& model, std::uint64_t seed);
+  Workloads(const Workloads&) = delete;
+
+  /// Null after the last one. Valid until the next call.
+  const std::string* request(Index caller, std::uint32_t number);
+  bool awaits_replies(Index caller) const { return callers_[caller].awaits_replies; }
+  /// Whether a workload in C++ has drawn a random number.
+  bool sampled() const { return sampled_; }
+
+ private:
+  struct Caller {
+    std::function<std::optional<std::string>()> next;
+    bool awaits_replies = true;
+    std::vector<std::string> requests{};
+  };
+
+  std::vector<Caller> callers_;
+  bool sampled_ = false;
+};
+
+}  // namespace ovid::explore

@@ -1,0 +1,172 @@
+#include "explore/process.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cluster/layout/level.hpp"
+#include "core/base/text_hash.hpp"
+#include "harness/judged.hpp"
+#include "ovid/agent/explore.hpp"
+#include "ovid/agent/liveness.hpp"
+#include "sim/network/seeded_random.hpp"
+
+namespace ovid::explore {
+namespace {
+
+constexpr base::Duration kUnixTimeAtStart = std::chrono::seconds(1'700'000'000);
+/// So that a timer without a delay cannot hold the clock still.
+constexpr base::Duration kDelayMin = std::chrono::milliseconds(1);
+
+agent::StepTime time_at(base::Duration now) {
+  return {kUnixTimeAtStart + now, now};
+}
+
+void add_part(std::string& state, std::string_view part) {
+  (state += fmt::format("{}:", part.size())) += part;
+}
+
+}  // namespace
+
+bool Performed::failed() const {
+  return step.end == cluster::Step::End::Failure ||
+         (step.end != cluster::Step::End::Normal && std::holds_alternative<agent::Start>(event));
+}
+
+Process::Process(const Model& model, Index agent, std::uint64_t seed)
+    : model_(model),
+      index_(agent),
+      seed_(base::text_hash(model.agents[agent].name, seed)),
+      instance_(model.agents[agent].plan, &model.agents[agent].factory, [](std::string_view) {}) {}
+
+Performed Process::start(base::Duration now) {
+  struct Saved {
+    cluster::Image image;
+    std::vector<std::string_view> appended{};
+  };
+  if (model_.on_step) model_.on_step();
+  const auto saved = std::make_shared<Saved>(Saved{disk_});
+  const cluster::Boot boot{model_.grid.agents.at(model_.agents[index_].id).attributes,
+                           saved->image,
+                           {sim::SeededRandom(seed_ + ++starts_).next() | 1},
+                           cluster::kLevels.max};
+  timers_.clear();
+  Performed done{index_, boot.event(saved->appended), instance_.run(boot, time_at(now)), saved};
+  perform(done.step, now);
+  return done;
+}
+
+Performed Process::run(const agent::Event& event, base::Duration now) {
+  if (model_.on_step) model_.on_step();
+  if (const auto* fired = std::get_if<agent::Timer>(&event))
+    std::erase_if(timers_, [&](const Timer& each) { return each.id == fired->id; });
+  Performed done{index_, event, instance_.run(event, time_at(now))};
+  perform(done.step, now);
+  return done;
+}
+
+void Process::perform(const cluster::Step& step, base::Duration now) {
+  using Kind = cluster::Operation::Kind;
+  for (const cluster::Operation& each : step.operations) {
+    if (each.kind == Kind::Checkpoint) disk_ = {.has_checkpoint = true};
+    if (each.kind == Kind::Checkpoint || each.kind == Kind::Append)
+      disk_.values.push_back(base::Bytes::of(each.text));
+    if (each.kind != Kind::Timer && each.kind != Kind::Cancel) continue;
+    const agent::TimerId id{static_cast<std::uint32_t>(each.id)};
+    std::erase_if(timers_, [&](const Timer& timer) { return timer.id == id; });
+    if (each.kind == Kind::Timer)
+      timers_.push_back({{}, id, now + base::Duration(each.min), now + base::Duration(each.max)});
+  }
+  if (step.end != cluster::Step::End::Normal) timers_.clear();
+  if (!timers_.empty() && timers_.back().name.empty()) name_timers(now);
+}
+
+void Process::name_timers(base::Duration now) {
+  for (Timer& timer : timers_) {
+    if (!timer.name.empty()) continue;
+    std::string name = describing().describe_timer(timer.id);
+    while (std::ranges::count(timers_, name, &Timer::name) > 0) name += '\'';
+    sim::SeededRandom random(
+        base::text_hash(name, seed_ + static_cast<std::uint64_t>(now.count())));
+    const auto span = static_cast<std::uint64_t>((timer.latest - timer.earliest).count());
+    timer.due = std::max(timer.earliest + base::Duration(random.below(span + 1)), now + kDelayMin);
+    timer.name = std::move(name);
+  }
+  std::ranges::sort(timers_, {}, &Timer::name);
+}
+
+const agent::Describing& Process::describing() const {
+  static const agent::Describing plain;
+  const auto* own = dynamic_cast<const agent::Describing*>(agent());
+  return own ? *own : plain;
+}
+
+std::optional<std::string> Process::comparable_state() const {
+  std::optional<std::string> own;
+  if (const auto* comparable = dynamic_cast<const agent::Comparable*>(agent())) {
+    own = comparable->comparable_state();
+  } else if (const auto* whole = dynamic_cast<const agent::Snapshotting*>(agent())) {
+    own.emplace();
+    for (const base::Bytes& piece : whole->snapshot()) add_part(*own, piece.view());
+  } else if (model_.language && agent()) {
+    own = model_.language->state_of(*agent());
+  }
+  if (!own) return std::nullopt;
+  std::string state =
+      fmt::format("{} {} {} {} ", index_, starts_, timers_.size(), disk_.has_checkpoint);
+  for (const Timer& timer : timers_)
+    add_part(state, fmt::format("{} {}", timer.due.count(), timer.name));
+  add_part(state, *own);
+  for (const base::Bytes& value : disk_.values) add_part(state, value.view());
+  return state;
+}
+
+Invariants::Invariants(const Model& model) : model_(model) {
+  for (const Actor& actor : model.agents) {
+    const auto [at, is_new] = by_type_.try_emplace(actor.kind->type.name);
+    if (is_new && actor.kind->promises) at->second = actor.kind->promises(model.grid);
+    by_agent_.push_back(at->second.get());
+  }
+  std::erase_if(by_type_, [](const auto& each) { return !each.second; });
+}
+
+std::optional<std::string> Invariants::observe(const Performed& performed) {
+  agent::Promises* const promises = by_agent_[performed.agent];
+  if (!promises) return std::nullopt;
+  box::show_step(*promises, model_.agents[performed.agent].id, performed.event, performed.step);
+  if (const auto* conditions = dynamic_cast<const agent::SearchConditions*>(promises))
+    for (const auto& [name, holds] : conditions->sometimes()) model_.sometimes[name] |= holds;
+  return promises->violation();
+}
+
+std::optional<std::string> Invariants::finish() {
+  for (const auto& [type, promises] : by_type_) promises->calm();
+  for (const auto& [type, promises] : by_type_) {
+    if (auto* liveness = dynamic_cast<agent::Liveness*>(promises.get()))
+      if (auto unmet = liveness->eventually()) return unmet;
+    promises->finish();
+    if (promises->violation()) return promises->violation();
+  }
+  return std::nullopt;
+}
+
+bool Invariants::in_bounds() const {
+  return std::ranges::all_of(by_type_, [](const auto& each) {
+    const auto* conditions = dynamic_cast<const agent::SearchConditions*>(each.second.get());
+    return !conditions || conditions->in_bounds();
+  });
+}
+
+std::optional<std::string> Invariants::comparable_state() const {
+  std::string state;
+  for (const auto& [type, promises] : by_type_) {
+    const auto* comparable = dynamic_cast<const agent::Comparable*>(promises.get());
+    if (!comparable) return std::nullopt;
+    add_part(state, comparable->comparable_state());
+  }
+  return state;
+}
+
+}  // namespace ovid::explore

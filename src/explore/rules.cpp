@@ -1,0 +1,306 @@
+#include "explore/rules.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/check.hpp"
+
+namespace ovid::explore {
+namespace {
+
+constexpr int kCrashesPerMoveMax = 100;
+
+bool is_up(Link link) {
+  return link == Link::Up || link == Link::Stale;
+}
+
+void spend(std::uint32_t& left) {
+  base::check(left > 0, "a move stays within its bound");
+  if (left != kUnbounded) --left;
+}
+
+}  // namespace
+
+Rules::Rules(const Model& model, std::uint64_t seed) : model_(model), seed_(seed) {}
+
+Workloads& Rules::workloads() {
+  return workloads_ ? *workloads_ : workloads_.emplace(model_, seed_);
+}
+
+State Rules::initial_state(const Bounds& bounds) const {
+  return {.agents = std::vector<std::uint32_t>(model_.agents.size()),
+          .left = bounds,
+          .links = std::vector<Link>(model_.channels.size()),
+          .callers = std::vector<State::Caller>(model_.callers.size())};
+}
+
+bool Rules::allows(const State& state, const Move& move) {
+  if (state.started == (move.action == Action::Start || move.action == Action::StartDisconnected))
+    return false;
+  const bool ordered = model_.network == Network::Ordered;
+  switch (move.action) {
+    case Action::Start:
+      return true;
+    case Action::StartDisconnected:
+      return state.left.disconnects > 0 && !state.links.empty();
+    case Action::Deliver: {
+      const Index channel = messages_[move.subject].channel;
+      if (!is_up(state.links[model_.channels[channel].reverse])) return false;
+      if (!ordered) return true;
+      const auto head = std::ranges::find_if(
+          state.messages, [&](MessageId each) { return messages_[each].channel == channel; });
+      return head != state.messages.end() && *head == move.subject;
+    }
+    case Action::Lose:
+      return !ordered && std::ranges::binary_search(state.messages, move.subject);
+    case Action::Call:
+      return state.left.calls > 0 &&
+             workloads().request(move.subject, state.callers[move.subject].calls) != nullptr;
+    case Action::Timer:
+      return state.left.timers > 0 && move.timer < timers(state, move.subject).size();
+    case Action::Restart:
+      return state.left.restarts > 0;
+    case Action::Disconnect:
+      return state.links[move.subject] == Link::Stale ||
+             (state.links[move.subject] == Link::Up && state.left.disconnects > 0);
+    case Action::Connect:
+      return state.links[move.subject] == Link::Invited ||
+             (state.links[move.subject] == Link::Down &&
+              (!ordered || !is_up(state.links[model_.channels[move.subject].reverse])));
+  }
+  return false;
+}
+
+void Rules::add_moves(const State& state, std::vector<Move>& moves) {
+  const auto offer = [&](const Move& move) {
+    if (allows(state, move)) moves.push_back(move);
+  };
+  if (!state.started) {
+    offer({Action::Start});
+    return offer({Action::StartDisconnected});
+  }
+  Index previous = kNone;
+  for (const MessageId id : state.messages) {
+    const Index channel = messages_[id].channel;
+    if (std::exchange(previous, channel) == channel && model_.network == Network::Ordered) continue;
+    if (is_up(state.links[model_.channels[channel].reverse]))
+      moves.push_back({Action::Deliver, id});
+  }
+  for (Index caller = 0; caller < state.callers.size(); ++caller)
+    if (state.callers[caller].port == 0) offer({Action::Call, caller});
+  for (Index agent = 0; agent < state.agents.size(); ++agent) {
+    const std::size_t count = state.left.timers > 0 ? timers(state, agent).size() : 0;
+    for (std::uint32_t i = 0; i < count; ++i) moves.push_back({Action::Timer, agent, i});
+    if (state.left.restarts > 0) moves.push_back({Action::Restart, agent});
+  }
+  for (Index channel = 0; channel < state.links.size(); ++channel)
+    if (const Link link = state.links[channel]; link != Link::Up || state.left.disconnects > 0)
+      offer({is_up(link) ? Action::Disconnect : Action::Connect, channel});
+}
+
+void Rules::apply(State& state, const Move& move, const std::string* request) {
+  crashes_ = 0;
+  switch (move.action) {
+    case Action::Start:
+    case Action::StartDisconnected:
+      return start(state, move.action == Action::Start);
+    case Action::Deliver:
+      if (model_.network == Network::Ordered)
+        state.messages.erase(std::ranges::find(state.messages, move.subject));
+      return step(state, model_.channels[messages_[move.subject].channel].to,
+                  {Input::Kind::Message, move.subject});
+    case Action::Lose:
+      std::erase(state.messages, move.subject);
+      return;
+    case Action::Call:
+      return call(state, move.subject, request);
+    case Action::Timer:
+      spend(state.left.timers);
+      if (keeps_time_) state.now = std::max(state.now, timers(state, move.subject)[move.timer].due);
+      return step(state, move.subject, {Input::Kind::Timer, move.timer});
+    case Action::Restart:
+      spend(state.left.restarts);
+      return restart(state, move.subject);
+    case Action::Disconnect:
+      if (state.links[move.subject] == Link::Up) spend(state.left.disconnects);
+      leave_session(state, move.subject);
+      break;
+    case Action::Connect:
+      connect(state, move.subject);
+      break;
+  }
+  tell_reach(state, model_.channels[move.subject].from, move.subject);
+}
+
+Step Rules::step_of(const State& state, const Move& move) {
+  switch (move.action) {
+    case Action::Deliver:
+    case Action::Lose: {
+      const Message& message = messages_[move.subject];
+      return {move.action, message.channel, message.text, message.port};
+    }
+    case Action::Call:
+      return {move.action, move.subject,
+              *workloads().request(move.subject, state.callers[move.subject].calls)};
+    case Action::Timer:
+      return {move.action, move.subject, timers(state, move.subject)[move.timer].name};
+    case Action::Start:
+    case Action::StartDisconnected:
+    case Action::Restart:
+    case Action::Disconnect:
+    case Action::Connect:
+      break;
+  }
+  return {move.action, move.subject};
+}
+
+void Rules::step(State& state, Index agent, const Input& input) {
+  const Output* const output = run(state, agent, input);
+  if (!output) return;
+  for (const Output::Send& each : output->sends) {
+    const auto reached = [&](MessageId id) { return is_up(state.links[messages_[id].channel]); };
+    const std::int64_t count = each.turn < 0 ? 0 : std::ranges::count_if(each.copies, reached);
+    std::int64_t position = 0;
+    for (const MessageId id : each.copies)
+      if (each.turn < 0 || (reached(id) && position++ == each.turn % count)) send(state, id);
+  }
+  model_.has_replied |= !output->replies.empty();
+  for (const std::uint32_t port : output->replies)
+    for (const Index caller : model_.agents[agent].callers)
+      if (state.callers[caller].port == port) state.callers[caller].port = 0;
+  if (!output->crashed) return;
+  crashes_forever_ |= ++crashes_ > kCrashesPerMoveMax;
+  if (!crashes_forever_) restart(state, agent);
+}
+
+void Rules::send(State& state, MessageId id) {
+  const Index channel = messages_[id].channel;
+  std::vector<MessageId>& all = state.messages;
+  sent(id, state.links[channel] != Link::Up);
+  if (state.links[channel] != Link::Up) return;
+  if (model_.network == Network::Ordered) {
+    all.insert(std::ranges::upper_bound(all, channel, {},
+                                        [&](MessageId each) { return messages_[each].channel; }),
+               id);
+  } else if (const auto at = std::ranges::lower_bound(all, id); at == all.end() || *at != id) {
+    all.insert(at, id);
+  }
+}
+
+void Rules::call(State& state, Index caller, const std::string* request) {
+  spend(state.left.calls);
+  model_.has_called = true;
+  const Actor& actor = model_.agents[model_.callers[caller]];
+  State::Caller& own = state.callers[caller];
+  std::uint32_t number = 0;
+  for (const Index each : actor.callers) number += state.callers[each].calls;
+  std::uint32_t port = agent::kFirstCallPort + number % (agent::kFirstCallPort / 2);
+  for (const std::uint16_t reserved : actor.reserved_ports)
+    if (reserved >= agent::kFirstCallPort && reserved <= port) ++port;
+  if (actor.kind->talks_to_person) port = kTerminalPort;
+  const MessageId id = add_message({kNone, static_cast<std::uint16_t>(port),
+                                    request ? *request : *workloads().request(caller, own.calls)});
+  own = {own.calls + 1, workloads().awaits_replies(caller) ? port : 0};
+  step(state, model_.callers[caller], {Input::Kind::Message, id});
+}
+
+/// As on a box, an agent reaches nobody during its start.
+void Rules::start(State& state, bool connected) {
+  state.started = true;
+  for (Index agent = 0; agent < state.agents.size(); ++agent) step(state, agent, {});
+  if (!connected) return spend(state.left.disconnects);
+  std::ranges::fill(state.links, Link::Up);
+  for (Index agent = 0; agent < state.agents.size(); ++agent) tell_reach(state, agent, kNone);
+}
+
+void Rules::restart(State& state, Index agent) {
+  const Actor& actor = model_.agents[agent];
+  for (const Index caller : actor.callers) state.callers[caller].port = 0;
+  for (const Index channel : actor.channels) leave_session(state, channel);
+  step(state, agent, {});
+  if (model_.network == Network::Ordered) return;
+  for (const Index channel : actor.channels) state.links[channel] = Link::Up;
+  tell_reach(state, agent, kNone);
+}
+
+void Rules::connect(State& state, Index channel) {
+  const Index reverse = model_.channels[channel].reverse;
+  if (model_.network == Network::Unreliable) {
+    state.links[channel] = Link::Up;
+  } else if (state.links[channel] == Link::Invited) {
+    state.links[channel] = state.links[reverse] == Link::Up ? Link::Up : Link::Stale;
+  } else {
+    drop_messages(state, channel);
+    state.links[reverse] = Link::Invited;
+    state.links[channel] = Link::Up;  // last, because an agent may have a route to itself
+  }
+}
+
+/// What this side has sent may still arrive, until the other side leaves too.
+void Rules::leave_session(State& state, Index channel) {
+  const Index reverse = model_.channels[channel].reverse;
+  if (model_.network == Network::Ordered) {
+    drop_messages(state, reverse);
+    if (state.links[reverse] == Link::Up) state.links[reverse] = Link::Stale;
+  }
+  state.links[channel] = Link::Down;
+}
+
+void Rules::drop_messages(State& state, Index channel) const {
+  std::erase_if(state.messages, [&](MessageId id) { return messages_[id].channel == channel; });
+}
+
+void Rules::tell_reach(State& state, Index agent, Index channel) {
+  const int crashes = crashes_;
+  for (const auto& [route, targets] : model_.agents[agent].routes) {
+    if (channel != kNone && std::ranges::count(targets, channel, &Target::channel) == 0) continue;
+    const auto reached = std::ranges::count_if(
+        targets, [&](const Target& each) { return is_up(state.links[each.channel]); });
+    if (channel != kNone || reached > 0)
+      step(state, agent, {Input::Kind::Reach, route, static_cast<std::uint32_t>(reached)});
+    if (crashes_ != crashes) return;  // the news was for the former incarnation
+  }
+}
+
+Performed Rules::perform(Process& process, const Input& input, base::Duration now) const {
+  switch (input.kind) {
+    case Input::Kind::Start:
+      break;
+    case Input::Kind::Message: {
+      const Message& message = messages_[input.subject];
+      if (message.channel == kNone && message.port == kTerminalPort)
+        return process.run(agent::Line{agent::kTerminal, message.text}, now);
+      return process.run(agent::Delivery{{message.port}, message.text}, now);
+    }
+    case Input::Kind::Timer:
+      return process.run(agent::Timer{process.timers().at(input.subject).id}, now);
+    case Input::Kind::Reach:
+      return process.run(agent::Reach{{static_cast<std::uint16_t>(input.subject)},
+                                      static_cast<int>(input.reached)},
+                         now);
+  }
+  return process.start(now);
+}
+
+Rules::Output Rules::output_of(const Performed& performed) {
+  using Kind = cluster::Operation::Kind;
+  const auto& routes = model_.agents[performed.agent].routes;
+  Output output{.crashed = performed.step.end != cluster::Step::End::Normal};
+  for (const cluster::Operation& each : performed.step.operations) {
+    if (each.kind == Kind::Reply) output.replies.push_back(kTerminalPort);
+    if (each.kind != Kind::Send && each.kind != Kind::SendOne) continue;
+    const auto route = routes.find(static_cast<std::uint16_t>(each.id));
+    if (route == routes.end()) {
+      if (each.id >= agent::kFirstCallPort)
+        output.replies.push_back(static_cast<std::uint32_t>(each.id));
+      continue;
+    }
+    Output::Send& send = output.sends.emplace_back();
+    if (each.kind == Kind::SendOne) send.turn = each.min;
+    for (const Target& target : route->second)
+      send.copies.push_back(add_message({target.channel, target.port, each.text}));
+  }
+  return output;
+}
+
+}  // namespace ovid::explore

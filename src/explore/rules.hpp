@@ -1,0 +1,146 @@
+#pragma once
+
+// The transition system: which moves a state allows, and what they do. An Execution runs it on live
+// agents, and the exhaustive search on numbers that stand for their states.
+
+#include <cstdint>
+#include <deque>
+#include <limits>
+#include <string>
+#include <vector>
+
+#include "explore/process.hpp"
+#include "explore/schedule.hpp"
+
+namespace ovid::explore {
+
+inline constexpr std::uint32_t kUnbounded = std::numeric_limits<std::uint32_t>::max();
+
+/// So many moves of each kind a schedule may have.
+struct Bounds {
+  std::uint32_t calls = kUnbounded;
+  std::uint32_t timers = kUnbounded;
+  std::uint32_t restarts = kUnbounded;
+  std::uint32_t disconnects = kUnbounded;
+};
+
+using MessageId = std::uint32_t;
+
+/// Between two agents, or a request of a caller.
+struct Message {
+  Index channel = kNone;  ///< kNone for a request
+  std::uint16_t port = 0;
+  std::string text{};
+
+  auto operator<=>(const Message&) const = default;
+};
+
+/// What the sender of a channel knows of its session with the receiver (cluster::Channels). The two
+/// sides learn at different times that a session begins or ends.
+enum class Link : std::uint8_t {
+  Down,
+  Invited,  ///< down, but it can join a session that the peer has begun
+  Up,
+  Stale,  ///< up, but the peer has left the session, so what it sends is lost
+};
+
+struct State {
+  struct Caller {
+    std::uint32_t calls = 0;
+    std::uint32_t port = 0;  ///< of the call for which it waits; 0 if there is none
+  };
+
+  std::vector<std::uint32_t> agents{};  ///< for the subclass of Rules, like `checks` and `memory`
+  std::uint32_t checks = 0;
+  std::uint32_t memory = 0;
+  bool started = false;
+  Bounds left{};
+  base::Duration now{};
+  std::vector<Link> links{};  ///< by channel
+  std::vector<Caller> callers{};
+  /// Ordered network: by channel, then oldest first. Unreliable network: a sorted set, from which a
+  /// delivery removes nothing.
+  std::vector<MessageId> messages{};
+};
+
+struct Move {
+  Action action = Action::Start;
+  Index subject = 0;        ///< the message, caller, agent or channel
+  std::uint32_t timer = 0;  ///< its position among the agent's timers
+};
+
+class Rules {
+ public:
+  Rules(const Rules&) = delete;
+  virtual ~Rules() = default;
+
+  const Model& model() const { return model_; }
+  const Message& message(MessageId id) const { return messages_[id]; }
+
+ protected:
+  struct Input {
+    enum class Kind : std::uint8_t { Start, Message, Timer, Reach };
+    Kind kind = Kind::Start;
+    std::uint32_t subject = 0;  ///< the message, the position of the timer, or the route
+    std::uint32_t reached = 0;
+  };
+  /// What a step does outside its agent.
+  struct Output {
+    struct Send {
+      std::vector<MessageId> copies{};  ///< one for each target of the route
+      std::int64_t turn = -1;           ///< of agent::OneOf; negative: all copies
+    };
+    std::vector<Send> sends{};
+    std::vector<std::uint32_t> replies{};  ///< the ports of calls
+    bool crashed = false;
+  };
+  /// Stands for the port of a line at the terminal.
+  static constexpr std::uint16_t kTerminalPort = 1;
+
+  Rules(const Model& model, std::uint64_t seed);
+
+  State initial_state(const Bounds& bounds) const;
+  /// Appends all but losses, and the calls of callers that are waiting.
+  void add_moves(const State& state, std::vector<Move>& moves);
+  bool allows(const State& state, const Move& move);
+  /// The move must be allowed. A call makes `request` instead of its caller's, unless that is null.
+  void apply(State& state, const Move& move, const std::string* request = nullptr);
+  /// The move as a line of a schedule, with the raw text of its message.
+  Step step_of(const State& state, const Move& move);
+
+  Performed perform(Process& process, const Input& input, base::Duration now) const;
+  Output output_of(const Performed& performed);
+
+  /// Steps an agent and runs the checks. Null after a violation; valid until the next call.
+  virtual const Output* run(State& state, Index agent, const Input& input) = 0;
+  virtual const std::vector<Timer>& timers(const State& state, Index agent) const = 0;
+  virtual MessageId add_message(Message message) = 0;
+  /// A message enters the network, or is lost at once.
+  virtual void sent(MessageId /*id*/, bool /*lost*/) {}
+
+  const Model& model_;
+  const std::uint64_t seed_;
+  std::deque<Message> messages_;
+  bool keeps_time_ = true;  ///< otherwise the clock stands still
+
+ private:
+  Workloads& workloads();
+  void step(State& state, Index agent, const Input& input);
+  void send(State& state, MessageId id);
+  void call(State& state, Index caller, const std::string* request);
+  void start(State& state, bool connected);
+  void restart(State& state, Index agent);
+  void connect(State& state, Index channel);
+  void leave_session(State& state, Index channel);
+  void drop_messages(State& state, Index channel) const;
+  /// Tells an agent of the routes that use this channel, or of all if it is kNone.
+  void tell_reach(State& state, Index agent, Index channel);
+
+  int crashes_ = 0;  // in the current move
+
+ protected:
+  std::optional<Workloads> workloads_;  ///< made at the first use, after the checks
+  bool crashes_forever_ = false;        ///< an agent has crashed again and again within a move
+};
+
+}  // namespace ovid::explore

@@ -1,0 +1,174 @@
+#include "explore/schedule.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <limits>
+#include <stdexcept>
+
+#include <fmt/format.h>
+
+#include "core/base/numbers.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::explore {
+namespace {
+
+/// In the order of Action.
+constexpr std::array<std::string_view, 9> kVerbs{
+    "start",   "start-disconnected", "deliver", "lose", "call", "timer",
+    "restart", "disconnect",         "connect"};
+
+/// Removes and returns the text up to the separator.
+std::string_view take(std::string_view& text, char separator = ' ') {
+  std::string_view part = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(text.size(), part.size() + 1));
+  if (part.ends_with('\r')) part.remove_suffix(1);
+  return part;
+}
+
+std::string escaped(std::string_view text) {
+  std::string doubled;
+  for (const char each : text) doubled.append(each == '\\' ? 2 : 1, each);
+  if (!doubled.ends_with(' ')) return base::on_one_line(doubled);
+  doubled.pop_back();  // editors remove it
+  return base::on_one_line(doubled) + "\\x20";
+}
+
+std::string unescaped(std::string_view text) {
+  std::string raw;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] != '\\') {
+      raw += text[at];
+      continue;
+    }
+    const char code = ++at < text.size() ? text[at] : '?';
+    const std::string_view digits = text.substr(std::min(at + 1, text.size()), 2);
+    unsigned char byte = 0;
+    if (const std::size_t known = std::string_view("\\nrt").find(code); known < 4) {
+      raw += "\\\n\r\t"[known];
+    } else if (code == 'x' && digits.size() == 2 &&
+               std::from_chars(digits.data(), digits.data() + 2, byte, 16).ptr ==
+                   digits.data() + 2) {
+      raw += static_cast<char>(byte);
+      at += 2;
+    } else {
+      throw std::invalid_argument(R"(invalid escape; expected \\, \n, \r, \t or \xNN)");
+    }
+  }
+  return raw;
+}
+
+Index parse_agent(const Model& model, std::string_view name) {
+  const Index agent = model.agent_named(name);
+  if (agent == kNone) throw std::invalid_argument(fmt::format("unknown agent \"{}\"", name));
+  return agent;
+}
+
+std::uint64_t parse_number(std::string_view text, std::uint64_t min, std::uint64_t max) {
+  if (const auto number = base::read_integer<std::uint64_t>(text, min, max)) return *number;
+  throw std::invalid_argument(fmt::format("\"{}\" is not a number in {}..{}", text, min, max));
+}
+
+/// "FROM -> TO" or "FROM -> TO:PORT".
+void parse_channel(const Model& model, std::string_view& line, Step& step) {
+  const std::string_view from = take(line);
+  if (take(line) != "->") throw std::invalid_argument("expected SENDER -> RECEIVER");
+  std::string_view port = take(line);
+  const std::string_view to = take(port, ':');
+  step.subject = model.channel_between(parse_agent(model, from), parse_agent(model, to));
+  if (step.subject == kNone)
+    throw std::invalid_argument(fmt::format("no route connects {} and {}", from, to));
+  const auto& ports = model.channels[step.subject].ports;
+  if (!ports.empty()) step.port = *ports.begin();
+  if (!port.empty()) step.port = static_cast<std::uint16_t>(parse_number(port, 0, 65535));
+}
+
+/// "AGENT" or "AGENT#CALLER".
+Index parse_caller(const Model& model, std::string_view number) {
+  const Actor& actor = model.agents[parse_agent(model, take(number, '#'))];
+  const std::uint64_t caller = number.empty() ? 1 : parse_number(number, 1, kNone);
+  if (caller > actor.callers.size())
+    throw std::invalid_argument(
+        fmt::format("{} has {} callers; see --callers", actor.name, actor.callers.size()));
+  return actor.callers[caller - 1];
+}
+
+Step parse_step(const Model& model, std::string_view verb, std::string_view line) {
+  const auto* const found = std::ranges::find(kVerbs, verb);
+  if (found == kVerbs.end()) throw std::invalid_argument(fmt::format("unknown step \"{}\"", verb));
+  Step step{static_cast<Action>(found - kVerbs.begin())};
+  if (step.action == Action::Call)
+    step.subject = parse_caller(model, take(line));
+  else if (step.action == Action::Timer || step.action == Action::Restart)
+    step.subject = parse_agent(model, take(line));
+  else if (step.action != Action::Start && step.action != Action::StartDisconnected)
+    parse_channel(model, line, step);
+  step.text = unescaped(line);
+  return step;
+}
+
+}  // namespace
+
+std::string_view text_of(Network network) {
+  return network == Network::Ordered ? "ordered" : "unreliable";
+}
+
+std::string text_of(const Model& model, const Step& step) {
+  std::string line(kVerbs.at(static_cast<std::size_t>(step.action)));
+  if (step.action == Action::Call) {
+    const Actor& actor = model.agents[model.callers[step.subject]];
+    line += " " + actor.name;
+    if (const Index before = step.subject - actor.callers.front(); before > 0)
+      line += fmt::format("#{}", before + 1);
+  } else if (step.action == Action::Timer || step.action == Action::Restart) {
+    line += " " + model.agents[step.subject].name;
+  } else if (step.action != Action::Start && step.action != Action::StartDisconnected) {
+    const Channel& channel = model.channels[step.subject];
+    line +=
+        fmt::format(" {} -> {}", model.agents[channel.from].name, model.agents[channel.to].name);
+    if (channel.ports.size() > 1 && (step.action == Action::Deliver || step.action == Action::Lose))
+      line += fmt::format(":{}", step.port);
+  }
+  return step.text.empty() ? line : line + " " + escaped(step.text);
+}
+
+std::string text_of(const Model& model, const Schedule& schedule) {
+  std::string file = fmt::format("network {}\nseed {}\n", text_of(model.network), schedule.seed);
+  for (const Step& step : schedule.steps) file += text_of(model, step) + "\n";
+  return schedule.settles ? file + "settle\n" : file;
+}
+
+Network network_of(std::string_view file) {
+  while (!file.empty())
+    if (take(file, '\n') == "network unreliable") return Network::Unreliable;
+  return Network::Ordered;
+}
+
+std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file) {
+  Schedule schedule;
+  for (int number = 1; !file.empty(); ++number) {
+    try {
+      std::string_view line = take(file, '\n');
+      line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t")));
+      if (line.empty() || line.starts_with('#')) continue;
+      const std::string_view verb = take(line);
+      if (schedule.settles) throw std::invalid_argument("nothing may follow settle");
+      if (verb == "seed")
+        schedule.seed = parse_number(line, 0, std::numeric_limits<std::uint64_t>::max());
+      else if (verb == "settle")
+        schedule.settles = true;
+      else if (verb != "network")
+        schedule.steps.push_back(parse_step(model, verb, line));
+      else if (line != text_of(model.network))
+        throw std::invalid_argument(fmt::format("expected network {}", text_of(model.network)));
+    } catch (const std::invalid_argument& error) {
+      return fmt::format("line {}: {}", number, base::shown(error.what()));
+    }
+  }
+  if (schedule.steps.empty() || schedule.steps.front().action > Action::StartDisconnected)
+    return "the first step must be start or start-disconnected";
+  return schedule;
+}
+
+}  // namespace ovid::explore

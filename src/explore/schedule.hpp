@@ -1,0 +1,54 @@
+#pragma once
+
+// A sequence of steps, and its form as a file (docs/testing/explore.md). A step names its message
+// or timer by contents, so it still means something after other steps or the agents have changed.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "explore/model.hpp"
+
+namespace ovid::explore {
+
+enum class Action : std::uint8_t {
+  Start,  ///< all agents start, and then reach each other
+  StartDisconnected,
+  Deliver,
+  Lose,
+  Call,
+  Timer,
+  Restart,
+  Disconnect,  ///< the sender of a channel is told that it does not reach the receiver
+  Connect,
+};
+
+struct Step {
+  Action action = Action::Start;
+  Index subject = 0;   ///< the channel, the caller, or for a timer and a restart the agent
+  std::string text{};  ///< the message, raw or as its receiver describes it; the request; the timer
+  std::uint16_t port = 0;
+  // Set by an Execution, for shrinking:
+  std::uint32_t id = 0;      ///< with one, a call takes its request from the workload again
+  std::uint32_t sender = 0;  ///< the id of the step that has sent the message
+};
+
+struct Schedule {
+  std::uint64_t seed = 1;  ///< of the agents' and the workloads' random numbers
+  std::vector<Step> steps{};
+  bool settles = false;  ///< then the system runs without faults, and the final checks follow
+};
+
+std::string_view text_of(Network network);
+/// One printable line: "deliver node1 -> node2 Prepare(ballot=(3, 1))".
+std::string text_of(const Model& model, const Step& step);
+std::string text_of(const Model& model, const Schedule& schedule);
+
+/// The network that a file names.
+Network network_of(std::string_view file);
+/// The schedule, or an error that names the line.
+std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file);
+
+}  // namespace ovid::explore

@@ -1,0 +1,453 @@
+#include "explore/search.hpp"
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <map>
+#include <memory>
+#include <new>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "explore/state_set.hpp"
+#include "explore/walk.hpp"
+#include <fmt/format.h>
+
+#include "core/base/check.hpp"
+
+namespace ovid::explore {
+namespace {
+
+/// Work between two polls; a transition counts 1, and a call of the user's code much more.
+constexpr std::uint64_t kPollWork = 8192;
+constexpr std::uint64_t kUserCodeWork = 128;
+
+/// Maps keys of a fixed number of words to numbers.
+class Memo {
+ public:
+  explicit Memo(std::size_t key_words) : width_(key_words + 1), words_(slots_ * width_, kNone) {}
+
+  /// kNone if the key is new; then the caller assigns it before the next call.
+  std::uint32_t& operator[](const std::uint32_t* key) {
+    std::uint32_t* slot = find(key);
+    if (*slot != kNone) return *slot;
+    if (++size_ > slots_ / 2) {
+      slots_ *= 2;
+      const auto old = std::exchange(words_, std::vector<std::uint32_t>(slots_ * width_, kNone));
+      for (std::size_t at = 0; at < old.size(); at += width_)
+        if (old[at] != kNone) std::copy_n(&old[at], width_, find(&old[at + 1]));
+      slot = find(key);
+    }
+    std::copy_n(key, width_ - 1, slot + 1);
+    return *slot;
+  }
+
+  std::size_t growth_bytes() const {
+    return size_ + kPollWork > slots_ / 2 ? 2 * words_.size() * sizeof(std::uint32_t) : 0;
+  }
+
+ private:
+  std::uint32_t* find(const std::uint32_t* key) {
+    std::uint64_t hash = 0;
+    for (std::size_t i = 0; i + 1 < width_; ++i) hash = (hash + key[i]) * 0x9e3779b97f4a7c15;
+    for (hash >>= 32;; ++hash) {
+      std::uint32_t* const slot = &words_[(hash & (slots_ - 1)) * width_];
+      std::size_t same = 1;
+      while (same < width_ && slot[same] == key[same - 1]) ++same;
+      if (*slot == kNone || same == width_) return slot;
+    }
+  }
+
+  const std::size_t width_;  // a value, then its key
+  std::size_t slots_ = 256;
+  std::size_t size_ = 0;
+  std::vector<std::uint32_t> words_;
+};
+
+/// These unwind a search.
+struct Stop {};
+struct ReadsClock {};
+
+class Search final : Rules {
+ public:
+  Search(const Model& model, const SearchOptions& options, bool keeps_time)
+      : Rules(model, options.seed),
+        options_(options),
+        language_(model.language && model.language->has_checks() ? model.language : nullptr),
+        has_promises_(!Invariants(model).empty()) {
+    keeps_time_ = keeps_time;
+    add_local({}, nullptr);
+    verdicts_.emplace_back();
+  }
+
+  SearchResult run() && {
+    try {
+      expand_all();
+    } catch (const Stop&) {
+      // The result has the reason.
+    } catch (const std::bad_alloc&) {
+      visited_ = {};
+      result_.omissions.insert("out of memory");
+    }
+    if (workloads_ && workloads_->sampled())
+      result_.omissions.insert("a workload's random choices were sampled");
+    return std::move(result_);
+  }
+
+ private:
+  using Position = StateSet::Position;
+
+  /// A state of one agent. Number 0 is that of every agent before its start.
+  struct Local {
+    std::uint32_t reached_by = kNone;  // a transition
+    std::vector<Timer> timers{};
+    std::unique_ptr<Process> shown{};  // to the language's checks
+    std::unique_ptr<Process> spare{};  // saves a replay
+  };
+  struct Transition {
+    std::uint32_t from = 0;
+    std::uint32_t to = 0;
+    Input input{};
+    base::Duration now{};
+    Performed performed{};
+    Output output{};
+    bool failed = false;
+    bool has_call = false;
+  };
+  /// A state of the Invariants.
+  struct Verdict {
+    std::uint32_t parent = kNone;
+    std::uint32_t transition = kNone;
+    bool violated = false;
+    bool in_bounds = true;
+    std::optional<bool> holds_at_end{};
+  };
+  struct Successor {
+    Move move;
+    std::size_t end = 0;  // in bytes_
+    std::uint64_t hash = 0;
+  };
+
+  void expand_all() {
+    State state = initial_state(options_.bounds);
+    encode(state, bytes_);
+    visited_.insert(bytes_, visited_.hash(bytes_), 0);
+    Position level_end = 0;
+    for (std::uint32_t depth = 0;; position_ = visited_.next(position_)) {
+      decode(visited_.at(position_), state);
+      if (state.started) check_end(state);
+      if (depth < options_.depth) expand(state, depth + 1);
+      if (position_ == visited_.last()) return;
+      if (position_ != level_end) continue;
+      level_end = visited_.last();
+      ++depth;
+    }
+  }
+
+  void expand(const State& state, std::uint32_t depth) {
+    if (const auto violating = find_successors(state)) {
+      result_.counterexample = path_to(position_);
+      result_.counterexample->steps.push_back(step_of(state, *violating));
+      throw Stop();
+    }
+    std::size_t begin = 0;
+    for (const Successor& each : successors_) {
+      if (visited_.insert(bytes_of(begin, each), each.hash, position_)) result_.depth = depth;
+      begin = each.end;
+    }
+    result_.states = visited_.size() - 1;  // without the one before the start
+  }
+
+  std::string_view bytes_of(std::size_t begin, const Successor& successor) const {
+    return {bytes_.data() + begin, successor.end - begin};
+  }
+
+  /// Returns a move that violates an invariant, if there is one.
+  std::optional<Move> find_successors(const State& state) {
+    moves_.clear();
+    successors_.clear();
+    bytes_.clear();
+    add_moves(state, moves_);
+    add_work(moves_.size() + 1);
+    bool is_copy = false;
+    for (const Move& move : moves_) {
+      if (!is_copy) next_ = state;
+      violated_ = changed_ = false;
+      in_bounds_ = true;
+      apply(next_, move);
+      if (violated_ || crashes_forever_) return move;
+      // Most deliveries from a set of messages are repetitions that change nothing.
+      is_copy = !changed_ && move.action == Action::Deliver &&
+                next_.messages.size() == state.messages.size() &&
+                model_.network == Network::Unreliable;
+      result_.constrained |= !in_bounds_;
+      if (is_copy || !in_bounds_) continue;
+      const std::size_t begin = bytes_.size();
+      encode(next_, bytes_);
+      successors_.push_back({move, bytes_.size()});
+      successors_.back().hash = visited_.hash(bytes_of(begin, successors_.back()));
+    }
+    return std::nullopt;
+  }
+
+  Schedule path_to(Position position) {
+    const bool was_tracing = std::exchange(is_tracing_, true);
+    Schedule path{seed_};
+    State state = initial_state({});
+    for (; position != 0; position = visited_.parent(position)) {
+      decode(visited_.at(visited_.parent(position)), state);
+      crashes_forever_ = false;
+      find_successors(state);
+      std::size_t begin = 0;
+      const auto found = std::ranges::find_if(successors_, [&](const Successor& each) {
+        return bytes_of(std::exchange(begin, each.end), each) == visited_.at(position);
+      });
+      base::check(found != successors_.end(), "a state follows from its parent");
+      path.steps.push_back(step_of(state, found->move));
+    }
+    std::ranges::reverse(path.steps);
+    is_tracing_ = was_tracing;
+    return path;
+  }
+
+  void add_work(std::uint64_t work) {
+    if ((work_ += work) < kPollWork || !options_.poll || is_tracing_) return;
+    work_ = 0;
+    const std::string reason =
+        options_.poll(result_, visited_.growth_bytes() + transition_of_.growth_bytes() +
+                                   verdict_of_.growth_bytes() + judgement_of_.growth_bytes());
+    if (reason.empty()) return;
+    result_.omissions.insert(reason);
+    throw Stop();
+  }
+
+  /// The final checks apply where no message is in flight; an unreliable network may lose them all.
+  /// A failure counts only if it survives settling.
+  void check_end(const State& state) {
+    if (model_.network == Network::Ordered && !state.messages.empty()) return;
+    if (has_promises_ && !verdicts_[state.checks].holds_at_end)
+      verdicts_[state.checks].holds_at_end = !restore_invariants(state.checks).finish();
+    if (verdicts_[state.checks].holds_at_end.value_or(true) &&
+        !(language_ && language_->has_final_checks()))
+      return;
+    State rest = state;
+    rest.messages.clear();
+    std::string key;
+    encode(rest, key);
+    if (!ended_.insert(key, ended_.hash(key), 0)) return;
+    add_work(kUserCodeWork);
+    if (verdicts_[state.checks].holds_at_end.value_or(true) &&
+        language_->holds_at_end(state.memory, state.agents))
+      return;
+    add_work(kPollWork);
+    const Schedule path = path_to(position_);
+    if (model_.language) model_.language->set_searching(false);
+    const Trial trial = run_schedule(model_, with_losses(path));
+    if (model_.language) model_.language->set_searching(true);
+    if (!trial.violation) return;
+    result_.counterexample = trial.schedule;
+    throw Stop();
+  }
+
+  Schedule with_losses(const Schedule& path) const {
+    Execution execution(model_, path.seed);
+    for (const Step& step : path.steps) execution.take(step);
+    for (const MessageId id : std::vector(execution.state().messages))
+      execution.make({Action::Lose, id});
+    return {path.seed, execution.schedule().steps, true};
+  }
+
+  const Output* run(State& state, Index agent, const Input& input) override {
+    if (violated_) return nullptr;
+    const auto now = static_cast<std::uint64_t>(state.now.count());
+    const std::array<std::uint32_t, 5> key{
+        state.agents[agent], input.kind == Input::Kind::Start ? agent : input.subject,
+        input.reached << 2 | static_cast<std::uint32_t>(input.kind),
+        static_cast<std::uint32_t>(now), static_cast<std::uint32_t>(now >> 32)};
+    std::uint32_t& number = transition_of_[key.data()];
+    if (number == kNone) number = add_transition(agent, state.agents[agent], input, state.now);
+    const Transition& transition = *transitions_[number];
+    violated_ = transition.failed;
+    if (violated_) return nullptr;
+    changed_ |= std::exchange(state.agents[agent], transition.to) != transition.to ||
+                !transition.output.replies.empty() || transition.output.crashed;
+    if (has_promises_) observe(state, number);
+    if (language_ && !violated_) judge(state, transition.has_call ? number : kNone);
+    return violated_ ? nullptr : &transition.output;
+  }
+
+  std::uint32_t add_transition(Index agent, std::uint32_t from, const Input& input,
+                               base::Duration now) {
+    std::unique_ptr<Process> process = restore(agent, from);
+    Transition& added = *transitions_.emplace_back(std::make_unique<Transition>(
+        Transition{from, 0, input, now, perform(*process, input, now)}));
+    const auto number = static_cast<std::uint32_t>(transitions_.size() - 1);
+    if (added.performed.step.asked_time && !keeps_time_) throw ReadsClock();
+    if (added.performed.step.asked_time)
+      result_.omissions.insert(
+          fmt::format("{} reads the clock, whose values were sampled", model_.agents[agent].name));
+    added.output = output_of(added.performed);
+    added.failed = added.performed.failed();
+    added.has_call = !added.output.replies.empty() || (input.kind == Input::Kind::Message &&
+                                                       message(input.subject).channel == kNone);
+    added.to = static_cast<std::uint32_t>(locals_.size());
+    if (auto state = added.failed ? std::nullopt : process->comparable_state())
+      added.to = local_of_.try_emplace(*std::move(state), added.to).first->second;
+    else if (!added.failed)
+      result_.remarks.insert(fmt::format("{} is compared by its inputs, so few states merge",
+                                         model_.agents[agent].name));
+    if (added.to == locals_.size())
+      add_local({number, process->timers()}, std::move(process));
+    else
+      locals_[added.to].spare = std::move(process);
+    if (!has_promises_) added.performed.saved.reset();
+    return number;
+  }
+
+  void add_local(Local local, std::unique_ptr<Process>&& process) {
+    if (model_.language) model_.language->add_state(process ? process->agent() : nullptr);
+    (language_ ? local.shown : local.spare) = std::move(process);
+    locals_.push_back(std::move(local));
+  }
+
+  std::unique_ptr<Process> restore(Index agent, std::uint32_t local) {
+    std::vector<const Transition*> path;
+    for (; local != 0 && !locals_[local].spare; local = path.back()->from)
+      path.push_back(transitions_[locals_[local].reached_by].get());
+    work_ += kUserCodeWork * (path.size() + 1);
+    auto process = local != 0 ? std::move(locals_[local].spare)
+                              : std::make_unique<Process>(model_, agent, seed_);
+    for (auto each = path.rbegin(); each != path.rend(); ++each) {
+      const Performed again = perform(*process, (*each)->input, (*each)->now);
+      if (sends_of(again) == sends_of((*each)->performed) &&
+          process->timers().size() == locals_[(*each)->to].timers.size())
+        continue;
+      result_.nondeterminism =
+          fmt::format("agent {} at \"{}\"", model_.agents[agent].name, agent::text_of(again.event));
+      throw Stop();
+    }
+    return process;
+  }
+
+  /// Without the timers, whose ids differ between equal states.
+  static std::uint64_t sends_of(const Performed& performed) {
+    using Kind = cluster::Operation::Kind;
+    cluster::Step step = performed.step;
+    std::erase_if(step.operations, [](const cluster::Operation& each) {
+      return each.kind == Kind::Timer || each.kind == Kind::Cancel;
+    });
+    return step.digest();
+  }
+
+  void observe(State& state, std::uint32_t transition) {
+    const std::array key{state.checks, transition};
+    std::uint32_t& number = verdict_of_[key.data()];
+    if (number == kNone) {
+      Invariants invariants = restore_invariants(state.checks);
+      const bool violated = invariants.observe(transitions_[transition]->performed).has_value();
+      number = static_cast<std::uint32_t>(verdicts_.size());
+      if (auto same = violated ? std::nullopt : invariants.comparable_state())
+        number = verdict_by_state_.try_emplace(*std::move(same), number).first->second;
+      else if (!violated)
+        result_.remarks.insert("the invariants are not agent::Comparable, so no states merge");
+      if (number == verdicts_.size())
+        verdicts_.push_back({state.checks, transition, violated, invariants.in_bounds()});
+    }
+    changed_ |= std::exchange(state.checks, number) != number;
+    violated_ = verdicts_[number].violated;
+    in_bounds_ &= verdicts_[number].in_bounds;
+  }
+
+  Invariants restore_invariants(std::uint32_t verdict) {
+    std::vector<std::uint32_t> path;
+    for (; verdict != 0; verdict = verdicts_[verdict].parent)
+      path.push_back(verdicts_[verdict].transition);
+    work_ += kUserCodeWork;
+    Invariants invariants(model_);
+    for (auto each = path.rbegin(); each != path.rend(); ++each)
+      invariants.observe(transitions_[*each]->performed);
+    return invariants;
+  }
+
+  void judge(State& state, std::uint32_t call) {
+    key_.assign(state.agents.begin(), state.agents.end());
+    key_.push_back(state.memory);
+    key_.push_back(call);
+    std::uint32_t& packed = judgement_of_[key_.data()];
+    if (packed == kNone) {
+      work_ += kUserCodeWork;
+      const Judgement found = language_->judge(
+          state.memory, state.agents, call == kNone ? nullptr : &transitions_[call]->performed);
+      packed = found.memory << 2 | 2U * found.in_bounds | found.violated;
+    }
+    changed_ |= std::exchange(state.memory, packed >> 2) != packed >> 2;
+    in_bounds_ &= (packed & 2) != 0;
+    violated_ = (packed & 1) != 0;
+  }
+
+  const std::vector<Timer>& timers(const State& state, Index agent) const override {
+    return locals_[state.agents[agent]].timers;
+  }
+
+  MessageId add_message(Message message) override {
+    const auto [at, is_new] = id_of_.try_emplace(message, static_cast<MessageId>(messages_.size()));
+    if (is_new) messages_.push_back(std::move(message));
+    return at->second;
+  }
+
+  const SearchOptions& options_;
+  Language* const language_;  // null unless it has checks
+  const bool has_promises_;
+  SearchResult result_;
+
+  std::map<Message, MessageId> id_of_;
+  std::vector<Local> locals_;
+  std::unordered_map<std::string, std::uint32_t> local_of_;
+  std::vector<std::unique_ptr<Transition>> transitions_;
+  Memo transition_of_{5};
+  std::vector<Verdict> verdicts_;
+  std::unordered_map<std::string, std::uint32_t> verdict_by_state_;
+  Memo verdict_of_{2};
+  Memo judgement_of_{model_.agents.size() + 2};
+
+  StateSet visited_;
+  StateSet ended_;         // states without their messages that have had the final checks
+  Position position_ = 0;  // of the state that is being expanded
+  std::uint64_t work_ = 0;
+  bool is_tracing_ = false;
+
+  // Of the current move.
+  bool violated_ = false;
+  bool in_bounds_ = true;
+  bool changed_ = false;
+  // Reused buffers.
+  State next_;
+  std::vector<Move> moves_;
+  std::vector<Successor> successors_;
+  std::string bytes_;
+  std::vector<std::uint32_t> key_;
+};
+
+SearchResult search_once(const Model& model, const SearchOptions& options, bool keeps_time) {
+  if (model.language) model.language->begin_search(model);
+  SearchResult result = Search(model, options, keeps_time).run();
+  if (!model.language) return result;
+  for (std::string& each : model.language->omissions()) result.omissions.insert(std::move(each));
+  for (std::string& each : model.language->remarks()) result.remarks.insert(std::move(each));
+  model.language->set_searching(false);
+  return result;
+}
+
+}  // namespace
+
+/// Time multiplies the states, so it becomes part of them only if an agent asks for it.
+SearchResult search(const Model& model, const SearchOptions& options) {
+  try {
+    return search_once(model, options, false);
+  } catch (const ReadsClock&) {
+    return search_once(model, options, true);
+  }
+}
+
+}  // namespace ovid::explore

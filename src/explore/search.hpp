@@ -1,0 +1,38 @@
+#pragma once
+
+// Breadth-first search of all schedules within bounds. Each agent's distinct states are numbered,
+// and each pair of a state and an input runs once, so most transitions run no code of the user.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "explore/rules.hpp"
+
+namespace ovid::explore {
+
+struct SearchResult {
+  std::uint64_t states = 0;
+  std::uint32_t depth = 0;            ///< the steps to the deepest state, with the start
+  bool constrained = false;           ///< a state was out of the checks' bounds
+  std::set<std::string> omissions{};  ///< why it is not complete
+  std::set<std::string> remarks{};
+  std::optional<Schedule> counterexample{};  ///< a shortest one
+  std::string nondeterminism{};              ///< an agent has not repeated a step
+};
+
+struct SearchOptions {
+  Bounds bounds{};
+  std::uint32_t depth = kUnbounded;
+  std::uint64_t seed = 1;
+  /// Called often, with the figures so far and the bytes that may be allocated at once before the
+  /// next call. Returns why the search must stop, or nothing.
+  std::function<std::string(const SearchResult&, std::size_t growth_bytes)> poll{};
+};
+
+SearchResult search(const Model& model, const SearchOptions& options);
+
+}  // namespace ovid::explore

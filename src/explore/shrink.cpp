@@ -1,0 +1,105 @@
+#include "explore/shrink.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace ovid::explore {
+namespace {
+
+/// Passes whose cost is quadratic wait for a schedule of at most this length.
+constexpr std::size_t kShortSteps = 60;
+
+class Shrinker {
+ public:
+  Shrinker(const Model& model, Trial failure, const std::function<bool()>& go_on, std::size_t kept,
+           int patience)
+      : model_(model), go_on_(go_on), kept_(kept), patience_(patience), best_(std::move(failure)) {}
+
+  Trial run() && {
+    for (std::size_t before = 0; std::exchange(before, size()) != size();) {
+      remove_kinds();
+      remove_runs();
+      if (size() == before && size() <= kShortSteps) remove_pairs();
+      if (size() == before && size() <= kShortSteps) move_steps();
+    }
+    return std::move(best_);
+  }
+
+ private:
+  std::size_t size() const { return best_.schedule.steps.size(); }
+
+  bool attempt(std::vector<Step> steps) {
+    if (steps.size() > size() || !go_on_()) return false;
+    Trial trial = run_schedule(
+        model_, {best_.schedule.seed, std::move(steps), best_.schedule.settles}, patience_);
+    if (!trial.violation || trial.schedule.steps.size() >= size()) return false;
+    best_ = std::move(trial);
+    return true;
+  }
+
+  /// `is_removed` takes a position and its step.
+  bool remove(const auto& is_removed) {
+    std::vector<Step> steps;
+    for (std::size_t i = 0; i < size(); ++i)
+      if (const Step& step = best_.schedule.steps[i]; i < kept_ || !is_removed(i, step))
+        steps.push_back(step);
+    return steps.size() < size() && attempt(std::move(steps));
+  }
+
+  void remove_kinds() {
+    if (kept_ == 1 && best_.schedule.steps.front().action == Action::StartDisconnected) {
+      std::vector<Step> steps = best_.schedule.steps;
+      steps.front().action = Action::Start;
+      attempt(std::move(steps));
+    }
+    for (const Action action : {Action::Lose, Action::Disconnect, Action::Restart, Action::Call})
+      remove([&](std::size_t, const Step& step) { return step.action == action; });
+  }
+
+  void remove_runs() {
+    for (std::size_t length = size() / 2; length > 0; length = length > 4 ? length / 2 : length - 1)
+      for (std::size_t first = kept_; first < size();)
+        if (!remove([&](std::size_t i, const Step&) { return i >= first && i < first + length; }))
+          first += length > 4 ? length / 2 : 1;
+  }
+
+  void remove_pairs() {
+    for (std::size_t one = kept_; one < size(); ++one)
+      for (std::size_t other = one + 2; other < size(); ++other)
+        remove([&](std::size_t i, const Step&) { return i == one || i == other; });
+  }
+
+  /// Puts a later step in the place of an earlier one, or the reverse.
+  void move_steps() {
+    for (std::size_t removed = kept_; removed < size(); ++removed)
+      for (std::size_t moved = kept_; moved < size() && removed < size(); ++moved) {
+        if (moved + 1 >= removed && moved <= removed + 1) continue;
+        std::vector<Step> steps = best_.schedule.steps;
+        steps[removed] = steps[moved];
+        steps.erase(steps.begin() + static_cast<std::ptrdiff_t>(moved));
+        attempt(std::move(steps));
+      }
+  }
+
+  const Model& model_;
+  const std::function<bool()>& go_on_;
+  const std::size_t kept_;
+  const int patience_;
+  Trial best_;
+};
+
+}  // namespace
+
+/// Little patience is much faster, but may end at a schedule that only needs longer to settle.
+Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& go_on,
+             std::size_t kept) {
+  for (const int patience : {2, 4, 5, kSettleStages}) {
+    Trial trial =
+        run_schedule(model, Shrinker(model, failure, go_on, kept, patience).run().schedule);
+    if (trial.violation) return trial;
+  }
+  return failure;
+}
+
+}  // namespace ovid::explore

@@ -1,0 +1,152 @@
+#include "explore/state_set.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <functional>
+
+namespace ovid::explore {
+namespace {
+
+constexpr int kChunkBits = 20;
+constexpr std::uint64_t kChunkBytes = std::uint64_t{1} << kChunkBits;
+constexpr std::uint64_t kPositionMask = (std::uint64_t{1} << 40) - 1;
+constexpr std::size_t kHeaderBytes = sizeof(StateSet::Position) + sizeof(std::uint32_t);
+constexpr std::size_t kVarintBytesMax = 10;
+
+void put(char*& to, std::uint64_t number) {
+  for (; number >= 0x80; number >>= 7) *to++ = static_cast<char>(number | 0x80);
+  *to++ = static_cast<char>(number);
+}
+
+template <typename Number>
+void get(const char*& from, Number& number) {
+  std::uint64_t value = 0;
+  for (int shift = 0;; shift += 7) {
+    const auto byte = static_cast<unsigned char>(*from++);
+    value |= std::uint64_t{byte & 0x7fU} << shift;
+    if (byte < 0x80) break;
+  }
+  number = static_cast<Number>(value);
+}
+
+}  // namespace
+
+void encode(const State& state, std::string& bytes) {
+  const std::size_t begin = bytes.size();
+  bytes.resize(begin + kVarintBytesMax + state.links.size() +
+               kVarintBytesMax / 2 *
+                   (8 + state.agents.size() + 2 * state.callers.size() + state.messages.size()));
+  char* to = bytes.data() + begin;
+  const bool all_up = std::ranges::all_of(state.links, [](Link each) { return each == Link::Up; });
+  put(to, 2U * all_up + state.started);
+  put(to, static_cast<std::uint64_t>(state.now.count()));
+  put(to, state.checks);
+  put(to, state.memory);
+  const Bounds& left = state.left;
+  for (const std::uint32_t each : {left.calls, left.timers, left.restarts, left.disconnects})
+    put(to, each + 1U);  // kUnbounded becomes 0
+  for (const std::uint32_t each : state.agents) put(to, each);
+  if (!all_up)
+    for (const Link each : state.links) *to++ = static_cast<char>(each);
+  if (left.calls > 0)  // otherwise the callers have no future
+    for (const State::Caller& each : state.callers) {
+      put(to, each.calls);
+      put(to, each.port);
+    }
+  for (const MessageId each : state.messages) put(to, each);
+  bytes.resize(static_cast<std::size_t>(to - bytes.data()));
+}
+
+void decode(std::string_view bytes, State& state) {
+  const char* from = bytes.data();
+  unsigned flags = 0;
+  get(from, flags);
+  state.started = (flags & 1) != 0;
+  get(from, state.now);
+  get(from, state.checks);
+  get(from, state.memory);
+  Bounds& left = state.left;
+  for (std::uint32_t* each : {&left.calls, &left.timers, &left.restarts, &left.disconnects}) {
+    get(from, *each);
+    --*each;
+  }
+  for (std::uint32_t& each : state.agents) get(from, each);
+  for (Link& each : state.links) each = (flags & 2) != 0 ? Link::Up : static_cast<Link>(*from++);
+  if (left.calls > 0)
+    for (State::Caller& each : state.callers) {
+      get(from, each.calls);
+      get(from, each.port);
+    }
+  state.messages.clear();
+  while (from < bytes.data() + bytes.size()) get(from, state.messages.emplace_back());
+}
+
+std::uint64_t StateSet::hash(std::string_view state) const {
+  const std::uint64_t hash = std::hash<std::string_view>()(state);
+  __builtin_prefetch(&slots_[hash & (slots_.size() - 1)]);
+  return hash;
+}
+
+bool StateSet::insert(std::string_view state, std::uint64_t hash, Position parent) {
+  if (size_ > slots_.size() / 3 * 2) grow();
+  const std::uint64_t mask = slots_.size() - 1;
+  std::uint64_t slot = hash & mask;
+  for (; slots_[slot] != 0; slot = (slot + 1) & mask)
+    if ((slots_[slot] ^ hash) <= kPositionMask && at((slots_[slot] & kPositionMask) - 1) == state)
+      return false;
+  if (chunks_.empty() || chunks_.back().size() + kHeaderBytes + state.size() > kChunkBytes)
+    chunks_.emplace_back().reserve(kChunkBytes);
+  std::string& chunk = chunks_.back();
+  last_ = (chunks_.size() - 1) << kChunkBits | chunk.size();
+  const auto bytes = static_cast<std::uint32_t>(state.size());
+  char header[kHeaderBytes];
+  std::memcpy(header, &parent, sizeof parent);
+  std::memcpy(header + sizeof parent, &bytes, sizeof bytes);
+  chunk.append(header, sizeof header).append(state);
+  slots_[slot] = (hash & ~kPositionMask) | (last_ + 1);
+  ++size_;
+  return true;
+}
+
+std::size_t StateSet::growth_bytes() const {
+  return size_ + 10'000 > slots_.size() / 3 * 2 ? slots_.size() * sizeof(std::uint64_t) : 0;
+}
+
+void StateSet::grow() {
+  const std::size_t count = slots_.size() * 2;
+  slots_ = std::vector<std::uint64_t>();  // first, so that both never exist together
+  slots_.resize(count);
+  for (Position position = 0;; position = next(position)) {
+    const std::uint64_t bits = hash(at(position));
+    std::uint64_t slot = bits & (count - 1);
+    while (slots_[slot] != 0) slot = (slot + 1) & (count - 1);
+    slots_[slot] = (bits & ~kPositionMask) | (position + 1);
+    if (position == last_) return;
+  }
+}
+
+const char* StateSet::address(Position position) const {
+  return chunks_[position >> kChunkBits].data() + (position & (kChunkBytes - 1));
+}
+
+std::string_view StateSet::at(Position position) const {
+  const char* const record = address(position);
+  std::uint32_t bytes = 0;
+  std::memcpy(&bytes, record + sizeof(Position), sizeof bytes);
+  return {record + kHeaderBytes, bytes};
+}
+
+StateSet::Position StateSet::parent(Position position) const {
+  Position found = 0;
+  std::memcpy(&found, address(position), sizeof found);
+  return found;
+}
+
+StateSet::Position StateSet::next(Position position) const {
+  const std::uint64_t chunk = position >> kChunkBits;
+  const std::uint64_t bytes = kHeaderBytes + at(position).size();
+  return (position & (kChunkBytes - 1)) + bytes < chunks_[chunk].size() ? position + bytes
+                                                                        : (chunk + 1) << kChunkBits;
+}
+
+}  // namespace ovid::explore

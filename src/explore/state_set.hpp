@@ -1,0 +1,50 @@
+#pragma once
+
+// The states that a breadth-first search has reached, in that order, each with its parent. They are
+// stored whole, so no hash collision can hide one.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "explore/rules.hpp"
+
+namespace ovid::explore {
+
+/// Appends a compact form that is equal exactly for equal states of one model.
+void encode(const State& state, std::string& bytes);
+/// `state` must have the sizes of the model.
+void decode(std::string_view bytes, State& state);
+
+class StateSet {
+ public:
+  /// Later states have higher positions; the first has 0.
+  using Position = std::uint64_t;
+
+  std::uint64_t size() const { return size_; }
+  /// Also starts to fetch the memory that insert() will need.
+  std::uint64_t hash(std::string_view state) const;
+  /// False if it is known.
+  bool insert(std::string_view state, std::uint64_t hash, Position parent);
+  /// What the next few insertions may allocate at once.
+  std::size_t growth_bytes() const;
+
+  std::string_view at(Position position) const;
+  Position parent(Position position) const;
+  /// Of the state after this one, which must exist.
+  Position next(Position position) const;
+  Position last() const { return last_; }
+
+ private:
+  void grow();
+  const char* address(Position position) const;
+
+  std::vector<std::string> chunks_;  // records: parent, size, state
+  std::vector<std::uint64_t> slots_ = std::vector<std::uint64_t>(1024);  // hash bits, position + 1
+  std::uint64_t size_ = 0;
+  Position last_ = 0;
+};
+
+}  // namespace ovid::explore

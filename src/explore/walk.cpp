@@ -1,0 +1,228 @@
+#include "explore/walk.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <utility>
+#include <vector>
+
+#include "sim/network/seeded_random.hpp"
+
+namespace ovid::explore {
+namespace {
+
+struct Stage {
+  int calls = 0;  // of each caller, first
+  int timers = 0;
+};
+constexpr std::array<Stage, kSettleStages> kStages{
+    {{0, 0}, {0, 8}, {0, 32}, {0, 256}, {1, 256}, {4, 256}, {16, 2048}}};
+/// Between two timers, in case the agents never stop sending.
+constexpr int kDeliveriesMax = 500;
+constexpr std::size_t kStageStepsMax = 20'000;
+
+/// The timer that is due first.
+std::optional<Move> next_timer(const Execution& execution) {
+  std::optional<Move> next;
+  base::Duration due = base::Duration::max();
+  for (Index agent = 0; agent < execution.model().agents.size(); ++agent) {
+    const std::vector<Timer>& timers = execution.process(agent).timers();
+    for (std::uint32_t i = 0; i < timers.size(); ++i)
+      if (timers[i].due < due)
+        std::tie(next, due) = std::pair(Move{Action::Timer, agent, i}, timers[i].due);
+  }
+  return next;
+}
+
+/// False if there is nothing to connect or deliver.
+bool make_progress(Execution& execution) {
+  const State& state = execution.state();
+  for (Index channel = 0; channel < state.links.size(); ++channel)
+    if (const Link link = state.links[channel];
+        link != Link::Up &&
+        execution.make({link == Link::Stale ? Action::Disconnect : Action::Connect, channel}))
+      return true;
+  return !state.messages.empty() &&
+         execution.make({Action::Deliver, std::ranges::min(state.messages)});
+}
+
+/// Swarm testing (A. Groce et al., ISSTA 2012): each walk has its own rates, and omits some faults.
+class Walker {
+ public:
+  Walker(Execution& execution, std::uint64_t seed)
+      : execution_(execution),
+        model_(execution.model()),
+        ordered_(model_.network == Network::Ordered),
+        random_(seed ^ 0x77616c6b),
+        isolated_(model_.channels.size()) {}
+
+  void run() {
+    if (chance(0.1)) execution_.make({Action::StartDisconnected});
+    execution_.make({Action::Start});
+    const int steps = chance(0.05) ? 1500 : 300;
+    for (int i = 0; i < steps && !execution_.violation(); ++i) {
+      sort_moves();
+      if (!arrivals_.empty() && !chance(interruption_))
+        arrive();
+      else
+        interrupt();
+    }
+  }
+
+ private:
+  double uniform() { return static_cast<double>(random_.next() >> 11) * 0x1p-53; }
+  bool chance(double of) { return uniform() < of; }
+  double log_uniform(double min, double max) { return min * std::pow(max / min, uniform()); }
+  double fault_rate(double min, double max) { return chance(0.5) ? log_uniform(min, max) : 0; }
+  Index below(std::size_t count) { return static_cast<Index>(random_.below(count)); }
+  const Move& any(const std::vector<Move>& moves) { return moves[below(moves.size())]; }
+
+  void sort_moves() {
+    if (!ordered_ && isolation_loses_)
+      for (const MessageId id : std::vector(execution_.state().messages))
+        if (isolated_[execution_.message(id).channel]) execution_.make({Action::Lose, id});
+    for (auto* each : {&moves_, &arrivals_, &timers_, &calls_}) each->clear();
+    execution_.add_moves(moves_);
+    for (const Move& move : moves_) {
+      if (move.action == Action::Timer) timers_.push_back(move);
+      if (move.action == Action::Call) calls_.push_back(move);
+      if (is_arrival(move)) arrivals_.push_back(move);
+    }
+  }
+
+  /// What the network does by itself: deliveries, and news of sessions.
+  bool is_arrival(const Move& move) const {
+    if (move.action == Action::Deliver) return !isolated_[execution_.message(move.subject).channel];
+    if (move.action == Action::Connect) return !isolated_[move.subject];
+    if (move.action != Action::Disconnect) return false;
+    if (ordered_ && isolation_loses_ && isolated_[move.subject]) return true;
+    return execution_.state().links[move.subject] == Link::Stale && !isolated_[move.subject];
+  }
+
+  void arrive() {
+    Move move =
+        chance(reordering_) ? any(arrivals_) : std::ranges::min(arrivals_, {}, [](Move each) {
+          return std::pair(each.action == Action::Deliver, each.subject);
+        });
+    if (!ordered_ && move.action == Action::Deliver) {
+      if (chance(loss_)) move.action = Action::Lose;
+      if (move.action == Action::Deliver && chance(repetition_)) copies_.push_back(move);
+      if (!copies_.empty() && chance(repetition_)) repeat();
+    }
+    execution_.make(move);
+  }
+
+  void repeat() {
+    std::swap(copies_[below(copies_.size())], copies_.back());
+    if (isolated_[execution_.message(copies_.back().subject).channel]) return;
+    execution_.make(copies_.back());
+    copies_.pop_back();
+  }
+
+  void interrupt() {
+    const bool has_channels = !model_.channels.empty();
+    const std::array weights{timers_.empty() ? 0.0 : 1.0,    calls_.empty() ? 0 : call_,
+                             has_channels ? isolation_ : 0,  restart_,
+                             has_channels ? disconnect_ : 0, model_.callers.empty() ? 0 : timeout_};
+    double point = 0;
+    for (const double weight : weights) point += weight;
+    point *= uniform();
+    std::size_t kind = 0;
+    while (kind < weights.size() && (point -= weights[kind]) >= 0) ++kind;
+    if (kind == 0) execution_.make(punctual_ ? *next_timer(execution_) : any(timers_));
+    if (kind == 1) execution_.make(any(calls_));
+    if (kind == 2) change_isolation();
+    if (kind == 3) execution_.make({Action::Restart, below(model_.agents.size())});
+    if (kind == 4) execution_.make({Action::Disconnect, below(model_.channels.size())});
+    if (kind == 5) execution_.make({Action::Call, below(model_.callers.size())});
+  }
+
+  void change_isolation() {
+    const double shape = uniform();
+    const Index victim = below(model_.agents.size());
+    for (Index i = 0; i < isolated_.size(); ++i) {
+      const Channel& channel = model_.channels[i];
+      if (shape < 0.7)
+        isolated_[i] = shape >= 0.2 && (channel.from == victim) != (channel.to == victim);
+      else
+        isolated_[i] = chance(0.3);
+    }
+    isolation_loses_ = chance(0.5);
+  }
+
+  Execution& execution_;
+  const Model& model_;
+  const bool ordered_;
+  sim::SeededRandom random_;
+
+  // Chances for each arrival.
+  const double interruption_ = log_uniform(0.03, 0.5);
+  const double loss_ = fault_rate(0.02, 0.4);
+  const double repetition_ = fault_rate(0.02, 0.3);
+  const double reordering_ = fault_rate(0.1, 1);
+  // Weights of interruptions; that of a timer is 1.
+  const double call_ = log_uniform(0.1, 3);
+  const double isolation_ = log_uniform(0.05, 1);
+  const double restart_ = fault_rate(0.01, 0.3);
+  const double disconnect_ = ordered_ || chance(0.2) ? fault_rate(0.02, 0.5) : 0;
+  const double timeout_ = fault_rate(0.01, 0.1);  // a caller stops waiting, and calls again
+  const bool punctual_ = chance(0.25);
+
+  std::vector<bool> isolated_;    // by channel
+  bool isolation_loses_ = false;  // otherwise it holds messages back
+  std::vector<Move> copies_;      // deliveries to repeat
+  std::vector<Move> moves_, arrivals_, timers_, calls_;
+};
+
+/// Settles, and runs the final checks.
+Trial conclude(Execution& execution, int stages) {
+  const std::size_t steps = execution.schedule().steps.size();
+  if (stages > 0) settle(execution, stages);
+  if (stages > 0) execution.finish();
+  Trial trial{execution.schedule(), execution.violation(), execution.digest()};
+  if (trial.schedule.settles) trial.schedule.steps.resize(steps);
+  return trial;
+}
+
+}  // namespace
+
+void settle(Execution& execution, int stages) {
+  const auto drain = [&] {
+    int count = 0;
+    while (count < kDeliveriesMax && make_progress(execution)) ++count;
+    return count > 0;
+  };
+  for (int number = 0; number < stages; ++number) {
+    const Stage& stage = kStages.at(static_cast<std::size_t>(number));
+    const std::size_t end = execution.schedule().steps.size() + kStageStepsMax;
+    drain();
+    for (int round = 0; round < stage.calls; ++round)
+      for (Index caller = 0; caller < execution.model().callers.size(); ++caller)
+        if (execution.make({Action::Call, caller})) drain();
+    for (int i = 0; i < stage.timers && execution.schedule().steps.size() < end; ++i) {
+      const auto timer = next_timer(execution);
+      const bool fired = timer && execution.make(*timer);
+      if (!drain() && !fired) break;
+    }
+  }
+}
+
+Trial run_schedule(const Model& model, const Schedule& schedule, int patience) {
+  for (int stages = 1;; ++stages) {
+    Execution execution(model, schedule.seed);
+    for (const Step& step : schedule.steps) execution.take(step);
+    Trial trial = conclude(execution, schedule.settles ? stages : 0);
+    if (!trial.violation || !trial.schedule.settles || stages >= patience) return trial;
+  }
+}
+
+Trial walk(const Model& model, std::uint64_t seed, const Bounds& bounds, const Schedule& prefix) {
+  Execution execution(model, prefix.steps.empty() ? seed : prefix.seed, false, bounds);
+  for (const Step& step : prefix.steps) execution.take(step);
+  Walker(execution, seed).run();
+  execution.lift_bounds();
+  const Trial trial = conclude(execution, 1);
+  return trial.violation && trial.schedule.settles ? run_schedule(model, trial.schedule) : trial;
+}
+
+}  // namespace ovid::explore

@@ -1,0 +1,35 @@
+#pragma once
+
+// Random walks, and the fault-free run that must precede the final checks.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "explore/execution.hpp"
+
+namespace ovid::explore {
+
+/// The result of running a schedule.
+struct Trial {
+  Schedule schedule{};  ///< the steps that were possible, up to a violation
+  std::optional<std::string> violation{};
+  std::uint64_t digest = 0;
+};
+
+/// Settling has stages: the first only reconnects and delivers, and later ones add more and more
+/// timers, in the order of their deadlines, and calls.
+inline constexpr int kSettleStages = 7;
+void settle(Execution& execution, int stages);
+
+/// Skips steps that are not possible. A final check fails only if it does so after each of the
+/// first `patience` stages; since it can run only once, the schedule is repeated for each stage.
+Trial run_schedule(const Model& model, const Schedule& schedule, int patience = kSettleStages);
+
+/// Continues `prefix` with random steps, whose rates depend on the seed too, and then settles. An
+/// empty prefix takes this seed for its own.
+Trial walk(const Model& model, std::uint64_t seed, const Bounds& bounds = {},
+           const Schedule& prefix = {});
+
+}  // namespace ovid::explore

@@ -1,0 +1,96 @@
+#include "python/exploration.hpp"
+
+#include <utility>
+
+#include "explore/process.hpp"
+#include "python/hosted_agent.hpp"
+
+namespace ovid::python {
+namespace {
+
+py::tuple tuple_of(std::span<const std::uint32_t> states) {
+  py::tuple numbers(states.size());
+  for (std::size_t i = 0; i < states.size(); ++i)
+    PyTuple_SET_ITEM(numbers.ptr(), static_cast<py::ssize_t>(i),
+                     py::int_(states[i]).release().ptr());
+  return numbers;
+}
+
+/// The agent, and the requests and replies of its step.
+py::tuple calls_of(const explore::Performed& performed) {
+  py::list requests;
+  py::list replies;
+  const auto* delivery = std::get_if<agent::Delivery>(&performed.event);
+  if (delivery && delivery->port.value >= agent::kFirstCallPort)
+    requests.append(py::make_tuple(delivery->port.value, py::bytes(delivery->contents)));
+  for (const cluster::Operation& each : performed.step.operations)
+    if (each.kind == cluster::Operation::Kind::Send && each.id >= agent::kFirstCallPort)
+      replies.append(py::make_tuple(each.id, py::bytes(each.text)));
+  return py::make_tuple(performed.agent, requests, replies);
+}
+
+}  // namespace
+
+int PythonLanguage::fork_process() {
+  const Gil gil;
+  return py::module_::import("os").attr("fork")().cast<int>();
+}
+
+std::map<std::string, bool> PythonLanguage::sometimes() {
+  const Gil gil;
+  return bound_->attr("reached").cast<std::map<std::string, bool>>();
+}
+
+void PythonLanguage::begin_search(const explore::Model& model) {
+  std::vector<std::string> names;
+  for (const explore::Actor& actor : model.agents) names.push_back(actor.name);
+  const Gil gil;
+  search_ = hold(bound_->attr("new_search")(names));
+  judge_ = hold(search_->attr("judge"));
+  has_checks_ = search_->attr("has_checks").cast<bool>();
+  has_final_checks_ = search_->attr("has_final_checks").cast<bool>();
+  set_searching(true);
+}
+
+void PythonLanguage::set_searching(bool on) {
+  const Gil gil;
+  bound_->attr("run") = on ? *search_ : py::none();
+  bound_->attr("searching") = on;
+}
+
+std::optional<std::string> PythonLanguage::state_of(const agent::Agent& agent) {
+  const Gil gil;
+  return search_->attr("state_of")(host_of(&agent)).cast<std::optional<std::string>>();
+}
+
+void PythonLanguage::add_state(const agent::Agent* agent) {
+  const Gil gil;
+  search_->attr("add_state")(host_of(agent));
+}
+
+explore::Judgement PythonLanguage::judge(std::uint32_t memory,
+                                         std::span<const std::uint32_t> states,
+                                         const explore::Performed* call) {
+  const Gil gil;
+  const auto [next, in_bounds, violated] =
+      (*judge_)(memory, tuple_of(states), call ? py::object(calls_of(*call)) : py::none())
+          .cast<std::tuple<std::uint32_t, bool, bool>>();
+  return {next, in_bounds, violated};
+}
+
+bool PythonLanguage::holds_at_end(std::uint32_t memory, std::span<const std::uint32_t> states) {
+  const Gil gil;
+  return search_->attr("holds_at_end")(memory, tuple_of(states)).cast<bool>();
+}
+
+std::vector<std::string> PythonLanguage::omissions() {
+  const Gil gil;
+  return search_->attr("omissions")().cast<std::vector<std::string>>();
+}
+
+std::vector<std::string> PythonLanguage::remarks() {
+  const Gil gil;
+  return search_->attr("remarks").cast<std::vector<std::string>>();
+}
+
+}  // namespace ovid::python

@@ -1,0 +1,45 @@
+#pragma once
+
+// Connects the explorer to ovid/_search.py.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "explore/language.hpp"
+#include "python/reference.hpp"
+
+namespace ovid::python {
+
+/// Its methods take the GIL.
+class PythonLanguage : public explore::Language {
+ public:
+  /// `runtime` is an ovid._runtime.Runtime.
+  explicit PythonLanguage(Reference runtime) : bound_(std::move(runtime)) {}
+
+  int fork_process() override;
+  std::map<std::string, bool> sometimes() override;
+  void begin_search(const explore::Model& model) override;
+  void set_searching(bool on) override;
+  bool has_checks() const override { return has_checks_; }
+  bool has_final_checks() const override { return has_final_checks_; }
+  std::optional<std::string> state_of(const agent::Agent& agent) override;
+  void add_state(const agent::Agent* agent) override;
+  explore::Judgement judge(std::uint32_t memory, std::span<const std::uint32_t> states,
+                           const explore::Performed* call) override;
+  bool holds_at_end(std::uint32_t memory, std::span<const std::uint32_t> states) override;
+  std::vector<std::string> omissions() override;
+  std::vector<std::string> remarks() override;
+
+ private:
+  const Reference bound_;
+  Reference search_;
+  Reference judge_;
+  bool has_checks_ = false;
+  bool has_final_checks_ = false;
+};
+
+}  // namespace ovid::python

@@ -1,0 +1,76 @@
+"""`ovid explore` as a function, for tests."""
+import dataclasses
+import os
+import re
+from collections.abc import Iterable, Mapping
+
+from ._search import Condition
+from ._simulate import listed, run_test
+from ._world import Check, Workload
+
+
+@dataclasses.dataclass(frozen=True)
+class Exploration:
+    """What an exploration has covered. ``str()`` gives the summary."""
+
+    __module__ = "ovid"
+    summary: str
+    states: int = 0
+    """The distinct states of the breadth-first search."""
+    depth: int = 0
+    """The most steps that it took to reach one of them; the start counts as one."""
+    complete: bool = False
+    """Whether the search has visited every state within its bounds."""
+    walks: int = 0
+    skipped: int = 0
+    """The steps of a replayed schedule that were no longer possible."""
+
+    def __str__(self) -> str:
+        return self.summary
+
+
+def explore(file: str | os.PathLike[str], *, network: str | None = None,
+            seconds: float | None = None, walks: int | None = None, exhaustive: bool = False,
+            calls: int | None = None, timers: int | None = None, restarts: int | None = None,
+            disconnects: int | None = None, depth: int | None = None,
+            invariants: Iterable[Check] = (), workloads: Mapping[str, Workload] | None = None,
+            replay: str | os.PathLike[str] | None = None,
+            options: Iterable[str] = ()) -> Exploration:
+    """Searches the schedules of a service's agents: breadth-first, and then by random walks.
+
+    Args:
+        file: A service file, or a `cluster`.
+        network: "ordered" (the default) or "unreliable".
+        seconds: The time limit; 10 by default, and none with `walks` or `exhaustive`.
+        walks: Stops after this many random walks.
+        exhaustive: Only searches breadth-first, until all states within the bounds are visited.
+        calls, timers, restarts, disconnects: The most steps of each kind in a schedule.
+        depth: The most steps in a schedule of the search.
+        invariants: Checks, including `sometimes` and `constraint`, in addition to those in the
+            agents' modules.
+        workloads: By agent name, functions that yield the requests of a `Caller`.
+        replay: Runs only the schedule in this file, such as a saved counterexample.
+        options: Further arguments of ``ovid explore``, such as ["--memory-mib", "500"].
+
+    Raises:
+        SimulationFailure: A check failed, or an agent raised or is not deterministic.
+        ValueError: The file or an argument is invalid.
+        TypeError: An argument has the wrong type.
+    """
+    __tracebackhide__ = True  # for pytest
+    given = {"network": network, "seconds": seconds, "walks": walks, "calls": calls,
+             "timers": timers, "restarts": restarts, "disconnects": disconnects, "depth": depth,
+             "replay": replay and os.path.abspath(replay)}
+    arguments = [f"--{name}={value}" for name, value in given.items() if value is not None]
+    arguments += ["--exhaustive"] * bool(exhaustive) + list(map(str, listed("options", options)))
+    checks = listed("invariants", invariants)
+    report, _ = run_test("explore", file, arguments,
+                         [each for each in checks if not isinstance(each, Condition)], workloads,
+                         [each for each in checks if isinstance(each, Condition)])
+    if replayed := re.search(r"^(\d+) of (\d+) steps replayed", report, re.MULTILINE):
+        return Exploration(report, skipped=int(replayed[2]) - int(replayed[1]))
+    search = re.search(r"^search: (\d+) states, depth (\d+); (complete)?", report, re.MULTILINE)
+    walked = re.search(r"^random walks: (\d+)", report, re.MULTILINE)
+    assert search, report
+    return Exploration(report, int(search[1]), int(search[2]), bool(search[3]),
+                       int(walked[1]) if walked else 0)

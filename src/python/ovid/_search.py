@@ -1,0 +1,169 @@
+"""Checks that only `ovid explore` runs, and the Python side of its exhaustive search."""
+import copy
+import dataclasses
+import sys
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from ._fingerprint import NotComparable, fingerprint
+from ._host import Host
+from ._run import ByPort, Run
+from ._world import Call, Caller, Check, Invariant, Workload, World
+
+
+@dataclasses.dataclass(frozen=True)
+class Condition:
+    predicate: Invariant
+    is_constraint: bool
+
+    def __call__(self, world: World) -> object:
+        return self.predicate(world)
+
+
+def sometimes(predicate: Check) -> Condition:
+    """Marks a function that must return a true value in some state that `explore` reaches."""
+    return Condition(Invariant(predicate, at_end=False), is_constraint=False)
+
+
+def constraint(predicate: Check) -> Condition:
+    """Marks a function that bounds an exhaustive search, which stops where it is false."""
+    return Condition(Invariant(predicate, at_end=False), is_constraint=True)
+
+
+def conditions_of(classes: Iterable[type]) -> list[Condition]:
+    """Returns those in the modules of these classes and of their base classes."""
+    return [each for cls in classes for base in cls.__mro__
+            for each in getattr(sys.modules.get(base.__module__), "__dict__", {}).values()
+            if type(each) is Condition]
+
+
+class _Watcher:
+    """An invariant that only notes whether a condition holds."""
+
+    def __init__(self, condition: Condition, results: dict[str, bool]) -> None:
+        self._condition, self._results = condition, results
+        self.__name__ = condition.predicate.name
+        results.setdefault(self.__name__, False)
+
+    def __call__(self, world: World) -> None:
+        if self._condition.is_constraint or not self._results[self.__name__]:
+            self._results[self.__name__] = bool(self._condition.predicate.check(world))
+
+
+def watchers(conditions: Iterable[Condition], results: dict[str, bool]) -> list[Invariant]:
+    return [Invariant(_Watcher(each, results), at_end=False) for each in conditions]
+
+
+@dataclasses.dataclass
+class _History:
+    """Its times count only the steps with calls or replies, so that schedules can merge."""
+
+    calls: list[Call]
+    replies: list[str]
+    open: dict[tuple[int, int], Call]
+    time: int
+
+
+class Search(Run):
+    """Runs the checks on any combination of the agents' states. The checks' own states, which are
+    `world.memory` and the calls, are numbered. See explore/language.hpp."""
+
+    def __init__(self, agents: list[str], invariants: list[Invariant],
+                 constraints: list[Condition], watched: list[Invariant]) -> None:
+        self._bounds: dict[str, bool] = {}
+        watched = watched + watchers(constraints, self._bounds)
+        super().__init__(dict(enumerate(agents)), invariants, None, watched)
+        self._final = [each for each in invariants if each.at_end]
+        self.has_checks = bool(invariants or watched)
+        self.has_final_checks = bool(self._final)
+        self.remarks: list[str] = []
+        self._omissions: set[str] = set()
+        self._generators: list[tuple[Caller, object]] = []
+        self._names = agents
+        self._objects: list[Any] = []  # by the number of an agent's state
+        self._shown: dict[str, Any] = {}
+        self._histories = {b"": _History([], [], {}, 0)}  # by fingerprint
+        self._memories: dict[bytes, dict[Any, Any]] = {b"": {}}
+        self._spares: dict[bytes, dict[Any, Any]] = {}  # copies that the checks may change
+        self._states = [(b"", b"")]
+        self._numbers = {(b"", b""): 0}
+
+    def started(self, host: Host, incarnation: int) -> None:
+        return None
+
+    def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
+        def watched(caller: Caller) -> Iterable[object]:
+            self._generators.append((caller, caller.random.getstate()))
+            return workload(caller)
+
+        return super().requests(watched, agent, seed)
+
+    def omissions(self) -> list[str]:
+        if any(caller.random.getstate() != state for caller, state in self._generators):
+            self._omissions.add("a workload's random choices were sampled")
+        if self._failure:  # only that of a workload stays
+            self._omissions.add(self._failure)
+        return sorted(self._omissions)
+
+    def state_of(self, host: Host | None) -> bytes | None:
+        try:
+            return fingerprint(host.agent) if host else None
+        except NotComparable as error:
+            if (remark := f"{host and host.name} holds a {error}") not in self.remarks:
+                self.remarks.append(remark)
+            return None
+
+    def add_state(self, host: Host | None) -> None:
+        agent: Any = host.agent if host else None
+        self._objects.append(agent if self.has_checks else None)
+        if host and agent is not None and agent._ovid.generator:
+            self._omissions.add(f"the random choices of {host.name} were sampled")
+
+    def judge(self, number: int, states: tuple[int, ...],
+              step: tuple[int, ByPort, ByPort] | None) -> tuple[int, bool, bool]:
+        """Returns the next number, whether the state is in bounds, and whether a check failed."""
+        memory, history = before = self._states[number]
+        self._load(memory, copy.deepcopy(self._histories[history]) if step
+                   else self._histories[history], states)
+        if self.stepped(step[0], None, *step[1:]) if step else self._check(self._each_step):
+            return number, True, True
+        if step:
+            after = _History(self._world.calls, self._world.replies, self._open, self._time)
+            self._histories.setdefault(history := fingerprint(after), after)
+        if self._world.memory or memory:
+            try:
+                memory = self._keep_memory()
+            except (NotComparable, TypeError, copy.Error) as error:
+                self._omissions.add(f"world.memory cannot be compared or copied: {error}")
+                return number, False, False
+        self._spares[memory] = self._world.memory
+        if (memory, history) != before:
+            number = self._numbers.setdefault((memory, history), len(self._states))
+            if number == len(self._states):
+                self._states.append((memory, history))
+        return number, all(self._bounds.values()), False
+
+    def holds_at_end(self, number: int, states: tuple[int, ...]) -> bool:
+        memory, history = self._states[number]
+        self._load(memory, self._histories[history], states)
+        earlier = self._failure
+        failure, self._failure = self._check(self._final), earlier
+        return not failure
+
+    def _keep_memory(self) -> bytes:
+        key = fingerprint(self._world.memory) if self._world.memory else b""
+        if key not in self._memories:
+            self._memories[key] = copy.deepcopy(self._world.memory)
+        return key
+
+    def _load(self, memory: bytes, history: _History, states: tuple[int, ...]) -> None:
+        world, objects = self._world, self._objects
+        spare = self._spares.pop(memory, None)
+        world.memory = copy.deepcopy(self._memories[memory]) if spare is None else spare
+        world.calls, world.replies = history.calls, history.replies
+        self._open, self._time = history.open, history.time
+        self._shown = {name: agent for name, state in zip(self._names, states)
+                       if (agent := objects[state]) is not None}
+
+    def _running(self) -> dict[str, Any]:
+        return self._shown

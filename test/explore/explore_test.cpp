@@ -1,0 +1,246 @@
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "explore/search.hpp"
+#include "explore/shrink.hpp"
+#include "explore/two_phase.hpp"
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include "harness/campaign.hpp"
+#include "server/options/configuration_file.hpp"
+
+namespace ovid::explore {
+namespace {
+
+using namespace std::chrono_literals;
+
+config::Configuration parsed(const std::string& text, const app::AgentKinds& kinds) {
+  return std::get<config::Configuration>(app::parse_service(text, kinds));
+}
+
+Model commit_model(int managers, int quorum) {
+  const app::AgentKinds kinds = two_phase::kinds();
+  return {parsed(two_phase::service(managers, quorum), kinds), kinds, Network::Unreliable, 1};
+}
+
+constexpr Bounds kNoFaults{.restarts = 0, .disconnects = 0};
+
+TEST(Search, CountsThePublishedStatesOfTwoPhaseCommit) {
+  for (const auto& [managers, states] : std::map<int, std::uint64_t>{{3, 288}, {5, 8832}}) {
+    const Model model = commit_model(managers, managers);
+    const SearchResult result = search(model, {kNoFaults});
+    EXPECT_EQ(result.states, states);
+    EXPECT_TRUE(result.omissions.empty());
+    EXPECT_FALSE(result.counterexample);
+    EXPECT_TRUE(model.sometimes.at("commits"));
+  }
+}
+
+TEST(Search, FindsAShortestCounterexampleThatSurvivesItsFile) {
+  const Model model = commit_model(3, 2);
+  const Schedule found = search(model, {kNoFaults}).counterexample.value();
+  // The start, two votes and their deliveries, an abort, the decision and its delivery.
+  EXPECT_EQ(found.steps.size(), 8U);
+  const auto read = std::get<Schedule>(parse_schedule(model, text_of(model, found)));
+  EXPECT_TRUE(run_schedule(model, read).violation);
+  EXPECT_FALSE(search(model, {kNoFaults, 7}).counterexample);
+  EXPECT_FALSE(run_schedule(commit_model(3, 3), read).violation);
+}
+
+TEST(Search, SaysWhyItHasStopped) {
+  const auto poll = [](const SearchResult&, std::size_t) { return "enough"; };
+  const SearchResult result = search(commit_model(5, 5), {.bounds = kNoFaults, .poll = poll});
+  EXPECT_EQ(result.omissions, std::set<std::string>{"enough"});
+  EXPECT_LT(result.states, 8832U);
+}
+
+TEST(Walk, RepeatsWithItsSeedAndShrinksToTheShortest) {
+  const Model model = commit_model(3, 2);
+  std::uint64_t seed = 1;
+  while (seed < 2000 && !walk(model, seed, kNoFaults).violation) ++seed;
+  const Trial failure = walk(model, seed, kNoFaults);
+  ASSERT_TRUE(failure.violation);
+  EXPECT_EQ(run_schedule(model, failure.schedule).digest, failure.digest);
+  EXPECT_EQ(shrink(model, failure, [] { return true; }).schedule.steps.size(), 8U);
+}
+
+TEST(Schedule, KeepsAnyBytesAndNamesTheLineOfAnError) {
+  const Model model = commit_model(3, 3);
+  const std::string bytes("a\\n\n\0\xff \xc3\xa4 ", 10);
+  const Schedule schedule{7, {{}, {Action::Timer, 1, bytes}}, true};
+  const auto read = std::get<Schedule>(parse_schedule(model, text_of(model, schedule)));
+  EXPECT_EQ(read.steps.at(1).text, bytes);
+  EXPECT_TRUE(read.settles);
+  for (const char* line : {"jump", "timer nobody 1", "deliver rm1 tm", "deliver rm1 -> rm2 x",
+                           "call tm x", "seed x", "timer tm \\x1", "network ordered"})
+    EXPECT_TRUE(std::get<std::string>(parse_schedule(model, std::string("start\n") + line))
+                    .starts_with("line 2: "))
+        << line;
+}
+
+/// Sends the next number at every tick, whether or not it reaches its peer.
+class Numberer final : public agent::Agent, public agent::Comparable {
+ public:
+  bool needs_store() const override { return true; }
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    if (const auto* start = std::get_if<agent::Start>(&event)) {
+      sent_ = std::stoi(std::string(start->recovered->checkpoint.value_or("0")));
+    } else if (std::holds_alternative<agent::Timer>(event)) {
+      effects.checkpoint(std::to_string(++sent_));
+      effects.send(agent::Route{{1}}, std::to_string(sent_));
+    } else {
+      return;
+    }
+    effects.timer({1}, 1ms, 400ms);
+  }
+  std::string comparable_state() const override { return std::to_string(sent_); }
+
+ private:
+  int sent_ = 0;
+};
+
+/// The events of two Numberers, as the steps of a schedule.
+using Order = std::vector<std::string>;
+
+/// The contract of an ordered network, as docs/concepts/agents.md states it.
+class Contract final : public agent::Promises, public agent::Comparable {
+ public:
+  Contract(Order& order, bool ends_drained) : order_(order), ends_drained_(ends_drained) {
+    order_.clear();
+  }
+
+  void turn_of(std::uint16_t id) override { turn_ = id - 1U; }
+  void event(const agent::Event& event) override {
+    Side& own = sides_.at(turn_);
+    const char name = turn_ == 0 ? 'a' : 'b';
+    const char peer = turn_ == 0 ? 'b' : 'a';
+    if (const auto* reach = std::get_if<agent::Reach>(&event)) {
+      order_.push_back(fmt::format("{}connect {} -> {}", reach->agents ? "" : "dis", name, peer));
+      if (own.is_up == (reach->agents > 0)) broken("a Reach says nothing new");
+      own.is_up = reach->agents > 0;
+      own.session += own.is_up ? 0 : 1;
+    } else if (const auto* delivery = std::get_if<agent::Delivery>(&event)) {
+      order_.push_back(fmt::format("deliver {} -> {} {}", peer, name, delivery->contents));
+      receive(own, sides_.at(1 - turn_), std::stoul(std::string(delivery->contents)));
+    } else if (std::holds_alternative<agent::Timer>(event)) {
+      order_.push_back(fmt::format("timer {} 1", name));
+      own.sent_in.push_back(own.is_up ? own.session : 0);
+    } else if (own.is_up = false; own.session++ > 0) {
+      order_.push_back(fmt::format("restart {}", name));
+    }
+  }
+  void effect(const agent::Effect& /*effect*/) override {}
+  void stepped() override {}
+  void finish() override {
+    for (std::size_t i = 0; i < 2 && ends_drained_; ++i)
+      if (const Side& own = sides_.at(i);
+          own.sent_in.back() == own.session && sides_.at(1 - i).received + 1 != own.sent_in.size())
+        broken("a message is lost without Reach 0");
+  }
+  std::string comparable_state() const override {
+    std::string state;
+    for (const Side& each : sides_)
+      state += fmt::format("{} {} {} {} {};", each.is_up, each.session, each.sent_in, each.received,
+                           each.received_in);
+    return state;
+  }
+
+ private:
+  struct Side {
+    bool is_up = false;
+    int session = 0;              // grows with each start and each Reach 0
+    std::vector<int> sent_in{0};  // by number: the session, or 0 if it was down
+    std::size_t received = 0;
+    int received_in = 0;
+  };
+
+  void receive(Side& own, const Side& peer, std::size_t number) {
+    if (number <= own.received) return broken("a message is repeated or overtaken");
+    if (!own.is_up || peer.sent_in.at(number) == 0) return broken("a message without a session");
+    if (peer.sent_in[number - 1] == peer.sent_in[number] &&
+        (own.received != number - 1 || own.received_in != own.session))
+      broken("a message follows a loss within a session");
+    own.received = number;
+    own.received_in = own.session;
+  }
+
+  Order& order_;
+  const bool ends_drained_;
+  std::array<Side, 2> sides_;
+  std::size_t turn_ = 0;
+};
+
+app::AgentKinds numberers(Order& order, bool ends_drained) {
+  return {{.type = {.name = "numberer"},
+           .make = [](const config::Attributes&) { return std::make_unique<Numberer>(); },
+           .promises =
+               [&order, ends_drained](const config::Configuration&) {
+                 return std::make_unique<Contract>(order, ends_drained);
+               }}};
+}
+
+constexpr const char* kNumberers = R"(name = "numbers"
+[boxes]
+x = "127.0.0.1:5401"
+y = "127.0.0.1:5402"
+[agents.a]
+type = "numberer"
+box = "x"
+routes = { 1 = "b:1" }
+[agents.b]
+type = "numberer"
+box = "y"
+routes = { 1 = "a:1" }
+)";
+
+TEST(OrderedNetwork, AllowsEveryOrderThatTheSimulatorProduces) {
+  Order order;
+  const app::AgentKinds kinds = numberers(order, false);
+  const config::Configuration service = parsed(kNumberers, kinds);
+  sim::CampaignOptions campaign;
+  campaign.faults = std::get<sim::Faults>(sim::parse_faults("all"));
+  campaign.length = 20s;
+  campaign.broadcasts = false;
+  harness::simulate({service}, kinds, campaign);
+  campaign.links = link::Config::for_grid({}, campaign.nodes, campaign.nodes);
+  const Model model(service, kinds, Network::Ordered, 1);
+  std::set<std::string> verbs;
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    ASSERT_EQ(sim::run_seed(campaign, seed).violation, std::nullopt) << "seed " << seed;
+    const Order simulated = order;
+    for (const std::string& line : simulated) verbs.insert(line.substr(0, line.find(' ')));
+    const auto schedule =
+        parse_schedule(model, fmt::format("start-disconnected\n{}", fmt::join(simulated, "\n")));
+    Execution execution(model, 1);
+    for (const Step& step : std::get<Schedule>(schedule).steps)
+      ASSERT_TRUE(execution.take(step)) << "seed " << seed << ": " << text_of(model, step);
+    ASSERT_EQ(order, simulated) << "seed " << seed;
+  }
+  EXPECT_EQ(verbs, (std::set<std::string>{"connect", "deliver", "disconnect", "restart", "timer"}));
+}
+
+TEST(OrderedNetwork, AllowsNoOrderThatTheContractForbids) {
+  Order order;
+  const app::AgentKinds kinds = numberers(order, true);
+  const Model model(parsed(kNumberers, kinds), kinds, Network::Ordered, 1);
+  const SearchResult result = search(model, {{.timers = 3, .restarts = 1, .disconnects = 1}});
+  EXPECT_FALSE(result.counterexample) << text_of(model, *result.counterexample);
+  EXPECT_TRUE(result.omissions.empty());
+  EXPECT_GT(result.states, 1000U);
+  for (std::uint64_t seed = 1; seed <= 100; ++seed)
+    EXPECT_EQ(walk(model, seed).violation, std::nullopt) << "seed " << seed;
+
+  const Model unreliable(parsed(kNumberers, kinds), kinds, Network::Unreliable, 1);
+  EXPECT_TRUE(search(unreliable, {{.timers = 1, .restarts = 0, .disconnects = 0}}).counterexample);
+}
+
+}  // namespace
+}  // namespace ovid::explore

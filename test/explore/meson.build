@@ -1,0 +1,16 @@
+# For measure.py, and for the large state count.
+two_phase = executable('two_phase', 'two_phase_main.cpp', include_directories: '..',
+  override_options: test_options, link_args: test_linker, dependencies: app_dep)
+if gtest.found()
+  test('unit explore', executable('unit_explore', 'explore_test.cpp', include_directories: '..',
+      override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest]),
+    protocol: 'gtest', suite: 'sim', timeout: 300)
+endif
+if python_package.length() > 0
+  explore_test = [package_runner, files('command_test.py')]
+  test('package explore', package_python, args: explore_test, env: package_env,
+    depends: [python_package, two_phase], suite: 'system', timeout: 300)
+  test('package explore long', package_python, args: [explore_test, '-k', 'published'],
+    env: package_env + {'OVID_LONG': '1'}, depends: [python_package, two_phase], suite: 'long',
+    timeout: 1800)
+endif

@@ -1,0 +1,89 @@
+"""Small protocols for command_test.py. Their checks are passed explicitly."""
+import os
+import random
+import threading
+
+import ovid
+
+
+class Adder(ovid.Agent):
+    """Tells its peers to add one, which is wrong if messages repeat."""
+
+    def __init__(self, debug: bool = False, idempotent: bool = False):
+        self.debug, self.idempotent, self.total = debug, idempotent, 0
+
+    def on_start(self, saved):
+        if self.id == 1 and not saved.checkpoint:
+            self.set_timer("go", 1)
+
+    def on_timer(self, name):
+        self.checkpoint("sent")
+        for peer in self.peers:
+            if peer != self.id:
+                self.send(peer, "add")
+
+    def on_message(self, message):
+        if self.debug:
+            breakpoint()
+        self.total = 1 if self.idempotent else self.total + 1
+
+
+class Gossip(ovid.Agent):
+    """A grow-only set, which converges only if it keeps gossiping."""
+
+    def __init__(self, repeats: bool = True):
+        self.repeats, self.items = repeats, set()
+
+    def on_start(self, saved):
+        self.items = {each.text for each in saved.appended}
+        self.set_timer("gossip", 0.5, 1)
+
+    def on_timer(self, name):
+        if self.repeats:
+            self.broadcast(sorted(self.items))
+            self.set_timer("gossip", 0.5, 1)
+
+    def on_message(self, message):
+        for item in sorted({message.text} if message.is_call else message.decode(set[str])):
+            if item not in self.items:
+                self.items.add(item)
+                self.append(item)
+        if message.is_call:
+            self.broadcast(sorted(self.items))
+            message.reply("ok")
+
+    @staticmethod
+    def workload(caller):
+        yield caller.unique()
+
+
+class Racer(ovid.Agent):
+    """Two timers, of which the short one does something."""
+
+    def __init__(self, does: str = ""):
+        self.does, self.fired = does, []
+
+    def on_start(self, saved):
+        self.set_timer("short", 1)
+        self.set_timer("long", 5)
+
+    def on_timer(self, name):
+        self.fired.append(name)
+        if name == "long":
+            return
+        match self.does:
+            case "draw":
+                self.drawn = self.random.random()
+            case "clock":
+                self.time = self.now
+            case "lock":
+                self.lock = threading.Lock()
+            case "cheat":
+                self.checkpoint(random.random())
+                self.append(random.random())
+            case "raise":
+                raise KeyError("missing")
+            case "exit":
+                os._exit(3)
+            case "count":
+                self.set_timer("short", 1)
