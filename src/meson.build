@@ -212,6 +212,15 @@ operate = static_library('ovid_operate', app_commands_operate_files,
 harness = static_library('ovid_harness', harness_files,
   override_options: cold, dependencies: core_dep)
 explore = static_library('ovid_explore', explore_files, dependencies: core_dep)
+# The web server of `ovid explore --serve`.
+httplib = dependency('cpp-httplib', include_type: 'system', required: false)
+stepper_page = custom_target(input: 'stepper/page/stepper.html', output: 'stepper_page.cpp',
+  depend_files: ['analysis/view/page/sequence.js', 'stepper/page/stepper.css',
+    'stepper/page/stepper.js'],
+  command: [join_page, 'stepper/server.hpp', 'ovid::stepper::kPage'])
+stepper = static_library('ovid_stepper', stepper_page, 'stepper/server.cpp',
+  cpp_args: httplib.found() ? '-DOVID_HAS_HTTPLIB' : [],
+  override_options: cold, dependencies: [view_dep, httplib, nlohmann_json, threads])
 explore_command = static_library('ovid_explore_command', app_commands_explore_files,
   override_options: cold, dependencies: net_dep)
 deploy = static_library('ovid_deploy', app_commands_deploy_files,
@@ -233,7 +242,7 @@ commands = static_library('ovid_commands',
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, explore, drivers, paxos, cluster, kvs, sim, history, three_phase_commit, server,
   gateways, compat, kinds, analysis, config, service_file, security, deploy, operator, service,
-  operate, harness, explore_command, commands]
+  operate, harness, explore_command, stepper, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

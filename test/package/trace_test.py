@@ -100,7 +100,8 @@ class Rich:
 
 def test_messages_read_as_they_were_written():
     data = _codec.encode(Rich(Point(1, 2), frozenset({2, 1}), {(1, 2): b"\0"}))
-    assert _describe.message(data) == rb"Rich(at=Point(x=1, y=2), seen={1, 2}, by={(1, 2): b'\x00'})"
+    shown = _describe.message(data)
+    assert shown == rb"Rich(at=Point(x=1, y=2), seen={1, 2}, by={(1, 2): b'\x00'})"
     for other in (b'{"', b'{"a":{"b":1}}', b"\xff", b'{"Rich":{"by":7,"seen":[[]]}}' * 2):
         assert _describe.message(other) == other
 

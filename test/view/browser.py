@@ -73,9 +73,12 @@ class Browser:
                 pass
         return worked
 
+    def visit(self, address: str) -> None:
+        self._call("POST", "/url", {"url": address})
+
     def open(self, path: pathlib.Path) -> None:
         """Returns when the page has drawn its run."""
-        self._call("POST", "/url", {"url": path.as_uri()})
+        self.visit(path.as_uri())
         self.wait(lambda: self.run("return typeof page === 'object' && page.frames.length > 0"))
 
     def wait(self, condition: Callable[[], bool]) -> None:

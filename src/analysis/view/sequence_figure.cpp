@@ -265,6 +265,8 @@ class Drawing {
     int height = 0;
     for (std::size_t i = 0; i < x_.size(); ++i) {
       const Label label = state_label(sequence_.lifelines[i].*fields);
+      if (!label.lines.empty())
+        back_ += svg::rect(x_[i] - 2, y_, 4, label.height() + 4, "fill='white'");
       front_ += state_box(label, x_[i] - label.width / 2 - 6, y_);
       if (!label.lines.empty()) height = std::max(height, label.height() + 16);
     }

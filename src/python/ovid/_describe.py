@@ -3,12 +3,14 @@ import base64
 import dataclasses
 import enum
 import json
+import types
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Set
 from typing import Any
 
 from ._codec import _UNIONS, RECORDS, Payload, _fields, _parts
 
+_NONE = type(None)
 _DEPTH_MAX = 12
 _WHOLE_LENGTH_MAX = 40  # the items of a longer list or dict count as fields of their own
 
@@ -46,7 +48,7 @@ def _bytes(text: str) -> bytes:
 
 def _attributes(value: object) -> Iterator[tuple[str, object]]:
     slots = [name for cls in type(value).__mro__ for name, each in vars(cls).items()
-             if type(each).__name__ == "member_descriptor" and hasattr(value, name)]
+             if isinstance(each, types.MemberDescriptorType) and hasattr(value, name)]
     for name in [*getattr(value, "__dict__", ()), *slots]:
         if not name.startswith("_ovid"):
             yield name, getattr(value, name)
@@ -96,11 +98,11 @@ def _value(value: Any, within: tuple[int, ...]) -> str:
 
 def _record(plain: Any) -> str | None:
     """Returns the name of the dataclass that this JSON value stands for."""
-    if type(plain) is not dict or len(plain) != 1:
+    if not isinstance(plain, dict) or len(plain) != 1:
         return None
     [(name, values)] = plain.items()
     is_class = name in RECORDS or name.isidentifier() and name[0].isupper()
-    return name if is_class and type(values) is dict else None
+    return name if is_class and isinstance(values, dict) else None
 
 
 def _decoded(plain: Any, hint: Any) -> str:
@@ -111,7 +113,7 @@ def _decoded(plain: Any, hint: Any) -> str:
                             for field, value in plain[name].items()))
     origin, arguments = _parts(hint)
     if origin in _UNIONS:
-        others = [each for each in arguments if each is not type(None)]
+        others = [each for each in arguments if each is not _NONE]
         return _decoded(plain, others[0] if len(others) == 1 and plain is not None else Any)
     if isinstance(origin, enum.EnumMeta):
         return _value(origin(plain), ())

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "app/commands/explore/explore_report.hpp"
+#include "app/commands/explore/explore_serve.hpp"
 #include "app/commands/explore/workers.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/codec.hpp"
@@ -367,6 +368,9 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
       .shown_default("a temporary file");
   add_text(explore, "--record", "FILE", options.record,
            "where to record a counterexample or a replay; view it with ovid draw");
+  add_flag(explore, "--serve", options.serve, "step through the schedules in a browser");
+  add_integer(explore, "--port", options.port, 0, 65535, "port of --serve, on 127.0.0.1")
+      .shown_default("any free one");
 }
 
 int run_explore(const ExploreOptions& options) {
@@ -375,6 +379,9 @@ int run_explore(const ExploreOptions& options) {
   if (!seed) return refuse_exploration("--seed " + options.seed + " is not a number of 64 bits");
   if (options.exhaustive && (options.walks >= 0 || !options.replay.empty()))
     return refuse_exploration("--exhaustive excludes --walks and --replay");
+  if (options.serve && options.exhaustive)
+    return refuse_exploration("--exhaustive excludes --serve");
+  if (!options.serve && options.port != 0) return refuse_exploration("--port needs --serve");
   auto file = read_offline(options.file, options.kinds);
   auto* const service = std::get_if<config::Configuration>(&file);
   if (!service) return refuse_exploration(options.file + " cannot be used");
@@ -390,10 +397,14 @@ int run_explore(const ExploreOptions& options) {
                                    : options.network == "ordered" ? explore::Network::Ordered
                                                                   : explore::Network::Unreliable;
   explore::Model model(std::move(*service), options.kinds, network, options.callers);
+  if (options.replay.empty() && options.serve)
+    return serve_exploration(options, model, {*seed, {explore::Step()}});
   if (options.replay.empty()) return Exploration(options, model, *seed).run();
   const auto schedule = explore::parse_schedule(model, saved);
   if (const auto* error = std::get_if<std::string>(&schedule))
     return refuse_exploration("--replay " + options.replay + ": " + *error);
+  if (options.serve)
+    return serve_exploration(options, model, std::get<explore::Schedule>(schedule));
   return replay_schedule(options, model, std::get<explore::Schedule>(schedule));
 }
 

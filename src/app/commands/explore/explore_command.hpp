@@ -31,6 +31,8 @@ struct ExploreOptions {
   std::string replay{};
   std::string save{};
   std::string record{};
+  bool serve = false;
+  int port = 0;
 };
 
 void declare_explore(CLI::App& explore, ExploreOptions& options);

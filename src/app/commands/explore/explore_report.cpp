@@ -118,6 +118,11 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
                                      save_files(options, *traced.execution, file)));
 }
 
+std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model,
+                                                     const explore::Trial& trial) {
+  return trace_failure(model, trial).execution;
+}
+
 int replay_schedule(const ExploreOptions& options, const explore::Model& model,
                     const explore::Schedule& schedule) {
   explore::Execution execution(model, schedule.seed, true);

@@ -2,6 +2,7 @@
 
 // What `ovid explore` prints and saves of a schedule.
 
+#include <memory>
 #include <string>
 
 #include "explore/walk.hpp"
@@ -15,6 +16,10 @@ namespace ovid::app {
 void report_violation(const ExploreOptions& options, const explore::Model& model,
                       const explore::Trial& failure, const std::string& subject,
                       const std::string& origin);
+
+/// Repeats the trial with a trace, and settles only as long as a violation needs.
+std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model,
+                                                     const explore::Trial& trial);
 
 /// Runs a saved schedule and prints its trace. Returns the exit status.
 int replay_schedule(const ExploreOptions& options, const explore::Model& model,

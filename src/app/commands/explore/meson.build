@@ -1,5 +1,6 @@
 app_commands_explore_files = files(
   'explore_command.cpp',
   'explore_report.cpp',
+  'explore_serve.cpp',
   'workers.cpp',
 )

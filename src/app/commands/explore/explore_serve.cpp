@@ -1,0 +1,182 @@
+#include "app/commands/explore/explore_serve.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <memory>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "explore/shrink.hpp"
+#include "stepper/server.hpp"
+#include <fmt/format.h>
+
+#include "app/commands/explore/explore_report.hpp"
+#include "app/commands/explore/workers.hpp"
+#include "cli/results.hpp"
+#include "core/base/counted.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr double kServedSearchSeconds = 10;
+constexpr const char* kSettleStep = "settle";
+
+class ServedModel final : public stepper::Model {
+ public:
+  ServedModel(const ExploreOptions& options, const explore::Model& model, std::uint64_t seed,
+              Interruption& interruption)
+      : model_(model),
+        seed_(seed),
+        limit_(options.seconds >= 0 ? options.seconds : kServedSearchSeconds),
+        next_walk_(seed),
+        interruption_(interruption) {}
+
+  stepper::Position after(const stepper::Schedule& lines) override {
+    const explore::Schedule schedule = schedule_of(lines);
+    auto execution = std::make_unique<explore::Execution>(model_, schedule.seed, true);
+    for (const explore::Step& step : schedule.steps)
+      if (!execution->take(step))
+        throw std::invalid_argument("not possible: " + text_of(model_, step));
+    if (schedule.settles) {
+      execution.reset();
+      execution = traced_execution(model_, explore::run_schedule(model_, schedule));
+    }
+    stepper::Position position{.events = execution->events(),
+                               .violation = execution->violation().value_or("")};
+    for (explore::Index i = 0; i < model_.agents.size(); ++i)
+      position.agents.push_back(
+          {model_.agents[i].name, execution->process(i).describing().describe_fields()});
+    if (!schedule.settles && !execution->violation()) position.choices = choices_in(*execution);
+    return position;
+  }
+
+  stepper::Found search_from(const stepper::Schedule& lines) override {
+    explore::Schedule prefix = schedule_of(lines);
+    if (prefix.steps.empty()) prefix.steps.emplace_back();
+    auto began = std::chrono::steady_clock::now();
+    const auto go_on = [&] {
+      return std::chrono::steady_clock::now() - began < limit_ && !interruption_.happened();
+    };
+    std::uint64_t walks = 0;
+    for (; go_on(); ++walks) {
+      const explore::Trial trial = explore::walk(model_, next_walk_++, {}, prefix);
+      if (!trial.violation) continue;
+      began = std::chrono::steady_clock::now();
+      return {lines_of(explore::shrink(model_, trial, go_on, prefix.steps.size()).schedule),
+              "found a violation in " + base::counted(walks + 1, "random walk")};
+    }
+    return {{}, "no violation in " + base::counted(walks, "random walk")};
+  }
+
+  stepper::Schedule parse(std::string_view file) override { return lines_of(parsed(file)); }
+  std::string file_of(const stepper::Schedule& lines) override {
+    return text_of(model_, schedule_of(lines));
+  }
+
+  /// The steps that are possible, with messages as their receivers describe them.
+  stepper::Schedule lines_of(const explore::Schedule& schedule) const {
+    explore::Execution execution(model_, schedule.seed, true);
+    for (const explore::Step& step : schedule.steps) execution.take(step);
+    stepper::Schedule lines;
+    if (schedule.seed != seed_) lines.push_back(fmt::format("seed {}", schedule.seed));
+    for (const explore::Step& step : execution.schedule().steps)
+      lines.push_back(text_of(model_, step));
+    if (schedule.settles && !execution.violation()) lines.emplace_back(kSettleStep);
+    return lines;
+  }
+
+ private:
+  explore::Schedule parsed(std::string_view file) const {
+    auto schedule = explore::parse_schedule(model_, file);
+    if (const auto* error = std::get_if<std::string>(&schedule))
+      throw std::invalid_argument(*error);
+    return std::get<explore::Schedule>(std::move(schedule));
+  }
+
+  explore::Schedule schedule_of(const stepper::Schedule& lines) const {
+    std::string file = fmt::format("seed {}\n{}\n", seed_, fmt::join(lines, "\n"));
+    const bool has_steps = std::ranges::any_of(
+        lines, [](const std::string& each) { return !each.starts_with("seed "); });
+    explore::Schedule schedule = parsed(has_steps ? file : file + "start");
+    if (!has_steps) schedule.steps.clear();
+    return schedule;
+  }
+
+  stepper::Choice choice_of(const explore::Execution& execution, const explore::Step& step) const {
+    using explore::Action;
+    const std::string line = text_of(model_, step);
+    stepper::Choice choice{line, line.substr(0, line.find(' ')), "", "", step.text};
+    if (step.action == Action::Start || step.action == Action::StartDisconnected) return choice;
+    explore::Index agent = step.subject;
+    if (step.action == Action::Call) {
+      agent = model_.callers[step.subject];
+      choice.text = execution.process(agent).describing().describe_message(step.text);
+    } else if (step.action == Action::Timer) {
+      choice.verb = "fire";
+    } else if (step.action != Action::Restart) {
+      const explore::Channel& channel = model_.channels[step.subject];
+      const bool is_message = step.action == Action::Deliver || step.action == Action::Lose;
+      agent = is_message ? channel.to : channel.from;
+      choice.peer = model_.agents[is_message ? channel.from : channel.to].name;
+    }
+    choice.agent = model_.agents[agent].name;
+    return choice;
+  }
+
+  std::vector<stepper::Choice> choices_in(explore::Execution& execution) const {
+    std::vector<stepper::Choice> choices;
+    std::set<std::string> offered;
+    std::set<explore::Index> open;  // channels whose oldest message can be delivered
+    for (const explore::Step& step : execution.enabled()) {
+      if (step.action == explore::Action::Deliver) open.insert(step.subject);
+      if (offered.insert(text_of(model_, step)).second)
+        choices.push_back(choice_of(execution, step));
+    }
+    const bool is_ordered = model_.network == explore::Network::Ordered;
+    for (const explore::MessageId id : execution.state().messages) {
+      const explore::Message& message = execution.message(id);
+      if (!is_ordered || open.erase(message.channel) > 0) continue;
+      const explore::Channel& channel = model_.channels[message.channel];
+      choices.push_back(
+          {"", "queued", model_.agents[channel.to].name, model_.agents[channel.from].name,
+           execution.process(channel.to).describing().describe_message(message.text)});
+    }
+    for (const explore::Step& step : execution.schedule().steps)
+      if (!is_ordered && step.action == explore::Action::Deliver &&
+          offered.insert(text_of(model_, step)).second)
+        choices.emplace_back(choice_of(execution, step)).verb = "repeat";
+    if (execution.state().started) choices.push_back({kSettleStep, kSettleStep, ""});
+    return choices;
+  }
+
+  const explore::Model& model_;
+  const std::uint64_t seed_;
+  const std::chrono::duration<double> limit_;  // of a search, and again of its shrinking
+  std::uint64_t next_walk_;
+  Interruption& interruption_;
+};
+
+}  // namespace
+
+int serve_exploration(const ExploreOptions& options, const explore::Model& model,
+                      const explore::Schedule& initial) {
+  Interruption interruption;  // before the server's threads, which inherit the signal mask
+  ServedModel served(options, model, initial.seed, interruption);
+  const auto announce = [](const std::string& address) {
+    print_result(fmt::format("open {} in a browser; Ctrl-C stops the server\n", address));
+    std::fflush(stdout);
+  };
+  stepper::serve(served,
+                 {static_cast<std::uint16_t>(options.port),
+                  fmt::format("{}, {} network", model.grid.name, text_of(model.network)),
+                  served.lines_of(initial), announce, [&] { return interruption.happened(); }});
+  return 0;
+}
+
+}  // namespace ovid::app

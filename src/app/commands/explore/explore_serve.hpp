@@ -1,0 +1,15 @@
+#pragma once
+
+// `ovid explore --serve`: the explorer behind the page of src/stepper.
+
+#include "explore/schedule.hpp"
+
+#include "app/commands/explore/explore_command.hpp"
+
+namespace ovid::app {
+
+/// The page begins after `initial`. Returns the exit status after SIGINT.
+int serve_exploration(const ExploreOptions& options, const explore::Model& model,
+                      const explore::Schedule& initial);
+
+}  // namespace ovid::app
