@@ -13,6 +13,8 @@
 
 #include "app/commands/sim/sim_command.hpp"
 #include "app/commands/sim/sim_setting.hpp"
+#include "ovid/agent/liveness.hpp"
+#include "sim/shrinker.hpp"
 
 namespace ovid::app {
 namespace {
@@ -29,6 +31,35 @@ class FailsAtTheEnd final : public agent::Promises {
   void effect(const agent::Effect&) override {}
   void stepped() override {}
   void finish() override { broken("the final check ran"); }
+};
+
+/// Its liveness property holds once it has been asked `polls` times.
+class Settles final : public agent::Promises, public agent::Liveness {
+ public:
+  explicit Settles(int polls) : polls_(polls) {}
+
+ private:
+  void event(const agent::Event&) override {}
+  void effect(const agent::Effect&) override {}
+  void stepped() override {}
+  std::optional<std::string> eventually() override {
+    return --polls_ == 0 ? std::nullopt : std::optional("unsettled");
+  }
+
+  int polls_;
+};
+
+class AllowsTwoCalls final : public agent::Promises {
+  void event(const agent::Event& event) override {
+    calls_ += std::holds_alternative<agent::Delivery>(event) ? 1 : 0;
+  }
+  void effect(const agent::Effect&) override {}
+  void stepped() override {}
+  void finish() override {
+    if (calls_ > 2) broken("too many calls");
+  }
+
+  int calls_ = 0;
 };
 
 class ServiceRunTest : public testing::Test {
@@ -93,6 +124,27 @@ TEST_F(ServiceRunTest, AScenarioRunsTheFinalChecks) {
   kind_.promises = [](const config::Configuration&) { return std::make_unique<FailsAtTheEnd>(); };
   EXPECT_EQ(run_scenario("t=1 crash a for_ms=100"), "the final check ran");
   EXPECT_EQ(run_scenario("t=1 crash a"), "the final check ran");
+}
+
+TEST_F(ServiceRunTest, ALivenessPropertyHasToHoldOnceAndInTime) {
+  kind_.promises = [](const config::Configuration&) { return std::make_unique<Settles>(20); };
+  EXPECT_EQ(sim::run_seed(options().campaign, 1).violation, std::nullopt);
+  kind_.promises = [](const config::Configuration&) { return std::make_unique<Settles>(50); };
+  EXPECT_EQ(sim::run_seed(options().campaign, 1).violation,
+            "unsettled, long after the faults had stopped");
+  EXPECT_EQ(run_scenario("t=1 crash a"), std::nullopt);
+}
+
+TEST_F(ServiceRunTest, AFailureShrinksToTheCallsThatItNeedsAndItsCaseRepeatsIt) {
+  kind_.promises = [](const config::Configuration&) { return std::make_unique<AllowsTwoCalls>(); };
+  sim::CampaignOptions campaign = options().campaign;
+  ASSERT_GT(sim::run_seed(campaign, 1).coverage.usage.calls.size(), 3U);
+  const sim::Reduction reduction = sim::shrink_service(campaign, 1).reduction;
+  campaign.reduction = sim::parse_reduction(text_of(reduction)).value();
+  EXPECT_EQ(campaign.reduction, reduction);
+  const sim::Verdict verdict = sim::run_seed(campaign, 1);
+  EXPECT_EQ(verdict.violation, "too many calls");
+  EXPECT_EQ(verdict.coverage.usage.calls.size(), 3U);
 }
 
 TEST_F(ServiceRunTest, AScenarioRequiresRepliesOnlyIfItsFaultsEnd) {
