@@ -23,7 +23,7 @@ def main() -> None:
     for target, seeds in (("config", config_seeds.configurations()),
                           ("frame", frame_seeds.frames()), ("lines", line_seeds.lines()),
                           ("link", link_seeds.links()), ("resp", resp_seeds.streams()),
-                          ("store", store_seeds.stores())):
+                          ("commands", resp_seeds.requests()), ("store", store_seeds.stores())):
         folder = FOLDER / target
         folder.mkdir(parents=True, exist_ok=True)
         for old in folder.glob("*.bin"):

@@ -1,6 +1,7 @@
 # suite fuzz: every target runs over its corpus, with any compiler. With libFuzzer, the
 # same sources also make fuzzers; see run.
 fuzz_targets = {
+  'commands': files('commands_fuzz.cpp'),
   'config': files('config_fuzz.cpp'),
   'frame': files('frame_fuzz.cpp'),
   'lines': files('lines_fuzz.cpp'),

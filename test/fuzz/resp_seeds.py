@@ -1,4 +1,5 @@
-"""Seeds of the resp target; resp_fuzz.cpp describes their format."""
+"""Seeds of the targets resp and commands, whose sources describe their formats."""
+import random
 from typing import Dict
 
 
@@ -21,3 +22,8 @@ def streams() -> Dict[str, bytes]:
         "lengths": b"*0\r\n*-1\r\n*2\r\n$3\r\nGET\r\n$99999999\r\nabc",
         "http": b"POST / HTTP/1.1\r\nHost: a\r\n\r\nset a 1\r\n",
     }.items()}
+
+
+def requests() -> Dict[str, bytes]:
+    """For commands_fuzz.cpp, in which any bytes are commands."""
+    return {f"random_{seed}": random.Random(seed).randbytes(4000) for seed in range(6)}

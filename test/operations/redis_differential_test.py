@@ -1,42 +1,88 @@
 """Seeded random commands get the same replies from the gateway and from redis-server."""
 import contextlib
+import hashlib
+import itertools
 import os
+import pathlib
 import random
+import re
 import shutil
 import subprocess
 import sys
 import unittest
 
+import collection_commands
+import string_commands
 from cluster import isolate, wait_until
 from configurations import store_service
 from resp import Redis
 from service import Service
 
-KEYS = ["a", "b", "ab", "ba", "a-b", "n", "", "{t}1", "{t}2", "a*", "[", "\\", b"\0\xff\r\n"]
-NUMBERS = [0, 1, -1, 7, 2**63 - 1, -2**63, 2**63, "-0", "+1", "01", " 1", "1.5", ""]
-VALUES = [*NUMBERS, "text", "\r\n$-1\r\n", b"\0\xff", "x" * 3000]
-# Arguments: key, value, number, option of SET, mode of FLUSHALL.
-ARGUMENTS = {"k": KEYS, "v": VALUES, "n": NUMBERS, "o": ["NX", "xx", "GET", "keepttl", "what"],
-             "m": ["sync", "ASYNC", "later"]}
-COMMANDS = ("GET:k SET:kv SET:kvo SET:kvoo SETNX:kv GETDEL:k DEL:kk UNLINK:k EXISTS:kkk INCR:k "
-            "DECR:k INCRBY:kn DECRBY:kn APPEND:kv STRLEN:k MGET:kkk MSET:kvkvkv DBSIZE: ECHO:v "
-            "PING: MULTI: EXEC: EXEC:").split() * 4 + ["DISCARD:", "FLUSHALL:m", "NOSUCH:kv"]
+MANUAL = pathlib.Path(__file__).parents[2] / "docs/reference/redis.md"
+# Each has random_command(rng) and comparable(command, reply).
+GENERATORS = [string_commands, collection_commands]
+SEEDS = range(200 if os.environ.get("OVID_LONG") else 4)
+SHA = hashlib.sha1(b"return(1)").hexdigest()
+# For the commands that no generator has. After ~, only the types of the replies are compared.
+SESSIONS = [[command.split() for command in session.split(";")] for session in (
+    "scan x; scan 0 count 0; scan 0 count x; scan 0 match; scan 0 a b; keys",
+    "select 0; select 99; select x; select; auth p; auth u p; hello 4; hello x; ~info; ~command "
+    "count; client getname; client setname n; client getname; config get save; reset; quit",
+    "exec; discard; multi; multi; watch a; set a 1; discard; get a; watch; unwatch a; multi; "
+    "unwatch; select 1; set a 2; exec; get a; select 0; get a",
+    "sadd s a; spop s; sadd s a; spop s 5; exists s",
+    "eval return{KEYS[1],ARGV[1],1.5,true,false} 1 k v; eval return(1) 2 k; eval return(1) x; "
+    "eval return(redis.call('incr',KEYS[1])) 1 n; eval_ro return(redis.call('get',KEYS[1])) 1 n; "
+    "~eval_ro return(redis.call('del',KEYS[1])) 1 n; ~eval ( 0; script flush; "
+    f"script exists {SHA}; evalsha {SHA} 0; script load return(1); evalsha {SHA} 0; "
+    f"evalsha_ro {SHA} 0; eval; script",
+    "publish c m; publish c; pubsub channels; pubsub numsub c; pubsub numpat; subscribe; "
+    "subscribe c; psubscribe c*; ping; unsubscribe c; punsubscribe; unsubscribe; get a",
+)]
 
 
-def random_command(rng):
-    name, kinds = rng.choice(COMMANDS).split(":")
-    kinds = rng.choices([kinds, kinds[:-1], kinds + "v"], [30, 1, 1])[0]
-    return [rng.choice([name, name.lower()]), *(rng.choice(ARGUMENTS[kind]) for kind in kinds)]
+def random_requests(seed):
+    """Lists of (command, comparable): a single command, or a whole transaction."""
+    rng = random.Random(seed)
+
+    def draw():
+        generator = rng.choice(GENERATORS)
+        return generator.random_command(rng), generator.comparable
+
+    def plain(*command):
+        return list(command), None
+
+    for _ in range(2500):
+        first, chance = draw(), rng.random()
+        if chance < 0.01:
+            yield [plain("select", rng.choice([0, 0, 1, 15]))]
+        elif chance < 0.06:
+            yield [plain("watch", rng.choice(string_commands.WORDS["k"]))]
+        elif chance < 0.15 or first[0][0].startswith("b"):  # nothing blocks in a transaction
+            yield [plain("multi"), first, *(draw() for _ in range(rng.randrange(3))),
+                   plain(rng.choice(["exec"] * 9 + ["discard"]))]
+        else:
+            yield [first]
 
 
 def raw_reply(client):
-    """The bytes of one reply, in either version of the protocol."""
+    """The bytes of a simple reply, or [header, element, ...], in either version of the protocol."""
     line = client.replies.readline()
-    if line[:1] == b"$" and int(line[1:]) >= 0:
+    if line[:1] in (b"$", b"=") and int(line[1:]) >= 0:
         return line + client.replies.read(int(line[1:]) + 2)
-    if per_entry := {b"*": 1, b"%": 2}.get(line[:1]):
-        return line + b"".join(raw_reply(client) for _ in range(per_entry * int(line[1:])))
+    per_entry = {b"*": 1, b"~": 1, b">": 1, b"%": 2}.get(line[:1])
+    if per_entry and int(line[1:]) >= 0:
+        return [line, *(raw_reply(client) for _ in range(per_entry * int(line[1:])))]
     return line
+
+
+def comparable_replies(client, request):
+    *replies, last = (raw_reply(client) for _ in request)
+    if replies and isinstance(last, list):
+        return replies, last[0], [comparable(command, reply) for (command, comparable), reply
+                                  in zip(request[1:], last[1:])]
+    command, comparable = request[-1]
+    return replies, comparable(command, last) if comparable else last
 
 
 def scan(client, *options):
@@ -62,9 +108,14 @@ class Differential(unittest.TestCase):
         cls.addClassCleanup(server.kill)
         cls.service.start_all()
 
-    def connect(self, box="a"):
-        return (self.service.redis(box),
-                self.enterContext(wait_until(connect_to_reference, "redis-server")))
+    def connect(self, box="a", version=2):
+        clients = (self.service.redis(box),
+                   self.enterContext(wait_until(connect_to_reference, "redis-server")))
+        for client in clients:
+            client.send(["HELLO", version], ["FLUSHALL"])
+            raw_reply(client)
+            self.assertEqual(raw_reply(client), b"+OK\r\n")
+        return clients
 
     def compare(self, clients, commands):
         for client in clients:
@@ -73,19 +124,30 @@ class Differential(unittest.TestCase):
             self.assertEqual(*map(raw_reply, clients), command)
 
     def test_random_commands(self):
-        for seed in range(200 if os.environ.get("OVID_LONG") else 6):
-            rng = random.Random(seed)
-            clients = self.connect("abc"[seed % 3])
-            for client in clients:
-                client.send(["HELLO", 2 + seed % 2])
-                raw_reply(client)
+        for seed in SEEDS:
+            clients = self.connect("abc"[seed % 3], 2 + seed % 2)
+            requests = list(random_requests(seed))
             with self.subTest(seed=seed):
-                self.compare(clients, [["FLUSHALL"], *(random_command(rng) for _ in range(1500))])
+                for client in clients:
+                    client.send(*(command for request in requests for command, _ in request))
+                for request in requests:
+                    self.assertEqual(*(comparable_replies(client, request) for client in clients),
+                                     [command for command, _ in request])
+
+    def test_every_command_is_compared_in_both_versions(self):
+        table = MANUAL.read_text().split("| group | commands |")[1].split("\n\n")[0]
+        supported = set(re.findall(r"`(\w+)`", table.lower()))
+        self.assertIn("get", supported)
+        for seeds in (SEEDS[:4:2], SEEDS[1:4:2]):
+            sent = {command[0] for seed in seeds for request in random_requests(seed)
+                    for command, _ in request}
+            sent |= {command[0].lstrip("~") for session in SESSIONS for command in session}
+            self.assertEqual(supported - sent, set())
 
     def test_random_patterns(self):
         rng = random.Random(1)
         clients = self.connect()
-        self.compare(clients, [["FLUSHALL"], *(["SET", key, 1] for key in KEYS)])
+        self.compare(clients, [["SET", key, 1] for key in string_commands.KEYS])
         for i in range(1000):
             pattern = "".join(rng.choices("aab***?[[]^-\\", k=rng.randrange(7)))
             self.assertEqual(*(set(client("KEYS", pattern)) for client in clients), pattern)
@@ -93,11 +155,16 @@ class Differential(unittest.TestCase):
                 options = ["MATCH", pattern, "COUNT", rng.randrange(1, 9)]
                 self.assertEqual(*(scan(client, *options) for client in clients), options)
 
-    def test_options_and_connection_commands(self):
-        self.compare(self.connect(), [command.split() for command in (
-            "SCAN x", "SCAN 0 COUNT 0", "SCAN 0 COUNT x", "SCAN 0 MATCH", "SCAN 0 A B", "KEYS",
-            "SELECT 0", "SELECT 99", "SELECT x", "AUTH p", "AUTH u p", "HELLO 4", "HELLO x",
-            "CLIENT GETNAME", "CLIENT SETNAME n", "CLIENT GETNAME", "CONFIG GET save", "QUIT")])
+    def test_sessions(self):
+        for version, session in itertools.product((2, 3), SESSIONS):
+            clients = self.connect(version=version)
+            with self.subTest(version=version, session=session[0]):
+                for name, *arguments in session:
+                    for client in clients:
+                        client.send([name.lstrip("~"), *arguments])
+                    replies = [raw_reply(client) for client in clients]
+                    self.assertEqual(*(each[0] if name[0] == "~" else each for each in replies),
+                                     [name, *arguments])
 
     def test_inline_commands_and_protocol_errors(self):
         for stream in (b"\r\n*0\r\n*-1\r\n  echo\t\"a\\x41\\n\\\"\"\necho 'b\\'\\n'\r\necho ''\n",
