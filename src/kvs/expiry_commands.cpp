@@ -1,5 +1,6 @@
 // The commands that set and show deadlines.
 
+#include <algorithm>
 #include <array>
 
 #include <fmt/format.h>
@@ -17,8 +18,12 @@ void expire(const Arguments& args, Transaction& txn) {
   bool if_later = false;
   bool if_earlier = false;
   for (std::size_t i = 3; i < args.size(); ++i) {
-    if (!is_one_of(args[i], "nx xx gt lt"))
-      return txn.reply_error(fmt::format("ERR Unsupported option {}", args[i].substr(0, 128)));
+    if (!is_one_of(args[i], "nx xx gt lt")) {
+      const std::string_view shown =
+          args[i].substr(0, std::min<std::size_t>(args[i].find('\0'), 128));
+      return txn.reply_error(fmt::format("ERR Unsupported option {}",
+                                         shown.substr(0, shown.find_last_not_of("\r\n") + 1)));
+    }
     if_none |= is_keyword(args[i], "nx");
     if_any |= is_keyword(args[i], "xx");
     if_later |= is_keyword(args[i], "gt");

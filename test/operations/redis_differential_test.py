@@ -41,6 +41,12 @@ SESSIONS = [[command.split() for command in session.split(";")] for session in (
 )]
 
 
+def in_script(command, comparable):
+    """Keys of two slots give the script access to all."""
+    return (["eval", "return redis.pcall(unpack(ARGV))", 2, "a", "b", *command],
+            lambda _, reply: comparable(command, reply))
+
+
 def random_requests(seed):
     """Lists of (command, comparable): a single command, or a whole transaction."""
     rng = random.Random(seed)
@@ -61,6 +67,8 @@ def random_requests(seed):
         elif chance < 0.15 or first[0][0].startswith("b"):  # nothing blocks in a transaction
             yield [plain("multi"), first, *(draw() for _ in range(rng.randrange(3))),
                    plain(rng.choice(["exec"] * 9 + ["discard"]))]
+        elif chance < 0.2:
+            yield [in_script(*first)]
         else:
             yield [first]
 
