@@ -11,6 +11,7 @@
 #include "config/registry.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
+#include "kvs/key_value_store.hpp"
 
 namespace ovid::app {
 
@@ -52,7 +53,8 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
             attributes.set(kServiceAgentAttribute, name);
             return make(attributes);
           },
-          kind.traits, kind.talks_to_person};
+          kind.traits, kind.talks_to_person, false,
+          kind.type.name == config::kStoreProtocol ? agents::first_level_slots : nullptr};
 }
 
 cluster::FindKind kind_finder(const AgentKinds& kinds) {

@@ -119,6 +119,18 @@ std::size_t KeyTable::Slot::page_of(std::uint32_t hash) const {
   return static_cast<std::size_t>(after - pages.begin()) - 1;
 }
 
+std::size_t KeyTable::Slot::page_for_writing(std::uint32_t hash) {
+  std::size_t index = 0;
+  if (!pages.empty()) {
+    index = page_of(hash);
+    // A page that could not be split has only one hash.
+    if (pages[index].size <= kPageBytes || pages[index].first_hash == hash) return index;
+    if (pages[index].first_hash < hash) ++index;
+  }
+  pages.emplace(pages.begin() + static_cast<std::ptrdiff_t>(index), "");
+  return index;
+}
+
 void KeyTable::Slot::split(std::size_t index) {
   const std::string_view entries = pages[index].entries();
   if (entries.size() <= kPageBytes) return;
@@ -160,7 +172,7 @@ std::size_t KeyTable::next_slot(std::size_t from, std::size_t end) const {
 Value KeyTable::Slot::value_of(const char* entry) const {
   Value value = PageEntry{entry}.value();
   if (value.type != ValueType::String)
-    value.collection = &collections.find(PageEntry{entry}.key())->second;
+    value.collection = &collections->find(PageEntry{entry}.key())->second;
   return value;
 }
 
@@ -193,29 +205,27 @@ std::optional<RetainedValue> KeyTable::retain(std::string_view key) const {
 
 void KeyTable::account(Slot& slot, Position at, std::string_view key, const Value& value,
                        bool added) {
-  const auto change = [added](std::size_t& count, std::size_t by) {
-    count = added ? count + by : count - by;
-  };
-  change(slot.keys, 1);
+  const auto change = [added](auto& count, auto by) { count = added ? count + by : count - by; };
+  change(slot.keys, 1U);
   change(bytes_, bytes_of(key, value));
   if (value.deadline) {
-    change(slot.deadlines, 1);
+    change(slot.deadlines, 1U);
     auto& index = deadlines_[static_cast<std::size_t>(value.deadline->clock)];
     const std::pair entry(value.deadline->ms, at);
     added ? index.insert(index.end(), entry) : index.erase(index.find(entry));
   }
-  if (value.collection) {
-    added ? slot.collections.emplace(key, *value.collection).first
-          : slot.collections.erase(slot.collections.find(key));
-  }
+  if (!value.collection) return;
+  if (!slot.collections) slot.collections = std::make_unique<Collections>();
+  Collections& all = *slot.collections;
+  added ? all.emplace(key, *value.collection).first : all.erase(all.find(key));
+  if (all.empty()) slot.collections.reset();
 }
 
 std::optional<Deadline> KeyTable::assign(std::string_view key, const Value* value) {
   const std::uint16_t number = agent::hash_slot(key);
   Slot& slot = slot_at(number);
-  if (slot.pages.empty()) slot.pages.emplace_back("");
   const std::uint32_t hash = key_hash(key);
-  const std::size_t index = slot.page_of(hash);
+  const std::size_t index = slot.page_for_writing(hash);
   Page& page = slot.pages[index];
   const auto [offset, found] = seek_entry(page.entries(), hash, key);
   const std::size_t removed = found ? PageEntry{&page.entries()[offset]}.size() : 0;
@@ -313,7 +323,7 @@ void KeyTable::scan(agent::SlotRange slots, Position from, const Visitor& visit)
 void KeyTable::scan_collections(agent::SlotRange slots, const Visitor& visit) const {
   for (std::size_t at = next_slot(slots.first, slots.end); at < slots.end;
        at = next_slot(at + 1, slots.end)) {
-    if (find_slot(at)->collections.empty()) continue;
+    if (!find_slot(at)->collections) continue;
     scan({static_cast<std::uint16_t>(at), static_cast<std::uint16_t>(at + 1)}, 0,
          [&](Position position, std::string_view key, const Value& value) {
            return !value.collection || visit(position, key, value);

@@ -100,15 +100,18 @@ class KeyTable {
     std::shared_ptr<char[]> buffer;
     std::uint32_t first_hash = 0;
   };
+  using Collections = std::map<std::string, Sequence, std::less<>>;
   struct Slot {
     std::size_t page_of(std::uint32_t hash) const;
+    /// Adds an empty page for a new hash if its page is that of a large value.
+    std::size_t page_for_writing(std::uint32_t hash);
     void split(std::size_t index);
     Value value_of(const char* entry) const;
 
     std::vector<Page> pages;  // in order; equal hashes are in the same page
-    std::size_t keys = 0;
-    std::size_t deadlines = 0;
-    std::map<std::string, Sequence, std::less<>> collections;
+    std::uint32_t keys = 0;   // a lookup misses the cache less often if a slot is small
+    std::uint32_t deadlines = 0;
+    std::unique_ptr<Collections> collections;  // null if there are none
   };
 
   static constexpr std::size_t kBlockSlots = 64;

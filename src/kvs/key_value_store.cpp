@@ -47,10 +47,11 @@ agent::Scope text_request_scope(std::string_view message) {
   return {agent::SlotRange::of_key(request.key), agent::Split::Never, !request.writes()};
 }
 
-agent::Scope store_scope(std::string_view message) {
+agent::Scope store_scope(std::string_view message, agent::Level level) {
   if (is_numbered_request(message)) return {};  // the client table cannot be split
   const auto range = take_slot_range(message);
-  const auto scope = message.starts_with('*') ? redis_scope(message) : text_request_scope(message);
+  const auto scope =
+      message.starts_with('*') ? redis_scope(message, level) : text_request_scope(message);
   if (!range || scope.split == agent::Split::Never) return scope;
   return {*range, agent::Split::Never, scope.read_only};
 }
@@ -136,11 +137,18 @@ void KeyValueStore::load_moved(std::string_view piece, base::Duration shift,
   if (has_deadlines) effects.timer(kExpiryTimer, {}, {});
 }
 
+agent::SlotRange first_level_slots(std::string_view message) {
+  return store_scope(message, agent::kFirstLevel).slots;
+}
+
 agent::Traits store_traits() {
+  const auto scope = [](std::string_view message) {
+    return store_scope(message, agent::kFirstLevel + 1);
+  };
   const auto narrow = [](std::string_view message, agent::SlotRange slots) {
     return fmt::format("@{} {} {}", slots.first, slots.end, message);
   };
-  return {.volatile_state = false, .scope = store_scope, .narrow = narrow, .merge = merge_parts};
+  return {.volatile_state = false, .scope = scope, .narrow = narrow, .merge = merge_parts};
 }
 
 }  // namespace ovid::agents

@@ -21,9 +21,8 @@ constexpr std::string_view kNotOneRequest =
 
 /// Removes the envelope from a message, if it has a well-formed one.
 Envelope take_envelope(std::string_view& message) {
+  if (!message.substr(message.find('\n') + 1).starts_with(kEnvelopeName)) return {};
   std::string_view rest = message;
-  if (!resp::take_header(rest, '*') || !rest.starts_with(kEnvelopeName)) return {};
-  rest = message;
   resp::Arguments fields;
   if (!resp::take_command(rest, fields) || fields.size() % 3 != 0) return {};
   const auto database_at = [&](std::size_t index) {
@@ -125,8 +124,8 @@ std::optional<StoreStatistics> parse_statistics(std::string_view reply) {
   return is_complete ? std::optional(all) : std::nullopt;
 }
 
-agent::Scope redis_scope(std::string_view message) {
-  const Envelope envelope = take_envelope(message);
+agent::Scope redis_scope(std::string_view message, agent::Level level) {
+  const Envelope envelope = level == agent::kFirstLevel ? Envelope{} : take_envelope(message);
   const bool is_transaction = unwrap_transaction(message);
   const bool may_split = !is_transaction && envelope.watched.empty();
   std::optional<agent::SlotRange> slots;
@@ -135,6 +134,7 @@ agent::Scope redis_scope(std::string_view message) {
   for (resp::Arguments args; resp::take_command(message, args);) {
     const redis::Command* const command = redis::find_command(args[0]);
     if (!command || !command->accepts(args)) break;
+    if (level == agent::kFirstLevel && first_level::unknown_command(args)) break;
     read_only &= !command->has(redis::kWrite | redis::kLogged);
     if (may_split && command->keys.reach == Reach::Keyspace)
       return {{}, agent::Split::All, read_only};

@@ -335,6 +335,16 @@ TEST(Keyspace, ALargeCollectionTravelsInSmallPiecesEvenAcrossARestart) {
   EXPECT_EQ(Shard(damaged)("dbsize"), ":0");
 }
 
+TEST(Keyspace, SmallKeysDoNotCopyALargeNeighbour) {
+  Shard shard;
+  shard("set {a}large " + std::string(100'000, 'x'));
+  const base::Rope before = shard.store.export_slots({});
+  for (int i = 0; i < 20; ++i) shard(fmt::format("set {{a}}{0} v,del {{a}}{0}", i * 7919));
+  const base::Rope after = shard.store.export_slots({});
+  ASSERT_EQ(after.size(), 1U);
+  EXPECT_TRUE(after[0].view().data() == before[0].view().data());
+}
+
 TEST(Keyspace, ReplicasDrawTheSameRandomKeys) {
   Shard shard;
   shard("mset {t}1 v {t}2 v other v,randomkey");
@@ -377,6 +387,14 @@ TEST(Levels, RequestsThatLevel1RefusedStayRefused) {
   for (const base::Bytes& piece : shard.store.snapshot()) EXPECT_EQ(piece.view()[0], '\0');
   shard.store.set_level(2);
   EXPECT_TRUE(shard("set k v ex 9,mget large large").starts_with("*2 +OK *2"));
+}
+
+TEST(Levels, Level1RoutesLaterCommandsToSlot0) {
+  const agent::SlotRange own = agent::SlotRange::of_key("k");
+  EXPECT_EQ(store_traits().scope(encode("lpush k v")).slots, own);
+  EXPECT_EQ(first_level_slots(encode("lpush k v")), (agent::SlotRange{0, 1}));
+  EXPECT_EQ(first_level_slots(encode_envelope({1}) + encode("get k")), (agent::SlotRange{0, 1}));
+  EXPECT_EQ(first_level_slots(encode("set k v ex 9,expire other 1")), own);
 }
 
 TEST(Levels, ATransactionWithARefusedCommandHasNoEffect) {

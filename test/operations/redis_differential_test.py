@@ -26,7 +26,7 @@ SHA = hashlib.sha1(b"return(1)").hexdigest()
 # For the commands that no generator has. After ~, only the types of the replies are compared.
 SESSIONS = [[command.split() for command in session.split(";")] for session in (
     "scan x; scan 0 count 0; scan 0 count x; scan 0 match; scan 0 a b; keys",
-    "select 0; select 99; select x; select; auth p; auth u p; hello 4; hello x; ~info; ~command "
+    "select 99; select x; select; select 0; auth p; auth u p; hello 4; hello x; ~info; ~command "
     "count; client getname; client setname n; client getname; config get save; reset; quit",
     "exec; discard; multi; multi; watch a; set a 1; discard; get a; watch; unwatch a; multi; "
     "unwatch; select 1; set a 2; exec; get a; select 0; get a",

@@ -21,6 +21,8 @@ struct Kind {
   agent::Traits traits{};
   bool interactive = false;
   bool bypasses_channels = false;  ///< the simulator carries its messages, as datagrams
+  /// If set, replaces traits.scope for the messages that an agent sends at level 1.
+  agent::SlotRange (*first_level_slots)(std::string_view message) = nullptr;
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;

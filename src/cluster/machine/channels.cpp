@@ -71,11 +71,14 @@ void Channels::end_session(const Wiring& wiring, GroupId peer) {
   }
 }
 
-std::uint64_t Channels::send(const Wiring& wiring, const RouteTarget& target, std::string text) {
+std::uint64_t Channels::send(const Wiring& wiring, const RouteTarget& target, std::string text,
+                             Level level) {
   if (!outlets_.contains(target.agent)) return 0;
   Outlet& outlet = outlets_.at(target.agent);
   const Kind* kind = wiring.find_kind(wiring.layout.spec.agents.at(target.agent).type);
-  const agent::SlotRange slots = scope_of(kind, text).slots;
+  const agent::SlotRange slots = level == kFirstLevel && kind && kind->first_level_slots
+                                     ? kind->first_level_slots(text)
+                                     : scope_of(kind, text).slots;
   if (!outlet.reached && !session(wiring.layout.owner(target.agent, slots).group).up) return 0;
   base::check(outlet.queue.empty() || outlet.queue.back().number <= last_number_,
               "message numbers ascend");

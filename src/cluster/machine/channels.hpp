@@ -64,7 +64,8 @@ class Channels {
   void expire(const Wiring& wiring, GroupId peer);
 
   /// Returns the number of the message, or 0 if it is dropped.
-  std::uint64_t send(const Wiring& wiring, const RouteTarget& target, std::string text);
+  std::uint64_t send(const Wiring& wiring, const RouteTarget& target, std::string text,
+                     Level level);
   bool reaches(const std::string& agent) const;
   /// The next change of reachability, which the agent must then be given.
   std::optional<agent::Reach> next_reach(const Wiring& wiring);

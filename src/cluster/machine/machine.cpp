@@ -376,8 +376,9 @@ void Machine::send(Operation operation) {
     return note(base::Severity::Warning, fmt::format("dropped an oversized message to {}", id));
   const bool bypasses = wiring_->find_kind(wiring_->agent.type)->bypasses_channels;
   for (const RouteTarget* target : targets_of(operation)) {
-    const std::uint64_t number = bypasses ? Datagram::number_of(state_.steps, ++datagrams_)
-                                          : state_.channels.send(*wiring_, *target, operation.text);
+    const std::uint64_t number =
+        bypasses ? Datagram::number_of(state_.steps, ++datagrams_)
+                 : state_.channels.send(*wiring_, *target, operation.text, state_.level);
     if (tracer_) tracer_->sent(*this, target->agent, number, operation.text);
   }
 }
