@@ -127,8 +127,9 @@ bool needs_statistics(const resp::Arguments& args) {
 
 std::string describe_server(const resp::Arguments& args, const RespServer& server, bool resp3,
                             const Statistics& store) {
-  return resp::is_keyword(args[0], "info") ? resp::bulk(info_text(args, server, store))
-                                           : config_reply(args, server, resp3, store);
+  if (!resp::is_keyword(args[0], "info")) return config_reply(args, server, resp3, store);
+  const std::string text = info_text(args, server, store);
+  return resp3 ? '=' + resp::bulk("txt:" + text).substr(1) : resp::bulk(text);  // a verbatim string
 }
 
 }  // namespace ovid::gateways
