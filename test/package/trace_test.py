@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 from xml.etree import ElementTree
 
+import cluster
 import ovid
 import pytest
 from ovid import _codec, _describe
@@ -58,6 +59,7 @@ def test_links_are_traced_on_request_and_change_no_run(service):
 def test_a_failure_shows_the_protocol_in_its_report_and_in_every_format(service):
     define(service, replicas=3)
     assert "primary -> backup Update(" in simulate(service, "--record", "run.ovr")
+    assert "deliver backup primary Update(" in service.check("show", "run.ovr")
     shown = labels(drawn(service, "run.ovr", "--svg"))
     assert shown.count("primary") == 1 and "timer flush" in shown
     assert "write <script>\\xff\\n" in shown and "the end" in "".join(shown)
@@ -84,6 +86,12 @@ def test_a_real_run_is_drawn_and_its_calls_are_checked(service):
     assert "2 operations" in service.check("linearizable", "run", "--agents", "primary")
     assert service.run("linearizable", "run", "--agents", "primary,backup").returncode == 1
     assert "--agents backup,primary" in service.run("linearizable", "run").stderr
+
+
+def test_the_recorded_calls_of_a_simulated_store_are_linearizable(service):
+    service.check("sim", cluster.ROOT / "examples/store.toml", "--seeds", "2", "--seconds", "9",
+                  "--faults", "crash", "--record", "run.ovr")
+    assert re.match(r"linearizable: \d\d+ operations", service.check("linearizable", "run.ovr"))
 
 
 class Point(NamedTuple):

@@ -101,8 +101,10 @@ class CallHistory {
   std::optional<history::Operation> redis_operation(const CallEvent& event) {
     std::string_view rest = event.text;
     resp::Arguments words;
-    if (!resp::take_command(rest, words))
-      throw base::CannotStart("cannot check a Redis command of more than 64 KiB");
+    bool is_whole = resp::take_command(rest, words);
+    if (is_whole && words.size() == 3 && words[0] == "#" && words[1] == "0")
+      is_whole = resp::take_command(rest, words);  // the envelope only selects RESP3
+    if (!is_whole) throw base::CannotStart("cannot check a Redis command of more than 64 KiB");
     const auto is = [&](std::string_view name, std::size_t size) {
       return words.size() == size && resp::is_keyword(words[0], name);
     };
@@ -113,8 +115,9 @@ class CallHistory {
       return {{.kind = Kind::Put, .key = std::string(words[1]), .value = std::string(words[2])}};
     if (agents::redis_scope(event.text).read_only) return std::nullopt;
     for (rest = event.text; resp::take_command(rest, words); words.clear()) {
-      if (resp::is_keyword(words[0], "flushall") || resp::is_keyword(words[0], "flushdb"))
-        throw base::CannotStart("cannot check a history with FLUSHALL or FLUSHDB");
+      for (const std::string_view name : {"flushall", "flushdb", "swapdb"})
+        if (resp::is_keyword(words[0], name))
+          throw base::CannotStart("cannot check a history with FLUSHALL, FLUSHDB or SWAPDB");
       for (std::size_t i = 1; i < words.size(); ++i) skipped_.emplace(words[i]);
     }
     return std::nullopt;

@@ -65,7 +65,7 @@ std::string line_of(base::NodeId node, const record::Entry& entry, observe::Wall
   const auto peer = event ? observe::peer_of(*event) : std::nullopt;
   return fmt::format(
       "{:.6f} {} {}", std::chrono::duration<double>(entry.stamp.wall - beginning).count(),
-      names.title(node, peer),
+      node == record::kNobody ? "-" : names.title(node, peer),
       base::on_one_line(
           event ? in_words(*event, names)
                 : std::visit([](const auto& what) { return in_words(what); }, entry.what)));

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <utility>
+#include <variant>
 
 #include <fmt/format.h>
 
@@ -27,14 +28,18 @@ std::string print(const record::Run& run) {
   std::deque<record::Reader> readers;
   std::multimap<observe::WallTime, Next> next;
   const auto add = [&next](const record::Process& process, record::Reader& reader) {
-    if (auto entry = reader.next())
-      next.emplace(entry->stamp.wall, Next{&process, &reader, *std::move(entry)});
+    auto entry = reader.next();
+    while (entry && process.node == record::kNobody &&
+           !std::holds_alternative<observe::AgentEvent>(entry->what))
+      entry = reader.next();
+    if (entry) next.emplace(entry->stamp.wall, Next{&process, &reader, *std::move(entry)});
     return reader.damage();
   };
   std::string damage;
-  for (const record::Process& each : run.processes())
-    if (const std::string what = add(each, readers.emplace_back(each)); damage.empty())
-      damage = what;
+  for (const auto* processes : {&run.processes(), &run.others()})
+    for (const record::Process& each : *processes)
+      if (const std::string what = add(each, readers.emplace_back(each)); damage.empty())
+        damage = what;
   const observe::WallTime beginning = next.empty() ? observe::WallTime() : next.begin()->first;
   while (!next.empty()) {
     const Next first = std::move(next.extract(next.begin()).mapped());
