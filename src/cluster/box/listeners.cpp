@@ -9,6 +9,12 @@ namespace {
 /// A box that sees no leader for this long may be cut off from a group that goes on without it.
 constexpr base::Duration kLeaderlessMax = std::chrono::seconds(10);
 
+bool has_deleted_group_after(const Layout& layout, GroupId known) {
+  for (GroupId group = known + 1; group <= layout.last_group; ++group)
+    if (!layout.groups.contains(group)) return true;
+  return false;
+}
+
 }  // namespace
 
 void Listeners::add(base::ClientId id, std::string agent, Calls::OnNotice on_notice) {
@@ -43,6 +49,11 @@ void Listeners::follow_layout() {
 void Listeners::review() {
   if (agents_.empty()) return;
   has_work_ = true;
+  const Version before = followed_.value_or(box_.latest.version);
+  // The layouts that this box has skipped may have had the whole life of a shard.
+  if (box_.latest.version > before + 1 && !streams_.empty() &&
+      has_deleted_group_after(box_.latest, streams_.rbegin()->first))
+    for (auto& [agent, followed] : agents_) followed.has_gap = true;
   if (std::exchange(followed_, box_.latest.version) != box_.latest.version) follow_layout();
   for (auto& [group, stream] : streams_) {
     const auto leader = leadership_of(box_.up, group);
@@ -57,7 +68,8 @@ void Listeners::review() {
 }
 
 void Listeners::flush() {
-  if (!std::exchange(has_work_, false)) return;
+  // Until the box has published its first report, its messages are dropped.
+  if (!box_.up.contains(box_.self) || !std::exchange(has_work_, false)) return;
   for (auto& [group, stream] : streams_) {
     if (!stream.leader || stream.request != 0) continue;
     stream.request = box_.incarnation + ++requests_;

@@ -79,8 +79,13 @@ std::optional<std::string> Peers::join(BoxNumber peer, const Fragment& fragment)
 
 void Peers::post(BoxNumber peer, std::string_view message) {
   const auto session = sessions_.find(peer);
-  if (session == sessions_.end() || !session->second.greeted || session->second.incompatible)
-    return;
+  if (session == sessions_.end() || session->second.incompatible) return;
+  if (!session->second.greeted) {
+    // A peer whose report came in the turn of its connection is up, and senders rely on that.
+    if (!box_.up.contains(peer) || !box_.up.contains(box_.self)) return;
+    session->second.greeted = true;
+    post(peer, tagged(box_.up.at(box_.self)));
+  }
   if (message.size() <= kFragmentBytes) return send_(peer, message);
   for (std::size_t at = 0; at < message.size(); at += kFragmentBytes)
     send_(peer, tagged(Fragment{at + kFragmentBytes >= message.size(),
