@@ -81,6 +81,14 @@ TEST_F(RespSessionTest, AFailedWatchFailsTheNextTransactionOnly) {
   EXPECT_EQ(calls_.open.size(), 1U);
 }
 
+TEST_F(RespSessionTest, AnOversizedWatchOrMalformedSelectCountsAsRefused) {
+  const std::string key(std::size_t{2} << 20, 'k');
+  EXPECT_EQ(after_sending(resp::command({"WATCH", key}) + "MULTI\nSET k v\nEXEC\n"),
+            "-ERR +OK +QUEUED *-1");
+  EXPECT_EQ(after_sending("SELECT 1 2\nFLUSHDB\n"), "-ERR -ERR");
+  EXPECT_TRUE(calls_.open.empty());
+}
+
 TEST_F(RespSessionTest, ABlockedClientCallsOnlyWhenWokenAndMissesNoWakeUp) {
   after_sending("BLPOP k 0\nPING\n");
   after_push();

@@ -14,6 +14,7 @@ namespace {
 /// an element, they are woken in groups, whose attempts share a commit.
 constexpr std::size_t kSingleWakeUps = 16;
 constexpr std::size_t kWakeUpGroup = 64;
+constexpr std::size_t kQueueOverheadBytes = 200;
 constexpr base::Duration kPopRetryDelay = std::chrono::milliseconds(500);
 /// A longer timeout could overflow, and is as good as none.
 constexpr double kPopSecondsMax = 1e9;
@@ -45,6 +46,7 @@ BlockedPop::BlockedPop(Waiters& waiters, std::uint64_t client,
   const std::string prefix{command.name.starts_with("bz") ? 'z' : 'l', static_cast<char>(database)};
   for (const std::string_view key : keys)
     waiters_.queues_[queues_.emplace_back(prefix + std::string(key))][arrival_] = client;
+  for (const std::string& name : queues_) bytes_ += 2 * name.size() + kQueueOverheadBytes;
   ++waiters_.count_;
   // The store answers a malformed timeout with an error, at the first attempt.
   const std::string timeout(command.name.ends_with("mpop") ? args[1] : args.back());

@@ -58,6 +58,8 @@ class BlockedPop {
   bool has_timed_out() const { return timed_out_ && state_ != State::Attempting; }
   bool wants_attempt() const { return state_ == State::Waiting && is_due_; }
   bool is_attempting() const { return state_ == State::Attempting; }
+  /// An estimate of its memory.
+  std::size_t bytes() const { return bytes_; }
   /// Why the last attempt was not executed; empty if it was.
   const std::string& failure() const { return failure_; }
 
@@ -74,6 +76,7 @@ class BlockedPop {
   const std::uint64_t client_;
   const std::uint64_t arrival_;
   std::vector<std::string> queues_;
+  std::size_t bytes_ = 0;
   base::Time deadline_ = base::kNever;
   State state_ = State::Waiting;
   bool is_due_ = true;                 // another attempt

@@ -31,9 +31,12 @@ void RespSession::dispatch(const resp::Arguments& args) {
   const agents::redis::Command* const row = agents::redis::find_command(args[0]);
   const GatewayCommand* const own = row ? find_gateway_command(row->name) : nullptr;
   const auto is = [&](auto... verbs) { return own && ((own->verb == verbs) || ...); };
-  if (!connection_.authenticated() && !is(Verb::Auth, Verb::Hello, Verb::Quit, Verb::Reset))
+  if (!connection_.authenticated() && !is(Verb::Auth, Verb::Hello, Verb::Quit, Verb::Reset)) {
+    note_refusal(args);
     return reply(resp::error("NOAUTH Authentication required."));
+  }
   if (own && !row->accepts(args)) {
+    note_refusal(args);
     if (!is(Verb::Exec)) return reject(resp::arity_error(own->name));
     if (std::exchange(transaction_, std::nullopt)) watched_ = {};
     return reply(
@@ -41,17 +44,25 @@ void RespSession::dispatch(const resp::Arguments& args) {
                     "'exec' command"));
   }
   if (subscription_count() > 0 && !connection_.uses_resp3() &&
-      !is(Verb::Subscribe, Verb::Unsubscribe, Verb::Ping, Verb::Quit, Verb::Reset))
+      !is(Verb::Subscribe, Verb::Unsubscribe, Verb::Ping, Verb::Quit, Verb::Reset)) {
+    note_refusal(args);
     return reply(resp::error(
         fmt::format("ERR Can't execute '{}': only (P)SUBSCRIBE, (P)UNSUBSCRIBE, PING, QUIT and "
                     "RESET are allowed while subscribed",
                     args[0].substr(0, 128))));
+  }
   if (!own)
     submit(parser_.text(), args);
   else if (transaction_ && !is(Verb::Exec, Verb::Discard, Verb::Quit, Verb::Reset))
     queue(*own, args);
   else
     execute(*own, args);
+}
+
+void RespSession::note_refusal(const resp::Arguments& args) {
+  if (args.size() < 2) return;  // it names no key and no database
+  watched_.failed |= resp::is_keyword(args[0], "watch");
+  select_refused_ |= resp::is_keyword(args[0], "select") && parse_database(args[1]) != database_;
 }
 
 void RespSession::execute(const GatewayCommand& command, const resp::Arguments& args) {

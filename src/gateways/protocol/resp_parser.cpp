@@ -96,7 +96,6 @@ RespParser::Status RespParser::parse_line(std::string_view line, std::size_t lim
   if (skipping_) return Status::Incomplete;
   text_ += line;
   skipping_ = text_.size() + bytes_left_ + (arguments_left_ - 1) * kEmptyBulkBytes > limit;
-  if (skipping_) text_.clear();
   return skipping_ ? Status::TooLarge : Status::Incomplete;
 }
 

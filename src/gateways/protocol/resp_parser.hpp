@@ -22,7 +22,8 @@ class RespParser {
 
   /// Consumes input up to the end of the next command, which may have `limit` bytes.
   Status parse(std::string_view& input, std::size_t limit);
-  /// The command as a RESP array, or why the stream is invalid. Valid until the next parse().
+  /// The command as a RESP array, its beginning if it is too large, or why the stream is invalid.
+  /// Valid until the next parse().
   const std::string& text() const { return text_; }
   bool is_inside_command() const { return arguments_left_ > 0; }
 

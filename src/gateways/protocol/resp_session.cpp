@@ -24,6 +24,12 @@ constexpr std::string_view kResendCode = "-CLUSTERDOWN";
 constexpr std::string_view kNoResendCode = "-NOTEXECUTED";
 static_assert(kResendCode.size() == kNoResendCode.size(), "one replaces the other in place");
 
+std::string_view name_of(std::string_view command) {
+  resp::take_header(command, '*');
+  const std::size_t size = resp::take_header(command, '$').value_or(0);
+  return command.substr(0, size);
+}
+
 std::string failure_reply(const cluster::Result& result) {
   switch (result.outcome) {
     case cluster::Outcome::Replied:
@@ -126,7 +132,8 @@ bool RespSession::finished() const {
 
 std::size_t RespSession::buffered_bytes() const {
   return input_.bytes.size() + parser_.text().size() + output_.consumed + unread_bytes() +
-         (transaction_ ? transaction_->commands.size() : 0) + watched_.bytes + topic_bytes_;
+         (transaction_ ? transaction_->commands.size() : 0) + watched_.bytes + topic_bytes_ +
+         (pop_ ? pop_->bytes() : 0);
 }
 
 std::size_t RespSession::request_limit() const {
@@ -175,6 +182,7 @@ void RespSession::run() {
         if (std::string_view text = parser_.text(); resp::take_command(text, args)) dispatch(args);
         break;
       case RespParser::Status::TooLarge:
+        note_refusal({name_of(parser_.text()), ""});
         reject(resp::error(fmt::format("{} request exceeds the limit of {} bytes",
                                        connection_.authenticated() ? "ERR" : "NOAUTH",
                                        request_limit())));

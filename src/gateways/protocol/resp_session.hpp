@@ -135,6 +135,8 @@ class RespSession final : private RespClient {
   void select(std::string_view index);
   void reset();
   bool refuses_database();
+  /// For a command that is refused before it is looked at. `args` may be incomplete.
+  void note_refusal(const resp::Arguments& args);
 
   void enqueue(std::string_view command, bool writes);
   void exec();
