@@ -58,7 +58,7 @@ def test_links_are_traced_on_request_and_change_no_run(service):
 
 def test_a_failure_shows_the_protocol_in_its_report_and_in_every_format(service):
     define(service, replicas=3)
-    assert "primary -> backup Update(" in simulate(service, "--record", "run.ovr")
+    assert "primary -> backup Update(" in simulate(service, "--no-shrink", "--record", "run.ovr")
     assert "deliver backup primary Update(" in service.check("show", "run.ovr")
     shown = labels(drawn(service, "run.ovr", "--svg"))
     assert shown.count("primary") == 1 and "timer flush" in shown
@@ -112,6 +112,15 @@ def test_messages_read_as_they_were_written():
     assert shown == rb"Rich(at=Point(x=1, y=2), seen={1, 2}, by={(1, 2): b'\x00'})"
     for other in (b'{"', b'{"a":{"b":1}}', b"\xff", b'{"Rich":{"by":7,"seen":[[]]}}' * 2):
         assert _describe.message(other) == other
+
+
+@dataclass
+class Leads:
+    leader: ovid.Peer | None
+
+
+def test_a_peer_in_a_message_has_its_name():
+    assert _describe.message(_codec.encode(Leads(ovid.Peer(2, "node")))) == b"Leads(leader=node2)"
 
 
 def test_fields_have_no_addresses_and_survive_cycles_and_broken_reprs():

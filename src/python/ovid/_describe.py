@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Set
 from typing import Any
 
-from ._codec import _UNIONS, RECORDS, Payload, _fields, _parts
+from ._codec import _UNIONS, RECORDS, Payload, _fields, _parts, _read_peer
 
 _NONE = type(None)
 _DEPTH_MAX = 12
@@ -111,6 +111,8 @@ def _decoded(plain: Any, hint: Any) -> str:
         hints = _fields(RECORDS[name]) if name in RECORDS else {}
         return _call(name, ((field, _decoded(value, hints.get(field, Any)))
                             for field, value in plain[name].items()))
+    if isinstance(plain, dict) and list(plain) == ["Peer"] and isinstance(plain["Peer"], list):
+        return repr(_read_peer(plain))
     origin, arguments = _parts(hint)
     if origin in _UNIONS:
         others = [each for each in arguments if each is not _NONE]
