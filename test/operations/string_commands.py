@@ -12,7 +12,7 @@ PERIOD = 100_000
 START = int(time.time())
 WORDS: dict[str, list[Any]] = {
     "k": KEYS * 2 + ["string", "h1", "l1", "s1", "z1"],
-    "v": [*NUMBERS, "text", "next extent", "\r\n$-1\r\n", b"\0\xff", "x" * 300],
+    "v": [*NUMBERS, "text", "next extent", "\r\n$-1\r\n", b"\0\xff", "x" * 120],
     "n": NUMBERS,
     "i": [0, 1, 2, 5, 40, -1, -2, -9, -400, "x"],
     "f": [1, -1, 0.1, "1e3", "-2.5e-3", "inf", "nan", "1e5000", " 1", "x", "0x10"],
