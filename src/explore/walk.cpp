@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -60,7 +61,7 @@ class Walker {
     if (chance(0.1)) execution_.make({Action::StartDisconnected});
     execution_.make({Action::Start});
     const int steps = chance(0.05) ? 1500 : 300;
-    for (int i = 0; i < steps && !execution_.violation(); ++i) {
+    for (; step_ < steps && !execution_.violation(); ++step_) {
       sort_moves();
       if (!arrivals_.empty() && !chance(interruption_))
         arrive();
@@ -77,7 +78,27 @@ class Walker {
   Index below(std::size_t count) { return static_cast<Index>(random_.below(count)); }
   const Move& any(const std::vector<Move>& moves) { return moves[below(moves.size())]; }
 
+  /// Decides the fate of the messages that the last step has sent.
+  void disturb_new_messages() {
+    std::vector<MessageId> to_others;
+    for (const MessageId id : execution_.state().messages) {
+      if (!due_.try_emplace(id, step_).second) continue;
+      // A random choice among the messages rarely lets one wait for a whole exchange of others.
+      if (chance(delay_)) due_[id] += log_uniform(2, 60);
+      if (const Channel& channel = model_.channels[execution_.message(id).channel];
+          channel.from != channel.to)
+        to_others.push_back(id);
+    }
+    if (!bare_quorums_ || !chance(0.9)) return;
+    for (std::size_t count = to_others.size() / 2; count > 0; --count) {
+      std::swap(to_others[below(to_others.size())], to_others.back());
+      if (!execution_.make({Action::Lose, to_others.back()})) due_[to_others.back()] += 10;
+      to_others.pop_back();
+    }
+  }
+
   void sort_moves() {
+    disturb_new_messages();
     if (!ordered_ && isolation_loses_)
       for (const MessageId id : std::vector(execution_.state().messages))
         if (isolated_[execution_.message(id).channel]) execution_.make({Action::Lose, id});
@@ -92,7 +113,8 @@ class Walker {
 
   /// What the network does by itself: deliveries, and news of sessions.
   bool is_arrival(const Move& move) const {
-    if (move.action == Action::Deliver) return !isolated_[execution_.message(move.subject).channel];
+    if (move.action == Action::Deliver)
+      return !isolated_[execution_.message(move.subject).channel] && due_.at(move.subject) <= step_;
     if (move.action == Action::Connect) return !isolated_[move.subject];
     if (move.action != Action::Disconnect) return false;
     if (ordered_ && isolation_loses_ && isolated_[move.subject]) return true;
@@ -132,9 +154,16 @@ class Walker {
     if (kind == 0) execution_.make(punctual_ ? *next_timer(execution_) : any(timers_));
     if (kind == 1) execution_.make(any(calls_));
     if (kind == 2) change_isolation();
-    if (kind == 3) execution_.make({Action::Restart, below(model_.agents.size())});
+    if (kind == 3) execution_.make({Action::Restart, restart_victim()});
     if (kind == 4) execution_.make({Action::Disconnect, below(model_.channels.size())});
     if (kind == 5) execution_.make({Action::Call, below(model_.callers.size())});
+  }
+
+  /// Often the agent that has just acted, which may not have saved what it has told others.
+  Index restart_victim() {
+    const Step& last = execution_.schedule().steps.back();
+    return last.action == Action::Deliver && chance(0.7) ? model_.channels[last.subject].to
+                                                         : below(model_.agents.size());
   }
 
   void change_isolation() {
@@ -155,22 +184,28 @@ class Walker {
   const bool ordered_;
   sim::SeededRandom random_;
 
+  // Broadcasts reach only half of their receivers, calls compete, and there are few other faults:
+  // the protocol keeps making progress, but on quorums that barely overlap.
+  const bool bare_quorums_ = chance(0.3);
   // Chances for each arrival.
-  const double interruption_ = log_uniform(0.03, 0.5);
-  const double loss_ = fault_rate(0.02, 0.4);
+  const double interruption_ = bare_quorums_ ? log_uniform(0.1, 0.3) : log_uniform(0.03, 0.5);
+  const double loss_ = bare_quorums_ ? 0 : fault_rate(0.02, 0.4);
   const double repetition_ = fault_rate(0.02, 0.3);
-  const double reordering_ = fault_rate(0.1, 1);
+  const double reordering_ = bare_quorums_ ? 1 : fault_rate(0.1, 1);
+  const double delay_ = fault_rate(0.02, 0.4);
   // Weights of interruptions; that of a timer is 1.
-  const double call_ = log_uniform(0.1, 3);
-  const double isolation_ = log_uniform(0.05, 1);
-  const double restart_ = fault_rate(0.01, 0.3);
+  const double call_ = bare_quorums_ ? log_uniform(1, 30) : log_uniform(0.1, 3);
+  const double isolation_ = bare_quorums_ ? 0 : log_uniform(0.05, 1);
+  const double restart_ = bare_quorums_ ? call_ * fault_rate(0.1, 1) : fault_rate(0.01, 0.3);
   const double disconnect_ = ordered_ || chance(0.2) ? fault_rate(0.02, 0.5) : 0;
   const double timeout_ = fault_rate(0.01, 0.1);  // a caller stops waiting, and calls again
   const bool punctual_ = chance(0.25);
 
-  std::vector<bool> isolated_;    // by channel
-  bool isolation_loses_ = false;  // otherwise it holds messages back
-  std::vector<Move> copies_;      // deliveries to repeat
+  int step_ = 0;
+  std::unordered_map<MessageId, double> due_;  // the step from which each may arrive
+  std::vector<bool> isolated_;                 // by channel
+  bool isolation_loses_ = false;               // otherwise it holds messages back
+  std::vector<Move> copies_;                   // deliveries to repeat
   std::vector<Move> moves_, arrivals_, timers_, calls_;
 };
 
