@@ -84,6 +84,12 @@ class Search final : Rules {
   SearchResult run() && {
     try {
       expand_all();
+      if (result_.states == 0)
+        result_.omissions.insert("the first state is outside the constraints");
+      else if (!has_ended_ && language_ && language_->has_final_checks())
+        result_.omissions.insert("messages are always in flight, so no final check has run");
+      else if (!has_ended_ && has_promises_)
+        result_.remarks.insert("messages are always in flight, so no final check has run");
     } catch (const Stop&) {
       // The result has the reason.
     } catch (const std::bad_alloc&) {
@@ -136,7 +142,7 @@ class Search final : Rules {
     Position level_end = 0;
     for (std::uint32_t depth = 0;; position_ = visited_.next(position_)) {
       decode(visited_.at(position_), state);
-      if (state.started) check_end(state);
+      if (state.started) check_end(state, depth == options_.depth);
       if (depth < options_.depth) expand(state, depth + 1);
       if (position_ == visited_.last()) return;
       if (position_ != level_end) continue;
@@ -222,17 +228,20 @@ class Search final : Rules {
     throw Stop();
   }
 
-  /// The final checks apply where no message is in flight; an unreliable network may lose them all.
-  /// A failure counts only if it survives settling.
-  void check_end(const State& state) {
-    if (model_.network == Network::Ordered && !state.messages.empty()) return;
+  /// The final checks apply where a schedule may end: at the bound of the depth, or if no message
+  /// is in flight. An unreliable network may lose them all. A failure counts only if it survives
+  /// settling.
+  void check_end(const State& state, bool is_deepest) {
+    const bool ordered = model_.network == Network::Ordered;
+    if (ordered && !state.messages.empty() && !is_deepest) return;
+    has_ended_ = true;
     if (has_promises_ && !verdicts_[state.checks].holds_at_end)
       verdicts_[state.checks].holds_at_end = !restore_invariants(state.checks).finish();
     if (verdicts_[state.checks].holds_at_end.value_or(true) &&
         !(language_ && language_->has_final_checks()))
       return;
     State rest = state;
-    rest.messages.clear();
+    if (!ordered) rest.messages.clear();
     std::string key;
     encode(rest, key);
     if (!ended_.insert(key, ended_.hash(key), 0)) return;
@@ -272,6 +281,7 @@ class Search final : Rules {
     if (violated_) return nullptr;
     changed_ |= std::exchange(state.agents[agent], transition.to) != transition.to ||
                 !transition.output.replies.empty() || transition.output.crashed;
+    in_bounds_ = true;  // the last step of a move decides
     if (has_promises_) observe(state, number);
     if (language_ && !violated_) judge(state, transition.has_call ? number : kNone);
     return violated_ ? nullptr : &transition.output;
@@ -323,20 +333,22 @@ class Search final : Rules {
       if (sends_of(again) == sends_of((*each)->performed) &&
           process->timers().size() == locals_[(*each)->to].timers.size())
         continue;
-      result_.nondeterminism =
-          fmt::format("agent {} at \"{}\"", model_.agents[agent].name, agent::text_of(again.event));
+      result_.omissions.insert(fmt::format(
+          "{} acts differently in equal states: it is not deterministic, or uses a set's order",
+          model_.agents[agent].name));
       throw Stop();
     }
     return process;
   }
 
-  /// Without the timers, whose ids differ between equal states.
+  /// Without what may differ between equal states: the ids of timers, and the order of routes.
   static std::uint64_t sends_of(const Performed& performed) {
     using Kind = cluster::Operation::Kind;
     cluster::Step step = performed.step;
     std::erase_if(step.operations, [](const cluster::Operation& each) {
       return each.kind == Kind::Timer || each.kind == Kind::Cancel;
     });
+    std::ranges::stable_sort(step.operations, {}, &cluster::Operation::id);
     return step.digest();
   }
 
@@ -416,6 +428,7 @@ class Search final : Rules {
   Position position_ = 0;  // of the state that is being expanded
   std::uint64_t work_ = 0;
   bool is_tracing_ = false;
+  bool has_ended_ = false;  // some state has had the final checks
 
   // Of the current move.
   bool violated_ = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cmath>
 #include <unordered_map>
 #include <utility>
@@ -15,12 +16,13 @@ namespace {
 struct Stage {
   int calls = 0;  // of each caller, first
   int timers = 0;
+  std::chrono::seconds time{};  // more timers fire until this has passed
 };
 constexpr std::array<Stage, kSettleStages> kStages{
-    {{0, 0}, {0, 8}, {0, 32}, {0, 256}, {1, 256}, {4, 256}, {16, 2048}}};
+    {{0, 0}, {0, 8}, {0, 32}, {0, 256}, {1, 256}, {4, 256}, {16, 2048, std::chrono::seconds(30)}}};
 /// Between two timers, in case the agents never stop sending.
 constexpr int kDeliveriesMax = 500;
-constexpr std::size_t kStageStepsMax = 20'000;
+constexpr std::size_t kStageStepsMax = 200'000;
 
 /// The timer that is due first.
 std::optional<Move> next_timer(const Execution& execution) {
@@ -234,7 +236,9 @@ void settle(Execution& execution, int stages) {
     for (int round = 0; round < stage.calls; ++round)
       for (Index caller = 0; caller < execution.model().callers.size(); ++caller)
         if (execution.make({Action::Call, caller})) drain();
-    for (int i = 0; i < stage.timers && execution.schedule().steps.size() < end; ++i) {
+    const base::Duration until = execution.state().now + stage.time;
+    for (int i = 0; i < stage.timers || execution.state().now < until; ++i) {
+      if (execution.schedule().steps.size() >= end) break;
       const auto timer = next_timer(execution);
       const bool fired = timer && execution.make(*timer);
       if (!drain() && !fired) break;

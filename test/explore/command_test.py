@@ -11,7 +11,7 @@ import ovid
 import pytest
 import specifications
 from ovid._fingerprint import NotComparable, fingerprint
-from subjects import Adder, Gossip, Racer
+from subjects import Adder, Gossip, Racer, Relay, Sleeper
 
 HERE = pathlib.Path(__file__).parent
 long = pytest.mark.skipif(not os.environ.get("OVID_LONG"), reason="in the suite long")
@@ -128,6 +128,8 @@ def test_a_timer_that_fires_early_is_pointed_out():
 
 @pytest.mark.parametrize("does, options, reason", [
     ("draw", {}, "random choices of racer1"),
+    ("", {"invariants": [lambda world: world.memory.setdefault(*world.all(Racer))]}, "an agent"),
+    ("", {"invariants": [ovid.constraint(lambda world: None)]}, "outside the constraints"),
     ("clock", {}, "racer1 reads the clock"),
     ("count", {"seconds": 0.3}, "time limit"),
     ("count", {"options": ["--memory-mib", "1"]}, "memory limit"),
@@ -147,6 +149,27 @@ def test_bounds_make_a_search_complete_and_are_named():
     assert "racer1 holds a lock" in str(ovid.explore(racer("lock"), exhaustive=True))
 
 
+def test_a_constraint_sees_only_whole_steps():
+    both = ovid.constraint(lambda world: len(world.agents) == 2)
+    assert ovid.explore(ovid.cluster(Adder, n=2), exhaustive=True, invariants=[both]).states == 3
+
+
+def test_final_checks_are_not_skipped_silently_where_messages_never_end():
+    options = {"exhaustive": True, "calls": 0, "invariants": [ovid.at_end(lambda world: False)]}
+    assert not ovid.explore(ovid.cluster(Relay, n=1), **options).complete
+
+
+def test_settling_waits_for_a_long_timer_among_short_ones():
+    wakes = ovid.eventually(lambda world: world.all(Sleeper)[0].is_awake)
+    assert ovid.explore(ovid.cluster(Sleeper, n=1), exhaustive=True, depth=1,
+                        invariants=[wakes]).complete
+
+
+def test_a_workload_that_raises_fails_the_search():
+    assert "ZeroDivisionError" in str(failure_of(racer(), exhaustive=True,
+                                                 workloads={"racer": lambda caller: [1 / 0]}))
+
+
 def test_sometimes_fails_where_nothing_happens():
     def adds(world):
         return any(each.total for each in world.all(Adder))
@@ -155,6 +178,8 @@ def test_sometimes_fails_where_nothing_happens():
     assert "sometimes adds" in str(ovid.explore(adders, invariants=checks, exhaustive=True))
     assert "sometimes adds" in str(ovid.explore(adders, invariants=checks, depth=1, walks=20))
     assert "adds never held" in str(failure_of(adders, invariants=checks, timers=0, **QUICK))
+    failure_of(adders, exhaustive=True,
+               invariants=[ovid.sometimes(lambda world: True), ovid.sometimes(lambda world: False)])
 
 
 @pytest.mark.parametrize("does, text", [

@@ -28,6 +28,29 @@ class Adder(ovid.Agent):
         self.total = 1 if self.idempotent else self.total + 1
 
 
+class Relay(ovid.Agent):
+    """Passes a token around for ever."""
+
+    def on_start(self, saved):
+        self.send(self.id, "token")
+
+    def on_message(self, message):
+        self.send(self.id, "token")
+
+
+class Sleeper(ovid.Agent):
+    """Wakes after thousands of heartbeats."""
+
+    def on_start(self, saved):
+        self.is_awake = False
+        self.set_timer("wake", 20)
+        self.on_timer("beat")
+
+    def on_timer(self, name):
+        self.is_awake |= name == "wake"
+        self.set_timer("beat", 0.005)
+
+
 class Gossip(ovid.Agent):
     """A grow-only set, which converges only if it keeps gossiping."""
 

@@ -11,7 +11,7 @@ import types
 from random import Random
 from typing import Any
 
-from ._agent import Message
+from ._agent import Agent, Message
 from ._codec import Payload
 from ._step import Context
 
@@ -26,16 +26,18 @@ class NotComparable(Exception):
     """The text names the type."""
 
 
-def fingerprint(value: object) -> bytes:
+def fingerprint(value: object, agents: bool = True) -> bytes:
+    """Without `agents` it refuses them: in a search, each state of one is another object."""
     try:
-        text = _Writer().text(value)
+        text = _Writer(agents).text(value)
     except (RecursionError, ValueError):
         raise NotComparable("value that is too deep or too large") from None
     return hashlib.blake2b(text.encode(), digest_size=16).digest()
 
 
 class _Writer:
-    def __init__(self) -> None:
+    def __init__(self, agents: bool) -> None:
+        self._agents = agents
         self._seen: dict[int, tuple[int, object]] = {}
 
     def text(self, value: Any) -> str:
@@ -57,6 +59,8 @@ class _Writer:
             return f"{{{','.join(map(self.text, value.items()))}}}"
         if cls in (set, frozenset):
             return f"{cls.__name__}({','.join(sorted(map(self.text, value)))})"
+        if not self._agents and isinstance(value, Agent):
+            raise NotComparable("an agent; use its name or id instead")
         return f"<{self.text(cls)}{self.text(_parts(value))}>"
 
 

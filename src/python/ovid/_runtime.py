@@ -15,7 +15,7 @@ from ._host import Host
 from ._kind import Kind, LoadError
 from ._launch import TEST_VARIABLE, WORKER_VARIABLE, TestCode
 from ._run import Run
-from ._search import Condition, Search, conditions_of, watchers
+from ._search import Condition, ExploredRun, Search, conditions_of, unused_conditions, watchers
 from ._world import Invariant
 
 
@@ -46,6 +46,7 @@ class Runtime:
         self._logged: set[str] = set()
         self._steps: list[Step] | None = None
         self._rerun = False
+        self._exploring = sys.argv[1:2] == ["explore"]
         self.searching = False  # `run` is a Search
         self.reached: dict[str, bool] = {}  # the `sometimes` checks of `ovid explore`
 
@@ -83,8 +84,8 @@ class Runtime:
                 write(2, f"ovid: workload for unknown agent {min(unknown)}; "
                          f"expected one of {', '.join(agents.values())}\n")
                 exit_now(2)
-            self.run = Run(agents, self._checks(), self._steps,
-                           self._watchers() if sys.argv[1:2] == ["explore"] else ())
+            self.run = (ExploredRun(agents, self._checks(), None, self._watchers())
+                        if self._exploring else Run(agents, self._checks(), self._steps))
         self.run.types.add(type_name)
         return self.run
 
@@ -111,6 +112,8 @@ class Runtime:
         running = {each.name for each in checks}
         names = unused_checks(checks) + unimported_checks(self._directory) + [
             each for each in self._test.other_checks if each.rpartition(".")[2] not in running]
+        if self._exploring:
+            names += unused_conditions(self._conditions(constraints=False))
         if not names:
             return ""
         return f"not checked: outside the agents' modules ({', '.join(dict.fromkeys(names))})\n"

@@ -5,6 +5,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from ._errors import exit_now, write
 from ._fingerprint import NotComparable, fingerprint
 from ._host import Host
 from ._run import ByPort, Run
@@ -40,10 +41,9 @@ def conditions_of(classes: Iterable[type]) -> list[Condition]:
 class _Watcher:
     """An invariant that only notes whether a condition holds."""
 
-    def __init__(self, condition: Condition, results: dict[str, bool]) -> None:
-        self._condition, self._results = condition, results
-        self.__name__ = condition.predicate.name
-        results.setdefault(self.__name__, False)
+    def __init__(self, condition: Condition, name: str, results: dict[str, bool]) -> None:
+        self._condition, self.__name__, self._results = condition, name, results
+        results.setdefault(name, False)
 
     def __call__(self, world: World) -> None:
         if self._condition.is_constraint or not self._results[self.__name__]:
@@ -51,7 +51,30 @@ class _Watcher:
 
 
 def watchers(conditions: Iterable[Condition], results: dict[str, bool]) -> list[Invariant]:
-    return [Invariant(_Watcher(each, results), at_end=False) for each in conditions]
+    named: dict[str, Condition] = {}
+    for number, each in enumerate(conditions, 1):
+        name = each.predicate.name
+        named[f"{name} ({number})" if name in named else name] = each
+    return [Invariant(_Watcher(each, name, results), at_end=False) for name, each in named.items()]
+
+
+def unused_conditions(used: Iterable[Condition]) -> list[str]:
+    """Names the other `sometimes` checks of the imported modules."""
+    known = {each.predicate.name for each in used}
+    return [f"{module_name}.{name}" for module_name, module in list(sys.modules.items())
+            for name, each in list(getattr(module, "__dict__", {}).items())
+            if type(each) is Condition and not each.is_constraint
+            and each.predicate.name not in known]
+
+
+class ExploredRun(Run):
+    """Exits if a workload raises. No schedule would show that, since schedules hold requests."""
+
+    def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
+        yield from super().requests(workload, agent, seed)
+        if self._failure and self._failure.startswith("the workload of"):
+            write(1, f"{self._failure}\n{self.traceback}")
+            exit_now(1)
 
 
 @dataclasses.dataclass
@@ -64,7 +87,7 @@ class _History:
     time: int
 
 
-class Search(Run):
+class Search(ExploredRun):
     """Runs the checks on any combination of the agents' states. The checks' own states, which are
     `world.memory` and the calls, are numbered. See explore/language.hpp."""
 
@@ -101,8 +124,6 @@ class Search(Run):
     def omissions(self) -> list[str]:
         if any(caller.random.getstate() != state for caller, state in self._generators):
             self._omissions.add("a workload's random choices were sampled")
-        if self._failure:  # only that of a workload stays
-            self._omissions.add(self._failure)
         return sorted(self._omissions)
 
     def state_of(self, host: Host | None) -> bytes | None:
@@ -146,12 +167,11 @@ class Search(Run):
     def holds_at_end(self, number: int, states: tuple[int, ...]) -> bool:
         memory, history = self._states[number]
         self._load(memory, self._histories[history], states)
-        earlier = self._failure
-        failure, self._failure = self._check(self._final), earlier
+        failure, self._failure = self._check(self._final), None
         return not failure
 
     def _keep_memory(self) -> bytes:
-        key = fingerprint(self._world.memory) if self._world.memory else b""
+        key = fingerprint(self._world.memory, agents=False) if self._world.memory else b""
         if key not in self._memories:
             self._memories[key] = copy.deepcopy(self._world.memory)
         return key
