@@ -110,6 +110,8 @@ class Search(ExploredRun):
         self._spares: dict[bytes, dict[Any, Any]] = {}  # copies that the checks may change
         self._states = [(b"", b"")]
         self._numbers = {(b"", b""): 0}
+        self._loaded: int | None = None  # the number of what the world holds
+        self._has_others = False  # agents that are not written in Python
 
     def started(self, host: Host, incarnation: int) -> None:
         return None
@@ -136,6 +138,7 @@ class Search(ExploredRun):
 
     def add_state(self, host: Host | None) -> None:
         agent: Any = host.agent if host else None
+        self._has_others |= agent is None and bool(self._objects)
         self._objects.append(agent if self.has_checks else None)
         if host and agent is not None and agent._ovid.generator:
             self._omissions.add(f"the random choices of {host.name} were sampled")
@@ -143,31 +146,32 @@ class Search(ExploredRun):
     def judge(self, number: int, states: tuple[int, ...],
               step: tuple[int, ByPort, ByPort] | None) -> tuple[int, bool, bool]:
         """Returns the next number, whether the state is in bounds, and whether a check failed."""
-        memory, history = before = self._states[number]
-        self._load(memory, copy.deepcopy(self._histories[history]) if step
-                   else self._histories[history], states)
+        memory, history = self._states[number]
+        if step or number != self._loaded:
+            self._load(number, copies_history=bool(step))
+        self._show(states)
         if self.stepped(step[0], None, *step[1:]) if step else self._check(self._each_step):
             return number, True, True
         if step:
             after = _History(self._world.calls, self._world.replies, self._open, self._time)
             self._histories.setdefault(history := fingerprint(after), after)
-        if self._world.memory or memory:
+        if step or memory or self._world.memory:
             try:
                 memory = self._keep_memory()
             except (NotComparable, TypeError, copy.Error) as error:
                 self._omissions.add(f"world.memory cannot be compared or copied: {error}")
+                self._loaded = None
                 return number, False, False
-        self._spares[memory] = self._world.memory
-        if (memory, history) != before:
-            number = self._numbers.setdefault((memory, history), len(self._states))
+            self._loaded = number = self._numbers.setdefault((memory, history), len(self._states))
             if number == len(self._states):
                 self._states.append((memory, history))
-        return number, all(self._bounds.values()), False
+        return number, False not in self._bounds.values(), False
 
     def holds_at_end(self, number: int, states: tuple[int, ...]) -> bool:
-        memory, history = self._states[number]
-        self._load(memory, self._histories[history], states)
-        failure, self._failure = self._check(self._final), None
+        self._load(number, copies_history=False)
+        self._show(states)
+        failure = self._check(self._final)
+        self._failure = self._loaded = None
         return not failure
 
     def _keep_memory(self) -> bytes:
@@ -176,14 +180,21 @@ class Search(ExploredRun):
             self._memories[key] = copy.deepcopy(self._world.memory)
         return key
 
-    def _load(self, memory: bytes, history: _History, states: tuple[int, ...]) -> None:
-        world, objects = self._world, self._objects
+    def _load(self, number: int, copies_history: bool) -> None:
+        world = self._world
+        if self._loaded is not None:
+            self._spares[self._states[self._loaded][0]] = world.memory
+        memory, key = self._states[number]
         spare = self._spares.pop(memory, None)
         world.memory = copy.deepcopy(self._memories[memory]) if spare is None else spare
+        history = copy.deepcopy(self._histories[key]) if copies_history else self._histories[key]
         world.calls, world.replies = history.calls, history.replies
-        self._open, self._time = history.open, history.time
-        self._shown = {name: agent for name, state in zip(self._names, states)
-                       if (agent := objects[state]) is not None}
+        self._open, self._time, self._loaded = history.open, history.time, number
+
+    def _show(self, states: tuple[int, ...]) -> None:
+        self._shown = dict(zip(self._names, map(self._objects.__getitem__, states)))
+        if self._has_others or 0 in states:
+            self._shown = {name: each for name, each in self._shown.items() if each is not None}
 
     def _running(self) -> dict[str, Any]:
         return self._shown
