@@ -90,6 +90,7 @@ class Mixin:
 class Older(ovid.Agent, Mixin):
     """Uses the names of the peer API for its own purposes."""
 
+    instances: int
     id: str
     majority: int
 

@@ -78,8 +78,9 @@ def test_agents_keep_their_own_use_of_the_names(service):
     def check(world):
         assert world.replies[0] == "x 7 of the mixin of the mixin"
 
-    calmly(service.define("members.Older", attrs={"id": "x", "majority": 7}), check)
-    assert not hasattr(Asker(), "id") and Older("x", 7).id == "x"
+    attributes = {"instances": 1, "id": "x", "majority": 7}
+    calmly(service.define("members.Older", attrs=attributes), check)
+    assert not hasattr(Asker(), "id") and Older(1, "x", 7).id == "x"
 
 
 def test_ids_stay_with_their_data_when_the_set_changes(service):

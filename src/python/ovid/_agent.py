@@ -74,6 +74,18 @@ class _OfInstance:
         return self._value(agent._ovid.directory)
 
 
+class _ObjectMethod:
+    """A method that the class does not show, because a dataclass would take it for a default."""
+
+    def __init__(self, function: Any) -> None:
+        self._function, self.__doc__ = function, function.__doc__
+
+    def __get__(self, agent: "Agent | None", owner: type) -> Any:
+        if agent is None:
+            raise AttributeError(f"call {self._function.__name__} on self or on super()")
+        return self._function.__get__(agent, owner)
+
+
 class Agent:
     """A deterministic state machine. Override the ``on_*`` handlers; each call is one step.
 
@@ -169,14 +181,14 @@ class Agent:
 
     def broadcast(self, value: object) -> None:
         """Sends to all instances of this agent's set, itself included."""
-        Agent.send(self, Agent.instances(self), value)
+        Agent.send(self, self._ovid.directory.find(None), value)
 
     def instances(self, name: str | None = None) -> tuple[Peer, ...]:
         """Returns all instances of this agent's set, or of a set that it is connected to."""
-        directory = self._ovid.directory
-        if name is None and not directory.instances:
-            raise ValueError(f"{type(self).__name__} needs `instances` in the service file")
-        return directory.instances if name is None else directory.find(name)
+        return self._ovid.directory.find(name)
+
+    if not TYPE_CHECKING:
+        broadcast, instances = _ObjectMethod(broadcast), _ObjectMethod(instances)
 
     def set_timer(self, name: Hashable, seconds: float, seconds_max: float | None = None) -> None:
         """Sets or replaces a one-shot timer. With `seconds_max`, the delay is random."""

@@ -38,7 +38,7 @@ class Handler(NamedTuple):
 def _declared(name: str, method: Any) -> list[Handler]:
     """Raises TypeError with the reason why it is no handler."""
     parameters = list(inspect.signature(method).parameters)[1:]
-    if hasattr(Agent, name):
+    if name in vars(Agent):
         raise TypeError(f"would replace ovid.Agent.{name}; rename it")
     if is_lazy(method):
         raise TypeError("uses async or yield, so it would never run")

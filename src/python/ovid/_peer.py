@@ -74,7 +74,12 @@ class Directory:
     def sender(self, port: int) -> Peer:
         return self.by_route.get(port) or Peer(port)
 
-    def find(self, name: str) -> tuple[Peer, ...]:
+    def find(self, name: str | None) -> tuple[Peer, ...]:
+        """None stands for the agent's own set."""
+        if name is None:
+            if not self.instances:
+                raise ValueError("the agent needs `instances` in the service file")
+            return self.instances
         if name not in self.by_name:
             raise ValueError(f'not connected to {name!r}; add connect = "{name}" to the agent')
         return self.by_name[name]
