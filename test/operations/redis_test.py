@@ -76,7 +76,8 @@ class OneGrid(unittest.TestCase):
         self.refused("value exceeds", "APPEND", "a", "x")
         self.refused("request exceeds", "SET", "a", "\r\nFLUSHALL\r\n" * MIB)
         self.refused("reply exceeds", "MGET", *["a"] * 10_000)
-        for error, command in (("EXECABORT", ["SET", "c", largest]), ("reply", ["MGET", *["b"] * 40])):
+        for error, command in (("EXECABORT", ["SET", "c", largest]),
+                               ("reply", ["MGET", *["b"] * 40])):
             replies = self.client.pipeline([["MULTI"], ["DEL", "a"], command, command, ["EXEC"]])
             self.assertIn(error, str(replies[-1]))
         self.assertEqual(sorted(self.client("KEYS", "*")), ["a", "b"])

@@ -13,6 +13,7 @@ from findings import Finding
 FOLDERS = ("python", "test", ".ci")
 TOP = ("check", "demo")
 PYTHON_LEAST = (3, 9)
+PACKAGE_LEAST = (3, 11)
 
 
 def check(root: pathlib.Path) -> List[Finding]:
@@ -37,7 +38,8 @@ def _not_runnable(name: str, source: bytes, executable: bool) -> Iterator[Findin
 def _wrong_python(name: str, source: bytes) -> Iterator[Finding]:
     try:
         compile(source, name, "exec", dont_inherit=True)
-        ast.parse(source, name, feature_version=PYTHON_LEAST)
+        uses_package = re.search(rb"^import ovid$", source, re.MULTILINE)
+        ast.parse(source, name, feature_version=PACKAGE_LEAST if uses_package else PYTHON_LEAST)
     except (SyntaxError, ValueError) as error:
         yield Finding(name, getattr(error, "lineno", None) or 1, f"is not Python: {error}")
 
