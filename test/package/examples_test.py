@@ -29,4 +29,4 @@ def test_the_known_bug_is_found(tmp_path, name, violation):
     file = tmp_path / f"{name}.toml"
     file.write_text((EXAMPLES / file.name).read_text().replace("bug = false", "bug = true"))
     with pytest.raises(ovid.SimulationFailure, match=violation):
-        ovid.simulate(file, seeds=1000, seconds=12, network="unreliable")
+        ovid.simulate(file, seeds=1000, seconds=12, network="unreliable", options=["--no-shrink"])
