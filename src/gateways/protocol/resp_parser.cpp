@@ -50,7 +50,7 @@ std::optional<std::string> take_inline_argument(std::string_view& line) {
 }  // namespace
 
 RespParser::Status RespParser::parse(std::string_view& input, std::size_t limit) {
-  if (arguments_left_ == 0) {
+  if (arguments_left_ == 0 || skipping_) {
     text_.clear();
     if (text_.capacity() > kRetainedCommandBytes) text_.shrink_to_fit();
   }
