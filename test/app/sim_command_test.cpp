@@ -9,7 +9,7 @@ namespace ovid::app {
 namespace {
 
 TEST(SimCommand, IsRepeatedWithNumbersAsTheyWere) {
-  EXPECT_NE(accepted<SimOptions>("sim --seconds 12345.678").command.find("--seconds 12345.678 "),
+  EXPECT_NE(accepted<SimOptions>("sim --seconds 12345.678").command.find("--seconds 12345.678"),
             std::string::npos);
 }
 

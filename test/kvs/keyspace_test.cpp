@@ -399,7 +399,7 @@ TEST(Levels, Level1RoutesLaterCommandsToSlot0) {
 
 TEST(Levels, ATransactionWithARefusedCommandHasNoEffect) {
   Shard shard;
-  for (const std::string refused : {"setbit k 1 1", "select 1", "watch k", "get", "nosuch"})
+  for (const std::string refused : {"setbit k 1 1", "subscribe c", "watch k", "get", "nosuch"})
     EXPECT_TRUE(shard("set k v," + refused).starts_with("-ERR")) << refused;
   EXPECT_EQ(shard("dbsize"), ":0");
 }

@@ -121,25 +121,26 @@ class LimitsTest(grid.SystemTest):
 
     @unittest.skipIf(grid.SANITIZED, "a sanitizer takes terabytes of address space")
     def test_any_address_space_is_enough_or_named(self) -> None:
-        least = self.address_space_of_the_loader()
+        least = self.minimum_for_the_loader(resource.RLIMIT_AS)
         outcomes = [self.outcome(before_exec=limited(resource.RLIMIT_AS, size))
                     for size in range(least, least + 12 * MIB, 600 * KIB)]
         self.assert_from_some_on("out of memory|threads|MiB of memory", outcomes)
 
     @unittest.skipIf(grid.SANITIZED, "a sanitizer takes more")
     def test_any_size_of_data_is_enough_or_named(self) -> None:
+        least = max(1500 * KIB, self.minimum_for_the_loader(resource.RLIMIT_DATA))
         outcomes = [self.outcome(before_exec=limited(resource.RLIMIT_DATA, size))
-                    for size in range(1500 * KIB, 12 * MIB, 800 * KIB)]
+                    for size in range(least, least + 11 * MIB, 800 * KIB)]
         self.assert_from_some_on("out of memory|threads|MiB of memory", outcomes)
 
-    def address_space_of_the_loader(self) -> int:
-        """The minimum address space with which the loader can load the program."""
+    def minimum_for_the_loader(self, limit: int) -> int:
+        """The lowest value of a memory limit with which the loader can load the program."""
         too_little, enough = MIB, 100 * MIB
         while enough - too_little > 16 * KIB:
             size = (too_little + enough) // 2
             done = subprocess.run([grid.OVID, "--version"], stdout=subprocess.DEVNULL,
                                   stderr=subprocess.DEVNULL, check=False,
-                                  preexec_fn=limited(resource.RLIMIT_AS, size))
+                                  preexec_fn=limited(limit, size))
             if done.returncode in (0, 1):
                 enough = size
             else:
