@@ -24,6 +24,7 @@ class Run:
         self.steps = steps  # None unless the run is compared with another
         self.types: set[str] = set()
         self.traceback = ""
+        self._is_traceback_unmet = False
         self._agents = agents
         self._each_step = [each for each in invariants if not each.at_end] + list(watchers)
         self._at_end = [each for each in invariants if each.at_end and not each.eventually]
@@ -70,9 +71,13 @@ class Run:
         """Runs the `eventually` checks that have not passed yet, and returns the first failure."""
         if self._failure:
             return None  # finish() reports it
-        self.traceback = ""
+        if self._is_traceback_unmet:  # an agent's exception keeps its own
+            self.traceback = ""
+        earlier = self.traceback
         while self._unmet and not self._check(self._unmet[:1]):
             del self._unmet[0]
+        self._is_traceback_unmet = not earlier and bool(self.traceback)
+        self.traceback = earlier or self.traceback
         failure, self._failure = self._failure, None
         return failure
 
