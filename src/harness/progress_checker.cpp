@@ -31,6 +31,13 @@ ProgressChecker::ProgressChecker(ServiceRun& run)
     handicap_at_ = base::Time(kRecoveryGrace + std::chrono::milliseconds(run.random(4000)));
 }
 
+void ProgressChecker::configure(cluster::Settings& settings) {
+  if (!enabled_ || !run_.scenario.randomize) return;
+  settings.tuning.batch_bytes = 512;  // so that batches reach their bound
+  // With the smallest chunks, a move takes many more round trips than on real boxes.
+  settings.tuning.chunk_bytes = std::max<std::size_t>(settings.tuning.chunk_bytes, 4096);
+}
+
 /// Its disk becomes slow or blocks, its links become narrow and long, or one of them fails.
 void ProgressChecker::handicap_a_box() {
   const std::size_t boxes = run_.scenario.boxes.size();

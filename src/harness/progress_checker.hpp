@@ -23,10 +23,7 @@ class ProgressChecker final : public Plugin {
   void returned(SimulatedBox& box, const std::string& agent, base::Time called,
                 const cluster::Result& result);
 
-  /// Makes batches small, so that their bound is reached.
-  void configure(cluster::Settings& settings) override {
-    if (enabled_ && run_.scenario.randomize) settings.tuning.batch_bytes = 512;
-  }
+  void configure(cluster::Settings& settings) override;
   void tick(SimulatedBox& box) override;
   void restored(const std::string& /*agent*/) override { enabled_ = false; }
   std::string describe() const override;

@@ -112,11 +112,13 @@ class Runtime:
         running = {each.name for each in checks}
         names = unused_checks(checks) + unimported_checks(self._directory) + [
             each for each in self._test.other_checks if each.rpartition(".")[2] not in running]
-        if self._exploring:
-            names += unused_conditions(self._conditions(constraints=False))
-        if not names:
-            return ""
-        return f"not checked: outside the agents' modules ({', '.join(dict.fromkeys(names))})\n"
+        sometimes = self._conditions(constraints=False)
+        names += unused_conditions(sometimes)
+        skipped = {"outside the agents' modules": names,
+                   "only in `ovid explore`":
+                   [] if self._exploring else [each.predicate.name for each in sometimes]}
+        return "".join(f"not checked: {why} ({', '.join(dict.fromkeys(which))})\n"
+                       for why, which in skipped.items() if which)
 
     def requests(self, type_name: str, agent: str, seed: int) -> Callable[[], object] | None:
         kind = self._kinds.get(type_name)

@@ -102,7 +102,13 @@ history::History parsed(const std::string& text, const LinearizableOptions& opti
 
 history::History recorded(const LinearizableOptions& options) {
   const RecordedRun run(options.paths);
-  if (const auto events = record::agent_events_of(*run); !events.all.empty()) {
+  const auto events = record::agent_events_of(*run);
+  const bool has_calls =
+      events.lacks_calls || std::ranges::any_of(events.all, [](const auto& each) {
+        return each.kind == decltype(each.kind)::Invoke;
+      });
+  // Otherwise the history is that of the agents of type `client`.
+  if (has_calls && options.configuration.empty()) {
     RecordedCalls calls = calls_of(events, options.agents);
     if (!calls.skipped_keys.empty())
       print_error(fmt::format(
