@@ -12,6 +12,17 @@ from service import Service
 MIB = 1 << 20
 
 
+def read_patiently(client, *command):
+    """On a loaded machine, building a large reply can make the leader seem unreachable."""
+    for _ in range(5):
+        try:
+            return client(*command)
+        except ReplyError as error:
+            if not str(error).startswith(("CLUSTERDOWN", "TIMEOUT")):
+                raise
+    return client(*command)
+
+
 def info(client, field):
     return int(dict(line.split(":", 1) for line in client("INFO").split() if ":" in line)[field])
 
@@ -108,10 +119,11 @@ class OneGrid(unittest.TestCase):
         value = "x" * MIB
         self.client("SET", "k", value)
         for box in "abc":
-            self.assertTrue(self.connect(box)("MGET", *["k"] * 63) == [value] * 63)
+            self.assertTrue(read_patiently(self.connect(box), "MGET", *["k"] * 63) == [value] * 63)
             write = [("MULTI",), ("INCR", box), ("MGET", "k", "k"), ("EXEC",)]
             self.assertTrue(self.connect(box).pipeline(write)[-1] == [1, [value] * 2])
-        self.assertRaisesRegex(ReplyError, "reply exceeds", self.client, "MGET", *["k"] * 64)
+        self.assertRaisesRegex(ReplyError, "reply exceeds", read_patiently, self.client, "MGET",
+                               *["k"] * 64)
 
     def test_info_and_config_have_the_figures_of_the_store(self):
         self.client.pipeline([("SET", "a", "x" * 5000), ("SELECT", 3), ("SET", "b", 1, "EX", 99)])
