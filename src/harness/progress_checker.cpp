@@ -58,10 +58,13 @@ void ProgressChecker::handicap_a_box() {
       slow_until_ = run_.world().now() + fault.lasting + std::chrono::milliseconds(fault.amount);
     return;
   }
+  // A move takes several commits, each of two round trips while the store uses the time.
+  const std::uint64_t least_delay_ms = run_.scenario.specs.size() > 1 ? 25 : 50;
   if (fault.verb == sim::Verb::Poor)
-    fault.quality = {.rate_bits_per_s = 12'000'000,
-                     .delay = std::chrono::milliseconds(50 + run_.random(50)),
-                     .queue_bytes = 16 << 10};
+    fault.quality = {
+        .rate_bits_per_s = 12'000'000,
+        .delay = std::chrono::milliseconds(least_delay_ms + run_.random(least_delay_ms)),
+        .queue_bytes = 16 << 10};
   const std::size_t peers = fault.verb == sim::Verb::Poor ? boxes - 1 : 1;
   for (std::size_t i = 1; i <= peers; ++i) {
     fault.left = {{box}};
