@@ -160,7 +160,7 @@ void add_fields(Sequence& sequence, std::size_t first, std::size_t end) {
 }  // namespace
 
 Sequence::Sequence(std::span<const Event> events, const Window& window, std::size_t rows_max) {
-  SequenceBuilder(events, *this);
+  const SequenceBuilder builder(events, *this);
   const auto time = [&](std::size_t row) { return rows[row].event->at.value_or(base::Duration()); };
   std::size_t first = 0;
   std::size_t end = rows.size();
