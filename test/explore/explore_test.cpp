@@ -9,7 +9,7 @@
 
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
-#include "explore/two_phase.hpp"
+#include "two_phase.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>

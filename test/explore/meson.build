@@ -1,8 +1,8 @@
 # For measure.py, and for the large state count.
-two_phase = executable('two_phase', 'two_phase_main.cpp', include_directories: '..',
+two_phase = executable('two_phase', 'two_phase_main.cpp',
   override_options: test_options, link_args: test_linker, dependencies: app_dep)
 if gtest.found()
-  test('unit explore', executable('unit_explore', 'explore_test.cpp', include_directories: '..',
+  test('unit explore', executable('unit_explore', 'explore_test.cpp',
       override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest]),
     protocol: 'gtest', suite: 'sim', timeout: 300)
 endif

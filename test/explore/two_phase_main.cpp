@@ -1,6 +1,6 @@
 // The ovid program with the agents of two-phase commit, for measure.py.
 
-#include "explore/two_phase.hpp"
+#include "two_phase.hpp"
 
 #include "ovid/app/program.hpp"
 
