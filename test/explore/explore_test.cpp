@@ -215,6 +215,7 @@ TEST(OrderedNetwork, AllowsEveryOrderThatTheSimulatorProduces) {
   std::set<std::string> verbs;
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     ASSERT_EQ(sim::run_seed(campaign, seed).violation, std::nullopt) << "seed " << seed;
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the agents write to `order`
     const Order simulated = order;
     for (const std::string& line : simulated) verbs.insert(line.substr(0, line.find(' ')));
     const auto schedule =
