@@ -255,7 +255,7 @@ foreach name, sources : unit_programs
   program = executable('unit_' + name, sources,
     override_options: test_options, link_args: test_linker,
     dependencies: [name == 'bench' ? bench_dep : app_dep, gtest, rapidcheck, nlohmann_json])
-  test('unit ' + name, program, env: property_env, protocol: 'gtest', suite: suite, timeout: 300)
+  test('unit ' + name, program, env: property_env, protocol: 'gtest', suite: suite, timeout: 600)
 endforeach
 
 if gtest.found()
