@@ -80,6 +80,11 @@ struct AgentKind {
   std::function<TerminalWorkload(const WorkloadContext&)> calls{};
   /// For Ovid's language bindings: provides the kinds whose types `type.load` finds.
   std::shared_ptr<KindLoader> loader{};
+  /// Of the code of agents in a service file, from 1. Raise it when their behavior or their saved
+  /// state changes. A version must be able to start from the state that earlier ones have saved.
+  std::uint32_t version = 1;
+  /// For Ovid's language bindings: a hash of the code. 0: the code is part of the program.
+  std::uint32_t code_hash = 0;
 };
 using AgentKinds = std::vector<AgentKind>;
 
