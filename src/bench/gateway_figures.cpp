@@ -5,7 +5,6 @@
 #include <string>
 
 #include <fmt/format.h>
-#include <sys/resource.h>
 
 #include "bench/etcd_group.hpp"
 #include "bench/redis_server.hpp"
@@ -50,31 +49,6 @@ void compare_with_etcd(const Choice& choice, CommitPlan plan, bool curve, Table&
   table.add_ratio((curve ? encrypted : plain).rate, etcd.rate);
 }
 
-double reaped_children_us() {
-  rusage used{};
-  getrusage(RUSAGE_CHILDREN, &used);
-  return static_cast<double>((used.ru_utime.tv_sec + used.ru_stime.tv_sec) * 1'000'000 +
-                             used.ru_utime.tv_usec + used.ru_stime.tv_usec);
-}
-
-/// redis-benchmark exits with an error at the first error reply.
-Commits redis_benchmark(int port, std::int64_t requests) {
-  const double before_us = reaped_children_us();
-  const std::string csv =
-      output_of({app::program_in_path("redis-benchmark"), "-h", "127.0.0.1", "-p",
-                 std::to_string(port), "-t", "set", "-c", "50", "-P", "16", "-d", "100", "-r",
-                 "200000", "-n", std::to_string(requests), "--csv"});
-  // "SET","<per second>", then the mean, minimum, p50, p95, p99 and maximum in milliseconds
-  const auto column = [&](int number) {
-    std::size_t at = csv.find("\"SET\"");
-    for (; number > 0 && at != std::string::npos; --number) at = csv.find(",\"", at + 1);
-    if (at == std::string::npos) throw BenchError("unexpected output of redis-benchmark: " + csv);
-    return std::stod(csv.substr(at + 2));
-  };
-  return {column(1), 1e3 * column(4), 1e3 * column(6),
-          (reaped_children_us() - before_us) / static_cast<double>(requests)};
-}
-
 Row largest_replica(const std::string& figure, const ServiceGrid& grid) {
   const auto bytes = [&](int box) { return grid.process(box).resident_bytes(); };
   return commit_row(figure, "ovid", "MiB", {mebibytes(std::max({bytes(0), bytes(1), bytes(2)}))});
@@ -92,21 +66,6 @@ void measure_resp(const Choice& choice, Table& table) {
 void measure_curve(const Choice& choice, Table& table) {
   for (const int clients : {1, kManyConnections})
     compare_with_etcd(choice, {.clients = clients}, true, table);
-}
-
-void measure_pipeline(const Choice& choice, Table& table) {
-  if (!has_redis(table)) return;
-  const std::int64_t requests = 200'000 * choice.seconds.count();
-  CommitRows ovid("SET, pipelined", "ovid", "request");
-  CommitRows redis("SET, pipelined", kRedis, "request");
-  for (int round = 0; round < choice.rounds; ++round) {
-    redis.add(redis_benchmark(RedisServer(choice).port(), requests));
-    const ServiceGrid grid(choice, {});
-    ovid.add(redis_benchmark(grid.gateway_port(grid.leader()), requests));
-  }
-  ovid.show(table);
-  redis.show(table);
-  table.add_ratio(ovid.rate, redis.rate);
 }
 
 void measure_size(const Choice& choice, Table& table) {

@@ -8,7 +8,6 @@ namespace ovid::bench {
 
 void measure_resp(const Choice& choice, Table& table);
 void measure_curve(const Choice& choice, Table& table);
-void measure_pipeline(const Choice& choice, Table& table);
 void measure_size(const Choice& choice, Table& table);
 
 }  // namespace ovid::bench

@@ -23,7 +23,9 @@ void run(const bench::Options& options) {
   // The user's environment variables must not change the nodes that are measured.
   for (const char* variable : app::kNodeVariables) unsetenv(variable);
   bench::measure(choice, table);
-  if (table.empty() && !choice.figures.contains(bench::Figure::Pipeline))  // which may be skipped
+  const bool may_skip = choice.figures.contains(bench::Figure::Pipeline) ||
+                        choice.figures.contains(bench::Figure::Redis);
+  if (table.empty() && !may_skip)
     throw bench::BenchError("nothing to measure: a grid of one has no peers");
   if (options.json) app::print_result(table.json());
 }

@@ -14,6 +14,7 @@
 #include "bench/grid_figures.hpp"
 #include "bench/node_latency.hpp"
 #include "bench/recovery_figures.hpp"
+#include "bench/redis_figures.hpp"
 #include "bench/service_figures.hpp"
 #include "bench/store_figures.hpp"
 #include "bench/tcp_mesh.hpp"
@@ -209,6 +210,7 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Absent)) measure_absent(choice, table);
   if (choice.figures.contains(Figure::Resp)) measure_resp(choice, table);
   if (choice.figures.contains(Figure::Pipeline)) measure_pipeline(choice, table);
+  if (choice.figures.contains(Figure::Redis)) measure_redis(choice, table);
   if (choice.figures.contains(Figure::Size)) measure_size(choice, table);
   if (choice.figures.contains(Figure::Curve)) measure_curve(choice, table);
   if (choice.figures.contains(Figure::Changes)) measure_changes(choice, table);

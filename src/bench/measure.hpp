@@ -29,6 +29,7 @@ enum class Figure : std::uint8_t {
   Absent,
   Resp,
   Pipeline,
+  Redis,
   Size,
   Curve,
   Changes,

@@ -26,6 +26,7 @@ bench_files = files(
   'options.cpp',
   'paxos_group.cpp',
   'recovery_figures.cpp',
+  'redis_figures.cpp',
   'redis_server.cpp',
   'resp_clients.cpp',
   'round_trips.cpp',

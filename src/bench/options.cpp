@@ -25,7 +25,7 @@ const std::map<std::string, Figure> kFigures{
     {"failover", Figure::Failover}, {"absent", Figure::Absent},   {"resp", Figure::Resp},
     {"pipeline", Figure::Pipeline}, {"size", Figure::Size},       {"curve", Figure::Curve},
     {"changes", Figure::Changes},   {"shards", Figure::Shards},   {"slow", Figure::Slow},
-    {"repair", Figure::Repair},     {"restart", Figure::Restart}};
+    {"repair", Figure::Repair},     {"restart", Figure::Restart}, {"redis", Figure::Redis}};
 
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
@@ -99,7 +99,7 @@ void declare(CLI::App& command, Choice& choice) {
       .shown_default(choice.folder);
   app::add(command, "--against", "FILE",
            take_path(choice.against, std::filesystem::exists, "does not exist"),
-           "another ovid executable to compare broadcast rates with");
+           "another ovid executable to compare with in one, all and redis");
 }
 
 }  // namespace
@@ -112,8 +112,9 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       command, "figures", "NAME", figures,
       "benchmarks to run (default: every one). one, all: broadcasts from one node or from all; "
       "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
-      "services; failover, absent, resp, pipeline, size, curve, changes, shards, slow, repair, "
-      "restart: the store of a service file; also latency, start, crash, stop, idle, get, store");
+      "services; failover, absent, resp, pipeline, redis, size, curve, changes, shards, slow, "
+      "repair, restart: the store of a service file; also latency, start, crash, stop, idle, get, "
+      "store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");

@@ -1,6 +1,8 @@
 #include "bench/redis_server.hpp"
 
+#include <chrono>
 #include <string>
+#include <vector>
 
 #include "bench/loopback.hpp"
 
@@ -13,17 +15,28 @@ bool has_redis(Table& table) {
   return false;
 }
 
-RedisServer::RedisServer(const Choice& choice)
-    : choice_(choice), folder_(choice.folder), port_(free_ports(1)) {
+RedisServer::RedisServer(const Choice& choice, const RedisServer* primary)
+    : choice_(choice), primary_(primary), folder_(choice.folder), port_(free_ports(1)) {
   start();
 }
 
 void RedisServer::start() {
-  process_.emplace(Child::run(
-      {app::program_in_path(kRedis), "--bind", "127.0.0.1", "--port", std::to_string(port_),
-       "--dir", folder_.path(), "--save", "", "--appendonly", "yes", "--appendfsync", "always"},
-      choice_.sessions));
+  std::vector<std::string> command{app::program_in_path(kRedis), "--dir", folder_.path()};
+  command.insert(command.end(), {"--bind", "127.0.0.1", "--port", std::to_string(port_), "--save",
+                                 "", "--appendonly", "yes", "--appendfsync", "always",
+                                 "--repl-diskless-sync-delay", "0"});
+  if (primary_)
+    command.insert(command.end(), {"--replicaof", "127.0.0.1", std::to_string(primary_->port())});
+  process_.emplace(Child::run(command, choice_.sessions));
   connect_to(port_, *process_);
+}
+
+void RedisServer::wait_for_replicas(int count) const {
+  const std::string wanted = std::to_string(count);
+  const std::string reply =
+      output_of({app::program_in_path("redis-cli"), "-p", std::to_string(port_), "wait", wanted,
+                 std::to_string(std::chrono::milliseconds(kPatience).count())});
+  if (reply != wanted + "\n") throw BenchError("the replicas of Redis do not follow: " + reply);
 }
 
 void RedisServer::stop() {

@@ -96,6 +96,7 @@ class BenchTest(unittest.TestCase):
                     "changes": "during / before", "shards": "shards = 4 / shards = 1"}
         if shutil.which("redis-server"):
             expected["pipeline"] = "ovid / redis-server"
+            expected["redis"] = "ovid / 3 x Redis"
         for figure, of in expected.items():
             with self.subTest(figure), tempfile.TemporaryDirectory() as folder:
                 rows = self.rows(figure, "--seconds", "2" if figure == "failover" else "1",

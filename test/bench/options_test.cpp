@@ -46,7 +46,7 @@ TEST(BenchOptions, WithoutAFigureEveryFigureIsMeasured) {
                       Figure::Get,      Figure::Watch,  Figure::Service, Figure::Commits,
                       Figure::Failover, Figure::Absent, Figure::Resp,    Figure::Pipeline,
                       Figure::Size,     Figure::Curve,  Figure::Changes, Figure::Shards,
-                      Figure::Slow,     Figure::Repair, Figure::Restart}));
+                      Figure::Slow,     Figure::Repair, Figure::Restart, Figure::Redis}));
   EXPECT_EQ(choice_of({"one", "start", "one"}).figures, (std::set{Figure::One, Figure::Startup}));
 }
 
