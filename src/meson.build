@@ -206,7 +206,7 @@ operator_sources = [operator_files]
 operator = static_library('ovid_operator', operator_sources,
   override_options: cold, dependencies: core_dep)
 service = static_library('ovid_service', server_service_files,
-  override_options: cold, dependencies: net_dep)
+  override_options: cold, cpp_args: version_args, dependencies: net_dep)
 operate = static_library('ovid_operate', app_commands_operate_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json])
 harness = static_library('ovid_harness', harness_files,

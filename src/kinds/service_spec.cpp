@@ -54,7 +54,7 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
             return make(attributes);
           },
           kind.traits, kind.talks_to_person, false,
-          kind.type.name == config::kStoreProtocol ? agents::first_level_slots : nullptr};
+          kind.type.name == config::kStoreProtocol ? agents::store_slots : nullptr};
 }
 
 cluster::FindKind kind_finder(const AgentKinds& kinds) {

@@ -118,6 +118,11 @@ const Command* find_command(std::string_view name) {
   return kIndex.find(name);
 }
 
+const Command* find_command(std::string_view name, agent::Level level) {
+  const Command* const command = find_command(name);
+  return command && command->since <= level ? command : nullptr;
+}
+
 std::string unknown_command_error(const Arguments& args) {
   constexpr std::size_t kQuotedBytes = 128;
   const auto prefix = [](std::string_view text, std::size_t bytes) {

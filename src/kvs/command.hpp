@@ -62,6 +62,8 @@ struct Command {
   /// Adds exactly one reply. The arity has been checked. An error reply undoes nothing, so validate
   /// before writing.
   void (*run)(const Arguments&, Transaction&);
+  /// Below this level the command is unknown. Those of level 1 are listed in first_level.cpp.
+  agent::Level since = agent::kFirstLevel;
 
   bool has(Flags any) const { return (flags & any) != 0; }
   bool accepts(const Arguments& args) const {
@@ -95,6 +97,8 @@ Commands connection_commands();
 const std::vector<Family>& families();
 /// Ignores case. Null if there is none.
 const Command* find_command(std::string_view name);
+/// For whatever a log replays: also null if the command is of a later level.
+const Command* find_command(std::string_view name, agent::Level level);
 /// The error reply unless the store can run the command with this number of arguments.
 std::optional<std::string> check_command(const Command* command, const Arguments& args);
 /// As Redis words it.

@@ -137,14 +137,12 @@ void KeyValueStore::load_moved(std::string_view piece, base::Duration shift,
   if (has_deadlines) effects.timer(kExpiryTimer, {}, {});
 }
 
-agent::SlotRange first_level_slots(std::string_view message) {
-  return store_scope(message, agent::kFirstLevel).slots;
+agent::SlotRange store_slots(std::string_view message, agent::Level level) {
+  return store_scope(message, level).slots;
 }
 
 agent::Traits store_traits() {
-  const auto scope = [](std::string_view message) {
-    return store_scope(message, agent::kFirstLevel + 1);
-  };
+  const auto scope = [](std::string_view message) { return store_scope(message, kLatestLevel); };
   const auto narrow = [](std::string_view message, agent::SlotRange slots) {
     return fmt::format("@{} {} {}", slots.first, slots.end, message);
   };

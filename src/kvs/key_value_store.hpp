@@ -63,8 +63,8 @@ class KeyValueStore : public agent::Agent,
 
 /// How messages are routed to the store's shards.
 agent::Traits store_traits();
-/// Where level 1 routes a message: one with a later command goes to slot 0.
-agent::SlotRange first_level_slots(std::string_view message);
+/// Where a level routes a message: one with a later command goes to slot 0.
+agent::SlotRange store_slots(std::string_view message, agent::Level level);
 
 /// Whether the message begins with a client's id, as those of kvs_client do.
 inline bool is_numbered_request(std::string_view message) {

@@ -132,7 +132,7 @@ agent::Scope redis_scope(std::string_view message, agent::Level level) {
   for (const WatchedKey& each : envelope.watched) redis::include_key(slots, each.key);
   bool read_only = true;
   for (resp::Arguments args; resp::take_command(message, args);) {
-    const redis::Command* const command = redis::find_command(args[0]);
+    const redis::Command* const command = redis::find_command(args[0], level);
     if (!command || !command->accepts(args)) break;
     if (level == agent::kFirstLevel && first_level::unknown_command(args)) break;
     read_only &= !command->has(redis::kWrite | redis::kLogged);
@@ -158,7 +158,7 @@ std::string execute_redis(std::string_view message, Transaction& transaction) {
   for (std::string_view left = message; !left.empty() || (alone && commands == 0); ++commands) {
     if (!resp::take_command(left, args) || (alone && !left.empty()))
       return std::string(kNotOneRequest);
-    command = redis::find_command(args[0]);
+    command = redis::find_command(args[0], level);
     if (auto error = refusal_of(command, args, alone, level)) return *std::move(error);
     flags |= command->flags;
   }

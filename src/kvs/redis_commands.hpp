@@ -56,7 +56,9 @@ inline constexpr std::string_view kStatisticsRequest = "*1\r\n$10\r\nstoreusage\
 /// Parses the reply to kStatisticsRequest. nullopt for an error.
 std::optional<StoreStatistics> parse_statistics(std::string_view reply);
 
-agent::Scope redis_scope(std::string_view message, agent::Level level = agent::kFirstLevel + 1);
+/// For callers that do not know the level of the store, and so route every command by its keys.
+inline constexpr agent::Level kLatestLevel = 0xffff;
+agent::Scope redis_scope(std::string_view message, agent::Level level = kLatestLevel);
 /// Finishes the transaction, and returns the reply.
 std::string execute_redis(std::string_view message, Transaction& transaction);
 /// Combines the shards' replies to a command on the whole keyspace.

@@ -16,7 +16,7 @@ class ScriptHost final : public lua::Host {
       : txn_(txn), slots_(slots), may_write_(may_write) {}
 
   std::optional<std::string> call(const Arguments& args, bool resp3) override {
-    const Command* const command = find_command(args[0]);
+    const Command* const command = find_command(args[0], txn_.settings().level);
     if (command == nullptr) return resp::error("ERR Unknown Redis command called from script");
     if (!command->accepts(args))
       return resp::error("ERR Wrong number of args calling Redis command from script");

@@ -9,6 +9,7 @@
 
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/planner.hpp"
+#include "cluster/layout/upgrade.hpp"
 #include "core/base/cannot_start.hpp"
 
 namespace ovid::app {
@@ -177,6 +178,37 @@ void apply_file(OperatorSession& session, const cluster::Layout& compared,
                           const Survey& survey, const std::string& box, const OnAttempt& done) {
     // Not the compared version, because rebuilding the controller advances it.
     send_change(session, box, rpc::Apply{target, survey.layout.version, delete_data, token}, done);
+  };
+  begin_change(session, compared, token, submit, [&session, ended](const cluster::Layout& begun) {
+    follow_change(session, begun, ended);
+  });
+}
+
+std::optional<cluster::Level> upgrade_target(const Survey& survey) {
+  const cluster::Layout& layout = survey.layout;
+  cluster::Level highest = cluster::kLevels.max;
+  for (const auto& [box, report] : survey.reports) highest = std::max(highest, report.levels.max);
+  if (highest <= layout.level) return std::nullopt;
+  const cluster::Level common =
+      std::min(cluster::common_level(survey.reports), cluster::kLevels.max);
+  const cluster::Level level = common > layout.level ? common : highest;
+  rpc::Errors found = cluster::upgrade_objections(layout, survey.reports, level);
+  if (level > cluster::kLevels.max)
+    found.push_back(
+        fmt::format("this command does not support level {}; upgrade Ovid here", level));
+  if (const std::string outage = survey.health().group_outage(layout.controller());
+      found.empty() && !outage.empty())
+    found.push_back(outage);
+  refuse_on(found);
+  return level;
+}
+
+void raise_level(OperatorSession& session, const cluster::Layout& compared, cluster::Level level,
+                 const OnSurvey& ended) {
+  const std::uint64_t token = session.new_token();
+  const auto submit = [&session, level, token](const Survey& survey, const std::string& box,
+                                               const OnAttempt& done) {
+    send_change(session, box, rpc::Upgrade{level, survey.layout.version, token}, done);
   };
   begin_change(session, compared, token, submit, [&session, ended](const cluster::Layout& begun) {
     follow_change(session, begun, ended);

@@ -4,6 +4,7 @@
 // abort, and what a restore shares with them.
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "operator/session.hpp"
@@ -45,6 +46,14 @@ rpc::Errors apply_objections(const Survey& survey, const cluster::Change& change
 /// The layout of the final survey says whether the change was aborted.
 void apply_file(OperatorSession& session, const cluster::Layout& compared,
                 const cluster::Spec& target, bool delete_data, const OnSurvey& ended);
+/// The level that `ovid upgrade` raises the grid to; nullopt if no program supports a higher one.
+/// Throws base::CannotStart if some do, and the grid cannot be raised now.
+std::optional<cluster::Level> upgrade_target(const Survey& survey);
+
+/// The layout of the final survey says whether the change was aborted.
+void raise_level(OperatorSession& session, const cluster::Layout& compared, cluster::Level level,
+                 const OnSurvey& ended);
+
 /// Also rebuilds a lost controller. The change may still complete first.
 void abort_change(OperatorSession& session, const cluster::Layout& running, const OnSurvey& ended);
 

@@ -57,6 +57,12 @@ std::string OperatorServer::dispatch(std::string_view request, const Sender& sen
         fmt::format("the address belongs to box {} of service {}", host_.box, host_.service));
   const rpc::Command& command = decoded->command;
   if (!permits(sender.role, command)) return rpc::rejection(rpc::kNotPermitted);
+  // A box that is too old may still find the grid. It then exits with the reason.
+  if (const cluster::Level level = supervisor_.layout().level;
+      level > decoded->levels.max && !permits(Role::Box, command))
+    return rpc::rejection(fmt::format(
+        "the grid is at level {}, but this command supports at most level {}; upgrade Ovid here",
+        level, decoded->levels.max));
   return std::visit([&](const auto& each) { return execute(each, sender); }, command);
 }
 
@@ -187,6 +193,12 @@ std::string OperatorServer::execute(const rpc::Abort& abort, const Sender&) {
   const cluster::Layout& layout = supervisor_.layout();
   const bool applies = is_coordinator() && layout.change && layout.token == abort.token;
   return rpc::success<rpc::Abort>(applies ? supervisor_.abort() : rpc::Errors{});
+}
+
+std::string OperatorServer::execute(const rpc::Upgrade& upgrade, const Sender&) {
+  const bool applies = is_coordinator() && supervisor_.layout().version == upgrade.seen;
+  return rpc::success<rpc::Upgrade>(applies ? supervisor_.upgrade(upgrade.level, upgrade.token)
+                                            : rpc::Errors{});
 }
 
 bool OperatorServer::is_coordinator() const {

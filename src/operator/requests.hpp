@@ -153,8 +153,18 @@ struct Abort {
   static auto fields(auto& self) { return std::tie(self.token); }
 };
 
-using Command =
-    std::variant<Join, Probe, Status, Call, BeginBackup, Download, Upload, Restore, Apply, Abort>;
+struct Upgrade {
+  static constexpr std::string_view kName = "upgrade";
+  using Reply = Errors;
+  cluster::Level level = 0;
+  cluster::Version seen = 0;
+  std::uint64_t token = 0;
+
+  static auto fields(auto& self) { return std::tie(self.level, self.seen, self.token); }
+};
+
+using Command = std::variant<Join, Probe, Status, Call, BeginBackup, Download, Upload, Restore,
+                             Apply, Abort, Upgrade>;
 
 /// It names its recipient, because another box may have taken over the address.
 struct Request {

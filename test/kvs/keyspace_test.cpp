@@ -392,9 +392,9 @@ TEST(Levels, RequestsThatLevel1RefusedStayRefused) {
 TEST(Levels, Level1RoutesLaterCommandsToSlot0) {
   const agent::SlotRange own = agent::SlotRange::of_key("k");
   EXPECT_EQ(store_traits().scope(encode("lpush k v")).slots, own);
-  EXPECT_EQ(first_level_slots(encode("lpush k v")), (agent::SlotRange{0, 1}));
-  EXPECT_EQ(first_level_slots(encode_envelope({1}) + encode("get k")), (agent::SlotRange{0, 1}));
-  EXPECT_EQ(first_level_slots(encode("set k v ex 9,expire other 1")), own);
+  EXPECT_EQ(store_slots(encode("lpush k v"), 1), (agent::SlotRange{0, 1}));
+  EXPECT_EQ(store_slots(encode_envelope({1}) + encode("get k"), 1), (agent::SlotRange{0, 1}));
+  EXPECT_EQ(store_slots(encode("set k v ex 9,expire other 1"), 1), own);
 }
 
 TEST(Levels, ATransactionWithARefusedCommandHasNoEffect) {

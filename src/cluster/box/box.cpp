@@ -8,6 +8,7 @@
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/planner.hpp"
+#include "cluster/layout/upgrade.hpp"
 #include "core/base/match.hpp"
 
 namespace ovid::cluster {
@@ -72,12 +73,13 @@ void Box::start(const agent::Start& start) {
   place_ = start.self.agent;
   incarnation = start.incarnation.value;
   if (settings.open_death_record) quarantine.open(settings.open_death_record());
-  Layout stored = read_layout(*platform);
+  Layout stored = read_layout(*platform, settings.levels);
   generations_.emplace(static_cast<Context&>(*this), stored);
   if (stored.grid == 0) return;
   if (const std::string missing = missing_type(stored.spec); !missing.empty())
     throw std::runtime_error(missing);
   latest = std::move(stored);
+  update_pledge();  // an older program may have stored the layout
   warn_of_file();
   replicas_.recover();
   replicas_.update(latest.version, generations_->store());
@@ -89,6 +91,12 @@ std::string Box::missing_type(const Spec& spec) const {
       return fmt::format("the program of box {} has no type {}, which agent {} needs", settings.box,
                          agent.type, name);
   return {};
+}
+
+/// It is durable before the next report that claims it, like the identity and the layout.
+void Box::update_pledge() {
+  const bool pledges = latest.is_upgrading() && latest.change->level <= settings.levels.max;
+  generations_->set_pledge(pledges ? latest.change->level : Level{0});
 }
 
 void Box::warn_of_file() {
@@ -178,11 +186,12 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
 
 void Box::adopt(Layout next) {
   if (next.version <= latest.version) return;
-  require_level("the grid", next.level);
+  require_level("the grid", next.level, settings.levels);
   if (const std::string missing = missing_type(next.spec); !missing.empty())
     throw std::runtime_error(missing);
   const Version before = std::exchange(latest, std::move(next)).version;
   platform->replace(kLayoutStream, encode(latest));
+  update_pledge();
   layout_mark_ = platform->written();
   if (before == 0) warn_of_file();
   peers_.review();
@@ -288,7 +297,10 @@ void Box::publish(const StoreStamp& stamp) {
   Report own{settings.box, latest.grid, latest.version, drained_, fingerprint_, stamp};
   for (auto& [group, replica] : replicas_.all()) own.replicas[group] = replica.report();
   if (latest.change) own.objection = missing_type(latest.change->target);
-  own.levels = kLevels;
+  own.levels = settings.levels;
+  own.release = settings.release;
+  own.level = latest.grid != 0 ? latest.level : Level{0};
+  own.pledged = generations_->pledge() != 0 && platform->durable() >= layout_mark_;
   own.disk = disk_.health();
   if (replicas_.term(latest.controller())) own.clock_offsets = clocks.offsets();
   peers_.publish(own);
@@ -310,6 +322,7 @@ void Box::review() {
     return;
   fallback_layout_ = initial_layout(settings.spec);
   fallback_layout_->grid = next_nonzero();
+  fallback_layout_->level = common_level(up);
   for (auto& [group, plan] : fallback_layout_->groups)
     found_group(plan, fallback_layout_->version, up);
 }
@@ -377,6 +390,16 @@ Box::Refusal Box::abort() {
   if (!latest.change) return {"no change is running"};
   term->configure(abort_change(latest));
   return {};
+}
+
+Box::Refusal Box::upgrade(Level level, std::uint64_t token) {
+  if (is_lost(latest, up, latest.controller()))
+    return {"the controller has lost its data; rebuild it with `ovid apply` first"};
+  Term* term = replicas_.term(latest.controller());
+  if (!term || latest.token == token) return {};
+  Refusal refusal = upgrade_objections(latest, up, level);
+  if (refusal.empty()) term->configure(begin_upgrade(latest, level, token));
+  return refusal;
 }
 
 Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& shards,

@@ -35,6 +35,7 @@ class Box final : public Supervisor, private Context {
   void backup(GroupId group, std::function<void(std::optional<Capture>)> done) override;
   Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) override;
   Refusal abort() override;
+  Refusal upgrade(Level level, std::uint64_t token) override;
   Refusal restore(const std::string& agent, const std::vector<Image>& shards, bool delete_data,
                   std::uint64_t token) override;
 
@@ -54,6 +55,7 @@ class Box final : public Supervisor, private Context {
   void receive(BoxNumber from, std::string_view text);
   void receive_for_group(BoxNumber from, Message message, std::string_view text);
   void adopt(Layout next);
+  void update_pledge();
   void warn_of_file();
   std::string missing_type(const Spec& spec) const;
   void end_turn();

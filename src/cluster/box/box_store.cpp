@@ -1,16 +1,25 @@
 #include "cluster/box/box_store.hpp"
 
+#include <fmt/format.h>
+
 #include "cluster/layout/codec.hpp"
 
 namespace ovid::cluster {
 
-Layout read_layout(agent::Platform& platform) {
-  const auto identity = platform.recover(kIdentityStream).checkpoint;
-  if (identity && decode_stored<BoxIdentity>(*identity).format != BoxIdentity().format)
-    throw std::runtime_error("this store was written by a newer version of Ovid");
+Layout read_layout(agent::Platform& platform, Levels supported) {
+  const auto stored_identity = platform.recover(kIdentityStream).checkpoint;
+  const auto identity =
+      stored_identity ? decode_stored<BoxIdentity>(*stored_identity) : BoxIdentity();
+  if (identity.format != BoxIdentity().format)
+    throw ProgramTooOld("this store was written by a newer version of Ovid");
+  if (identity.pledge > supported.max)
+    throw ProgramTooOld(fmt::format(
+        "`ovid upgrade` has begun to raise this box to level {}, but this program supports at most "
+        "level {}; start the newer version",
+        identity.pledge, supported.max));
   const auto stored = platform.recover(kLayoutStream).checkpoint;
   Layout layout = stored ? decode_stored<Layout>(*stored) : Layout();
-  require_level("the grid of this store", layout.level);
+  require_level("the grid of this store", layout.level, supported);
   return layout;
 }
 

@@ -26,15 +26,16 @@ struct BoxIdentity {
   std::string rollback_witness{};                 ///< the box that has seen a later generation
   std::map<BoxNumber, Generation> generations{};  ///< by witness
   std::map<SightingKey, Generation> sightings{};  ///< of other stores
+  Level pledge = 0;  ///< during an upgrade: the level that a program must support to open it
 
   static auto fields(auto& self) {
     return std::tie(self.format, self.store, self.generation, self.peers, self.rollback_witness);
   }
-  static auto added(auto& self) { return std::tie(self.generations, self.sightings); }
+  static auto added(auto& self) { return std::tie(self.generations, self.sightings, self.pledge); }
 };
 
-/// Without a grid id if there is none. Throws std::runtime_error for an unknown format.
-Layout read_layout(agent::Platform& platform);
+/// Without a grid id if there is none. Throws ProgramTooOld if the store needs other levels.
+Layout read_layout(agent::Platform& platform, Levels supported = kLevels);
 /// In the order of their streams. The manifest of free ones has no group.
 std::vector<ReplicaStore> read_replica_stores(agent::Platform& platform);
 

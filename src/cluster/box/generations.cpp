@@ -38,6 +38,10 @@ void Generations::write() {
   has_changed_ = false;
 }
 
+void Generations::set_pledge(Level level) {
+  if (std::exchange(identity_.pledge, level) != level) write();
+}
+
 const StoreStamp* Generations::stamp() {
   if (!rolled_back()) return box_.platform->durable() >= start_mark_ ? &stamp_ : nullptr;
   if (box_.platform->durable() < mark_) return nullptr;

@@ -31,6 +31,10 @@ class Generations {
   std::uint64_t store() const { return identity_.store; }
   bool rolled_back() const { return !identity_.rollback_witness.empty(); }
 
+  /// BoxIdentity::pledge, which is stored with the generations.
+  Level pledge() const { return identity_.pledge; }
+  void set_pledge(Level level);
+
   void up(BoxNumber peer);
   void down(BoxNumber peer) { sessions_.erase(peer); }
   void receive(BoxNumber from, const Sightings& message);

@@ -43,6 +43,8 @@ bool Peers::is_compatible(BoxNumber peer, const Message& message) {
   Session& session = sessions_.at(peer);
   const auto* report = std::get_if<Report>(&message);  // the first message of every session
   if (!report || session.incompatible) return !session.incompatible;
+  if (box_.latest.grid == 0 || report->grid == box_.latest.grid)
+    require_level("the grid", report->level, box_.settings.levels);
   const std::string why = incompatibility("it", report->levels);
   if (why.empty()) return true;
   session.incompatible = true;

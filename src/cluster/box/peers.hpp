@@ -23,7 +23,7 @@ class Peers {
   void up(BoxNumber peer) { sessions_[peer] = {}; }
   void down(BoxNumber peer);
   /// False for all messages of a peer that shares no level with this program. Logs why, once for
-  /// each session.
+  /// each session. Throws ProgramTooOld if a report shows that the grid has left it behind.
   bool is_compatible(BoxNumber peer, const Message& message);
   /// Adds the replicas that a partial report leaves out. Must see every report of the session.
   void complete(BoxNumber peer, Report& report);

@@ -53,6 +53,8 @@ class Supervisor : public agent::Agent {
   virtual Refusal apply(const Spec& target, Version seen, bool delete_data,
                         std::uint64_t token) = 0;
   virtual Refusal abort() = 0;
+  /// Raises the level of the grid.
+  virtual Refusal upgrade(Level level, std::uint64_t token) = 0;
   /// Replaces the agent's data. The images must cover each slot once. Without `delete_data`, the
   /// change aborts if the agent has been used by the time that it stops.
   virtual Refusal restore(const std::string& agent, const std::vector<Image>& shards,

@@ -8,6 +8,7 @@
 
 #include "cluster/layout/fence.hpp"
 #include "cluster/layout/planner.hpp"
+#include "cluster/layout/upgrade.hpp"
 #include "core/base/check.hpp"
 
 namespace ovid::cluster {
@@ -124,6 +125,7 @@ std::string awaited_slots(const Layout& layout, const Reports& reports) {
 
 /// Empty if the next step can be taken.
 std::string awaited(const Layout& layout, const Reports& reports) {
+  if (layout.is_upgrading()) return awaited_pledge(layout, reports);
   switch (layout.change->stage) {
     case Stage::AdmitBoxes:
       if (std::string text = awaited_box(layout, reports); !text.empty()) return text;
@@ -309,6 +311,7 @@ Layout begin_change(Layout layout, Change change, std::uint64_t token) {
 }
 
 Layout abort_change(Layout layout) {
+  if (layout.is_upgrading()) return abort_upgrade(std::move(layout));
   ++layout.version;
   layout.aborted = true;
   if (const auto move = std::exchange(layout.move, std::nullopt))
@@ -384,6 +387,7 @@ Layout replace_controller(Layout layout, const Reports& reports) {
 std::optional<Layout> advance(const Layout& layout, const Reports& reports,
                               std::size_t move_bytes) {
   if (!layout.change) return std::nullopt;
+  if (layout.is_upgrading()) return advance_upgrade(layout, reports);
   for (const auto& [id, plan] : layout.groups) {
     // The report that confirms a fence also counts every write before it.
     if (plan.fenced && !layout.change->delete_data && layout.change->stage == Stage::AdmitBoxes &&

@@ -142,14 +142,15 @@ struct Change {
   std::set<std::string> added_boxes{};
   std::set<GroupId> placing{};  ///< groups that are new or get other voters
   Stage stage = Stage::AdmitBoxes;
-  bool has_file = true;     ///< false for a restore
+  bool has_file = true;     ///< false for a restore and an upgrade
   bool delete_data = true;  ///< false: it aborts if a fenced group turns out to hold data
+  Level level = 0;          ///< if not 0, raising the grid to it is all that happens (upgrade.hpp)
 
   static auto fields(auto& self) {
     return std::tie(self.target, self.goals, self.added_boxes, self.placing, self.stage,
                     self.has_file);
   }
-  static auto added(auto& self) { return std::tie(self.delete_data); }
+  static auto added(auto& self) { return std::tie(self.delete_data, self.level); }
   bool operator==(const Change&) const = default;
 };
 
@@ -191,6 +192,7 @@ struct Layout {
   Assignment owner(std::string_view agent, agent::SlotRange slots) const;
   /// Then it serves nothing, because its data is about to be replaced.
   bool is_restoring(std::string_view agent) const;
+  bool is_upgrading() const { return change && change->level != 0; }
   /// Whether the running change deletes the group.
   bool is_departing(GroupId group) const { return change && !change->goals.contains(group); }
   /// "kv", or "kv/shard2".

@@ -1,10 +1,10 @@
 #include "cluster/layout/level.hpp"
 
-#include <stdexcept>
-
 #include <fmt/format.h>
 
 namespace ovid::cluster {
+
+const Levels kLevels{2, 2};
 
 std::string incompatibility(std::string_view other, Levels levels) {
   if (levels.max < kLevels.min)
@@ -17,11 +17,11 @@ std::string incompatibility(std::string_view other, Levels levels) {
   return {};
 }
 
-void require_level(std::string_view what, Level level) {
-  if (level > kLevels.max)
-    throw std::runtime_error(
+void require_level(std::string_view what, Level level, Levels supported) {
+  if (level > supported.max)
+    throw ProgramTooOld(
         fmt::format("{} is at level {}, but this program supports at most level {}; upgrade Ovid",
-                    what, level, kLevels.max));
+                    what, level, supported.max));
 }
 
 }  // namespace ovid::cluster

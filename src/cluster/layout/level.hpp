@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "core/agent/level.hpp"
+#include "core/base/cannot_start.hpp"
 
 namespace ovid::cluster {
 
@@ -23,12 +24,18 @@ struct Levels {
   bool operator==(const Levels&) const = default;
 };
 
-inline constexpr Levels kLevels{2, 2};
+/// Of this program. docs/internals/levels.md says how to add one.
+extern const Levels kLevels;
+
+/// This program must not touch some data, or take part in a grid.
+struct ProgramTooOld : base::CannotStart {
+  using CannotStart::CannotStart;
+};
 
 /// Why this program cannot work with `other`, such as "box b"; empty if they share a level.
 std::string incompatibility(std::string_view other, Levels levels);
 
-/// Throws std::runtime_error if `what`, such as "the grid", is at a level above kLevels.
-void require_level(std::string_view what, Level level);
+/// Throws ProgramTooOld if `what`, such as "the grid", is at a level above the supported ones.
+void require_level(std::string_view what, Level level, Levels supported = kLevels);
 
 }  // namespace ovid::cluster

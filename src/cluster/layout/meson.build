@@ -5,4 +5,5 @@ cluster_layout_files = files(
   'level.cpp',
   'planner.cpp',
   'report.cpp',
+  'upgrade.cpp',
 )

@@ -17,9 +17,6 @@
 namespace ovid::cluster {
 namespace {
 
-constexpr const char* kChangeRunning =
-    "another change is running; wait for it, or stop it with `ovid apply --abort`";
-
 void number_boxes(const Layout& layout, Change& change) {
   std::set<BoxNumber> taken;
   for (const auto& [name, number] : layout.spec.boxes) taken.insert(number);

@@ -11,6 +11,9 @@
 
 namespace ovid::cluster {
 
+inline constexpr const char* kChangeRunning =
+    "another change is running; wait for it, or stop it with `ovid apply --abort`";
+
 /// Equal for files with the same name, box names and agents.
 std::uint64_t fingerprint_of(const Spec& spec);
 

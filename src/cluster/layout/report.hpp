@@ -91,13 +91,18 @@ struct Report {
   bool partial = false;  ///< only in transit: the replicas that it leaves out are unchanged
   /// From the controller's leader: the wall clocks that differ from its own, in seconds ahead.
   std::map<BoxNumber, std::int64_t> clock_offsets{};
+  std::string release{};  ///< of Ovid, such as "0.3.0"
+  Level level = 0;        ///< of its grid; 0 without one
+  /// Its layout is that of an upgrade, and its store durably refuses programs without that level.
+  bool pledged = false;
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
                     self.replicas, self.objection);
   }
   static auto added(auto& self) {
-    return std::tie(self.levels, self.disk, self.partial, self.clock_offsets);
+    return std::tie(self.levels, self.disk, self.partial, self.clock_offsets, self.release,
+                    self.level, self.pledged);
   }
   bool operator==(const Report&) const = default;
 };

@@ -21,8 +21,8 @@ struct Kind {
   agent::Traits traits{};
   bool interactive = false;
   bool bypasses_channels = false;  ///< the simulator carries its messages, as datagrams
-  /// If set, replaces traits.scope for the messages that an agent sends at level 1.
-  agent::SlotRange (*first_level_slots)(std::string_view message) = nullptr;
+  /// If set, replaces traits.scope for a message that an agent sends at this level.
+  agent::SlotRange (*slots_at_level)(std::string_view message, Level level) = nullptr;
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;
@@ -59,6 +59,8 @@ struct Settings {
   /// Reads the clocks at the moment of the call. Without it, the time of the turn serves as both.
   std::function<ClockValues()> read_clocks{};
   TraceSink* trace = nullptr;  ///< gets the events of agents and their callers; may be null
+  std::string release{};       ///< of Ovid, for `ovid status`
+  Levels levels = kLevels;     ///< fewer make a simulated box act as an earlier release
 };
 
 /// The durable state of one shard of an agent, as Start::recovered presents it.

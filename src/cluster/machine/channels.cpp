@@ -76,9 +76,8 @@ std::uint64_t Channels::send(const Wiring& wiring, const RouteTarget& target, st
   if (!outlets_.contains(target.agent)) return 0;
   Outlet& outlet = outlets_.at(target.agent);
   const Kind* kind = wiring.find_kind(wiring.layout.spec.agents.at(target.agent).type);
-  const agent::SlotRange slots = level == kFirstLevel && kind && kind->first_level_slots
-                                     ? kind->first_level_slots(text)
-                                     : scope_of(kind, text).slots;
+  const agent::SlotRange slots =
+      kind && kind->slots_at_level ? kind->slots_at_level(text, level) : scope_of(kind, text).slots;
   if (!outlet.reached && !session(wiring.layout.owner(target.agent, slots).group).up) return 0;
   base::check(outlet.queue.empty() || outlet.queue.back().number <= last_number_,
               "message numbers ascend");

@@ -54,7 +54,6 @@ Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image
       state_(std::move(state)),
       disk_(std::move(disk)),
       disk_bytes_(base::size_of(disk_.values)) {
-  require_level("the snapshot of " + wiring_->plan.agent, state_.level);
   state_.channels.rewire(nullptr, *wiring_, state_.life);
 }
 
@@ -250,7 +249,6 @@ void Machine::follow_slots() {
 }
 
 void Machine::on(const RaiseLevel& raise) {
-  require_level("the log of " + wiring_->plan.agent, raise.level);
   if (raise.level <= state_.level) return;
   state_.level = raise.level;
   state_.calls.spread_ports(wiring_->group);

@@ -42,6 +42,7 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
   position_ = std::move(header.position);
   const auto wiring =
       std::make_shared<const Wiring>(std::move(header.layout), group, box.settings.find_kind);
+  require_level("the snapshot of " + wiring->plan.agent, header.state.level, box.settings.levels);
   const Kind* kind =
       wiring->plan.agent == kController ? nullptr : box.settings.find_kind(wiring->agent.type);
   instance_.emplace(wiring->plan, kind, [&box](std::string_view name) { box.count_state(name); });
@@ -130,6 +131,8 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
   for (base::FieldReader from(batch); from.more();) {
     const auto entry = decode_stored<Entry>(from.string());
     transcript = base::FieldReader(from.string());
+    if (const auto* raise = std::get_if<RaiseLevel>(&entry))
+      require_level("the log of " + plan().agent, raise->level, box_.settings.levels);
     machine_->apply(entry, run, out, tracer());
     if (box_.settings.observer) box_.settings.observer->applied(*machine_);
     if (const auto* change = std::get_if<ChangeVoters>(&entry)) {

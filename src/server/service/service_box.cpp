@@ -65,7 +65,8 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .open_death_record = [directory = options.data + "/" +
                                          box.name()] { return map_death_record(directory); },
        .read_clocks = read_system_clocks,
-       .trace = trace});
+       .trace = trace,
+       .release = OVID_VERSION});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});
@@ -77,6 +78,8 @@ void GridKnowledge::recover(node::Store& store) try {
       cluster::stored_layout([&store](agent::StreamId stream) { return store.recover({stream}); });
   joined = layout.grid != 0;
   if (joined) members = rpc::Members::of(layout);
+} catch (const cluster::ProgramTooOld&) {
+  throw;
 } catch (const std::runtime_error& error) {
   throw base::CannotStart(fmt::format("cannot read the stored layout: {}", error.what()));
 }

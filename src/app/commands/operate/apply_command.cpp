@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <iostream>
 #include <map>
 #include <thread>
 #include <utility>
@@ -94,14 +93,6 @@ void warn_about_capacity(const Survey& survey, const cluster::Change& change) {
   }
 }
 
-void confirm_steps() {
-  print_error("Apply these steps? [y/N] ");
-  std::string answer;
-  if (!std::getline(std::cin, answer)) print_error("\n");
-  if (answer != "y" && answer != "Y" && answer != "yes")
-    throw base::CannotStart("not confirmed, so nothing was changed; --yes skips the prompt");
-}
-
 /// Throws if a box cannot put the applied file into effect.
 void verify_boxes(GridClient& grid, Survey survey) {
   using Reply = rpc::Status::Reply;
@@ -142,7 +133,9 @@ int abort_running_change(const OperatorOptions& options) {
   const auto was_discarded = [&](const auto& group) {
     return group.second.restored && !ended.groups.contains(group.first);
   };
-  if (running.change->has_file || running.aborted)
+  if (running.is_upgrading())
+    print_result(fmt::format("aborted the upgrade; the grid stays at level {}\n", ended.level));
+  else if (running.change->has_file || running.aborted)
     print_result("aborted; completed steps remain in effect until the next `ovid apply`\n");
   else if (std::ranges::any_of(running.groups, was_discarded))
     print_result("aborted the restore; the previous data is kept\n");
@@ -166,7 +159,7 @@ int run_apply(const OperatorOptions& options) {
     print_result("first, rebuild the controller, which aborts the running change\n");
     std::fflush(stdout);
     if (options.dry_run) return 0;
-    if (!options.yes) confirm_steps();
+    if (!options.yes) require_confirmation("Apply these steps?");
     abort_and_wait(grid, survey.layout);
     survey = grid.await<Survey>(find_grid);
   }
@@ -193,7 +186,7 @@ int run_apply(const OperatorOptions& options) {
   refuse_on(lockouts(grid, survey));
   refuse_on(apply_objections(survey, change, options.delete_data));
   if (options.dry_run) return 0;
-  if (!options.yes) confirm_steps();
+  if (!options.yes) require_confirmation("Apply these steps?");
   const auto apply = [&](OperatorSession& session, const OnSurvey& done) {
     apply_file(session, layout, target, options.delete_data, done);
   };

@@ -10,4 +10,5 @@ app_commands_operate_files = files(
   'restore_command.cpp',
   'restore_source.cpp',
   'status_command.cpp',
+  'upgrade_command.cpp',
 )

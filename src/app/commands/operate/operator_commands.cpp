@@ -5,6 +5,7 @@
 #include "app/commands/operate/call_command.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/status_command.hpp"
+#include "app/commands/operate/upgrade_command.hpp"
 #include "server/security/credentials.hpp"
 
 namespace ovid::app {
@@ -48,6 +49,12 @@ void declare_apply(CLI::App& command, OperatorOptions& options) {
   add_flag(command, "--dry-run", options.dry_run, "print the steps and change nothing");
   add_flag(command, "--delete-data", options.delete_data, "allow steps that delete data");
   add_flag(command, "--abort", options.abort, "stop the change that is in progress");
+}
+
+void declare_upgrade(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_upgrade);
+  add_flag(command, "-y,--yes", options.yes, "do not ask for confirmation");
+  add_flag(command, "--dry-run", options.dry_run, "check the boxes and change nothing");
 }
 
 void declare_backup(CLI::App& command, OperatorOptions& options) {

@@ -33,7 +33,7 @@ struct OperatorOptions {
   std::string output{};
   std::vector<std::string> sources{};
   std::string from_agent{};
-  // apply and restore
+  // apply, upgrade and restore
   bool yes = false;
   bool dry_run = false;
   bool delete_data = false;
@@ -44,6 +44,7 @@ struct OperatorOptions {
 void declare_call(CLI::App& command, OperatorOptions& options);
 void declare_status(CLI::App& command, OperatorOptions& options);
 void declare_apply(CLI::App& command, OperatorOptions& options);
+void declare_upgrade(CLI::App& command, OperatorOptions& options);
 void declare_backup(CLI::App& command, OperatorOptions& options);
 void declare_restore(CLI::App& command, OperatorOptions& options);
 

@@ -1,8 +1,10 @@
 #include "app/commands/operate/progress.hpp"
 
 #include <chrono>
+#include <iostream>
 
 #include "cli/results.hpp"
+#include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
 
@@ -10,6 +12,14 @@ namespace ovid::app {
 
 base::Duration from_seconds(double seconds) {
   return std::chrono::duration_cast<base::Duration>(std::chrono::duration<double>(seconds));
+}
+
+void require_confirmation(const std::string& question) {
+  print_error(question + " [y/N] ");
+  std::string answer;
+  if (!std::getline(std::cin, answer)) print_error("\n");
+  if (answer != "y" && answer != "Y" && answer != "yes")
+    throw base::CannotStart("not confirmed, so nothing was changed; --yes skips the prompt");
 }
 
 void ProgressLog::operator()(const std::string& line) {

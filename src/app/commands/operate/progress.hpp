@@ -1,6 +1,6 @@
 #pragma once
 
-// Progress reports of long-running commands.
+// Prompts and progress reports of long-running commands.
 
 #include <cstdint>
 #include <string>
@@ -13,6 +13,9 @@
 namespace ovid::app {
 
 base::Duration from_seconds(double seconds);
+
+/// Asks on the terminal. Throws base::CannotStart unless the answer is yes.
+void require_confirmation(const std::string& question);
 
 /// Writes at most one line a second to standard error, and never the same line twice in a row.
 class ProgressLog {

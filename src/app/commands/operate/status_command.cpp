@@ -10,6 +10,7 @@
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/controller.hpp"
+#include "cluster/layout/upgrade.hpp"
 #include "config/box_reader.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
@@ -41,11 +42,16 @@ StatusJson box_status(const Survey& survey, const net::Member& box, rpc::Errors&
   } else if (!survey.replies.empty()) {
     report(survey.errors.at(box.name));
   }
+  const auto own = std::ranges::find_if(
+      survey.reports, [&](const auto& each) { return each.second.box == box.name; });
+  const bool is_known = own != survey.reports.end();
   const config::Endpoint address{box.address.host, static_cast<std::uint16_t>(box.address.port)};
   return {{"name", box.name},
           {"address", config::address_text(address)},
           {"up", found != survey.replies.end()},
-          {"key_rejected", survey.key_rejected_by.contains(box.name)}};
+          {"key_rejected", survey.key_rejected_by.contains(box.name)},
+          {"version", is_known ? StatusJson(own->second.release) : StatusJson()},
+          {"max_level", is_known ? StatusJson(own->second.levels.max) : StatusJson()}};
 }
 
 StatusJson replica_status(const GridHealth& health, cluster::GroupId group, cluster::BoxNumber box,
@@ -110,18 +116,23 @@ StatusJson grid_status(GridClient& grid) {
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));
-  return {{"name", grid.service().name},
-          {"healthy", problems.empty()},
-          {"founded", founded},
-          {"revision", layout.revision},
-          {"file_applied",
-           founded && layout.earlier_files.empty() && layout.spec.file == grid.service().text},
-          {"change",
-           layout.change ? StatusJson(cluster::progress_of(layout, survey.reports)) : StatusJson()},
-          {"problems", problems},
-          {"warnings", warnings},
-          {"boxes", boxes},
-          {"groups", groups}};
+  return {
+      {"name", grid.service().name},
+      {"healthy", problems.empty()},
+      {"founded", founded},
+      {"revision", layout.revision},
+      {"level", founded ? StatusJson(layout.level) : StatusJson()},
+      {"upgradable", founded && cluster::upgrade_objections(layout, survey.reports,
+                                                            cluster::common_level(survey.reports))
+                                    .empty()},
+      {"file_applied",
+       founded && layout.earlier_files.empty() && layout.spec.file == grid.service().text},
+      {"change",
+       layout.change ? StatusJson(cluster::progress_of(layout, survey.reports)) : StatusJson()},
+      {"problems", problems},
+      {"warnings", warnings},
+      {"boxes", boxes},
+      {"groups", groups}};
 }
 
 std::string status_cell(const StatusJson& value) {
@@ -144,9 +155,12 @@ void print_status_table(const StatusTable& rows) {
 
 void print_status(const StatusJson& status) {
   const bool founded = status["founded"];
-  print_result(fmt::format("{}: {}{}\n", status_cell(status["name"]),
-                           status["problems"].empty() ? "healthy" : "unhealthy",
-                           founded ? ", revision " + status_cell(status["revision"]) : ""));
+  print_result(
+      fmt::format("{}: {}{}\n", status_cell(status["name"]),
+                  status["problems"].empty() ? "healthy" : "unhealthy",
+                  founded ? fmt::format(", revision {}, level {}", status_cell(status["revision"]),
+                                        status_cell(status["level"]))
+                          : ""));
   for (const StatusJson& problem : status["problems"])
     print_result(fmt::format("  {}\n", status_cell(problem)));
   for (const StatusJson& warning : status["warnings"])
@@ -155,11 +169,14 @@ void print_status(const StatusJson& status) {
     print_result(fmt::format("change in progress: {}\n", status_cell(status["change"])));
   else if (founded && !status["file_applied"].get<bool>())
     print_result("this file differs from what the grid runs; see `ovid apply --dry-run`\n");
-  StatusTable boxes{{"BOX", "ADDRESS", "STATE"}};
+  if (status["upgradable"].get<bool>())
+    print_result("every box supports a higher level; `ovid upgrade` raises it\n");
+  StatusTable boxes{{"BOX", "ADDRESS", "STATE", "VERSION", "MAX LEVEL"}};
   for (const StatusJson& box : status["boxes"]) {
     const char* failure = box["key_rejected"].get<bool>() ? "rejects the key" : "down";
     boxes.push_back({status_cell(box["name"]), status_cell(box["address"]),
-                     box["up"].get<bool>() ? "up" : failure});
+                     box["up"].get<bool>() ? "up" : failure, status_cell(box["version"]),
+                     status_cell(box["max_level"])});
   }
   print_status_table(boxes);
   StatusTable replicas{{"GROUP", "BOX", "ROLE", "APPLIED", "LAG", "SIZE"}};

@@ -1,0 +1,80 @@
+#include "cluster/layout/upgrade.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cluster/layout/planner.hpp"
+#include "core/base/check.hpp"
+
+namespace ovid::cluster {
+
+Level common_level(const Reports& reports) {
+  Level level = std::numeric_limits<Level>::max();
+  for (const auto& [box, report] : reports) level = std::min(level, report.levels.max);
+  return level;
+}
+
+std::vector<std::string> upgrade_objections(const Layout& layout, const Reports& reports,
+                                            Level level) {
+  if (layout.change) return {kChangeRunning};
+  if (level <= layout.level) return {fmt::format("the grid is at level {} already", layout.level)};
+  std::vector<std::string> found;
+  for (const auto& [name, number] : layout.spec.boxes) {
+    const auto report = reports.find(number);
+    if (report == reports.end())
+      found.push_back(fmt::format(
+          "box {} is down or unreachable; start it with the new version, or remove it with "
+          "`ovid apply`",
+          name));
+    else if (report->second.levels.max < level)
+      found.push_back(fmt::format(
+          "box {} runs Ovid {}, which does not support level {}; restart it with the new version",
+          name, report->second.release, level));
+  }
+  return found;
+}
+
+Layout begin_upgrade(Layout layout, Level level, std::uint64_t token) {
+  base::check(!layout.change && level > layout.level,
+              "an upgrade runs alone, and raises the level");
+  ++layout.version;
+  layout.token = token;
+  layout.aborted = false;
+  layout.change =
+      Change{.target = layout.spec, .goals = layout.groups, .has_file = false, .level = level};
+  return layout;
+}
+
+std::string awaited_pledge(const Layout& layout, const Reports& reports) {
+  for (const auto& [name, number] : layout.spec.boxes) {
+    const auto report = reports.find(number);
+    const bool is_up = report != reports.end();
+    // A pledge under another layout may have been withdrawn since.
+    if (!is_up || !report->second.pledged || report->second.version != layout.version)
+      return fmt::format("waiting for box {} to {} level {}", name,
+                         is_up ? "accept" : "start and accept", layout.change->level);
+  }
+  return {};
+}
+
+std::optional<Layout> advance_upgrade(const Layout& layout, const Reports& reports) {
+  if (common_level(reports) < layout.change->level) return abort_upgrade(layout);
+  if (!awaited_pledge(layout, reports).empty()) return std::nullopt;
+  Layout next = layout;
+  ++next.version;
+  next.level = layout.change->level;
+  next.change.reset();
+  return next;
+}
+
+Layout abort_upgrade(Layout layout) {
+  ++layout.version;
+  layout.aborted = true;
+  layout.change.reset();
+  return layout;
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,33 @@
+#pragma once
+
+// Raises the level of a grid, as a change of two steps. First the layout names the new level, and
+// each box that supports it pledges: its store refuses older programs from then on. The level rises
+// once every box has reported its pledge. A box that has returned to an older program therefore
+// either has not pledged, and aborts the change, or cannot start.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/layout/report.hpp"
+
+namespace ovid::cluster {
+
+/// The highest level that all these boxes support.
+Level common_level(const Reports& reports);
+
+/// Why the grid cannot be raised to this level now; empty if it can.
+std::vector<std::string> upgrade_objections(const Layout& layout, const Reports& reports,
+                                            Level level);
+Layout begin_upgrade(Layout layout, Level level, std::uint64_t token);
+
+// While Layout::is_upgrading().
+
+/// What it waits for; empty if the next step can be taken.
+std::string awaited_pledge(const Layout& layout, const Reports& reports);
+/// The layout that completes or aborts it, or nullopt while it waits.
+std::optional<Layout> advance_upgrade(const Layout& layout, const Reports& reports);
+Layout abort_upgrade(Layout layout);
+
+}  // namespace ovid::cluster
