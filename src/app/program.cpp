@@ -138,11 +138,12 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   const auto feed = open_feed(context, options.mesh.self, options.feed, chronicle, stream);
   if (feed) loop.serve(*feed);
   if (process.terminal) loop.serve(process.terminal->node_end());
-  loop.run(process.signals.descriptor(), [&] { return process.signals.end_node(stream); });
-  if (service)
-    process.state = service->state();
-  else
+  loop.run(process.signals.descriptor(),
+           [&] { return process.signals.end_node(stream) && (!service || service->terminate()); });
+  if (!service)
     process.log.close();
+  else if (!service->is_terminating() || service->state() == ServiceBox::State::Removed)
+    process.state = service->state();
   return !loop.failed();
 }
 

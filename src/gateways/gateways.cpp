@@ -24,6 +24,15 @@ Gateways::~Gateways() {
   for (const auto& [name, running] : running_) settings_.loop.remove(*running.source);
 }
 
+void Gateways::shut_down() {
+  for (const auto& [name, running] : running_) running.source->shut_down();
+}
+
+bool Gateways::has_requests() const {
+  return std::ranges::any_of(running_,
+                             [](const auto& each) { return each.second.source->has_requests(); });
+}
+
 bool Gateways::is_current(const config::Gateway& running) const {
   const config::Gateway& wanted = wanted_.at(running.name);
   return running.protocol == wanted.protocol && running.to == wanted.to &&
@@ -89,7 +98,7 @@ net::Address Gateways::address_of(const config::Gateway& gateway) {
   return {addresses.front(), port};
 }
 
-std::unique_ptr<net::Source> Gateways::open(const config::Gateway& gateway) {
+std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway) {
   const net::Address address = address_of(gateway);
   const Secrets secrets = settings_.secrets(gateway);
   RespServer::Settings server{.box = settings_.box,

@@ -12,6 +12,7 @@
 #include "cluster/layout/calls.hpp"
 #include "drivers/net/loop.hpp"
 #include "drivers/net/resolver.hpp"
+#include "gateways/gateway.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::gateways {
@@ -46,18 +47,21 @@ class Gateways {
   std::vector<std::string> configure(const std::vector<config::Gateway>& gateways);
   /// Whether every gateway listens, if only with its previous settings.
   bool all_open() const { return running_.size() == wanted_.size(); }
+  /// As for one Gateway. Do not call configure() afterwards.
+  void shut_down();
+  bool has_requests() const;
 
  private:
   struct Running {
     config::Gateway gateway;
-    std::unique_ptr<net::Source> source;
+    std::unique_ptr<Gateway> source;
   };
 
   bool is_current(const config::Gateway& running) const;
   void close_if(const std::function<bool(const config::Gateway&)>& condition);
   void update(const config::Gateway& gateway);
   net::Address address_of(const config::Gateway& gateway);
-  std::unique_ptr<net::Source> open(const config::Gateway& gateway);
+  std::unique_ptr<Gateway> open(const config::Gateway& gateway);
 
   const Settings settings_;
   int connections_left_;

@@ -86,6 +86,16 @@ void RespGateway::read(const Turn& turn) {
   server_.end_turn();
 }
 
+void RespGateway::shut_down() {
+  epoll_ctl(epoll_.number(), EPOLL_CTL_DEL, listener_.number(), nullptr);
+  listener_ = {};
+  accept_at_ = base::kNever;
+  for (auto& [descriptor, connection] : connections_) {
+    connection.session.shut_down();
+    activate(connection);
+  }
+}
+
 void RespGateway::close_connections() {
   std::vector<int> closing;
   std::erase_if(active_, [&](const Connection* connection) {
@@ -93,6 +103,8 @@ void RespGateway::close_connections() {
     return connection->closing;
   });
   for (const int descriptor : closing) {
+    // Unread input would reset the connection, and discard the replies that are still queued.
+    if (!listener_) recv(descriptor, nullptr, kRespBufferedBytesMax, MSG_TRUNC);
     // Closing is not enough if a child process shares the socket.
     epoll_ctl(epoll_.number(), EPOLL_CTL_DEL, descriptor, nullptr);
     connections_.erase(descriptor);

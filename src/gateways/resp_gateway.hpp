@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "drivers/disk/descriptor.hpp"
-#include "drivers/net/source.hpp"
+#include "gateways/gateway.hpp"
 #include "gateways/protocol/resp_session.hpp"
 
 namespace ovid::gateways {
 
-class RespGateway final : public net::Source {
+class RespGateway final : public Gateway {
  public:
   using Warn = std::function<void(const std::string&)>;
 
@@ -29,6 +29,8 @@ class RespGateway final : public net::Source {
   Wait wait(bool accepts_input) override;
   void read(const Turn& turn) override;
   void flush(base::Time now) override;
+  void shut_down() override;
+  bool has_requests() const override { return !connections_.empty(); }
 
  private:
   struct Connection {
@@ -56,7 +58,7 @@ class RespGateway final : public net::Source {
   void unblock_writers(base::Time now);
   void evict_largest();
 
-  const disk::Descriptor listener_;
+  disk::Descriptor listener_;     // closed by shut_down()
   const disk::Descriptor epoll_;  // edge-triggered
   RespServer server_;
   int& connections_left_;

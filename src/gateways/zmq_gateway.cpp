@@ -14,6 +14,7 @@ constexpr int kQueuedMessagesMax = 32;  // in libzmq, per client and direction
 constexpr std::size_t kFramesMax = 16;  // more than any valid request has
 constexpr int kRequestsPerTurn = 1024;
 constexpr std::chrono::milliseconds kSendRetry{10};
+constexpr int kShutdownLingerMs = 100;  // for the replies that libzmq has not sent yet
 
 }  // namespace
 
@@ -47,6 +48,12 @@ ZmqGateway::ZmqGateway(zmq::context_t& context, const config::Gateway& gateway,
 
 net::Source::Wait ZmqGateway::wait(bool accepts_input) {
   return {epoll_.descriptor(), accepts_input && has_work_ ? base::Time{} : retry_at_};
+}
+
+void ZmqGateway::shut_down() {
+  socket_.set(zmq::sockopt::linger, kShutdownLingerMs);
+  has_work_ = true;
+  sessions_.shut_down();
 }
 
 void ZmqGateway::read_monitor(base::Time now) {

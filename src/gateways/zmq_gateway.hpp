@@ -6,14 +6,14 @@
 
 #include "drivers/net/curve.hpp"
 #include "drivers/net/epoll.hpp"
-#include "drivers/net/source.hpp"
+#include "gateways/gateway.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
 #include "gateways/routing_ids.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::gateways {
 
-class ZmqGateway final : public net::Source {
+class ZmqGateway final : public Gateway {
  public:
   /// Borrows the context, `calls` and the authenticator, in which the caller allows the keys for
   /// the domain "gateway NAME". Throws CannotStart and zmq::error_t.
@@ -23,6 +23,8 @@ class ZmqGateway final : public net::Source {
   Wait wait(bool accepts_input) override;
   void read(const Turn& turn) override;
   void flush(base::Time now) override;
+  void shut_down() override;
+  bool has_requests() const override { return sessions_.has_requests(); }
 
  private:
   void read_monitor(base::Time now);

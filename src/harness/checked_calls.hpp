@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "harness/caller.hpp"
 #include "harness/progress_checker.hpp"
 #include "harness/service_run.hpp"
 
@@ -37,6 +38,12 @@ class CheckedCalls final : public cluster::Calls {
       const auto& [request, called] = connection.requests.front();
       run_.groups.returned(connection.agent, request, result);
       progress_.returned(box_, connection.agent, called, result);
+      if (box_.stopping_since && called < *box_.stopping_since &&
+          result.outcome != cluster::Outcome::Replied &&
+          result.text.ends_with("is shutting down") &&
+          is_checked_store(run_, run_.id_of(connection.agent)))
+        ++box_.calls_cut_short;
+      --box_.open_calls;
       connection.requests.pop_front();
       then(std::move(result));
       if (after_result_) after_result_();
@@ -50,6 +57,7 @@ class CheckedCalls final : public cluster::Calls {
     Connection& connection = *by_client_.at(client.value);
     connection.requests.emplace_back(request, run_.world().now());
     run_.groups.called(connection.agent, request);
+    ++box_.open_calls;
     calls_.call(client, std::move(request));
   }
 
@@ -58,7 +66,10 @@ class CheckedCalls final : public cluster::Calls {
   }
 
   void disconnect(base::ClientId client) override {
-    if (!detached_) calls_.disconnect(client);
+    if (detached_) return;
+    if (const auto found = by_client_.find(client.value); found != by_client_.end())
+      box_.open_calls -= std::exchange(found->second->requests, {}).size();
+    calls_.disconnect(client);
   }
 
  private:

@@ -15,6 +15,7 @@ harness_files = files(
   'message_faults.cpp',
   'operator.cpp',
   'operator_network.cpp',
+  'planned_restarts.cpp',
   'progress_checker.cpp',
   'redis_clients.cpp',
   'redis_history.cpp',

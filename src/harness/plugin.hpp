@@ -24,6 +24,8 @@ class Client {
   virtual bool intercept(const agent::Event& /*event*/, agent::Effects& /*effects*/) {
     return false;
   }
+  /// After the supervisor has done the work of a turn.
+  virtual void turn_ended() {}
   /// A request that must still be answered before the run may end.
   virtual std::optional<std::string> pending() const { return std::nullopt; }
 };

@@ -14,6 +14,7 @@
 #include "harness/judged.hpp"
 #include "harness/message_checker.hpp"
 #include "harness/operator.hpp"
+#include "harness/planned_restarts.hpp"
 #include "harness/progress_checker.hpp"
 #include "harness/redis_clients.hpp"
 #include "harness/redis_waiters.hpp"
@@ -47,6 +48,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   }
   plugins_.push_back(std::make_unique<BoxServices>(*this));  // first: its wipes are unconditional
   plugins_.push_back(make_disk_losses(*this));
+  plugins_.push_back(make_planned_restarts(*this));
   plugins_.push_back(make_wrong_clocks(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
@@ -174,8 +176,8 @@ SimulatedBox::SimulatedBox(ServiceRun& run, cluster::BoxNumber node)
 
 bool SimulatedBox::serves(const std::string& agent) const {
   const cluster::Layout& layout = supervisor_->layout();
-  return !run_.holds_clients && layout.grid != 0 && layout.spec.boxes.contains(name) &&
-         layout.spec.agents.contains(agent);
+  return !run_.holds_clients && !stopping_since && layout.grid != 0 &&
+         layout.spec.boxes.contains(name) && layout.spec.agents.contains(agent);
 }
 
 void SimulatedBox::step(const agent::Event& event, agent::Effects& effects) {
@@ -189,6 +191,8 @@ void SimulatedBox::step(const agent::Event& event, agent::Effects& effects) {
   if (timer && timer->id == agent::kTurnEnd)
     for (const auto& plugin : run_.plugins_) plugin->turn_ends(*this);
   supervisor_->step(event, effects);
+  if (timer && timer->id == agent::kTurnEnd)
+    for (const auto& client : clients_) client->turn_ended();
   const auto own = supervisor_->reports().find(number);
   if (!timer || own == supervisor_->reports().end() || own->second == reported_) return;
   if (own->second.version != reported_.version) run_.groups.saw_layout(supervisor_->layout());

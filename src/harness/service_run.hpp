@@ -2,6 +2,7 @@
 
 // The run of a service file: every box runs the real supervisor, and plugins drive and check it.
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -101,6 +102,9 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
 
   const cluster::BoxNumber number;
   const std::string name;
+  std::optional<base::Time> stopping_since;  ///< a shutdown has begun
+  std::size_t open_calls = 0;                ///< of its clients
+  std::size_t calls_cut_short = 0;           ///< by the timeout of the shutdown
 
  private:
   void tick();

@@ -49,6 +49,11 @@ class Control {
   virtual bool traces_agents() const { return false; }
   /// Adds one step or event to both, at the present time.
   virtual void trace_agents(std::span<observe::AgentEvent> /*events*/) {}
+  /// Whether no path is ever poor, and syncs take at most 50 ms unless a fault slows them down.
+  virtual bool is_fast() const { return false; }
+  /// The handler gets each `shutdown` of a live node, and injects a crash when the node has ended.
+  /// Without a call, that happens at once.
+  virtual void on_shutdown(const std::function<void(const Action&)>& /*handler*/) {}
   /// Without a call, `disk_cut` and `disk_rollback` are mere crashes.
   virtual void restrict_losses(const PermitLoss& /*permit*/) {}
 };

@@ -68,6 +68,9 @@ World::World(const WorldOptions& options, std::vector<Action> actions, Trace tra
       hosts_.back()->put_between([between = options.between, self = config.self](
                                      const node::Services& host) { return between(self, host); });
   }
+  injector_.on_shutdown = [this](const Action& action) {
+    injected_.push_back(action_at(action.node(), Verb::Crash, action.lasting));
+  };
   lives_.restrict_wipes(options.permit_wipe);
   liveness_.begin(hosts_.size());
   if (!options.network.path.perfect()) witness_.tell("all paths: " + text_of(options.network.path));
@@ -106,7 +109,8 @@ base::Time World::last_fault(NodeId node) const {
   if (condition(node) != Condition::Running) return now();
   return std::max(started_at_[node.value], last_action([node](const Action& action) {
                     return action.left == std::vector{node} && action.right.empty() &&
-                           action.verb != Verb::Drift && action.verb != Verb::Line;
+                           action.verb != Verb::Drift && action.verb != Verb::Line &&
+                           action.verb != Verb::Shutdown;
                   }));
 }
 
@@ -118,6 +122,11 @@ base::Time World::last_path_fault(NodeId a, NodeId b) const {
     return action.verb == Verb::Corrupt ||
            (action.verb != Verb::Poor && (leads(a, b) || leads(b, a)));
   });
+}
+
+bool World::is_fast() const {
+  return options_.network.path.perfect() && options_.sync.max <= std::chrono::milliseconds(50) &&
+         std::ranges::count(actions_, Verb::Poor, &Action::verb) == 0;
 }
 
 bool World::has_had_fault() const {

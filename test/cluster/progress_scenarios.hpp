@@ -70,6 +70,49 @@ inline void a_campaign_deposes_nobody_before_it_is_durable() {
               "a group has no leader");
 }
 
+inline void a_shutdown_hands_over_and_answers() {
+  ShardedStoreGrid grid;
+  std::vector<TestGrid::Pending> calls;
+  for (int key = 0; key < 20; ++key)
+    calls.push_back(grid.begin(key % 2 ? 'a' : 'b', "put k" + std::to_string(key) + " v"));
+  const base::Time began = grid.now();
+  grid.stop('a');
+  require(grid.now() - began < cluster::Supervisor::kShutdownTimeout, "it has timed out");
+  for (const auto& [group, plan] : grid.layout('b').groups)
+    require(leader_of(grid['b'].supervisor->reports(), group).has_value(), "a group has no leader");
+  for (const auto& call : calls) same(grid.await(call), "ok");
+}
+
+inline void a_shutdown_waits_for_no_silent_peer() {
+  ShardedStoreGrid grid(1);
+  same(grid.call('a', "put k v"), "ok");
+  grid['b'].muted = grid['c'].muted = true;
+  const auto call = grid.begin('a', "put k w");
+  const base::Time began = grid.now();
+  grid.stop('a');
+  require(grid.now() - began < std::chrono::seconds(1), "it has waited too long");
+  same(grid.await(call), "unknown: box a is shutting down");
+}
+
+inline void the_only_replica_answers_before_it_exits() {
+  ProbeGrid grid(kStore, false, "");
+  grid.place("abc", 1);
+  grid.start("abc");
+  grid.run(1500);
+  const auto host = static_cast<char>('a' + grid.layout().groups.at(grid.group('a')).boxes.front());
+  const char other = host == 'a' ? 'b' : 'a';
+  same(grid.call(other, "put k v"), "ok");
+  grid[host].sync_rounds = 20;
+  const auto accepted = grid.begin(other, "put k w");
+  grid.run(20);
+  grid[host].supervisor->shut_down({});
+  grid.run(30);
+  const auto late = grid.begin(other, "put k x");
+  grid.stop(host);
+  same(grid.await(accepted), "ok");
+  contains(grid.await(late), "not executed");
+}
+
 inline void equally_slow_disks_still_serve() {
   ShardedStoreGrid grid;
   for (const char box : {'a', 'b', 'c'}) grid[box].sync_rounds = 90;

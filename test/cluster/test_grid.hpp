@@ -161,6 +161,12 @@ class TestGrid {
       boxes_[name].disk = std::move(disk);
     }
   }
+  /// A planned exit.
+  void stop(char name) {
+    boxes_[name].supervisor->shut_down({});
+    until([&] { return boxes_[name].supervisor->may_exit(); });
+    kill({&name, 1});
+  }
   void wipe(std::string_view names) {
     kill(names);
     for (const char name : names) boxes_.erase(name);

@@ -7,7 +7,8 @@ foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_te
     env: {'OVID': ovid.full_path(), 'OVID_HELD_SYNC': held_sync.full_path()},
     depends: [ovid, held_sync], suite: 'system', timeout: 300)
 endforeach
-foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing', 'lifecycle']
+foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing', 'lifecycle',
+    'shutdown']
   test('service ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
 endforeach

@@ -55,6 +55,17 @@ class ZmqGateway(unittest.TestCase):
         output = subprocess.check_output([sys.executable, "-c", source], cwd=service.directory)
         self.assertEqual(output, b"ok\nblue\n")
 
+    def test_a_box_that_shuts_down_answers_what_it_has_accepted(self):
+        with Service(APART) as service:
+            service.start_all()
+            client = self.connect(zmq.DEALER)
+            service.processes["b"].send_signal(signal.SIGSTOP)
+            client.send_multipart([b"two", b"frames"])
+            client.send(b"put colour blue")
+            self.assertEqual(client.recv_multipart()[:2], [b"error", b"not-executed"])
+            service.stop("a")
+            self.assertEqual(client.recv_multipart()[0], b"error")
+
     def test_replies_and_errors_keep_their_order_and_envelopes(self):
         with Service(STORE + GATEWAY) as service:
             service.start_all()

@@ -207,16 +207,47 @@ void Box::adopt(Layout next) {
 
 void Box::end_turn() {
   const StoreStamp* stamp = generations_->stamp();
-  if (!stamp) return;  // the sync brings another turn
+  if (!stamp) {  // the sync brings another turn
+    if (!stopping) return;
+    router_.close();
+    router_.flush();
+    may_exit_ = true;
+    return;
+  }
   if (now() >= tick_at_) tick();
   int rounds = 0;
   while (rounds < kRoundsPerTurn && work(*stamp)) ++rounds;
+  if (stopping) continue_shutdown();
   generations_->persist();
-  base::Time next = rounds == kRoundsPerTurn ? now() : std::min(tick_at_, router_.deadline());
+  base::Time next =
+      rounds == kRoundsPerTurn ? now() : std::min({tick_at_, drain_until_, router_.deadline()});
   for (const auto& [group, replica] : replicas_.all()) next = std::min(next, replica.deadline());
   if (next >= wake_at_) return;
   wake_at_ = std::max(next, now());
   effects_->timer(kWake, wake_at_ - now(), wake_at_ - now());
+}
+
+void Box::shut_down(std::function<bool()> has_requests) {
+  if (std::exchange(stopping, true)) return;
+  has_requests_ = std::move(has_requests);
+  drain_until_ = now() + kShutdownTimeout;
+  needs_report_ = true;
+}
+
+void Box::continue_shutdown() {
+  if (drain_until_ != base::kNever) {
+    const bool is_drained =
+        !router_.has_calls() && parked.empty() && !(has_requests_ && has_requests_()) &&
+        std::ranges::all_of(replicas_.all(),
+                            [](const auto& each) { return each.second.is_handed_over(); });
+    if (!is_drained && now() < drain_until_) return;
+    if (!is_drained) count_state("shutdown timed out");
+    drain_until_ = base::kNever;
+    router_.close();
+  }
+  router_.flush();
+  may_exit_ = true;
+  for (auto& [group, replica] : replicas_.all()) may_exit_ &= replica.prepare_exit();
 }
 
 bool Box::work(const StoreStamp& stamp) {
@@ -302,6 +333,7 @@ void Box::publish(const StoreStamp& stamp) {
   own.level = latest.grid != 0 ? latest.level : Level{0};
   own.pledged = generations_->pledge() != 0 && platform->durable() >= layout_mark_;
   own.disk = disk_.health();
+  own.stopping = stopping;
   if (replicas_.term(latest.controller())) own.clock_offsets = clocks.offsets();
   peers_.publish(own);
   needs_report_ = false;

@@ -32,6 +32,8 @@ class Box final : public Supervisor, private Context {
   const Reports& reports() const override { return up; }
   std::map<GroupId, GroupMetrics> metrics() const override;
   Term* term(GroupId group) override { return replicas_.term(group); }
+  void shut_down(std::function<bool()> has_requests) override;
+  bool may_exit() const override { return may_exit_; }
   void backup(GroupId group, std::function<void(std::optional<Capture>)> done) override;
   Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) override;
   Refusal abort() override;
@@ -61,6 +63,7 @@ class Box final : public Supervisor, private Context {
   void end_turn();
   /// False once there is nothing more to do in this turn.
   bool work(const StoreStamp& stamp);
+  void continue_shutdown();
   void tick();
   void watch_disk();
   void read_peer_clocks();
@@ -93,6 +96,9 @@ class Box final : public Supervisor, private Context {
   int ticks_ = 0;
   base::Time tick_at_{};
   base::Time wake_at_ = base::kNever;
+  std::function<bool()> has_requests_;
+  base::Time drain_until_ = base::kNever;  // set during the first phase of a shutdown
+  bool may_exit_ = false;
 };
 
 }  // namespace ovid::cluster

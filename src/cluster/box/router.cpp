@@ -32,6 +32,10 @@ std::string unavailability(const Context& box, GroupId group, const std::string&
   return "box " + box.settings.box + " cannot reach a majority of " + name;
 }
 
+std::string shutdown_text(const Context& box) {
+  return "box " + box.settings.box + " is shutting down";
+}
+
 /// Whether the running change may still make the group redirect a call.
 bool is_losing_slots(const Layout& layout, GroupId group) {
   if (!layout.change || layout.change->stage != Stage::MoveSlots) return false;
@@ -56,6 +60,7 @@ void Router::call(base::ClientId client, std::string request) {
   if (call.request.size() > agent::kContentsBytesMax)
     call.result = {Outcome::NotExecuted,
                    fmt::format("the request exceeds {} bytes", agent::kContentsBytesMax)};
+  if (closed_) call.result = {Outcome::NotExecuted, shutdown_text(box_)};
   changed_.insert(client);
 }
 
@@ -123,6 +128,24 @@ bool Router::drained() const {
              return call.group != 0 && box_.latest.is_departing(call.group);
            });
   });
+}
+
+bool Router::has_calls() const {
+  return std::ranges::any_of(clients_, [](const auto& each) { return !each.second.calls.empty(); });
+}
+
+void Router::close() {
+  closed_ = true;
+  downloads_.clear();
+  for (auto& [id, client] : clients_)
+    for (std::size_t i = 0; i < client.calls.size(); ++i) {
+      const Call& call = client.calls[i];
+      if (call.result) continue;
+      const bool is_sent =
+          call.pulling || (call.group != 0 && forwarders_.at(call.group).withdraw(call.number));
+      complete({id, client.first + i},
+               {is_sent ? Outcome::Unknown : Outcome::NotExecuted, shutdown_text(box_)});
+    }
 }
 
 void Router::flush() {

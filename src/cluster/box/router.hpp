@@ -40,6 +40,9 @@ class Router final : public Calls {
   bool has_work() const { return !changed_.empty(); }
   /// Whether no departing group has a call that an earlier layout has routed.
   bool drained() const;
+  bool has_calls() const;
+  /// Fails the open calls and all later ones, because the box is about to exit.
+  void close();
 
  private:
   struct Call {
@@ -103,6 +106,7 @@ class Router final : public Calls {
   Listeners listeners_{box_};
   std::uint64_t last_client_ = 0;
   Version reviewed_ = 0;
+  bool closed_ = false;
 };
 
 }  // namespace ovid::cluster

@@ -3,6 +3,7 @@
 // The agent that runs one box of a service file. It founds the grid, follows its layout, hosts a
 // replica of each group that is placed here, and forwards calls from outside.
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -36,6 +37,14 @@ class Supervisor : public agent::Agent {
   virtual std::map<GroupId, GroupMetrics> metrics() const = 0;
   /// For the simulator. Null unless the group's leader is here.
   virtual Term* term(GroupId group) = 0;
+
+  /// Begins a planned exit. Other boxes take over what this one leads, and open calls get their
+  /// results; those that have none after kShutdownTimeout fail. Callers should accept no more
+  /// requests. `has_requests` may be empty, and tells whether they still hold some.
+  virtual void shut_down(std::function<bool()> has_requests) = 0;
+  /// The shutdown is complete, and every call has its result.
+  virtual bool may_exit() const = 0;
+  static constexpr base::Duration kShutdownTimeout = std::chrono::milliseconds(700);
 
   struct Capture {
     Image image;

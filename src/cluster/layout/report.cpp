@@ -74,6 +74,11 @@ std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group) {
   return leader ? std::optional(leader->box) : std::nullopt;
 }
 
+bool is_stopping(const Reports& reports, BoxNumber box) {
+  const auto report = reports.find(box);
+  return report != reports.end() && report->second.stopping;
+}
+
 std::vector<BoxNumber> boxes_of(const Voters& voters) {
   std::vector<BoxNumber> boxes;
   for (const auto& [box, id] : voters) boxes.push_back(box);

@@ -95,6 +95,7 @@ struct Report {
   Level level = 0;        ///< of its grid; 0 without one
   /// Its layout is that of an upgrade, and its store durably refuses programs without that level.
   bool pledged = false;
+  bool stopping = false;  ///< it is shutting down, so others should take over what it leads
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
@@ -102,7 +103,7 @@ struct Report {
   }
   static auto added(auto& self) {
     return std::tie(self.levels, self.disk, self.partial, self.clock_offsets, self.release,
-                    self.level, self.pledged);
+                    self.level, self.pledged, self.stopping);
   }
   bool operator==(const Report&) const = default;
 };
@@ -125,6 +126,7 @@ struct Leadership {
   bool operator==(const Leadership&) const = default;
 };
 std::optional<Leadership> leadership_of(const Reports& reports, GroupId group);
+bool is_stopping(const Reports& reports, BoxNumber box);
 std::vector<BoxNumber> boxes_of(const Voters& voters);
 /// The replica that has applied the most; null if none with data is up.
 const ReplicaStatus* most_advanced(const Reports& reports, GroupId group);

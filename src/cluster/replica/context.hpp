@@ -81,6 +81,7 @@ class Context : public base::RandomSource {
   agent::Platform* platform = nullptr;
   BoxNumber self = 0;
   std::uint64_t incarnation = 0;
+  bool stopping = false;  ///< see Supervisor::shut_down
   Layout latest;
   Reports up;
   TransferBudget transfers;

@@ -27,7 +27,7 @@ std::uint32_t Election::priority_of(const Candidate& candidate) const {
 bool Election::is_preferred() const {
   const GroupPlan& plan = box_.latest.groups.at(group_);
   return !plan.boxes.empty() && plan.boxes.front() == box_.self && !box_.latest.change &&
-         count_of(plan.slots) < agent::kHashSlots;
+         !box_.stopping && count_of(plan.slots) < agent::kHashSlots;
 }
 
 void Election::postpone() {
@@ -42,25 +42,40 @@ bool Election::yields_to_disks(const ReplicaStatus& own, std::size_t healthier) 
   return is_worse && (!own.leads || box_.now() > worse_since_ + kElectionTimeout);
 }
 
+bool Election::awaits_successor(const ReplicaStatus& own) const {
+  std::size_t staying = 0;
+  bool has_candidate = false;
+  for (const auto& [box, id] : own.voters) {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    if (box == box_.self || !peer || peer->id != id || is_stopping(box_.up, box)) continue;
+    ++staying;
+    has_candidate |= peer->priority > 1;
+  }
+  return has_candidate && 2 * staying > own.voters.size() &&
+         leader_of(box_.up, group_).value_or(box_.self) == box_.self;
+}
+
 Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate) {
   std::map<BoxNumber, const ReplicaStatus*> peers;
   bool lags = false;
   bool has_leader = own.leads;
+  bool leader_stops = false;
   std::size_t healthier = 0;  // voters with a better disk that can lead at once
   own.follows = false;
   for (const auto& [box, id] : own.voters) {
     const ReplicaStatus* peer = status_of(box_.up, box, group_);
     if (box == box_.self || !peer || peer->id != id) continue;
     peers[box] = peer;
-    own.follows |= peer->leads;
-    has_leader |= peer->leads || peer->follows;
+    (is_stopping(box_.up, box) ? leader_stops : own.follows) |= peer->leads;
+    has_leader |= own.follows || peer->follows;
     lags |= peer->applied > own.applied + kCandidateLagMax;
     if (peer->priority > 1 && box_.up.at(box).disk < box_.up.at(box_.self).disk) ++healthier;
   }
   const bool stands_back = yields_to_disks(own, healthier);
   const bool eligible = candidate.fit && !stands_back && own.votes(box_.self) &&
                         2 * (peers.size() + 1) > own.voters.size();
-  own.priority = !eligible ? 0 : lags ? 1 : priority_of(candidate);
+  own.priority = !eligible ? 0 : lags || box_.stopping ? 1 : priority_of(candidate);
+  has_leader |= leader_stops && own.priority <= 1;  // it leads until a better voter deposes it
 
   eligible_since_ = eligible ? std::min(eligible_since_, box_.now()) : base::kNever;
   const bool new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;

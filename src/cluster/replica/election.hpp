@@ -25,6 +25,8 @@ class Election {
 
   /// Also sets `priority` and `follows`.
   Action review(ReplicaStatus& own, const Candidate& candidate);
+  /// For a box that is stopping: the group can go on without it, but has no other leader yet.
+  bool awaits_successor(const ReplicaStatus& own) const;
 
  private:
   std::uint32_t priority_of(const Candidate& candidate) const;

@@ -42,6 +42,8 @@ class ParkedReplies {
     return piece;
   }
 
+  bool empty() const { return replies_.empty(); }
+
   void expire(base::Time now) {
     std::erase_if(replies_, [&](const auto& each) {
       const bool is_abandoned = each.second.used + kIdleMax < now;

@@ -35,6 +35,7 @@ class ReadQueue {
   void tick() const;
   /// False if a read waits for the agent's uncommitted steps, so that no more should be proposed.
   bool serve();
+  bool empty() const { return waiting_.empty(); }
   /// The term is over. Boxes send their reads to the next leader.
   void cancel();
   /// Whether a read has asked for the time since the last call.

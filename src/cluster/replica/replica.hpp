@@ -43,6 +43,13 @@ class Replica final : private paxos::Outside {
   bool turn();
   base::Time deadline() const;
 
+  /// For a box that is stopping: nothing is left to hand over, or to commit as the leader.
+  bool is_handed_over() const {
+    return !election_.awaits_successor(status_) && (!term_ || term_->is_idle());
+  }
+  /// The last phase of a shutdown. Called in every turn; the box exits once all return true.
+  bool prepare_exit() { return true; }
+
   const ReplicaStatus& report();
   const GroupMetrics& metrics() const { return metrics_; }
   agent::StreamId first_stream() const { return store_.first(); }

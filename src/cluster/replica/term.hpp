@@ -49,6 +49,10 @@ class Term {
   void transmit() { has_outputs_ = true; }
   /// The next commands for Paxos.
   std::vector<std::string> take_proposals();
+  /// Whether every input has been committed, and every read served.
+  bool is_idle() const {
+    return pending_.empty() && delayed_.empty() && proposed_.empty() && reads_.empty();
+  }
   base::Time next_timer() const { return pauses_timers() ? base::kNever : applier_.next_timer(); }
 
  private:

@@ -279,6 +279,8 @@ void RespSession::continue_pop() {
     last_reply = resp::error(fmt::format("NOTEXECUTED {}", kClientGone));
   } else if (pop_->has_timed_out()) {
     last_reply = pop_->failure().empty() ? connection_.null_array() : pop_->failure();
+  } else if (stopping_) {
+    last_reply = resp::error("CLUSTERDOWN not executed: the box is shutting down");
   } else {
     pop_->begin_attempt();
     return call(parser_.text(), {Purpose::Pop, true});

@@ -117,6 +117,7 @@ bool RespSession::can_parse() const {
 
 /// A pop does not wait for the client to read, because other clients wait for its wake-up.
 bool RespSession::can_resume() const {
+  if (pop_ && stopping_ && !pop_->is_attempting()) return true;
   if (pop_) return hung_up_ || pop_->has_timed_out() || pop_->wants_attempt();
   return pace_ == Pace::Deferred && open_.empty();
 }

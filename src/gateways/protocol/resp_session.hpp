@@ -39,6 +39,8 @@ class RespSession final : private RespClient {
   void receive(std::string_view bytes);
   /// The client has closed its side, though input may be left. Blocking commands pop nothing more.
   void hang_up() { hung_up_ = true; }
+  /// Takes no more input. Complete commands are still answered, and blocking ones stop waiting.
+  void shut_down() { input_ended_ = stopping_ = true; }
 
   /// Whether the session takes no more input until the client reads its replies.
   bool is_blocked() const;
@@ -180,6 +182,7 @@ class RespSession final : private RespClient {
   bool starved_ = true;  // the input has no complete command
   bool input_ended_ = false;
   bool hung_up_ = false;
+  bool stopping_ = false;
   bool dropped_ = false;
   Caller caller_;
 };

@@ -70,9 +70,10 @@ void ZmqSessions::receive(const std::string& client, const Frames& frames) {
   };
   if (exceeds(2)) return warn_("dropping the requests of a client with too many unread replies");
   Request request = parse(frames);
-  if (exceeds(1)) {
+  if (stopping_ || exceeds(1)) {
     std::string().swap(request.body);
-    request.result = refusal("too many unanswered requests");
+    request.result =
+        refusal(stopping_ ? "the box is shutting down" : "too many unanswered requests");
   }
   charge(session, request, kRequestOverheadBytes + request.body.size());
   for (const std::string& frame : request.envelope) charge(session, request, frame.size());
@@ -87,6 +88,11 @@ void ZmqSessions::charge(Session& session, Request& request, std::size_t bytes) 
 
 void ZmqSessions::disconnect(const std::string& client) {
   if (const auto ended = sessions_.extract(client)) buffered_ -= ended.mapped().buffered;
+}
+
+bool ZmqSessions::has_requests() const {
+  return std::ranges::any_of(
+      sessions_, [](const auto& each) { return !each.second.gone && each.second.buffered > 0; });
 }
 
 bool ZmqSessions::can_run() const {

@@ -41,6 +41,10 @@ class ZmqSessions {
   /// Discards the client's requests and replies. Calls in progress may still take effect.
   void disconnect(const std::string& client);
   bool has_session(const std::string& client) const { return sessions_.contains(client); }
+  /// Refuses all later requests.
+  void shut_down() { stopping_ = true; }
+  /// Whether a request has yet to be answered.
+  bool has_requests() const;
 
   bool can_run() const;
   /// Starts the waiting requests, and ends the sessions that are over. Call it inside a turn.
@@ -76,6 +80,7 @@ class ZmqSessions {
   const std::string agent_;
   const std::function<void(std::string)> warn_;
   std::size_t buffered_ = 0;  // the sum over all sessions
+  bool stopping_ = false;
   std::map<std::string, Session> sessions_;
 };
 

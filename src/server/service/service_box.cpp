@@ -27,6 +27,10 @@ namespace {
 
 constexpr std::chrono::milliseconds kJoiningTick{100};
 constexpr std::chrono::milliseconds kServiceTick{1000};
+/// Sockets discard what they have not sent when they close.
+constexpr std::chrono::milliseconds kExitDelay{20};
+/// After Ctrl-C, a box of `ovid grid` gets a signal from the terminal and one from its parent.
+constexpr std::chrono::seconds kRepeatedSignalDelay{1};
 constexpr std::uint64_t kTrimBytesMin = std::uint64_t{16} << 20;
 
 OperatorServer::Role operator_role(net::Role role) {
@@ -133,7 +137,21 @@ void ServiceBox::serve(const net::OperatorRequest& request) {
                     {operator_role(request.role), request.reply_to.connection, respond});
 }
 
+bool ServiceBox::terminate() {
+  signalled_at_ = std::min(signalled_at_, net::now());
+  return net::now() > signalled_at_ + kRepeatedSignalDelay;
+}
+
+void ServiceBox::read(const Turn& /*turn*/) {
+  if (!is_terminating() || std::exchange(is_shutting_down_, true)) return;
+  notify_systemd("STOPPING=1");
+  gateways_.shut_down();
+  parts_.supervisor.shut_down([this] { return gateways_.has_requests(); });
+}
+
 void ServiceBox::flush(base::Time now) {
+  if (parts_.supervisor.may_exit()) exit_at_ = std::min(exit_at_, now + kExitDelay);
+  if (now >= exit_at_) stop();
   parts_.readiness.announce();
   if (discovery_.follow_layout()) follow_layout();
   if (now < next_tick_) return;
@@ -245,6 +263,7 @@ void ServiceBox::update_peers() {
 }
 
 void ServiceBox::update_gateways() {
+  if (is_shutting_down_) return;
   if (!discovery_.may_serve()) {
     gateway_errors_ = gateways_.configure({});
     return;
@@ -260,6 +279,7 @@ void ServiceBox::update_gateways() {
 }
 
 OperatorServer::Condition ServiceBox::condition() const {
+  if (is_shutting_down_) return {{"the box is shutting down"}, {}, false, false};
   if (!discovery_.reason().empty())
     return {{discovery_.reason()}, {}, false, discovery_.may_serve()};
   return {gateway_errors_, gateway_warnings_, gateways_.all_open()};

@@ -3,6 +3,7 @@
 // What surrounds the supervisor in a real process: it keeps the box's peers, keys and gateways in
 // line with the layout, and serves operators.
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -61,10 +62,14 @@ class ServiceBox final : private net::Source, private Discovery::Host {
 
   using State = Discovery::State;
   State state() const { return discovery_.state(); }
+  /// For a signal that ends the box: stops the loop after a shutdown of the supervisor. True if the
+  /// box should not wait for that, because an earlier signal has had no effect in time.
+  bool terminate();
+  bool is_terminating() const { return signalled_at_ != base::kNever; }
 
  private:
-  Wait wait(bool) override { return {.deadline = next_tick_}; }
-  void read(const Turn&) override {}
+  Wait wait(bool) override { return {.deadline = std::min(next_tick_, exit_at_)}; }
+  void read(const Turn& turn) override;
   void flush(base::Time now) override;
 
   std::uint64_t next() override;
@@ -93,6 +98,9 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   std::map<base::NodeId, net::Member> peers_;
   base::Time next_tick_{};
   base::Time trim_due_{};
+  base::Time signalled_at_ = base::kNever;
+  base::Time exit_at_ = base::kNever;
+  bool is_shutting_down_ = false;
   std::uint64_t state_bytes_peak_ = 0;  // since the last trim
   rpc::Errors gateway_errors_;
   rpc::Errors gateway_warnings_;

@@ -75,6 +75,7 @@ base::Duration LivenessChecker::effects_last(Verb verb) const {
     case Verb::Slow:
     case Verb::Late:
       return limits_.back_within_slow_path;
+    case Verb::Shutdown:
     case Verb::Drift:
     case Verb::Line:
     case Verb::Hold:

@@ -31,6 +31,7 @@ struct Grammar {
 
 constexpr std::array kGrammar{
     Grammar{Verb::Crash, "crash", Form::Node},
+    Grammar{Verb::Shutdown, "shutdown", Form::Node},
     Grammar{Verb::Restart, "restart", Form::Node},
     Grammar{Verb::Pause, "pause", Form::Node},
     Grammar{Verb::Continue, "continue", Form::Node},

@@ -4,6 +4,7 @@
 //
 //   t=1.0 crash 2 for_ms=300            SIGKILL; started again after 300 ms (or by `restart 2`);
 //                                       every for_ms takes fractions: 0.087
+//   t=1.0 shutdown 2 for_ms=300         SIGTERM; started again after 300 ms, or once it has exited
 //   t=1.0 restart 2
 //   t=1.0 pause 1 for_ms=800            SIGSTOP; SIGCONT after 800 ms (or by `continue 1`)
 //   t=1.0 continue 1
@@ -69,6 +70,7 @@ namespace ovid::sim {
 
 enum class Verb : std::uint8_t {
   Crash,
+  Shutdown,
   Restart,
   Pause,
   Continue,

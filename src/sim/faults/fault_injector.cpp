@@ -85,6 +85,7 @@ void FaultInjector::begin(std::size_t index) {
       agenda_.add(agenda_.now(), Kind::Forgery, {}, {}, index);
       break;
     case Verb::Crash:
+    case Verb::Shutdown:
     case Verb::Restart:
     case Verb::Pause:
     case Verb::Continue:
@@ -142,6 +143,10 @@ void FaultInjector::begin_at_node(std::size_t index, Host& host) {
     case Verb::DiskCopy:
       state.on = false;
       action.verb == Verb::DiskCopy ? host.disk().take_copy() : host.disk().damage();
+      break;
+    case Verb::Shutdown:
+      state.on = false;
+      if (host.condition() != Condition::Gone) on_shutdown(action);
       break;
     case Verb::Restart:
       state.on = false;

@@ -3,6 +3,7 @@
 // checkers.
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -54,6 +55,9 @@ class FaultInjector {
   void finished(std::size_t index);
   /// Handles the agenda's Forgery.
   void let_forge(std::size_t index);
+
+  /// See Control::on_shutdown.
+  std::function<void(const Action&)> on_shutdown;
 
  private:
   void begin_at_node(std::size_t index, Host& host);

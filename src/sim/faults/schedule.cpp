@@ -16,7 +16,8 @@ constexpr std::array kFaults{Verb::Crash, Verb::Pause,     Verb::Partition, Verb
                              Verb::Cut,   Verb::Refuse,    Verb::Slow,      Verb::Late,
                              Verb::Drift, Verb::Duplicate, Verb::Corrupt,   Verb::Forge};
 /// Faults that have to be asked for by name.
-constexpr std::array kNamedFaults{Verb::Poor, Verb::DiskWipe, Verb::DiskCut, Verb::DiskCopy};
+constexpr std::array kNamedFaults{Verb::Shutdown, Verb::Poor, Verb::DiskWipe, Verb::DiskCut,
+                                  Verb::DiskCopy};
 /// The faults that `disk` stands for.
 constexpr std::array kDiskFaults{Verb::PowerCut, Verb::DiskSlow, Verb::DiskFull, Verb::DiskError,
                                  Verb::DiskDamage};
@@ -211,6 +212,14 @@ void last_for_ever(std::vector<Action>& schedule, SeededRandom& random) {
   if (!able.empty()) able[random.below(able.size())]->lasting = {};
 }
 
+/// Turns a third of the crashes into shutdowns, with random numbers of its own.
+void plan_restarts(std::vector<Action>& schedule, std::uint64_t seed) {
+  SeededRandom random(seed ^ 0x7465726d);
+  for (Action& action : schedule)
+    if (action.verb == Verb::Crash && action.lasting > 0s && action.at > 0s && random.chance(1, 3))
+      action.verb = Verb::Shutdown;
+}
+
 }  // namespace
 
 base::Duration quiet_from(base::Duration length) {
@@ -268,6 +277,7 @@ std::vector<Action> make_schedule(const ScheduleOptions& options, std::uint64_t 
   if (options.swarm && options.count == 0 && random.chance(2, 3))
     add_outages(schedule, options, random);
   if (options.permanent) last_for_ever(schedule, random);
+  if (options.service) plan_restarts(schedule, seed);
   std::stable_sort(schedule.begin(), schedule.end(),
                    [](const Action& x, const Action& y) { return x.at < y.at; });
   return schedule;

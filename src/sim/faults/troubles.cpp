@@ -60,6 +60,7 @@ void Troubles::add(const Action& action, const std::vector<Action>& all, base::T
       for (std::size_t peer = 0; peer < nodes_.size(); ++peer)
         add(action.node(), {static_cast<std::uint16_t>(peer)}, until);
       return;
+    case Verb::Shutdown:  // its exit is a crash
     case Verb::Cut:
     case Verb::Drift:
     case Verb::Duplicate:

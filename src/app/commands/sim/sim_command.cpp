@@ -449,7 +449,7 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
       sim, "--faults", "LIST", raw.faults,
       "all, none, or some of: crash pause partition block cut refuse slow late drift "
       "duplicate corrupt forge delay poor power_cut disk_slow disk_full disk_error disk_damage "
-      "disk_wipe disk_cut disk_copy, "
+      "disk_wipe disk_cut disk_copy shutdown, "
       "separated by commas; disk: power_cut to disk_damage; all: crash to forge and, with a "
       "configuration, disk and wipes of redundant disks; with a service file, all but poor");
   add_integer(sim, "--fault-count", raw.fault_count, 0, kFaultsMax,
