@@ -114,8 +114,8 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   std::optional<Readiness> readiness;
   if (supervisor) {  // its node id is in the store
     readiness.emplace();
-    if (!store.open(process.random)) return true;
-    process.known.recover(*store.driver());
+    const auto recover = [&](const auto& contents) { process.known.recover(contents); };
+    if (!store.open(process.random, recover)) return true;
     assume_id(options, process);
     start_recording();
   }

@@ -35,9 +35,9 @@ void refuse(const Folder& folder, const store::Refusal& refusal) {
 }
 
 DurableLog::DurableLog(Folder folder, const store::Identity& identity, std::uint64_t salt,
-                       const store::Settings& settings)
+                       const store::Settings& settings, const Inspect& inspect)
     : folder_(std::move(folder)),
-      commit_(open(identity, salt, settings)),
+      commit_(open(identity, salt, settings, inspect)),
       worker_(folder_),
       mark_due_(Clock::now() + kMarkIntervalMin) {}
 
@@ -57,10 +57,11 @@ void DurableLog::forget_recovered() {
 }
 
 store::Log DurableLog::open(const store::Identity& identity, std::uint64_t salt,
-                            const store::Settings& settings) {
+                            const store::Settings& settings, const Inspect& inspect) {
   auto opened = store::open(identity, mapped_.emplace(folder_).files(), settings, salt);
   if (const auto* refusal = std::get_if<store::Refusal>(&opened)) refuse(folder_, *refusal);
   auto& [contents, plan, log] = std::get<store::Opened>(opened);
+  if (inspect) inspect(contents);
   Writer(folder_).carry_out(plan);
   recovered_ = std::move(contents);
   return std::move(log);

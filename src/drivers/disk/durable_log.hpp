@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,11 +33,14 @@ class DamagedStore : public base::CannotStart {
 /// Used by one thread. Only the constructor and the destructor wait for the disk.
 class DurableLog {
  public:
+  /// Sees the contents before any file is changed. If it throws, none is.
+  using Inspect = std::function<void(const store::Contents&)>;
+
   /// Reads what earlier processes have left in the folder, which must be locked, and makes that
   /// durable. `salt` is a new random number. Throws DamagedStore, base::CannotStart if the store
   /// is another node's, and std::system_error if the disk fails.
   DurableLog(Folder folder, const store::Identity& identity, std::uint64_t salt,
-             const store::Settings& settings = {});
+             const store::Settings& settings = {}, const Inspect& inspect = {});
   /// Waits for what the disk has begun, and syncs the mark.
   ~DurableLog();
 
@@ -68,7 +72,7 @@ class DurableLog {
   enum class Activity { Idle, Committing, Removing, SyncingMark };
 
   store::Log open(const store::Identity& identity, std::uint64_t salt,
-                  const store::Settings& settings);
+                  const store::Settings& settings, const Inspect& inspect);
   bool begin_mark_sync();
   void go_on();
   void spread_removals(store::Plan& plan);

@@ -96,7 +96,7 @@ bool NodeStore::reserve() {
   return predecessor_.gives_way([this] { return taken_port(options_); });
 }
 
-bool NodeStore::open(base::RandomSource& random) try {
+bool NodeStore::open(base::RandomSource& random, const disk::DurableLog::Inspect& inspect) try {
   if (!needed_ || log_) return true;
   if (!folder_ && !lock()) return false;
   if (is_service_store(owner_)) {
@@ -104,7 +104,8 @@ bool NodeStore::open(base::RandomSource& random) try {
     require_own_store(path_, owner_);
   }
   if (adapt_) adapt_(*folder_, owner_, random.next());
-  driver_.attach(log_.emplace(std::move(*folder_), owner_, random.next()));
+  driver_.attach(
+      log_.emplace(std::move(*folder_), owner_, random.next(), store::Settings(), inspect));
   return true;
 } catch (const disk::DamagedStore& damage) {
   if (!is_service_store(owner_)) throw;

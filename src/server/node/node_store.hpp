@@ -47,7 +47,8 @@ class NodeStore {
   /// Waits until the previous process has released the directory and the ports. Does not sync.
   [[nodiscard]] bool reserve();
   /// Recovers the store, or creates it. Does nothing if it is open.
-  [[nodiscard]] bool open(base::RandomSource& random);
+  [[nodiscard]] bool open(base::RandomSource& random,
+                          const disk::DurableLog::Inspect& inspect = {});
   /// Null if no agent needs a store. The node must not start before open().
   net::FileStore* driver() { return needed_ ? &driver_ : nullptr; }
 

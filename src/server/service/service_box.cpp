@@ -77,9 +77,11 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
   return supervisor;
 }
 
-void GridKnowledge::recover(node::Store& store) try {
-  const cluster::Layout layout =
-      cluster::stored_layout([&store](agent::StreamId stream) { return store.recover({stream}); });
+void GridKnowledge::recover(const store::Contents& contents) try {
+  const cluster::Layout layout = cluster::stored_layout([&contents](agent::StreamId stream) {
+    const store::AgentValues& values = contents.values_of({stream});
+    return agent::Recovery{values.checkpoint_bytes(), values.appended_bytes()};
+  });
   joined = layout.grid != 0;
   if (joined) members = rpc::Members::of(layout);
 } catch (const cluster::ProgramTooOld&) {

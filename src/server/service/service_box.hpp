@@ -15,6 +15,7 @@
 #include "operator/operator_server.hpp"
 
 #include "core/base/cannot_start.hpp"
+#include "core/store/contents.hpp"
 #include "gateways/gateways.hpp"
 #include "server/options/node_options.hpp"
 #include "server/service/gateway_settings.hpp"
@@ -36,7 +37,7 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
 /// What a box knows of its grid when its node starts.
 struct GridKnowledge : KnownGrid {
   /// Takes over the layout of a recovered store, if it has one. Throws base::CannotStart.
-  void recover(node::Store& store);
+  void recover(const store::Contents& contents);
   /// The box's number in the grid, or else its rank in the local file.
   base::NodeId node_id(const BoxOptions& box) const;
 };
