@@ -26,5 +26,6 @@ harness_files = files(
   'scenario.cpp',
   'scripted.cpp',
   'service_run.cpp',
+  'upgrades.cpp',
   'wrong_clocks.cpp',
 )

@@ -20,6 +20,7 @@
 #include "core/base/cannot_start.hpp"
 #include "harness/backup_checker.hpp"
 #include "harness/box_services.hpp"
+#include "harness/upgrades.hpp"
 #include "sim/faults/schedule.hpp"
 
 namespace ovid::harness {
@@ -92,6 +93,7 @@ class Operator final : public Plugin {
       : run_(run),
         specs_(run.scenario.specs),
         boxes_(*run.find<BoxServices>()),
+        upgrades_(*run.find<Upgrades>()),
         checker_(run, *run.find<Callers>()) {
     boxes_.on_turn = [this] { return turn(); };
     changes_left_ = specs_.size() > 2 ? 2 + run.random(4) : specs_.size() - 1;
@@ -185,6 +187,7 @@ class Operator final : public Plugin {
       abort(layout);
     if (!commands_.empty() && run_.scenario.randomize && one_in(kKillOdds))
       commands_.erase(commands_.begin());
+    if (upgrades_.draw_command()) upgrade();
     if (stores_.empty()) return;
     const std::string& store = stores_[run_.random(stores_.size())];
     if (run_.holds_clients) {
@@ -282,6 +285,16 @@ class Operator final : public Plugin {
     });
   }
 
+  void upgrade() {
+    start("upgrade", {}, [](CommandProcess& process) {
+      app::find_grid(process.session, [&process](const app::Survey& survey) {
+        const auto end = [&process](const app::Survey&) { process.has_ended = true; };
+        const auto level = app::upgrade_target(survey);
+        level ? app::raise_level(process.session, survey.layout, *level, end) : end(survey);
+      });
+    });
+  }
+
   void abort(const cluster::Layout& running) {
     start("apply --abort", {}, [this, running](CommandProcess& process) {
       ++run_.coverage.states["abort requested"];
@@ -337,7 +350,7 @@ class Operator final : public Plugin {
     const base::Duration downtime = std::chrono::milliseconds(100 + run_.random(2000));
     if (layout.spec.agents.size() > 1 || downtime >= time_for_faults() || run_.groups.unsettled() ||
         boxes_.network.carries_change() || commands_.contains("apply") ||
-        commands_.contains("restore"))
+        commands_.contains("restore") || commands_.contains("upgrade"))
       return;
     const Boxes boxes = majority_of(store);
     const auto survives = [&](const auto& box) {
@@ -355,6 +368,7 @@ class Operator final : public Plugin {
   ServiceRun& run_;
   const std::vector<cluster::Spec>& specs_;
   BoxServices& boxes_;
+  Upgrades& upgrades_;
   BackupChecker checker_;
   std::vector<std::string> stores_;  // whose history is checked
   // What this seed draws:

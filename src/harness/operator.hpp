@@ -9,7 +9,8 @@
 namespace ovid::harness {
 
 /// Runs the code of the real commands. It applies the later files of the scenario, and draws
-/// backups, restores, aborts and the loss of a majority. Needs the plugins Callers and BoxServices.
+/// backups, restores, upgrades, aborts and the loss of a majority. Needs the plugins Callers,
+/// BoxServices and Upgrades.
 std::unique_ptr<Plugin> make_operator(ServiceRun& run);
 
 }  // namespace ovid::harness

@@ -45,7 +45,8 @@ std::uint64_t OperatorNetwork::send(const std::shared_ptr<Inbox>& from, const st
     at += std::chrono::milliseconds(run_.random(kOperatorStallMsMax));
   }
   const bool is_change = std::holds_alternative<app::rpc::Apply>(command) ||
-                         std::holds_alternative<app::rpc::Restore>(command);
+                         std::holds_alternative<app::rpc::Restore>(command) ||
+                         std::holds_alternative<app::rpc::Upgrade>(command);
   std::string body = app::rpc::encode({run_.grid.name, box, std::move(command)});
   listener->second.requests.emplace(at, Request{id, std::move(body), is_change});
   listener->second.unanswered[id] = from;

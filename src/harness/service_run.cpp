@@ -18,6 +18,7 @@
 #include "harness/progress_checker.hpp"
 #include "harness/redis_clients.hpp"
 #include "harness/redis_waiters.hpp"
+#include "harness/upgrades.hpp"
 #include "harness/wrong_clocks.hpp"
 #include "kinds/service_spec.hpp"
 #include "labs/chatroom/chatroom.hpp"
@@ -58,6 +59,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   if (!scenario.is_unreliable) plugins_.push_back(make_message_checker(*this));
   plugins_.push_back(make_change_stress(*this));
   plugins_.push_back(std::make_unique<ProgressChecker>(*this));
+  plugins_.push_back(std::make_unique<Upgrades>(*this));
   plugins_.push_back(make_operator(*this));
   plugins_.push_back(make_agent_trace(*this));
 }
@@ -180,7 +182,14 @@ bool SimulatedBox::serves(const std::string& agent) const {
          layout.spec.boxes.contains(name) && layout.spec.agents.contains(agent);
 }
 
-void SimulatedBox::step(const agent::Event& event, agent::Effects& effects) {
+void SimulatedBox::step(const agent::Event& event, agent::Effects& effects) try {
+  if (!is_refused_) handle(event, effects);
+} catch (const cluster::ProgramTooOld& error) {
+  is_refused_ = true;
+  run_.find<Upgrades>()->refused(*this, error.what());
+}
+
+void SimulatedBox::handle(const agent::Event& event, agent::Effects& effects) {
   const auto* timer = std::get_if<agent::Timer>(&event);
   const bool ticks = timer && timer->id == kClientTick;
   if (ticks || std::holds_alternative<agent::Start>(event))

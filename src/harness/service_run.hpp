@@ -108,6 +108,7 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
 
  private:
   void tick();
+  void handle(const agent::Event& event, agent::Effects& effects);
   void stepped(const cluster::Machine& machine, const cluster::Input& input,
                const cluster::Step& step, bool is_read) override;
   void applied(const cluster::Machine& machine) override {
@@ -138,6 +139,7 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
   const std::unique_ptr<cluster::Supervisor> supervisor_;
   std::vector<std::unique_ptr<Client>> clients_;
   cluster::Report reported_;
+  bool is_refused_ = false;  // its program is too old, and the process is about to end
 };
 
 }  // namespace ovid::harness
