@@ -1,6 +1,6 @@
 if gtest.found()
   program = executable('unit_cluster', 'level_test.cpp', 'operator_test.cpp',
-    'scaling_test.cpp', 'scenarios_test.cpp',
+    'scaling_test.cpp', 'scenarios_test.cpp', 'upgrade_test.cpp',
     override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest])
   test('unit cluster', program, args: '--gtest_filter=-Scaling.*', suite: 'unit', timeout: 600)
   test('cluster scaling', program, args: '--gtest_filter=Scaling.*', suite: 'sim', timeout: 600)
@@ -12,7 +12,7 @@ election = executable('election', meson.project_source_root() / 'examples/electi
   link_args: test_linker, link_whole: libraries, dependencies: app_dep)
 stream = executable('stream', 'stream_main.cpp',
   override_options: cold, link_args: test_linker, dependencies: app_dep)
-simulators = {'tickets': tickets, 'election': election, 'stream': stream}
+simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next': ovid_next}
 foreach line : import('fs').read('campaigns.ini').split('\n')
   if line.startswith('[')
     name = line.strip('[]')

@@ -41,7 +41,7 @@ std::map<std::string, ovid::sim::CampaignOptions> read_campaigns() {
   std::string name;
   for (std::string line; std::getline(file, line);) {
     if (line.starts_with('[')) name = line.substr(1, line.size() - 2);
-    const bool has_own_program = name == "tickets" || name == "election";
+    const bool has_own_program = name == "tickets" || name == "election" || name == "next release";
     if (line.starts_with("run = ") && !has_own_program)
       campaigns[name] = campaign_of(line.substr(6));
   }

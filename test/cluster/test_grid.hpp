@@ -115,6 +115,7 @@ class TestGrid {
   std::set<std::pair<char, char>> apart;  // boxes that do not connect when one of them starts
   std::map<char, std::shared_ptr<cluster::DeathRecord>> deaths;
   std::map<char, cluster::ClockValues> clock_errors;
+  std::map<char, cluster::Levels> levels;  // of the boxes that pretend to be another release
   static constexpr std::chrono::seconds kEpoch{1'700'000'000};
 
   base::Time now() const { return now_; }
@@ -125,13 +126,14 @@ class TestGrid {
   void start(std::string_view names) {
     for (const char name : names) {
       TestBox& box = boxes_[stepping = name];
-      box.supervisor = cluster::make_supervisor({{name},
-                                                 spec,
-                                                 kinds,
-                                                 tuning,
-                                                 nullptr,
-                                                 [this, name] { return deaths[name]; },
-                                                 [this, name] { return read_clocks(name); }});
+      box.supervisor = cluster::make_supervisor(
+          {.box = {name},
+           .spec = spec,
+           .find_kind = kinds,
+           .tuning = tuning,
+           .open_death_record = [this, name] { return deaths[name]; },
+           .read_clocks = [this, name] { return read_clocks(name); },
+           .levels = levels.contains(name) ? levels.at(name) : cluster::kLevels});
       box.supervisor->attach(box);
       box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});
       for (const char other : running_) {

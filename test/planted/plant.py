@@ -17,6 +17,10 @@ Each bug in the file BUGS has a name and one or more changes:
 
 Seed, scenario and description are optional; see bugs.hpp. A file name that is ambiguous needs its
 directory: store/log.cpp.
+
+Changes before the first bug always apply, and a line among them that begins with "-- " is a
+comment. A header among the sources is not concatenated: its changed copy is written below the
+directory of the output, by its path below src, where the compiler finds it before the original.
 """
 import itertools
 import json
@@ -27,7 +31,7 @@ from typing import Dict, List, NamedTuple
 
 _ENTRY = re.compile(r"^== (.+)\n", re.MULTILINE)
 _FIELD = re.compile(r"^(seed|scenario): (.*)$", re.MULTILINE)
-_CHANGE = re.compile(r"([\w/]+\.cpp)\n(.+?)\n---- instead\n(.*?)\n*", re.DOTALL)
+_CHANGE = re.compile(r"([\w/]+\.[ch]pp)\n(.+?)\n---- instead\n(.*?)\n*", re.DOTALL)
 _HEADER = pathlib.Path(__file__).resolve().with_name("bugs.hpp")
 _TABLE = """namespace ovid::test {{
 int planted = 0;
@@ -46,6 +50,11 @@ class BadBug(Exception):
     pass
 
 
+def _changes(text: str) -> List[str]:
+    """The text before the first change, and then each change."""
+    return re.split(r"^---- in ", text, flags=re.MULTILINE)
+
+
 def _apply(name: str, change: str, condition: str, sources: Dict[str, str]) -> None:
     parsed = _CHANGE.fullmatch(change)
     if not parsed:
@@ -62,9 +71,11 @@ def _apply(name: str, change: str, condition: str, sources: Dict[str, str]) -> N
 def plant(bugs: str, sources: Dict[str, str]) -> List[Bug]:
     """Changes the sources and returns the bugs. The first one, "none", is the correct code."""
     planted = [Bug("none")]
-    _, *parts = _ENTRY.split(bugs)
+    preamble, *parts = _ENTRY.split(bugs)
+    for change in _changes(re.sub(r"(?m)^-- .*\n", "", preamble))[1:]:
+        _apply("the preamble", change, "false", sources)
     for name, text in zip(parts[::2], parts[1::2]):
-        head, *changes = re.split(r"^---- in ", text, flags=re.MULTILINE)
+        head, *changes = _changes(text)
         if not re.search(r"\bBUG\b", "".join(changes)):
             raise BadBug(f"`{name}`: no change depends on BUG")
         for change in changes:
@@ -91,7 +102,11 @@ def main(bugs: str, *arguments: str) -> int:
     for index, (output, *files) in enumerate(units):
         text = f'#include "{_HEADER}"\n' + (_TABLE.format(bugs=rows) if index == 0 else "")
         if index == 0 or any(sources[each] != correct[each] for each in files):
-            text += "".join(sources[each] for each in files)
+            text += "".join(sources[each] for each in files if each.endswith(".cpp"))
+        for header in (each for each in files if each.endswith(".hpp")):
+            copy = pathlib.Path(output).parent / header.rpartition("src/")[2]
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            copy.write_text(sources[header], encoding="utf-8")
         pathlib.Path(output).write_text(text, encoding="utf-8")
     return 0
 

@@ -36,6 +36,19 @@ class PlantTest(unittest.TestCase):
             self.assertIn("? x : bONE", (folder / "first").read_text())
             self.assertNotIn("TWO", (folder / "second").read_text())
 
+    def test_the_preamble_always_applies_and_a_header_is_copied(self):
+        with tempfile.TemporaryDirectory() as name:
+            folder = pathlib.Path(name)
+            (folder / "src/store").mkdir(parents=True)
+            files = {"bugs": "---- in log.hpp\nA\n---- instead\nB\n\n-- Why.\n" + BUG,
+                     "src/store/log.hpp": "A;", "log.cpp": "b"}
+            for file, text in files.items():
+                (folder / file).write_text(text)
+            words = "bugs out src/store/log.hpp log.cpp".split()
+            self.assertEqual(plant.main(*(str(folder / word) for word in words)), 0)
+            self.assertEqual((folder / "store/log.hpp").read_text(), "B;")
+            self.assertNotIn("B;", (folder / "out").read_text())
+
     def test_a_malformed_bug_is_rejected(self):
         for text in ("== wrong\n", BUG + "---- in log.cpp\nx\n", BUG.replace("BUG", "true"),
                      BUG.replace("wrong", "wrong\nseed: many")):
