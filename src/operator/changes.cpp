@@ -49,22 +49,25 @@ void submit_until(OperatorSession& session, const SubmitChange& submit,
                   const std::function<bool(const Survey&)>& accepted, const OnLayout& done) {
   const auto retries = std::make_shared<RetryBudget>(session.transport(), kControllerTimeout);
   const auto has_failed = std::make_shared<bool>(false);  // the last attempt
-  session.poll(
-      [retries, has_failed, submit, accepted, done](const Survey& survey, const Again& again) {
-        const OnAttempt retry = [retries, has_failed, again](const std::string& error) {
-          // A long upload may succeed after the limit. The next survey shows whether it was
-          // accepted.
-          if (std::exchange(*has_failed, !error.empty()) && error.empty()) return again();
-          retries->failed("the request is not confirmed yet and may still take effect" +
-                          (error.empty() ? "" : ": " + error));
-          again();
-        };
-        if (const std::string error = survey.obstacle(); !error.empty()) return retry(error);
-        if (accepted(survey)) return done(survey.layout);
-        if (const auto box = survey.health().coordinator())
-          return submit(survey, survey.layout.box_name(*box), retry);
-        retry(survey.health().group_outage(survey.layout.controller()));
-      });
+  session.poll([retries, has_failed, submit, accepted, done](const Survey& survey,
+                                                             const Again& again) {
+    const std::string outage =
+        survey.obstacle().empty() ? survey.health().group_outage(survey.layout.controller()) : "";
+    const OnAttempt retry = [retries, has_failed, again, outage](const std::string& failure) {
+      const std::string& error = failure.empty() ? outage : failure;
+      // A long upload may succeed after the limit. The next survey shows whether it was
+      // accepted.
+      if (std::exchange(*has_failed, !failure.empty()) && failure.empty()) return again();
+      retries->failed("the request is not confirmed yet and may still take effect" +
+                      (error.empty() ? "" : ": " + error));
+      again();
+    };
+    if (const std::string error = survey.obstacle(); !error.empty()) return retry(error);
+    if (accepted(survey)) return done(survey.layout);
+    if (const auto box = survey.health().coordinator())
+      return submit(survey, survey.layout.box_name(*box), retry);
+    retry(outage);
+  });
 }
 
 template <typename Sent>

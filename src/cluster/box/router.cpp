@@ -29,7 +29,11 @@ std::string unavailability(const Context& box, GroupId group, const std::string&
   const std::string name = box.latest.group_name(group);
   if (is_lost(box.latest, box.up, group))
     return "a majority of " + name + " has lost its data; see `ovid restore`";
-  return "box " + box.settings.box + " cannot reach a majority of " + name;
+  std::string text = "box " + box.settings.box + " cannot reach a majority of " + name;
+  if (box.latest.groups.contains(group))
+    for (const std::string& blocked : blocked_boxes(box.up, box.latest.groups.at(group).boxes))
+      text += "; the disk of box " + blocked + " is blocked";
+  return text;
 }
 
 std::string shutdown_text(const Context& box) {

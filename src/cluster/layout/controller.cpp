@@ -110,6 +110,10 @@ std::string awaited_slots(const Layout& layout, const Reports& reports) {
   const ReplicaStatus* target = most_advanced(reports, layout.move->to);
   if (target && target->imported == layout.move->id) return {};
   for (const GroupId group : {layout.move->from, layout.move->to}) {
+    if (const ReplicaStatus* status = most_advanced(reports, group);
+        !status || (!status->leads && !status->follows && !leader_of(reports, group)))
+      return "waiting for a majority of " + layout.group_name(group) + "; " +
+             majority_remedy(reports, group);
     const auto box = leader_of(reports, group);
     const ReplicaStatus* leader = box ? status_of(reports, *box, group) : nullptr;
     if (leader && !leader->problem.empty())

@@ -281,8 +281,9 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
       if (reports.contains(box) || change.added_boxes.contains(result.box_name(box))) continue;
       ++down;
       if (!layout.groups.contains(id) || !layout.groups.at(id).is_on(box))
-        found.push_back(fmt::format("{} would get a replica on box {}, which is down",
-                                    result.group_name(id), result.box_name(box)));
+        found.push_back(fmt::format(
+            "{} would get a replica on box {}, which is down or not connected to all others",
+            result.group_name(id), result.box_name(box)));
     }
     if (2 * down >= boxes.size())
       found.push_back(fmt::format("{} would have no majority on {} ({} down)",
