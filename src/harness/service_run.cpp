@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "config/topology.hpp"
+#include "core/base/text_hash.hpp"
 #include "harness/agent_network.hpp"
 #include "harness/agent_trace.hpp"
 #include "harness/box_services.hpp"
@@ -215,6 +216,14 @@ void SimulatedBox::tick() {
     if (auto what = client->pending()) run_.pending_requests_[name] = *std::move(what);
   }
   for (const auto& plugin : run_.plugins_) plugin->tick(*this);
+}
+
+/// Steps take no time, but in some seeds a few count as slow, which ends their entries and batches.
+std::chrono::microseconds SimulatedBox::cost_of(const cluster::Machine& machine,
+                                                const cluster::Step& step) {
+  const bool is_slow = run_.scenario.randomize && run_.seed % 4 == 0 &&
+                       base::text_hash("slow step", run_.seed + machine.state().steps) % 16 == 0;
+  return is_slow ? cluster::kStepsCostMax : step.cost;
 }
 
 void SimulatedBox::transmits(const cluster::Machine& machine, cluster::Packet& packet) {

@@ -130,6 +130,8 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
     cost_.received(from, chunk);
   }
   void disconnected(cluster::BoxNumber peer) override { cost_.disconnected(peer); }
+  std::chrono::microseconds cost_of(const cluster::Machine& machine,
+                                    const cluster::Step& step) override;
   void transmits(const cluster::Machine& machine, cluster::Packet& packet) override;
   base::Duration timer_duration(const cluster::Machine& machine, const cluster::Operation& timer,
                                 std::uint64_t ordinal, base::Duration drawn) override;

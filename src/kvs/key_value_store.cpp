@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "core/agent/callers.hpp"
+#include "core/agent/cost_meter.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
 #include "kvs/key_listing.hpp"
@@ -21,6 +22,8 @@ constexpr agent::TimerId kExpiryTimer{3};
 constexpr std::int64_t kSweepPauseMs = 5;
 /// A new leader starts the timer anew, and Unix time may jump, so it is never set for longer.
 constexpr std::int64_t kExpiryTimerMaxMs = 1000;
+/// The size of an entry bounds the sum of cheaper requests.
+constexpr std::chrono::microseconds kNegligibleCost{50};
 
 /// Removes the slot range from the front of a message, if it has one.
 std::optional<agent::SlotRange> take_slot_range(std::string_view& message) {
@@ -97,6 +100,8 @@ void KeyValueStore::answer(const agent::Delivery& request, agent::Effects& effec
   for (const std::string& notice : transaction.notices())
     effects.reply(agent::kListeners, {base::Bytes::of(notice)});
   if (transaction.needs_timer()) set_timer(0, effects);
+  if (const std::chrono::nanoseconds cost(transaction.work_done()); cost >= kNegligibleCost)
+    if (auto* meter = dynamic_cast<agent::CostMeter*>(&effects)) meter->report_cost(cost);
 }
 
 void KeyValueStore::set_timer(std::int64_t pause_ms, agent::Effects& effects) const {

@@ -4,6 +4,7 @@
 // on values, replies, capacity and work: a request that exceeds one has no effect. Logged requests
 // are replayed, so the limits and the way in which work is counted must be equal on all replicas.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -126,6 +127,7 @@ class Transaction {
   /// between replicas.
   void charge_walk(agent::SlotRange slots);
   std::int64_t work_left() const { return budget_; }
+  std::int64_t work_done() const { return kWorkMax - std::max<std::int64_t>(budget_, 0); }
   bool matches(std::string_view pattern, std::string_view text);
   /// Fails the request, and returns false, if a string or an element is too long.
   bool check_size(std::size_t bytes);
@@ -176,7 +178,8 @@ class Transaction {
   bool has_time_ = false;
   bool needs_timer_ = false;
   bool can_roll_back_ = true;
-  std::int64_t budget_ = std::int64_t{1} << 28;
+  static constexpr std::int64_t kWorkMax = std::int64_t{1} << 28;
+  std::int64_t budget_ = kWorkMax;
   std::uint64_t expired_ = 0;  // keys that were replaced after their deadline
   std::string reply_;
   std::string error_;

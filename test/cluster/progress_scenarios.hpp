@@ -158,7 +158,7 @@ inline void give_deaths(ProbeGrid& grid, std::uint64_t attributes, std::uint64_t
     for (std::uint64_t death = 0; death < deaths; ++death) {
       cluster::Quarantine process;
       process.open(grid.deaths[box]);
-      process.enter({group, attributes, 1});
+      process.enter({group, attributes, 1, cluster::handler_of(agent::Delivery{})});
     }
   }
   grid.start("abc");
@@ -196,6 +196,79 @@ inline void starting_with_earlier_attributes_clears_no_suspect() {
   };
   for (int death = 0; death < 3; ++death) require(!is_held(), "it is held back too early");
   require(is_held(), "it is not held back");
+}
+
+inline void starting_clears_no_suspect_that_dies_later() {
+  ProbeGrid grid;
+  const cluster::Quarantine::Suspect fatal_timer{
+      grid.group('a'), base::text_hash(cluster::encode(config::Attributes())), 1,
+      cluster::handler_of(agent::Timer{})};
+  for (const char box : {'a', 'b', 'c'})
+    grid.deaths[box] = std::make_shared<cluster::DeathRecord>();
+  for (int death = 0; death < 3; ++death) {
+    same(grid.call('b', "total"), "0");
+    grid.kill("abc");
+    for (const char box : {'a', 'b', 'c'}) grid.deaths[box]->running = fatal_timer;
+    grid.start("abc");
+    grid.run(1500);
+  }
+  contains(grid.call('b', "total"), "held back");
+}
+
+/// Counts its calls, each of which takes 30 ms.
+struct SlowCounter final : agent::Agent {
+  explicit SlowCounter(TestGrid& on) : grid(on) {}
+  bool needs_store() const override { return true; }
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    const auto* call = std::get_if<agent::Delivery>(&event);
+    if (!call) return;
+    grid[grid.stepping].time += std::chrono::milliseconds(30);
+    effects.send(agent::Route{{call->port.value}}, std::to_string(++count));
+  }
+  TestGrid& grid;
+  int count = 0;
+};
+
+/// Each call is executed once and in order, and no turn executes more than a few.
+inline void require_spread_burst(ProbeGrid& grid, const std::string& request, int calls,
+                                 const std::function<std::string(int)>& reply) {
+  std::vector<TestGrid::Pending> pending(static_cast<std::size_t>(calls));
+  for (auto& each : pending) each = grid.begin('b', request);
+  std::ptrdiff_t answered = 0;
+  grid.until([&] {
+    const auto before = std::exchange(
+        answered,
+        std::ranges::count_if(pending, [](const auto& each) { return each->has_value(); }));
+    require(answered - before <= 3, "a turn has executed too many slow steps");
+    return answered == calls;
+  });
+  int count = 0;
+  for (const auto& each : pending) same(grid.await(each), reply(++count));
+}
+
+inline void slow_steps_are_spread_over_turns() {
+  ProbeGrid grid("probe", false, "");
+  grid.kinds = app::kind_finder(
+      {{{"probe"}, [&grid](const auto&) { return std::make_unique<SlowCounter>(grid); }}});
+  grid.start("abc");
+  grid.run(1500);
+  require_spread_burst(grid, "count", 30, [](int count) { return std::to_string(count); });
+}
+
+inline void costly_scripts_are_spread_over_turns() {
+  ProbeGrid grid(kStore);
+  const std::string script = "for i = 1, 3000000 do end return redis.call('incr', 'n')";
+  const std::string request =
+      "*3\r\n$4\r\nEVAL\r\n$" + std::to_string(script.size()) + "\r\n" + script + "\r\n$1\r\n0\r\n";
+  require_spread_burst(grid, request, 6,
+                       [](int count) { return ":" + std::to_string(count) + "\r\n"; });
+}
+
+inline void a_call_that_waits_for_blocked_disks_names_them() {
+  ProbeGrid grid(kStore);
+  grid['a'].disk_hangs = grid['c'].disk_hangs = true;
+  grid.call('b', "put k v");
+  contains(grid.call('b', "put k w"), "the disk of box c is blocked");
 }
 
 inline void a_lost_request_fails_its_transfer_while_others_progress() {

@@ -215,12 +215,13 @@ void Box::end_turn() {
     return;
   }
   if (now() >= tick_at_) tick();
-  int rounds = 0;
-  while (rounds < kRoundsPerTurn && work(*stamp)) ++rounds;
+  turn_cost = {};
+  bool has_work = true;
+  for (int round = 0; has_work && round < kRoundsPerTurn && turn_cost < kStepsCostMax; ++round)
+    has_work = work(*stamp);
   if (stopping) continue_shutdown();
   generations_->persist();
-  base::Time next =
-      rounds == kRoundsPerTurn ? now() : std::min({tick_at_, drain_until_, router_.deadline()});
+  base::Time next = has_work ? now() : std::min({tick_at_, drain_until_, router_.deadline()});
   for (const auto& [group, replica] : replicas_.all()) next = std::min(next, replica.deadline());
   if (next >= wake_at_) return;
   wake_at_ = std::max(next, now());

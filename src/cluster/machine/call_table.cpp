@@ -47,13 +47,17 @@ bool CallTable::admit(BoxNumber box, std::uint64_t number, Outbox out) {
   CallSession& session = sessions_.at(box);
   if (number <= session.executed) return false;
   if (session.result_bytes > kResultBytesMax) {
-    if (out) response(box, out).refused = session.attempt;
+    refuse(box, out);
     return false;
   }
   session.executed = number;
   ++session.open;
   if (out) response(box, out);
   return true;
+}
+
+void CallTable::refuse(BoxNumber box, Outbox out) const {
+  if (out) response(box, out).refused = sessions_.at(box).attempt;
 }
 
 void CallTable::finish(BoxNumber box, std::uint64_t number, Result result, Outbox out) {

@@ -71,6 +71,8 @@ class CallTable {
   /// Marks a call as executed. False for a duplicate, and while too many results are
   /// unacknowledged.
   bool admit(BoxNumber box, std::uint64_t number, Outbox out);
+  /// Makes the box send its remaining calls again.
+  void refuse(BoxNumber box, Outbox out) const;
   void finish(BoxNumber box, std::uint64_t number, Result result, Outbox out);
 
   /// Nullopt if all ports are reserved or borrowed.

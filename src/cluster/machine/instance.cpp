@@ -1,5 +1,6 @@
 #include "cluster/machine/instance.hpp"
 
+#include "core/agent/cost_meter.hpp"
 #include "core/base/match.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/node/contract.hpp"
@@ -74,7 +75,12 @@ std::string text_of(const Input& input) {
   return std::holds_alternative<Drop>(input) ? "drop_slots" : "import_piece";
 }
 
-class Instance::Recording final : public agent::Effects {
+std::uint64_t handler_of(const Input& input) {
+  const auto* event = std::get_if<agent::Event>(&input);
+  return event ? std::variant_size_v<Input> + event->index() : input.index();
+}
+
+class Instance::Recording final : public agent::Effects, public agent::CostMeter {
  public:
   Recording(const Instance& instance, agent::StepTime time) : instance_(instance), time_(time) {}
 
@@ -119,6 +125,9 @@ class Instance::Recording final : public agent::Effects {
   agent::StepTime step_time() override {
     asked_time_ = true;
     return time_;
+  }
+  void report_cost(base::Duration cost) override {
+    step_.cost = std::chrono::floor<std::chrono::microseconds>(cost);
   }
 
  private:

@@ -3,6 +3,7 @@
 // One replica's copy of the user's agent. Its steps become values, and its failures cannot end the
 // box.
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -40,15 +41,19 @@ struct Operation {
 };
 agent::Effect effect_of(const Operation& operation);
 
+/// An entry, a batch and a turn of the box each end with the step that reaches this cost.
+inline constexpr std::chrono::milliseconds kStepsCostMax{20};
+
 struct Step {
   enum class End : std::uint8_t { Normal, CrashWhenSent, Crash, Failure };
   std::vector<Operation> operations{};  ///< empty after Crash and Failure
   End end = End::Normal;
   std::string failure{};  ///< the exception or the breach of the contract
   bool asked_time = false;
+  std::chrono::microseconds cost{};  ///< see agent::CostMeter
 
   static auto fields(auto& self) { return std::tie(self.operations, self.end, self.failure); }
-  static auto added(auto& self) { return std::tie(self.asked_time); }
+  static auto added(auto& self) { return std::tie(self.asked_time, self.cost); }
 
   /// Leaves out notes and checkpoints, which may differ between replicas.
   std::uint64_t digest(std::uint64_t seed = 0) const;
@@ -69,6 +74,8 @@ struct Drop {
 };
 using Input = std::variant<agent::Event, Boot, const Import*, Drop, RaiseLevel>;
 std::string text_of(const Input& input);
+/// Equal for inputs of one kind, such as timers.
+std::uint64_t handler_of(const Input& input);
 
 class Instance {
  public:

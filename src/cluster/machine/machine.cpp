@@ -22,6 +22,7 @@ constexpr std::size_t kOperationOverheadBytes = 16;
 struct Rules {
   /// Once the logged effects of an entry have this size, it delivers nothing more.
   std::size_t entry_effect_bytes_max;
+  bool limits_cost;  ///< to kStepsCostMax
   /// They may be for the imported keys, like those that the former owner has yet to deliver.
   bool holds_messages_of_imports;
   /// Then no session is `expected` after it.
@@ -31,9 +32,11 @@ struct Rules {
 Rules rules_of(Level level) {
   if (level == kFirstLevel)
     return {.entry_effect_bytes_max = std::numeric_limits<std::size_t>::max(),
+            .limits_cost = false,
             .holds_messages_of_imports = false,
             .first_start_ends_sessions = true};
   return {.entry_effect_bytes_max = std::size_t{1} << 20,
+          .limits_cost = true,
           .holds_messages_of_imports = true,
           .first_start_ends_sessions = false};
 }
@@ -64,6 +67,7 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
   out_ = out;
   tracer_ = tracer;
   effect_bytes_ = 0;
+  cost_ = {};
   is_complete_ = true;
   const base::Incarnation before = state_.incarnation;
   std::visit([this](const auto& each) { this->on(each); }, entry);
@@ -84,8 +88,12 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
 
 bool Machine::has_room() {
   is_complete_ = wiring_->plan.logging != Logging::Effects ||
-                 effect_bytes_ < rules_of(state_.level).entry_effect_bytes_max;
+                 (effect_bytes_ < rules_of(state_.level).entry_effect_bytes_max && !is_costly());
   return is_complete_;
+}
+
+bool Machine::is_costly() const {
+  return cost_ >= kStepsCostMax && rules_of(state_.level).limits_cost;
 }
 
 std::optional<Result> Machine::refusal(const Request& call) const {
@@ -104,6 +112,8 @@ void Machine::on(const Requests& requests) {
         state_.phase == Phase::Draining)
       return;
     if (!has_room()) return;
+    // Only a leader that runs ahead of the log can add the entry again.
+    if (is_costly()) return state_.calls.refuse(requests.box, results());
     if (state_.calls.admit(requests.box, call.number, results())) deliver_call(requests.box, call);
   }
 }
@@ -285,6 +295,7 @@ bool Machine::step(const Input& input) {
   datagrams_ = 0;
   Step done = (*run_)(input);
   state_.digest = done.digest(state_.digest);
+  cost_ += done.cost;
   if (done.asked_time) record_use_of_time(input);
   if (tracer_) tracer_->begin(*this, input, done);
   for (Operation& each : done.operations) {

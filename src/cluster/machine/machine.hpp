@@ -84,8 +84,8 @@ class Machine {
 
   Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image disk);
 
-  /// `out` may be null. False if the effects reached their limit before all calls or messages of
-  /// the entry were delivered; applying it again delivers the next ones.
+  /// `out` may be null. False if effects or cost reached their limit before all calls or messages
+  /// of the entry were delivered; applying it again delivers the next ones.
   bool apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer = nullptr);
 
   const Wiring& wiring() const { return *wiring_; }
@@ -128,6 +128,7 @@ class Machine {
   void abandon_import();
   void drop_obsolete();
   bool has_room();
+  bool is_costly() const;
   void note(base::Severity severity, std::string text);
   CallTable::Outbox results() const { return out_ ? &out_->results : nullptr; }
 
@@ -140,6 +141,7 @@ class Machine {
   Outputs* out_ = nullptr;
   Tracer* tracer_ = nullptr;
   std::size_t effect_bytes_ = 0;
+  base::Duration cost_{};
   std::uint64_t datagrams_ = 0;  // of the current step
   bool is_complete_ = true;
 };

@@ -22,7 +22,8 @@ void Quarantine::open(std::shared_ptr<DeathRecord> kept) {
     if (entry == record.suspects.end())
       entry = std::ranges::min_element(record.suspects, {}, &Suspect::deaths);
     const bool is_repeated = entry->group == died.group && entry->attributes == died.attributes;
-    *entry = {died.group, died.attributes, died.step, is_repeated ? entry->deaths + 1 : 1};
+    *entry = {died.group, died.attributes, died.step, died.handler,
+              is_repeated ? entry->deaths + 1 : 1};
   }
   for (Suspect& each : record.suspects)
     if (each.group != 0) suspects_[each.group] = &each;
@@ -53,9 +54,10 @@ void Quarantine::leave() {
   if (!record_) return;
   const Suspect done = std::exchange(record_->running, {});
   const auto found = suspects_.find(done.group);
-  // It is no progress to replay the log, or to start with the attributes before the fatal ones.
+  // It is no progress to replay the log, to use the attributes before the fatal ones, or to start
+  // successfully before the same timer kills the box again.
   if (found == suspects_.end() || done.step < found->second->step ||
-      done.attributes != found->second->attributes)
+      done.attributes != found->second->attributes || done.handler != found->second->handler)
     return;
   *found->second = {};
   suspects_.erase(found);

@@ -1,6 +1,7 @@
 #include "cluster/replica/applier.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <stdexcept>
 #include <utility>
@@ -71,9 +72,16 @@ Step Applier::step_agent(const Input& input, const Machine& machine) {
               held_back_text(box_.settings.box) + "; `ovid apply` can change its attributes"};
     }
   }
-  box_.quarantine.enter({group, attributes_, machine_->state().steps});
+  box_.quarantine.enter({group, attributes_, machine_->state().steps, handler_of(input)});
+  const bool is_timed = plan().logging != Logging::Inputs;
+  const base::Duration began = is_timed ? box_.clocks.own().monotonic : base::Duration();
   Step step = instance_->run(input, machine.state().timestamp.time);
   box_.quarantine.leave();
+  if (is_timed)
+    step.cost = std::chrono::floor<std::chrono::microseconds>(
+        std::max(box_.clocks.own().monotonic - began, base::Duration()));
+  if (box_.settings.observer) step.cost = box_.settings.observer->cost_of(machine, step);
+  box_.turn_cost += step.cost;
   return step;
 }
 

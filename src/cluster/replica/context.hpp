@@ -39,6 +39,10 @@ class Observer {
   virtual void requested(BoxNumber /*from*/, const Fetch& /*fetch*/) {}
   virtual void received(BoxNumber /*from*/, const Chunk& /*chunk*/) {}
   virtual void disconnected(BoxNumber /*peer*/) {}
+  /// May replace the cost of a step. It must be equal on all replicas and in every replay.
+  virtual std::chrono::microseconds cost_of(const Machine& /*machine*/, const Step& step) {
+    return step.cost;
+  }
   /// A leader is about to send this packet. Messages that are removed from its end are offered
   /// again, at the latest after Term::transmit.
   virtual void transmits(const Machine& /*machine*/, Packet& /*packet*/) {}
@@ -81,7 +85,8 @@ class Context : public base::RandomSource {
   agent::Platform* platform = nullptr;
   BoxNumber self = 0;
   std::uint64_t incarnation = 0;
-  bool stopping = false;  ///< see Supervisor::shut_down
+  bool stopping = false;       ///< see Supervisor::shut_down
+  base::Duration turn_cost{};  ///< of the steps since the end of the turn began
   Layout latest;
   Reports up;
   TransferBudget transfers;

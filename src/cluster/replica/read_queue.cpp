@@ -60,9 +60,10 @@ void ReadQueue::answer(const Waiting& batch) {
   const auto reads = std::get<Reads>(decode_stored<Message>(batch.message));
   ReadResults done{reads.group, reads.batch};
   std::size_t bytes = 0;
+  const base::Duration cost_max = box_.turn_cost + kStepsCostMax;
   for (const Request& call : reads.calls) {
     bytes += done.results.emplace_back(call.number, read(batch.from, call)).second.text.size();
-    if (bytes > kReadResultBytes || !applier_.warm()) break;
+    if (bytes > kReadResultBytes || box_.turn_cost >= cost_max || !applier_.warm()) break;
   }
   for (auto& [number, result] : done.results) box_.park_if_large(batch.from, result);
   box_.post(batch.from, tagged(done));

@@ -221,6 +221,7 @@ bool Term::add(Batch& batch, std::string_view entry) {
     if (Tracer* tracer = applier_.tracer())
       tracer->describe(*ahead_, applier_.instance().agent(), input, step);
     codec::put(transcript, step);
+    batch.cost += step.cost;
     return step;
   };
   const bool is_complete = !ahead_ || ahead_->apply(decode_stored<Entry>(entry), run, nullptr);
@@ -255,7 +256,7 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
         if (!fire) break;
         add(batch, tagged(*fire));
       }
-    } else if (batch.bytes >= batch_bytes) {
+    } else if (batch.bytes >= batch_bytes || batch.cost >= kStepsCostMax) {
       break;
     } else if (entry.starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
       delayed_.push_back(std::move(entry));

@@ -64,6 +64,7 @@ class Term {
   struct Batch {
     base::FieldWriter entries{};
     std::size_t bytes = 0;  ///< with the transcripts
+    base::Duration cost{};
   };
 
   const Machine& latest() const { return ahead_ ? *ahead_ : applier_.machine(); }
