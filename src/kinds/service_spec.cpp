@@ -53,8 +53,12 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
             attributes.set(kServiceAgentAttribute, name);
             return make(attributes);
           },
-          kind.traits, kind.talks_to_person, false,
-          kind.type.name == config::kStoreProtocol ? agents::store_slots : nullptr};
+          kind.traits,
+          kind.talks_to_person,
+          false,
+          kind.type.name == config::kStoreProtocol ? agents::store_slots : nullptr,
+          std::max(kind.version, cluster::kFirstAgentVersion),
+          kind.code_hash};
 }
 
 cluster::FindKind kind_finder(const AgentKinds& kinds) {

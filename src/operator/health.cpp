@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/layout/agent_versions.hpp"
 #include "config/topology.hpp"
 #include "core/base/shown.hpp"
 
@@ -69,6 +70,7 @@ std::string GridHealth::group_outage(cluster::GroupId group) const {
                          blocked.size() == 1 ? "box" : "boxes", fmt::join(blocked, ", "));
   }
   if (cluster::leader_of(reports, group)) return {};
+  if (std::string why = cluster::version_outage(layout, reports, group); !why.empty()) return why;
   if (latest && !latest->problem.empty())
     return fmt::format("{} has no leader: {}", name, latest->problem);
   return name + " has no leader; a majority of its replicas must be up and connected" +
@@ -91,7 +93,11 @@ std::string GridHealth::readiness_obstacle(cluster::BoxNumber box) const {
     if (std::string outage = group_outage(group); !outage.empty()) return outage;
     const auto* replica = cluster::status_of(reports, box, group);
     const auto* latest = cluster::most_advanced(reports, group);
-    if (!votes(group, box) || replica->applied < latest->retained)
+    if (replica && !replica->code.failure.empty())
+      return layout.group_name(group) + ": " + replica->code.failure;
+    // With the group's version, it can execute what it has deferred once it has a snapshot.
+    if (!votes(group, box) || replica->applied < latest->retained ||
+        (replica->code.deferred > 0 && replica->code.version == replica->code.logged))
       return fmt::format("its replica of {} is catching up", layout.group_name(group));
   }
   return {};
@@ -105,6 +111,7 @@ std::string GridHealth::restore_objection(const rpc::Restore& restore) const {
     if (plan.agent != restore.agent) continue;
     if (std::string why = cluster::fence_objection(layout, reports, group); !why.empty())
       return why;
+    if (std::string why = cluster::version_outage(layout, reports, group); !why.empty()) return why;
     if (!restore.delete_data && cluster::holds_data(layout, reports, group))
       return layout.group_name(group) +
              " has data that the restore would replace; pass --delete-data to do so";

@@ -46,13 +46,14 @@ struct ImageChunk {
   std::optional<ChunkPosition> position{};  ///< absent in backups of version 1
   agent::StepTime time{};
   bool uses_time = false;
+  cluster::AgentVersion version = cluster::kFirstAgentVersion;
   std::uint32_t checksum = 0;  ///< of the encoded fields; not one of them
 
   static auto fields(auto& self) {
     return std::tie(self.fragments, self.ends_image, self.slots, self.has_checkpoint);
   }
   static auto added(auto& self) {
-    return std::tie(self.level, self.ports, self.position, self.time, self.uses_time);
+    return std::tie(self.level, self.ports, self.position, self.time, self.uses_time, self.version);
   }
 };
 

@@ -6,6 +6,7 @@ os_files = files(
   'host_address.cpp',
   'local_addresses.cpp',
   'processes.cpp',
+  'program_hash.cpp',
   'resources.cpp',
   'signals.cpp',
   'tcp_table.cpp',

@@ -89,7 +89,9 @@ class Loader final : public app::CampaignRunner, public PythonLanguage {
     const Reference loaded = hold(runtime_->attr("load")(py::bytes(type)));
     if (py::isinstance<py::str>(*loaded)) throw base::CannotStart(loaded->cast<std::string>());
     app::AgentKind kind{.type = type_of(type, loaded),
-                        .restless = loaded->attr("has_timers").cast<bool>()};
+                        .restless = loaded->attr("has_timers").cast<bool>(),
+                        .version = loaded->attr("version").cast<std::uint32_t>(),
+                        .code_hash = loaded->attr("code_hash").cast<std::uint32_t>()};
     kind.make = [this, loaded](const config::Attributes& attributes) {
       const Gil inner;
       return make_hosted_agent(runtime_->attr("make")(*loaded, attributes.all()), watchdog_);

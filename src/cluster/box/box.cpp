@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/planner.hpp"
@@ -446,6 +447,11 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
   if (std::ranges::any_of(shards, [&](const Image& each) { return each.level > latest.level; }))
     refusal.push_back(fmt::format(
         "the data was written by a newer version of Ovid; the grid is at level {}", latest.level));
+  if (refusal.empty())
+    if (std::string why =
+            version_refusal(shards, agent, *settings.find_kind(latest.spec.agents.at(agent).type));
+        !why.empty())
+      refusal.push_back("box " + settings.box + ": " + why);
   if (!refusal.empty()) return refusal;
   const Layout next =
       begin_restore(latest, agent, slots, {{self, generations_->store()}}, delete_data, token);

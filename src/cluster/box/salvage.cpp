@@ -209,6 +209,24 @@ class AgentSalvager {
     return rebuilt;
   }
 
+  /// From the latest intact snapshot whose remaining inputs this version of the agent may replay.
+  Rebuilt replay_whole(const FoundGroup& group, const SalvagedLog& log) {
+    Rebuilt latest;
+    for (const FoundSnapshot& each : group.snapshots) {
+      if (!each.is_whole) continue;
+      Rebuilt next = replay(group, each, log);
+      if (!next.applier->is_deferring() &&
+          (!latest.applier || next.applier->executed() >= latest.applier->position().next))
+        return next;
+      if (!latest.applier) latest = std::move(next);
+    }
+    if (!latest.applier) return latest;
+    throw std::runtime_error(
+        fmt::format("the log of {} has inputs that only version {} of the agent may replay; run "
+                    "this command with that version",
+                    group.name, latest.applier->needed_version()));
+  }
+
   /// From the damaged snapshots that are ahead of this slot.
   Rebuilt merge_damaged(const FoundGroup& group, const SalvagedLog& log, paxos::Slot reached) {
     Rebuilt merged;
@@ -218,7 +236,7 @@ class AgentSalvager {
         continue;
       try {
         Rebuilt other = replay(group, each, log);
-        if (!other.applier->warm()) continue;
+        if (!other.applier->warm() || other.applier->is_deferring()) continue;
         if (merged.applier)
           fill_slots(*merged.applier, *other.applier, false);
         else
@@ -241,10 +259,7 @@ class AgentSalvager {
                   [&](const FoundSnapshot& each) { return each.header.state.life != group.id; });
     std::ranges::stable_sort(group.snapshots, std::greater(),
                              [](const FoundSnapshot& each) { return each.header.position.next; });
-    Rebuilt best;
-    if (const auto whole = std::ranges::find_if(group.snapshots, &FoundSnapshot::is_whole);
-        whole != group.snapshots.end())
-      best = replay(group, *whole, log);
+    Rebuilt best = replay_whole(group, log);
     const paxos::Slot reached = !best.applier             ? 0
                                 : best.replay.skipped > 0 ? best.replay.first_skipped
                                                           : best.applier->position().next;

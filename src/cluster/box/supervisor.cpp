@@ -6,6 +6,7 @@
 
 #include "cluster/box/box.hpp"
 #include "cluster/box/offline_box.hpp"
+#include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/planner.hpp"
 
 namespace ovid::cluster {
@@ -26,6 +27,8 @@ std::string rehearse_start(const Spec& spec, const std::string& agent,
   const auto objections = objections_to_restore({.spec = spec}, agent, slots);
   if (!objections.empty()) return objections.front();
   const AgentSpec& wanted = spec.agents.at(agent);
+  if (std::string why = version_refusal(images, agent, *find_kind(wanted.type)); !why.empty())
+    return why;
   GroupPlan plan{agent, 1, wanted.logging};
   for (const Image& image : images) {
     Instance instance(plan, find_kind(wanted.type), [](std::string_view) {});

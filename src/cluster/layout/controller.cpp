@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/fence.hpp"
 #include "cluster/layout/planner.hpp"
 #include "cluster/layout/upgrade.hpp"
@@ -105,10 +106,22 @@ std::string awaited_retirement(const Layout& layout, const Reports& reports) {
   return {};
 }
 
+/// For the agent whose slots move next.
+std::string awaited_switch(const Layout& layout, const Reports& reports) {
+  for (const auto& [id, goal] : layout.change->goals)
+    if (!without(goal.slots, layout.groups.at(id).slots).empty())
+      return awaited_version(layout, reports, goal.agent);
+  return {};
+}
+
 std::string awaited_slots(const Layout& layout, const Reports& reports) {
-  if (!layout.move) return awaited_messages(layout, reports);
+  if (!layout.move) {
+    const std::string text = awaited_messages(layout, reports);
+    return text.empty() ? awaited_switch(layout, reports) : text;
+  }
   const ReplicaStatus* target = most_advanced(reports, layout.move->to);
   if (target && target->imported == layout.move->id) return {};
+  if (std::string text = awaited_switch(layout, reports); !text.empty()) return text;
   for (const GroupId group : {layout.move->from, layout.move->to}) {
     if (const ReplicaStatus* status = most_advanced(reports, group);
         !status || (!status->leads && !status->follows && !leader_of(reports, group)))
@@ -231,6 +244,8 @@ void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) 
     if (!layout.spec.agents.at(from.agent).routes.empty()) layout.handover = done;
     if (layout.handover) return;
   }
+  layout.change->stage = Stage::MoveSlots;
+  if (!awaited_switch(layout, reports).empty()) return;
   for (const auto& [id, goal] : layout.change->goals) {
     const SlotSet missing = without(goal.slots, layout.groups.at(id).slots);
     if (missing.empty()) continue;

@@ -55,7 +55,8 @@ bool holds_data(const Layout& layout, const Reports& reports, GroupId group) {
   const GroupPlan& plan = layout.groups.at(group);
   const ReplicaStatus* status = most_advanced(reports, group);
   const bool was_restored = plan.restored || plan.founders.empty();
-  return was_restored || (status && (status->deliveries > 0 || status->imported > 0));
+  return was_restored ||
+         (status && (status->deliveries > 0 || status->imported > 0 || status->code.deferred > 0));
 }
 
 Coverage coverage_of(const Layout& applied, GroupId group) {

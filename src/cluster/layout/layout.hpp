@@ -33,6 +33,9 @@ using GroupId = std::uint64_t;
 using ReplicaId = std::uint64_t;
 using Voters = std::map<BoxNumber, ReplicaId>;
 using Version = std::uint64_t;
+/// Of the code of an agent. Every group begins at the first.
+using AgentVersion = std::uint32_t;
+inline constexpr AgentVersion kFirstAgentVersion = 1;
 
 /// The agent name of the controller group. No file can use it.
 inline constexpr const char* kController = "(controller)";

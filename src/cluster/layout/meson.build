@@ -1,4 +1,5 @@
 cluster_layout_files = files(
+  'agent_versions.cpp',
   'controller.cpp',
   'fence.cpp',
   'layout.cpp',

@@ -89,7 +89,10 @@ const ReplicaStatus* most_advanced(const Reports& reports, GroupId group) {
   const ReplicaStatus* best = nullptr;
   for (const auto& [box, report] : reports) {
     const ReplicaStatus* status = status_of(reports, box, group);
-    if (status && status->epoch > 0 && (!best || status->applied > best->applied)) best = status;
+    if (!status || status->epoch == 0) continue;
+    if (!best ||
+        std::pair(status->applied, status->executed()) > std::pair(best->applied, best->executed()))
+      best = status;
   }
   return best;
 }

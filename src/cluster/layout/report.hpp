@@ -18,6 +18,26 @@ namespace ovid::cluster {
 
 /// How the problem of a stopped agent begins.
 inline constexpr const char* kCannotStart = "cannot start: ";
+inline constexpr const char* kSwitching = "is switching to version ";
+
+/// The agent's code on one replica.
+struct CodeStatus {
+  AgentVersion version = kFirstAgentVersion;  ///< that its program has
+  std::uint64_t hash = 0;                     ///< of that code
+  AgentVersion logged = kFirstAgentVersion;   ///< that its log has switched to
+  AgentVersion needed = kFirstAgentVersion;   ///< for the first entry that it has not executed
+  std::uint64_t deferred = 0;  ///< the slot of that entry, if it has one; otherwise 0
+  std::uint64_t lineage = 0;   ///< digests are comparable only if this is equal
+  bool is_durable = true;      ///< its latest snapshot from a peer
+  bool is_due = false;         ///< it sees a majority with its version, and waits to switch to it
+  std::string failure{};       ///< why its version cannot start from the saved state
+
+  static auto fields(auto& self) {
+    return std::tie(self.version, self.hash, self.logged, self.needed, self.deferred, self.lineage,
+                    self.is_durable, self.is_due, self.failure);
+  }
+  bool operator==(const CodeStatus&) const = default;
+};
 
 struct ReplicaStatus {
   ReplicaId id = 0;
@@ -40,6 +60,7 @@ struct ReplicaStatus {
   std::string problem{};         ///< a failed start, or non-determinism
   bool flushed = false;          ///< no message is left that a fence or a handover waits for
   bool connected = false;        ///< each session with another group has begun, or has timed out
+  CodeStatus code{};
 
   static auto fields(auto& self) {
     return std::tie(self.id, self.epoch, self.voters, self.settled, self.retained, self.applied,
@@ -47,10 +68,12 @@ struct ReplicaStatus {
                     self.imported, self.bytes, self.deliveries, self.digest, self.confirmed,
                     self.problem);
   }
-  static auto added(auto& self) { return std::tie(self.flushed, self.connected); }
+  static auto added(auto& self) { return std::tie(self.flushed, self.connected, self.code); }
   bool operator==(const ReplicaStatus&) const = default;
 
   bool votes(BoxNumber box) const { return voters.contains(box) && voters.at(box) == id; }
+  /// The first log slot that its state and its counters do not reflect.
+  std::uint64_t executed() const { return code.deferred > 0 ? code.deferred : applied; }
 };
 
 /// Names the data directory and the process of a box.

@@ -23,6 +23,8 @@ struct Kind {
   bool bypasses_channels = false;  ///< the simulator carries its messages, as datagrams
   /// If set, replaces traits.scope for a message that an agent sends at this level.
   agent::SlotRange (*slots_at_level)(std::string_view message, Level level) = nullptr;
+  AgentVersion version = kFirstAgentVersion;
+  std::uint64_t code_hash = 0;  ///< 0: Settings::program
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;
@@ -59,6 +61,7 @@ struct Settings {
   /// Reads the clocks at the moment of the call. Without it, the time of the turn serves as both.
   std::function<ClockValues()> read_clocks{};
   TraceSink* trace = nullptr;  ///< gets the events of agents and their callers; may be null
+  std::uint64_t program = 0;   ///< a hash that tells builds apart, and so the code of their kinds
   std::string release{};       ///< of Ovid, for `ovid status`
   Levels levels = kLevels;     ///< fewer make a simulated box act as an earlier release
 };
@@ -72,6 +75,7 @@ struct Image {
   std::set<std::uint16_t> ports{};  ///< of unanswered calls, which `values` may refer to
   agent::StepTime time{};           ///< when it was taken; a restored group continues from there
   bool uses_time = false;           ///< the agent has asked for it
+  AgentVersion version = kFirstAgentVersion;  ///< that has saved it
 };
 
 /// Of one replica, since its process started.

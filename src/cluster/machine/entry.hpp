@@ -37,6 +37,16 @@ struct RaiseLevel {
   static auto fields(auto& self) { return std::tie(self.level); }
 };
 
+/// Stops the agent. Only this version of its code executes the entries from here on, beginning with
+/// a restart from the saved state.
+struct SwitchVersion {
+  static constexpr std::string_view kName = "version";
+  AgentVersion version = kFirstAgentVersion;
+  std::uint64_t code_hash = 0;  ///< of the leader, which has started from that state on trial
+
+  static auto fields(auto& self) { return std::tie(self.version, self.code_hash); }
+};
+
 struct Restart {
   static constexpr std::string_view kName = "restart";
   base::Incarnation incarnation;
@@ -169,6 +179,6 @@ struct Import {
 };
 
 using Entry = std::variant<Requests, Packet, Fire, TerminalInput, Expire, Restart, Import,
-                           Configure, ChangeVoters, RaiseLevel, Timestamp, Datagram>;
+                           Configure, ChangeVoters, RaiseLevel, Timestamp, Datagram, SwitchVersion>;
 
 }  // namespace ovid::cluster

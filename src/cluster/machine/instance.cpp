@@ -182,7 +182,7 @@ Step Instance::run(const Input& input, agent::StepTime time) {
 }
 
 void Instance::boot(const Boot& boot, Recording& effects) {
-  if (logging_ == Logging::Inputs) parked_ = snapshot();
+  if (logging_ == Logging::Inputs) load(snapshot());
   discard();
   config::Attributes attributes = boot.attributes;
   attributes.set("ovid.shard", std::int64_t{shard_});
@@ -217,6 +217,7 @@ void Instance::set_owns_all_slots(bool owns_all) {
 void Instance::load(Image image) {
   discard();
   parked_ = std::move(image);
+  parked_bytes_ = base::size_of(parked_.values);
 }
 
 Image Instance::snapshot() const {
@@ -225,7 +226,7 @@ Image Instance::snapshot() const {
 }
 
 std::size_t Instance::state_bytes() const {
-  return warm() ? dynamic_cast<const agent::Snapshotting&>(*agent_).state_bytes() : 0;
+  return warm() ? dynamic_cast<const agent::Snapshotting&>(*agent_).state_bytes() : parked_bytes_;
 }
 
 }  // namespace ovid::cluster

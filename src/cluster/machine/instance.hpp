@@ -119,6 +119,7 @@ class Instance {
   bool needs_store_ = false;
   bool owns_all_slots_ = true;
   Image parked_;  // Logging::Inputs: the state while there is no agent
+  std::size_t parked_bytes_ = 0;
 };
 
 }  // namespace ovid::cluster

@@ -265,6 +265,15 @@ void Machine::on(const RaiseLevel& raise) {
   step(raise);
 }
 
+void Machine::on(const SwitchVersion& next) {
+  base::check(next.version > state_.version, "the version of an agent only rises");
+  state_.version = next.version;
+  if (state_.phase == Phase::New) return;
+  state_.phase = Phase::Stopped;
+  state_.problem = fmt::format("{}{}", kSwitching, next.version);
+  note(base::Severity::Info, fmt::format("switching to version {}", next.version));
+}
+
 void Machine::on(const Timestamp& timestamp) {
   const agent::StepTime before = std::exchange(state_.timestamp, timestamp).time;
   base::check(timestamp.time.elapsed >= before.elapsed, "elapsed time never decreases");

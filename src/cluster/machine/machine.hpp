@@ -26,7 +26,7 @@ enum class Phase : std::uint8_t {
   New,
   Running,
   Draining,  ///< after Crash::WhenSent, until its messages are acknowledged
-  Stopped,   ///< its Start has failed
+  Stopped,   ///< its Start has failed, or its version has changed
 };
 
 struct PendingTimer {
@@ -58,6 +58,7 @@ struct MachineState {
   std::uint64_t notices = 0;            ///< that the agent has emitted
   Timestamp timestamp{};                ///< its time never decreases
   bool uses_time = false;               ///< a step has asked for it
+  AgentVersion version = kFirstAgentVersion;  ///< the only one that may step; never decreases
 
   static auto fields(auto& self) {
     return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
@@ -66,7 +67,7 @@ struct MachineState {
   }
   static auto added(auto& self) {
     return std::tie(self.level, self.importing, self.inherited, self.notices, self.timestamp,
-                    self.uses_time);
+                    self.uses_time, self.version);
   }
 };
 
@@ -112,6 +113,7 @@ class Machine {
   void on(const Import& import);
   void on(const Configure& configure);
   void on(const RaiseLevel& raise);
+  void on(const SwitchVersion& next);
   void on(const Timestamp& timestamp);
   void on(const ChangeVoters& /*change*/) {}
 

@@ -29,6 +29,7 @@ base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& vot
       .life = life, .held = plan.slots, .deliveries = image.values.size(), .level = image.level};
   state.timestamp.time = image.time;
   state.uses_time = image.uses_time;
+  state.version = image.version;
   state.calls.inherit_ports(image.ports);
   if (image.level > kFirstLevel) state.calls.spread_ports(group);       // as its level entry would
   if (plan.restored) state.obsolete = without(SlotSet(1), plan.slots);  // backed up during a move
@@ -53,12 +54,60 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
   notices_ = NoticeLog(machine_->state().notices);
   for (const auto& [id, timer] : machine_->state().timers)
     timers_.set(id, box.now() + base::Duration(timer.min_ns));
-  if (plan().logging != Logging::Inputs || machine_->state().phase != Phase::Running) return;
-  resume();
-  if (!warm()) throw std::runtime_error(plan().agent + " cannot start from its own snapshot");
+  code_ = box.code_of(*wiring);
+  logged_version_ = machine_->state().version;
+  execution_ = std::move(header.execution);
+  if (plan().logging != Logging::Inputs) return;
+  if (has_logged_version()) extend_lineage();
+  if (has_logged_version() && machine_->state().phase == Phase::Running) {
+    resume();
+    if (!warm()) throw std::runtime_error(plan().agent + " cannot start from its own snapshot");
+  }
+  if (tracer_) tracer_->set_replaying(true);
+  for (const auto& [slot, text] : std::exchange(execution_.deferred, {}))
+    apply_entry({slot, text, decode_stored<Entry>(text), {}}, false, nullptr);
+}
+
+void Applier::extend_lineage() {
+  const auto before = std::exchange(execution_.code_hash, code_.hash);
+  if (!before)
+    execution_.lineage = code_.hash;
+  else if (*before != code_.hash)
+    execution_.lineage =
+        base::text_hash(encode(std::pair(code_.hash, machine_->state().steps)), execution_.lineage);
+}
+
+/// Levels let every later program replay the inputs of a built-in agent.
+bool Applier::needs_snapshot_at_exit() const {
+  return plan().logging == Logging::Inputs && has_executed_ &&
+         !dynamic_cast<const agent::Leveled*>(instance_->agent());
+}
+
+std::string Applier::try_start() {
+  const Wiring& wiring = machine_->wiring();
+  const MachineState& state = machine_->state();
+  // A switch is followed by the latest layout, which may have attributes for the new version.
+  const auto latest = box_.latest.spec.agents.find(plan().agent);
+  const config::Attributes& attributes =
+      (latest == box_.latest.spec.agents.end() ? wiring.agent : latest->second).attributes;
+  const std::uint64_t suspect = base::text_hash(encode(attributes), code_.version);
+  if (box_.hold(wiring.group, suspect) > base::Duration()) return held_back_text(box_.settings.box);
+  const bool logs_inputs = plan().logging == Logging::Inputs;
+  Instance trial(plan(), box_.settings.find_kind(wiring.agent.type), [](std::string_view) {});
+  if (logs_inputs) trial.load(instance_->snapshot());
+  box_.quarantine.enter({wiring.group, suspect, 0});
+  const Step step = trial.run(Boot{attributes, machine_->disk(), state.incarnation, state.level},
+                              state.timestamp.time);
+  box_.quarantine.leave();
+  if (step.end != Step::End::Normal) return step.failure.empty() ? "crashed" : step.failure;
+  if (logs_inputs != (dynamic_cast<const agent::Snapshotting*>(trial.agent()) != nullptr))
+    return "only one of the two versions is Snapshotting";
+  return {};
 }
 
 Step Applier::step_agent(const Input& input, const Machine& machine) {
+  base::check(machine.state().version == code_.version,
+              "only the version that the log has switched to steps an agent");
   const GroupId group = machine_->wiring().group;
   instance_->set_owns_all_slots(machine.wiring().owns_all_slots);
   const auto* boot = std::get_if<Boot>(&input);
@@ -118,12 +167,47 @@ void Applier::apply(std::string_view command, Outputs* out, bool recovering) {
     instance_->discard();
   }
   if (tracer_) tracer_->set_replaying(recovering);
+  is_foreign_ = part.code_hash != code_.hash;
   const std::string joined = std::exchange(position_.partial, {});
   apply_batch(part.first ? part.bytes : joined, !has_run && !recovering, out);
 }
 
 void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out) {
-  base::FieldReader transcript({});
+  for (base::FieldReader from(batch); from.more();) {
+    const std::string_view text = from.string();
+    const auto entry = decode_stored<Entry>(text);
+    apply_entry({position_.next - 1, text, entry, from.string()}, runs_agent, out);
+    if (const auto* change = std::get_if<ChangeVoters>(&entry)) {
+      position_.voters = change->voters;
+      base::check(position_.epoch < position_.next, "an epoch has at least one slot");
+      position_.epoch = position_.next;
+    }
+  }
+}
+
+bool Applier::defer(paxos::Slot slot, std::string_view text, const SwitchVersion* next) {
+  if (plan().logging != Logging::Inputs) return false;
+  // Code that cannot start where the leader's could must not go on from there alone.
+  if (!is_deferring() && has_logged_version() &&
+      (!next || next->code_hash == code_.hash || machine_->state().phase == Phase::New ||
+       try_start().empty()))
+    return false;
+  if (!is_deferring()) {
+    needed_version_ = logged_version_;
+    box_.count_state("inputs left to another version");
+  }
+  deferred_bytes_ += execution_.deferred.emplace_back(slot, text).second.size();
+  return true;
+}
+
+void Applier::apply_entry(const LoggedEntry& logged, bool runs_agent, Outputs* out) {
+  const Entry& entry = logged.entry;
+  if (const auto* raise = std::get_if<RaiseLevel>(&entry))
+    require_level("the log of " + plan().agent, raise->level, box_.settings.levels);
+  const auto* next = std::get_if<SwitchVersion>(&entry);
+  if (next) logged_version_ = next->version;
+  if (defer(logged.slot, logged.text, next)) return;
+  base::FieldReader transcript(logged.transcript);
   const Machine::RunStep run = [&](const Input& input) {
     Step step = plan().logging == Logging::Effects ? follow(input, transcript, runs_agent)
                                                    : take_step(input);
@@ -136,19 +220,11 @@ void Applier::apply_batch(std::string_view batch, bool runs_agent, Outputs* out)
     if (box_.settings.observer) box_.settings.observer->stepped(*machine_, input, step, false);
     return step;
   };
-  for (base::FieldReader from(batch); from.more();) {
-    const auto entry = decode_stored<Entry>(from.string());
-    transcript = base::FieldReader(from.string());
-    if (const auto* raise = std::get_if<RaiseLevel>(&entry))
-      require_level("the log of " + plan().agent, raise->level, box_.settings.levels);
-    machine_->apply(entry, run, out, tracer());
-    if (box_.settings.observer) box_.settings.observer->applied(*machine_);
-    if (const auto* change = std::get_if<ChangeVoters>(&entry)) {
-      position_.voters = change->voters;
-      base::check(position_.epoch < position_.next, "an epoch has at least one slot");
-      position_.epoch = position_.next;
-    }
-  }
+  machine_->apply(entry, run, out, tracer());
+  has_executed_ = true;
+  if (box_.settings.observer) box_.settings.observer->applied(*machine_);
+  if (next && plan().logging == Logging::Inputs) extend_lineage();
+  if (next && !has_logged_version()) instance_->discard();
 }
 
 /// The leader's step counts. This copy of the agent takes it too, to keep its volatile state.
@@ -160,11 +236,17 @@ Step Applier::follow(const Input& input, base::FieldReader& transcript, bool run
     if (runs_agent) instance_->discard();
     return logged;
   }
-  if (!runs_agent || !(warm() || std::holds_alternative<Boot>(input))) return logged;
+  if (!runs_agent || !has_logged_version() || !(warm() || std::holds_alternative<Boot>(input)))
+    return logged;
+  // Its state would differ from that of an agent that resumes from what the other code has saved.
+  if (is_foreign_ && !has_volatile_state()) {
+    instance_->discard();
+    return logged;
+  }
   const Step own = take_step(input);
   if (is_held_back_ || own.digest() == logged.digest()) return logged;
   instance_->discard();
-  if (divergence_.empty()) {
+  if (divergence_.empty() && !is_foreign_) {
     divergence_ = fmt::format(
         "is not deterministic: at step {} (\"{}\"), the replica on box {} {}",
         machine_->state().steps, text_of(input), box_.settings.box,
@@ -209,9 +291,13 @@ void Applier::prepare_to_lead() {
   for (const agent::TimerId id : std::exchange(firing_, {})) timers_.set(id, box_.now());
   if (tracer_) tracer_->forget();
   if (!std::exchange(ahead_, {}).empty()) instance_->discard();
-  if (!warm() && machine_->state().phase == Phase::Running &&
-      !box_.settings.find_kind(machine_->wiring().agent.type)->traits.volatile_state)
+  if (!warm() && has_logged_version() && machine_->state().phase == Phase::Running &&
+      !has_volatile_state())
     resume();
+}
+
+bool Applier::has_volatile_state() const {
+  return box_.settings.find_kind(machine_->wiring().agent.type)->traits.volatile_state;
 }
 
 Version Applier::configured() const {
@@ -245,13 +331,14 @@ Image Applier::image() const {
   image.ports = machine_->state().calls.borrowed_ports();
   image.time = machine_->state().timestamp.time;
   image.uses_time = machine_->state().uses_time;
+  image.version = machine_->state().version;
   return image;
 }
 
 base::Rope Applier::snapshot() const {
   Image state = image();
   return with_header(
-      {position_, machine_->wiring().layout, machine_->state(), state.has_checkpoint},
+      {position_, machine_->wiring().layout, machine_->state(), state.has_checkpoint, execution_},
       std::move(state.values));
 }
 

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "cluster/replica/context.hpp"
 #include "cluster/replica/notice_log.hpp"
@@ -30,10 +31,12 @@ struct Part {
   bool first = true;
   bool last = true;
   std::string_view bytes{};
+  std::uint64_t code_hash = 0;  ///< of the leader's agent, if the batch has its steps
 
   static auto fields(auto& self) {
     return std::tie(self.parent, self.id, self.first, self.last, self.bytes);
   }
+  static auto added(auto& self) { return std::tie(self.code_hash); }
 };
 
 struct LogPosition {
@@ -48,16 +51,29 @@ struct LogPosition {
   }
 };
 
+/// With Logging::Inputs: which code has computed a replica's state, and what it has left to other
+/// code. Unlike the machine's state, this differs between replicas.
+struct Execution {
+  std::optional<std::uint64_t> code_hash{};  ///< of the latest code
+  std::uint64_t lineage = 0;  ///< a hash of each code so far, and of the step at which it took over
+  /// Entries with their slots, from the first that needs another version up to the LogPosition.
+  std::vector<std::pair<paxos::Slot, std::string>> deferred{};
+
+  static auto fields(auto& self) { return std::tie(self.code_hash, self.lineage, self.deferred); }
+};
+
 /// The first value of a snapshot. The others are those of the agent.
 struct SnapshotHeader {
   LogPosition position;
   Layout layout;
   MachineState state;
   bool has_checkpoint = false;
+  Execution execution{};
 
   static auto fields(auto& self) {
     return std::tie(self.position, self.layout, self.state, self.has_checkpoint);
   }
+  static auto added(auto& self) { return std::tie(self.execution); }
 };
 
 base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& voters,
@@ -96,6 +112,25 @@ class Applier {
   /// Why the agent fails to export, import or drop slots; empty unless it still does.
   std::string move_problem() const;
 
+  // Versions of the agent; see VersionGate.
+  Code code() const { return code_; }
+  AgentVersion logged_version() const { return logged_version_; }
+  bool has_logged_version() const { return code_.version == logged_version_; }
+  /// For the next entry that the machine has to execute.
+  AgentVersion needed_version() const { return is_deferring() ? needed_version_ : logged_version_; }
+  /// Whether the machine is behind the position, because inputs need another version.
+  bool is_deferring() const { return !execution_.deferred.empty(); }
+  std::size_t deferred_bytes() const { return deferred_bytes_; }
+  /// The first slot that the machine has not executed completely.
+  paxos::Slot executed() const {
+    return is_deferring() ? execution_.deferred.front().first : position_.next;
+  }
+  /// Whether it may have executed inputs since its last snapshot that a later program cannot.
+  bool needs_snapshot_at_exit() const;
+  std::uint64_t lineage() const { return execution_.lineage; }
+  /// Starts a temporary agent from the saved state, without effects. Returns why that failed.
+  std::string try_start();
+
   // For the leader.
   /// The agent has already taken the steps of the batch that ends with this part.
   void ran_ahead(std::uint64_t part) { ahead_.push_back(part); }
@@ -105,7 +140,19 @@ class Applier {
   std::optional<Fire> take_due_timer();
 
  private:
+  struct LoggedEntry {
+    paxos::Slot slot;
+    std::string_view text;
+    const Entry& entry;  ///< decoded
+    std::string_view transcript;
+  };
+
   void apply_batch(std::string_view batch, bool runs_agent, Outputs* out);
+  void apply_entry(const LoggedEntry& logged, bool runs_agent, Outputs* out);
+  /// False if the entry is this code's to execute.
+  bool defer(paxos::Slot slot, std::string_view text, const SwitchVersion* next);
+  void extend_lineage();
+  bool has_volatile_state() const;
   Step follow(const Input& input, base::FieldReader& transcript, bool runs_agent);
   Step take_step(const Input& input);
   void track_timers(const Input& input, const Step& step);
@@ -117,6 +164,13 @@ class Applier {
   std::optional<Machine> machine_;
   std::optional<Instance> instance_;
   std::optional<Tracer> tracer_;
+  Code code_;
+  AgentVersion logged_version_ = kFirstAgentVersion;
+  AgentVersion needed_version_ = kFirstAgentVersion;  // by the first deferred entry
+  Execution execution_;
+  std::size_t deferred_bytes_ = 0;
+  bool has_executed_ = false;            // an entry, since it was loaded
+  bool is_foreign_ = false;              // other code has taken the steps of the current batch
   std::deque<std::uint64_t> ahead_;      // the last parts of batches that the agent has run early
   base::Timers<agent::TimerId> timers_;  // kept by followers too, so a failover does not delay them
   std::set<agent::TimerId> firing_;      // proposed, but not applied

@@ -53,6 +53,12 @@ class Observer {
   }
 };
 
+/// What a program has of one kind of agent.
+struct Code {
+  AgentVersion version = kFirstAgentVersion;
+  std::uint64_t hash = 0;
+};
+
 /// Implemented by the supervisor, which outlives its replicas.
 class Context : public base::RandomSource {
  public:
@@ -68,6 +74,12 @@ class Context : public base::RandomSource {
 
   std::uint64_t next() final { return base::text_hash("random number", incarnation + ++draws_); }
   base::Time now() const { return platform->now(); }
+
+  Code code_of(const Wiring& wiring) const {
+    if (wiring.plan.agent == kController) return {};
+    const Kind& kind = *settings.find_kind(wiring.agent.type);
+    return {kind.version, kind.code_hash != 0 ? kind.code_hash : settings.program};
+  }
 
   /// See Quarantine::hold.
   base::Duration hold(GroupId group, std::uint64_t attributes) {

@@ -39,13 +39,20 @@ void LogTail::trim(std::size_t spare_bytes) {
   }
 }
 
-std::optional<BoxNumber> LogTail::compare(const Voters& voters) {
+std::optional<BoxNumber> LogTail::compare(const Voters& voters, const CodeStatus& own) {
+  const auto comparable = [&](BoxNumber box) -> const ReplicaStatus* {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    return peer && peer->code.lineage == own.lineage && peer->code.deferred == 0 &&
+                   own.deferred == 0
+               ? peer
+               : nullptr;
+  };
   std::optional<BoxNumber> differing;
   std::erase_if(agrees_, [&](const auto& each) {
-    return !voters.contains(each.first) || !status_of(box_.up, each.first, group_);
+    return !voters.contains(each.first) || !comparable(each.first);
   });
   for (const auto& [box, id] : voters) {
-    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    const ReplicaStatus* peer = comparable(box);
     if (box == box_.self || !peer || peer->applied < first_ ||
         peer->applied - first_ >= positions_.size())
       continue;

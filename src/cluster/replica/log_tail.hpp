@@ -27,8 +27,9 @@ class LogTail {
   /// needs.
   void trim(std::size_t spare_bytes);
 
-  /// Compares with the latest reports. Returns a box that has newly been found to differ.
-  std::optional<BoxNumber> compare(const Voters& voters);
+  /// Compares with the latest reports of the peers whose state the same code has computed. Returns
+  /// a box that has newly been found to differ.
+  std::optional<BoxNumber> compare(const Voters& voters, const CodeStatus& own);
   bool confirmed(const Voters& voters) const;
   /// A peer that differs from this replica, and that a majority agrees with.
   std::optional<BoxNumber> outvoted_by() const;

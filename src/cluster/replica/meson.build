@@ -13,4 +13,5 @@ cluster_replica_files = files(
   'transfer.cpp',
   'transfer_budget.cpp',
   'transmitter.cpp',
+  'version_gate.cpp',
 )

@@ -19,6 +19,8 @@ using LeaderPhase = paxos::Leader::Phase;
 /// A page of log slots is applied in one turn.
 constexpr std::size_t kLogPageChunks = 4;
 constexpr std::size_t kNoLimit = std::size_t{1} << 60;
+/// Nothing else needs the disk then.
+constexpr std::size_t kExitSnapshotPartBytes = std::size_t{8} << 20;
 /// A new journal begins with the slots that are not applied, so there must be few.
 constexpr paxos::Slot kUnappliedSlotsMax = 64;
 /// Added to the retransmission timeouts of Paxos. A session loses nothing, so on a long path
@@ -122,20 +124,48 @@ void Replica::truncate() {
   if (tail_.first() > member_.learner().first()) member_.skip_to(tail_.first(), *this);
 }
 
+void Replica::begin_snapshot() {
+  member_.journal().write(*this);
+  store_.rotate(member_.journal().records_from(applier_->position().next));
+  store_.begin_snapshot(applier_->snapshot());
+  count_state("log replaced by a snapshot");
+}
+
+/// The next program may have another version of the agent, which could not replay the log.
+bool Replica::prepare_exit() {
+  if (!has_durable_state() || !applier_->needs_snapshot_at_exit() ||
+      box_.up.at(box_.self).disk == DiskHealth::Blocked)
+    return true;
+  is_exiting_ = true;
+  download_.reset();
+  // Only a single voter is sure to commit what it has proposed.
+  if (term_ && term_->has_uncommitted_batches() && applier_->position().voters.size() == 1)
+    return false;
+  member_.resign();
+  end_term();
+  if (incoming_.empty() && !std::exchange(has_begun_last_snapshot_, true)) {
+    begin_snapshot();
+    count_state("snapshot before a planned exit");
+  }
+  if (!exit_mark_) write_snapshot(kExitSnapshotPartBytes);
+  if (has_begun_last_snapshot_ && !store_.is_writing() && !exit_mark_)
+    exit_mark_ = box_.platform->written();
+  return exit_mark_ && box_.platform->durable() >= *exit_mark_;
+}
+
 void Replica::write_snapshot(std::size_t bytes) {
-  if (applier_ && !store_.is_writing() && !download_ &&
+  if (applier_ && !store_.is_writing() && !download_ && !is_exiting_ &&
       store_.journal_bytes() >
           std::max(box_.settings.tuning.snapshot_bytes, applier_->state_bytes()) &&
-      member_.learner().end() < applier_->position().next + kUnappliedSlotsMax) {
-    member_.journal().write(*this);
-    store_.rotate(member_.journal().records_from(applier_->position().next));
-    store_.begin_snapshot(applier_->snapshot());
-    count_state("log replaced by a snapshot");
-  }
+      member_.learner().end() < applier_->position().next + kUnappliedSlotsMax)
+    begin_snapshot();
   if (!store_.write_chunk(bytes)) return;
   store_.commit_snapshot();
   if (!applier_) first_snapshot_mark_ = box_.platform->written();
-  if (!incoming_.empty()) load(std::exchange(incoming_, {}));
+  if (incoming_.empty()) return;
+  gate_.installed();
+  load(std::exchange(incoming_, {}));
+  gate_.try_start(*applier_, false);
 }
 
 void Replica::keep(std::string_view records) {
@@ -263,6 +293,11 @@ void Replica::update_term() {
   if (member_.leader().phase() != LeaderPhase::Active) return end_term();
   if (term_ || applier_->position().next < member_.leader().recovered_end()) return;
   if (applier_->position().next > member_.leader().next()) return member_.resign();
+  gate_.try_start(*applier_, true);
+  if (!gate_.may_lead(*applier_)) {
+    count_state("elected replica has another version");
+    return member_.resign();
+  }
   base::check(member_.leader().ballot() <= member_.acceptor().promised(),
               "a leader has promised its own ballot");
   term_.emplace(box_, *applier_,
@@ -287,6 +322,7 @@ void Replica::catch_up() {
     const ReplicaStatus* peer = status_of(box_.up, box, group_);
     if (box == box_.self || !peer || peer->epoch == 0) continue;
     if (applier_) member_.notice(peer->ballot, *this);
+    if (peer->retained > next && applier_ && VersionGate::is_setback(*applier_, *peer)) continue;
     if (const std::pair offer(peer->retained <= next, peer->applied);
         peer->applied > next && offer > best) {
       best = offer;
@@ -294,11 +330,12 @@ void Replica::catch_up() {
     }
   }
   if (download_ || log_download_ || !incoming_.empty() || store_.is_backlogged() || dormant_ ||
-      is_held_back())
+      is_held_back() || is_exiting_)
     return;
-  const auto majority = tail_.outvoted_by();
-  if (majority && (best.first || !donor)) {
-    donor = majority;
+  auto better = tail_.outvoted_by();
+  if (!better && applier_ && !term_) better = gate_.donor(*applier_);
+  if (better && (best.first || !donor)) {
+    donor = better;
     best.first = false;
   }
   if (!donor || std::exchange(asked_, true)) return;
@@ -364,7 +401,8 @@ void Replica::update_status() {
              .confirmed = tail_.confirmed(at.voters),
              .problem = state.problem.empty() ? divergence_ : state.problem,
              .flushed = applier_->machine().flushed(),
-             .connected = state.channels.connected()};
+             .connected = state.channels.connected(),
+             .code = gate_.status(*applier_)};
   if (status_.problem.empty()) status_.problem = applier_->move_problem();
 }
 
@@ -379,7 +417,9 @@ const ReplicaStatus& Replica::report() {
 void Replica::review() {
   catch_up();
   if (!has_durable_state()) return;
-  if (const auto other = tail_.compare(applier_->position().voters); other && divergence_.empty()) {
+  gate_.try_start(*applier_, false);
+  if (const auto other = tail_.compare(applier_->position().voters, gate_.status(*applier_));
+      other && divergence_.empty()) {
     divergence_ =
         fmt::format("is not deterministic: the replicas on boxes {} and {} had different effects",
                     box_.settings.box, box_.latest.box_name(*other));
@@ -398,10 +438,11 @@ void Replica::review() {
   for (auto action = Election::Action::Campaign; action != Election::Action::None;) {
     update_term();
     update_status();
-    action =
-        election_.review(status_, {member_.leader().phase() != LeaderPhase::Passive,
-                                   leader_ && leader_->box == box_.self, applier_->warm(),
-                                   !download_ && incoming_.empty() && !store_.is_backlogged()});
+    const bool may_lead = term_ || (gate_.may_lead(*applier_) && !steps_down());
+    action = election_.review(
+        status_,
+        {member_.leader().phase() != LeaderPhase::Passive, leader_ && leader_->box == box_.self,
+         applier_->warm(), may_lead && !download_ && incoming_.empty() && !store_.is_backlogged()});
     if (action == Election::Action::Campaign) {
       campaign_first_ = member_.learner().next();
       member_.campaign(*this);
@@ -433,7 +474,13 @@ bool Replica::turn() {
   while (const auto alarm = alarms_.pop_due(box_.now())) member_.ring(*alarm, *this);
   if (term_) {
     term_->release();
-    for (std::string& command : term_->take_proposals()) member_.propose(std::move(command), *this);
+    if (!steps_down())
+      for (std::string& command : term_->take_proposals())
+        member_.propose(std::move(command), *this);
+  }
+  if (term_ && steps_down() && !term_->has_uncommitted_batches()) {
+    member_.resign();
+    end_term();
   }
   truncate();
   check_invariants();
@@ -447,7 +494,8 @@ bool Replica::turn() {
                             .flushed = applier_->machine().flushed(),
                             .used = applier_->machine().state().deliveries > 0,
                             .priority = status_.priority,
-                            .follows = status_.follows};
+                            .follows = status_.follows,
+                            .code = gate_.status(*applier_)};
   return std::exchange(announced_, urgent) != urgent;
 }
 
@@ -463,7 +511,7 @@ void Replica::check_invariants() const {
 
 base::Time Replica::deadline() const {
   if (!has_durable_state()) return base::kNever;
-  return std::min(alarms_.next(), term_ ? term_->next_timer() : base::kNever);
+  return std::min(alarms_.next(), term_ && !steps_down() ? term_->next_timer() : base::kNever);
 }
 
 }  // namespace ovid::cluster

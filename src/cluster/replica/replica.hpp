@@ -17,6 +17,7 @@
 #include "cluster/replica/replica_store.hpp"
 #include "cluster/replica/term.hpp"
 #include "cluster/replica/transfer.hpp"
+#include "cluster/replica/version_gate.hpp"
 #include "paxos/member.hpp"
 
 namespace ovid::cluster {
@@ -48,7 +49,7 @@ class Replica final : private paxos::Outside {
     return !election_.awaits_successor(status_) && (!term_ || term_->is_idle());
   }
   /// The last phase of a shutdown. Called in every turn; the box exits once all return true.
-  bool prepare_exit() { return true; }
+  bool prepare_exit();
 
   const ReplicaStatus& report();
   const GroupMetrics& metrics() const { return metrics_; }
@@ -78,6 +79,7 @@ class Replica final : private paxos::Outside {
     bool used = false;  ///< guards the data against a restore
     std::uint32_t priority = 0;
     bool follows = false;
+    CodeStatus code{};
 
     bool operator==(const UrgentStatus&) const = default;
   };
@@ -96,6 +98,9 @@ class Replica final : private paxos::Outside {
   void apply_decided();
   void truncate();
   void write_snapshot(std::size_t bytes);
+  void begin_snapshot();
+  /// Whether it stops proposing, and then leading.
+  bool steps_down() const { return is_exiting_ || (applier_ && gate_.has_successor(*applier_)); }
   void update_term();
   void end_term();
   void catch_up();
@@ -122,6 +127,7 @@ class Replica final : private paxos::Outside {
   LogTail tail_;                    // ends where the applier is; the learner has all its slots
   std::optional<Dormant> dormant_;  // never together with an applier
   Election election_;
+  VersionGate gate_{box_, group_};
   Uploads uploads_;
   MoveRelay relay_{box_, group_};
   std::optional<Download> download_;       // of a snapshot
@@ -131,6 +137,9 @@ class Replica final : private paxos::Outside {
   std::uint64_t campaign_mark_ = 0;        // its latest ballot is durable from this mark on
   std::uint64_t first_snapshot_mark_ = 0;  // it reports no state until that is durable
   std::set<std::pair<BoxNumber, std::uint64_t>> greeted_;  // connected voters, and their epoch
+  bool is_exiting_ = false;
+  bool has_begun_last_snapshot_ = false;
+  std::optional<std::uint64_t> exit_mark_;  // that snapshot is durable from this mark on
   bool recovering_ = false;
   bool asked_ = false;  // for a transfer, since the last tick
   paxos::Slot beat_at_ = 0;

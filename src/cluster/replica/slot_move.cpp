@@ -16,6 +16,7 @@ std::optional<BoxNumber> Importer::source_of(const SlotMove& move) const {
   const auto leader = leader_of(box_.up, move.from);
   for (const auto& [box, report] : box_.up) {
     const ReplicaStatus* status = status_of(box_.up, box, move.from);
+    if (status && status->code.logged != box_.code_of(machine_.wiring()).version) continue;
     if (status && status->configured >= move.id && (leader ? box == *leader : status->follows))
       return box;
   }
@@ -40,7 +41,7 @@ void Importer::receive(const Chunk& chunk) {
   const Version move = download_->move();
   download_.reset();
   auto header = values->empty() ? std::nullopt : decode<MoveHeader>(values->front().view());
-  if (!header) return;
+  if (!header || header->version != box_.code_of(machine_.wiring()).version) return;
   downloaded_ = move;
   header_ = *std::move(header);
   values_ = *std::move(values);

@@ -17,8 +17,10 @@ namespace ovid::cluster {
 struct MoveHeader {
   std::set<std::uint16_t> ports{};  ///< see Import
   std::optional<agent::StepTime> time{};
+  AgentVersion version = kFirstAgentVersion;  ///< only the same one imports the pieces
 
   static auto fields(auto& self) { return std::tie(self.ports, self.time); }
+  static auto added(auto& self) { return std::tie(self.version); }
 };
 
 /// The receiving leader's side: downloads the slots, and cuts them into entries of bounded size.

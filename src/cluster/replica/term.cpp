@@ -38,9 +38,11 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
       recent_{applier.position().next} {
   applier.prepare_to_lead();
   if (applier.plan().logging == Logging::Effects) ahead_.emplace(applier.machine());
+  if (!applier.has_logged_version()) switch_ = {applier.code().version, applier.code().hash};
   raise_level();
   const Phase phase = applier.machine().state().phase;
-  if (applier.plan().agent != kController && (phase == Phase::New || phase == Phase::Stopped)) {
+  if (applier.plan().agent != kController &&
+      (phase == Phase::New || phase == Phase::Stopped || switch_)) {
     if (phase == Phase::New) configured_ = {};  // a log begins with a layout
     configure(box.latest);
     propose(tagged(Restart{{box.next()}}));
@@ -119,6 +121,7 @@ std::optional<base::Rope> Term::export_move(Version move) try {
     return std::nullopt;
   base::Rope values = applier_.instance().export_slots(fenced->slots);
   MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
+  header.version = applier_.code().version;
   if (latest().state().uses_time) header.time = latest().state().timestamp.time;
   values.insert(values.begin(), base::Bytes::of(encode(header)));
   return values;
@@ -183,7 +186,15 @@ std::optional<Voters> Term::voters_for(const std::vector<BoxNumber>& boxes) cons
     voters[box] = is_ready ? status->id : present.at(box);
     ready += is_ready ? 1 : 0;
   }
-  return 2 * ready > boxes.size() ? std::optional(voters) : std::nullopt;
+  return 2 * ready > boxes.size() && can_lead(voters) ? std::optional(voters) : std::nullopt;
+}
+
+/// Voters that all have older code could elect no leader.
+bool Term::can_lead(const Voters& voters) const {
+  return std::ranges::any_of(voters, [&](const auto& voter) {
+    const ReplicaStatus* status = status_of(box_.up, voter.first, group_);
+    return status && status->code.version >= applier_.code().version;
+  });
 }
 
 void Term::review_voters() {
@@ -246,6 +257,10 @@ bool Term::is_connecting() {
 std::string Term::next_batch(const Timekeeper::Admission& admitted) {
   const std::size_t batch_bytes = box_.settings.tuning.batch_bytes;
   Batch batch;
+  if (switch_) {
+    add(batch, tagged(*std::exchange(switch_, std::nullopt)));
+    if (applier_.machine().state().phase != Phase::New) box_.count_state("version switched");
+  }
   if (admitted.timestamp) add(batch, tagged(*admitted.timestamp));
   for (std::size_t left = admitted.entries; left > 0; --left, pending_.pop_front()) {
     std::string& entry = pending_.front();
@@ -286,7 +301,8 @@ std::vector<std::string> Term::take_proposals() {
   for (; !delayed_.empty() && !is_connecting(); delayed_.pop_back())
     pending_.push_front(std::move(delayed_.back()));
   const bool restarts = !pending_.empty() && pending_.front().starts_with(Restart::kName);
-  if (!applier_.warm() && latest().state().phase == Phase::Running && !restarts) {
+  if (!applier_.warm() && applier_.has_logged_version() &&
+      latest().state().phase == Phase::Running && !restarts) {
     box_.count_state("agent restarted by a leader without its volatile state");
     pending_bytes_ += pending_.emplace_front(tagged(Restart{{box_.next()}})).size();
   }
@@ -308,7 +324,8 @@ std::vector<std::string> Term::take_proposals() {
     const std::uint64_t parent = std::exchange(last_part_, box_.next());
     commands.push_back(
         encode(Part{parent, last_part_, at == 0, at + tuning.chunk_bytes >= bytes.size(),
-                    std::string_view(bytes).substr(at, tuning.chunk_bytes)}));
+                    std::string_view(bytes).substr(at, tuning.chunk_bytes),
+                    ahead_ ? applier_.code().hash : 0}));
   }
   proposed_.push_back({last_part_, box_.now()});
   if (ahead_) applier_.ran_ahead(last_part_);

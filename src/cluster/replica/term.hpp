@@ -43,6 +43,7 @@ class Term {
   /// After reports or the layout have changed.
   void review();
   void tick();
+  bool has_uncommitted_batches() const { return !proposed_.empty(); }
   /// Sends the outputs of committed slots.
   void release();
   /// Makes the next release() send the messages that are waiting.
@@ -76,6 +77,7 @@ class Term {
   bool takes_part_in_move() const;
   bool pauses_timers() const;
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
+  bool can_lead(const Voters& voters) const;
   void raise_level();
   bool is_connecting();
   void send_notices();
@@ -104,9 +106,10 @@ class Term {
   Layout configured_;    // the last one proposed, or else the applied one
   Version skipped_ = 0;  // a later layout that has nothing new for this group
   Version routed_ = 0;   // the latest layout that has routed an input; the log must reach it
-  std::optional<Voters> next_voters_;  // the last entry of the term
-  bool closed_ = false;                // it has been proposed
-  std::deque<paxos::Slot> recent_;     // the applied slot at the last few ticks
+  std::optional<SwitchVersion> switch_;  // the first entry of the term, until it is proposed
+  std::optional<Voters> next_voters_;    // the last entry of the term
+  bool closed_ = false;                  // it has been proposed
+  std::deque<paxos::Slot> recent_;       // the applied slot at the last few ticks
   int ticks_ = 0;
 };
 

@@ -24,6 +24,7 @@ package_files = [
   '_runtime.py',
   '_search.py',
   '_simulate.py',
+  '_source.py',
   '_step.py',
   '_world.py',
   'py.typed',

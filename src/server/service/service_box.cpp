@@ -14,6 +14,7 @@
 #include "drivers/net/descriptors.hpp"
 #include "drivers/net/now.hpp"
 #include "kinds/service_spec.hpp"
+#include "os/program_hash.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/security/credentials.hpp"
 #include "server/security/password_file.hpp"
@@ -70,6 +71,7 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
                                          box.name()] { return map_death_record(directory); },
        .read_clocks = read_system_clocks,
        .trace = trace,
+       .program = program_hash(),
        .release = OVID_VERSION});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,

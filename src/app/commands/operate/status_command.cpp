@@ -9,6 +9,7 @@
 
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
+#include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/upgrade.hpp"
 #include "config/box_reader.hpp"
@@ -72,6 +73,7 @@ StatusJson replica_status(const GridHealth& health, cluster::GroupId group, clus
           {"applied", up ? StatusJson(replica.applied) : StatusJson()},
           {"lag", up ? StatusJson(lag_of(health.reports, group, replica)) : StatusJson()},
           {"bytes", up ? StatusJson(replica.bytes) : StatusJson()},
+          {"version", up && replica.epoch > 0 ? StatusJson(replica.code.version) : StatusJson()},
           {"problem", replica.problem.empty() ? StatusJson() : StatusJson(replica.problem)}};
 }
 
@@ -94,6 +96,7 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group, rpc::E
           {"leader", leader ? StatusJson(health.layout.box_name(*leader)) : StatusJson()},
           {"lost", cluster::is_lost(health.layout, health.reports, group)},
           {"bytes", latest ? StatusJson(latest->bytes) : StatusJson()},
+          {"version", latest ? StatusJson(latest->code.logged) : StatusJson()},
           {"replicas", replicas}};
 }
 
@@ -116,6 +119,10 @@ StatusJson grid_status(GridClient& grid) {
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));
+  for (const std::string& each : cluster::version_problems(layout, survey.reports))
+    problems.push_back(each);
+  for (const std::string& each : cluster::version_warnings(layout, survey.reports))
+    warnings.push_back(each);
   return {
       {"name", grid.service().name},
       {"healthy", problems.empty()},
@@ -153,6 +160,24 @@ void print_status_table(const StatusTable& rows) {
   print_result("\n");
 }
 
+/// Shows versions only to those who use them.
+StatusTable replica_table(const StatusJson& groups) {
+  StatusTable rows{{"GROUP", "BOX", "ROLE", "APPLIED", "LAG", "SIZE", "VERSION"}};
+  bool has_versions = false;
+  for (const StatusJson& group : groups)
+    for (const StatusJson& each : group["replicas"]) {
+      has_versions |= each["version"] > cluster::kFirstAgentVersion;
+      rows.push_back({status_cell(group["name"]), status_cell(each["box"]),
+                      status_cell(each["role"]), status_cell(each["applied"]),
+                      status_cell(each["lag"]),
+                      each["bytes"].is_null() ? "-" : format_size(each["bytes"]),
+                      status_cell(each["version"])});
+    }
+  if (!has_versions)
+    for (auto& row : rows) row.pop_back();
+  return rows;
+}
+
 void print_status(const StatusJson& status) {
   const bool founded = status["founded"];
   print_result(
@@ -179,14 +204,7 @@ void print_status(const StatusJson& status) {
                      status_cell(box["max_level"])});
   }
   print_status_table(boxes);
-  StatusTable replicas{{"GROUP", "BOX", "ROLE", "APPLIED", "LAG", "SIZE"}};
-  for (const StatusJson& group : status["groups"])
-    for (const StatusJson& each : group["replicas"])
-      replicas.push_back({status_cell(group["name"]), status_cell(each["box"]),
-                          status_cell(each["role"]), status_cell(each["applied"]),
-                          status_cell(each["lag"]),
-                          each["bytes"].is_null() ? "-" : format_size(each["bytes"])});
-  if (founded) print_status_table(replicas);
+  if (founded) print_status_table(replica_table(status["groups"]));
 }
 
 int probe_box(GridClient& grid, const OperatorOptions& options, base::Time deadline) {

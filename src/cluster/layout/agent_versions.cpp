@@ -1,0 +1,109 @@
+#include "cluster/layout/agent_versions.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace ovid::cluster {
+namespace {
+
+/// Those with data, by the name of their box.
+std::map<std::string, const ReplicaStatus*> running_replicas(const Layout& layout,
+                                                             const Reports& reports,
+                                                             GroupId group) {
+  std::map<std::string, const ReplicaStatus*> replicas;
+  for (const BoxNumber box : layout.groups.at(group).hosts())
+    if (const ReplicaStatus* status = status_of(reports, box, group); status && status->epoch > 0)
+      replicas[layout.box_name(box)] = status;
+  return replicas;
+}
+
+}  // namespace
+
+std::string version_outage(const Layout& layout, const Reports& reports, GroupId group) {
+  const ReplicaStatus* latest = most_advanced(reports, group);
+  const auto replicas = running_replicas(layout, reports, group);
+  if (!latest || 2 * replicas.size() <= latest->voters.size()) return {};
+  const auto& [box, furthest] = *std::ranges::max_element(
+      replicas, {}, [](const auto& each) { return each.second->executed(); });
+  const AgentVersion needed = furthest->code.needed;
+  const auto has_needed = [&](const auto& each) { return each.second->code.version == needed; };
+  if (std::ranges::any_of(replicas, has_needed)) return {};
+  const std::string name = layout.group_name(group);
+  if (furthest->executed() < latest->applied)
+    return fmt::format(
+        "{} is stopped, and has lost nothing: its log has inputs that only version {} may replay; "
+        "start that version once on box {}, and stop it with SIGTERM",
+        name, needed, box);
+  if (std::ranges::any_of(replicas, [](const auto& each) { return each.second->code.is_due; }))
+    return fmt::format("{} has no leader while it switches to a new version", name);
+  return fmt::format(
+      "{} is stopped: it runs version {}, which none of its running boxes has; start that version "
+      "on one of them, or a working later version on a majority",
+      name, needed);
+}
+
+std::vector<std::string> version_problems(const Layout& layout, const Reports& reports) {
+  std::vector<std::string> problems;
+  for (const auto& [group, plan] : layout.groups) {
+    AgentVersion due = 0;
+    for (const auto& [box, replica] : running_replicas(layout, reports, group)) {
+      if (!replica->code.failure.empty())
+        problems.push_back(
+            fmt::format("{} on {}: {}", layout.group_name(group), box, replica->code.failure));
+      if (replica->code.is_due) due = std::max(due, replica->code.version);
+    }
+    if (due > 0)
+      problems.push_back(
+          fmt::format("{} is switching to version {}", layout.group_name(group), due));
+  }
+  return problems;
+}
+
+std::set<std::string> version_warnings(const Layout& layout, const Reports& reports) {
+  std::set<std::string> warnings;
+  for (const auto& [group, plan] : layout.groups) {
+    std::map<AgentVersion, std::pair<std::string, std::uint64_t>> first;  // box and hash
+    for (const auto& [box, replica] : running_replicas(layout, reports, group)) {
+      const CodeStatus& code = replica->code;
+      const AgentVersion running = most_advanced(reports, group)->code.logged;
+      if (code.version > running && code.failure.empty() && !code.is_due)
+        warnings.insert(fmt::format(
+            "{}: box {} has version {}; version {} runs until a majority of the replicas has it",
+            plan.agent, box, code.version, running));
+      if (code.version < running)
+        warnings.insert(
+            fmt::format("{}: box {} has version {}, but version {} runs; it votes, but cannot lead",
+                        plan.agent, box, code.version, running));
+      const auto& [other, hash] = first.try_emplace(code.version, box, code.hash).first->second;
+      if (hash != code.hash)
+        warnings.insert(fmt::format("{}: boxes {} and {} run different code as version {}",
+                                    plan.agent, other, box, code.version));
+    }
+  }
+  return warnings;
+}
+
+std::string awaited_version(const Layout& layout, const Reports& reports,
+                            const std::string& agent) {
+  std::map<AgentVersion, GroupId> shards;
+  for (const auto& [group, plan] : layout.groups)
+    if (plan.agent == agent && !plan.fenced)
+      if (const ReplicaStatus* status = most_advanced(reports, group))
+        shards.emplace(status->code.logged, group);
+  if (shards.size() < 2) return {};
+  return fmt::format("waiting for {} to switch to version {}; install it on its boxes",
+                     layout.group_name(shards.begin()->second), shards.rbegin()->first);
+}
+
+std::string version_refusal(const std::vector<Image>& images, const std::string& agent,
+                            const Kind& kind) {
+  const auto latest = std::ranges::max_element(images, {}, &Image::version);
+  if (latest == images.end() || latest->version <= kind.version) return {};
+  return fmt::format("the data was saved by version {} of {}, but the program has only version {}",
+                     latest->version, agent, kind.version);
+}
+
+}  // namespace ovid::cluster

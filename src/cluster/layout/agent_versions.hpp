@@ -1,0 +1,26 @@
+#pragma once
+
+// What the reports of boxes say about the code of agents, for the controller and for operators.
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/layout/report.hpp"
+#include "cluster/layout/settings.hpp"
+
+namespace ovid::cluster {
+
+/// Why no replica of a group without a leader may lead; empty unless its versions are the reason.
+std::string version_outage(const Layout& layout, const Reports& reports, GroupId group);
+/// New versions that cannot start, and switches that are under way.
+std::vector<std::string> version_problems(const Layout& layout, const Reports& reports);
+/// Boxes whose code differs from what their group runs, or from each other's.
+std::set<std::string> version_warnings(const Layout& layout, const Reports& reports);
+/// Slots move only between shards that run the same version. Empty if all shards of the agent do.
+std::string awaited_version(const Layout& layout, const Reports& reports, const std::string& agent);
+/// Empty unless a later version than that of the kind has saved one of these images.
+std::string version_refusal(const std::vector<Image>& images, const std::string& agent,
+                            const Kind& kind);
+
+}  // namespace ovid::cluster

@@ -1,0 +1,136 @@
+#include "cluster/replica/version_gate.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr base::Duration kTrialInterval = std::chrono::seconds(5);
+constexpr std::size_t kTrialFailureBytesMax = 1000;
+
+}  // namespace
+
+template <typename Predicate>
+std::size_t VersionGate::count_peers(const Applier& applier, Predicate holds) const {
+  std::size_t count = 0;
+  for (const auto& [box, id] : applier.position().voters) {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    if (box != box_.self && peer && peer->id == id && peer->epoch > 0 &&
+        box_.up.at(box).disk != DiskHealth::Blocked && holds(*peer))
+      ++count;
+  }
+  return count;
+}
+
+void VersionGate::installed() {
+  has_installed_ = true;
+  installed_mark_ = box_.platform->written();
+  retry_at_ = {};
+}
+
+void VersionGate::try_start(Applier& applier, bool about_to_lead) {
+  const MachineState& state = applier.machine().state();
+  // A group that has never started has no earlier version that could go on.
+  if (state.version >= applier.code().version || state.phase == Phase::New) {
+    tried_.reset();
+    return failure_.clear();
+  }
+  const std::pair input(state.steps, box_.latest.version);
+  const bool is_new = tried_ != input || failure_.find(kHeldBack) != std::string::npos;
+  if (tried_ && !(is_new && (failure_.empty() ? about_to_lead : box_.now() >= retry_at_))) return;
+  tried_ = input;
+  retry_at_ = box_.now() + kTrialInterval;
+  const std::string why = applier.try_start();
+  if (why.empty()) return failure_.clear();
+  box_.count_state("new version cannot start");
+  const std::string failure = fmt::format(
+      "version {} cannot start from the state that version {} has saved: {}",
+      applier.code().version, state.version, base::truncated(why, kTrialFailureBytesMax));
+  if (std::exchange(failure_, failure) != failure) applier.note(base::Severity::Error, failure);
+}
+
+bool VersionGate::is_due(const Applier& applier) const {
+  const AgentVersion own = applier.code().version;
+  const Voters& voters = applier.position().voters;
+  if (own <= applier.logged_version() || !failure_.empty() || !voters.contains(box_.self))
+    return false;
+  if (!tried_ && applier.machine().state().phase != Phase::New) return false;
+  const std::size_t others = count_peers(applier, [own](const ReplicaStatus& peer) {
+    return peer.code.version >= own && peer.code.failure.empty();
+  });
+  return 2 * (others + 1) > voters.size();
+}
+
+CodeStatus VersionGate::status(const Applier& applier) const {
+  return {.version = applier.code().version,
+          .hash = applier.code().hash,
+          .logged = applier.logged_version(),
+          .needed = applier.needed_version(),
+          .deferred = applier.is_deferring() ? applier.executed() : 0,
+          .lineage = applier.lineage(),
+          .is_durable = is_durable(),
+          .is_due = is_due(applier),
+          .failure = failure_};
+}
+
+bool VersionGate::may_lead(const Applier& applier) const {
+  const AgentVersion own = applier.code().version;
+  if (applier.is_deferring() || own < applier.logged_version()) return false;
+  if (own == applier.logged_version()) return true;
+  if (!is_due(applier)) return false;
+  if (applier.plan().logging != Logging::Inputs) return true;
+  // A replica with a later version has executed nothing, so its state is that of its snapshot.
+  const std::size_t holders = count_peers(applier, [&](const ReplicaStatus& peer) {
+    return peer.code.version >= own && peer.code.is_durable &&
+           peer.executed() >= applier.position().next;
+  });
+  return is_durable() && 2 * (holders + 1) > applier.position().voters.size();
+}
+
+bool VersionGate::has_successor(const Applier& applier) const {
+  return count_peers(applier, [&](const ReplicaStatus& peer) {
+           return peer.code.is_due && peer.code.version > applier.code().version;
+         }) > 0;
+}
+
+std::optional<BoxNumber> VersionGate::donor(const Applier& applier) const {
+  if (applier.plan().logging != Logging::Inputs) return std::nullopt;
+  const Code code = applier.code();
+  const auto leader = leader_of(box_.up, group_);
+  if (!applier.is_deferring()) {
+    if (!leader || *leader == box_.self || !applier.has_logged_version()) return std::nullopt;
+    const CodeStatus& led = status_of(box_.up, *leader, group_)->code;
+    const bool agrees =
+        led.version == code.version && led.logged == code.version && led.hash == code.hash;
+    return agrees && led.lineage != applier.lineage() ? leader : std::nullopt;
+  }
+  // Before a switch, the snapshot must follow the last input of the old version.
+  const bool is_switching = !leader && code.version > applier.logged_version() &&
+                            (is_due(applier) || !failure_.empty() ||
+                             count_peers(applier, [](auto& peer) { return peer.code.is_due; }) > 0);
+  const bool has_failed_on_old_state = !failure_.empty() && !has_installed_;
+  const bool is_full = applier.deferred_bytes() >
+                       std::max(box_.settings.tuning.snapshot_bytes, applier.state_bytes());
+  if (!applier.has_logged_version() && !is_switching && !has_failed_on_old_state && !is_full)
+    return std::nullopt;
+  std::optional<BoxNumber> best;
+  paxos::Slot reached = applier.executed();
+  for (const BoxNumber box : box_.latest.groups.at(group_).hosts()) {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    if (box == box_.self || !peer || peer->executed() <= reached) continue;
+    reached = peer->executed();
+    best = box;
+  }
+  return best;
+}
+
+bool VersionGate::is_setback(const Applier& applier, const ReplicaStatus& peer) {
+  return peer.executed() < applier.executed() && peer.code.needed != applier.code().version;
+}
+
+}  // namespace ovid::cluster

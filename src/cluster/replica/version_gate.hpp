@@ -1,0 +1,51 @@
+#pragma once
+
+// Decides what a replica may do with the version of the agent that its program has: lead, switch
+// the group to that version, or only vote. See docs/internals/agent-versions.md.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cluster/replica/applier.hpp"
+
+namespace ovid::cluster {
+
+class VersionGate {
+ public:
+  VersionGate(Context& box, GroupId group) : box_(box), group_(group) {}
+
+  /// The replica has installed a peer's snapshot, which is durable with all that is written so far.
+  void installed();
+  /// Tries a newer version on the saved state, unless the last result is still good enough. One
+  /// that is `about_to_lead` needs the result for its present state.
+  void try_start(Applier& applier, bool about_to_lead);
+  CodeStatus status(const Applier& applier) const;
+
+  /// Whether a term may begin. Unless the log is at this version, the term first switches to it.
+  bool may_lead(const Applier& applier) const;
+  /// Whether a voter waits to switch the group to a later version than this replica has.
+  bool has_successor(const Applier& applier) const;
+  /// The peer whose snapshot should replace this replica's state, although that does not lag.
+  std::optional<BoxNumber> donor(const Applier& applier) const;
+  /// Whether a snapshot of this peer would leave more inputs to other versions than are left now.
+  static bool is_setback(const Applier& applier, const ReplicaStatus& peer);
+
+ private:
+  /// Of the other voters that are up.
+  template <typename Predicate>
+  std::size_t count_peers(const Applier& applier, Predicate holds) const;
+  bool is_due(const Applier& applier) const;
+  bool is_durable() const { return box_.platform->durable() >= installed_mark_; }
+
+  Context& box_;
+  const GroupId group_;
+  std::optional<std::pair<std::uint64_t, Version>> tried_;  // the agent's steps, and the layout
+  base::Time retry_at_{};
+  std::string failure_;
+  bool has_installed_ = false;
+  std::uint64_t installed_mark_ = 0;
+};
+
+}  // namespace ovid::cluster

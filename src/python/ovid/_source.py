@@ -1,0 +1,59 @@
+"""Identifies the code of an agent class, so that boxes can tell whether they run the same."""
+import ast
+import importlib.util
+import pathlib
+import sys
+import zlib
+from collections.abc import Iterator
+
+VERSION_MAX = 2**32 - 1
+
+
+def version_of(cls: type) -> int:
+    """Agents that are older than versions may use the attribute for anything else."""
+    version = getattr(cls, "version", 1)
+    return version if type(version) is int and 1 <= version <= VERSION_MAX else 1
+
+
+def _imports(source: bytes, package: str) -> Iterator[str]:
+    """Yields all names that may be modules which this source imports."""
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.Import):
+            yield from (each.name for each in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            module = importlib.util.resolve_name("." * node.level + (node.module or ""), package)
+            yield from (f"{module}.{each.name}" for each in node.names)
+
+
+def _read_modules(name: str, file: pathlib.Path, sources: dict[str, bytes]) -> None:
+    """Adds the module and what it imports from its own directory tree.
+
+    It goes by the files, because `sys.modules` depends on what else the process has done.
+    """
+    root = file.parents[name.count(".") + (file.stem == "__init__")]
+    is_shared = root.name in ("site-packages", "dist-packages")
+    wanted = [name]
+    for each in wanted:
+        top, parent = each.partition(".")[0], each.rpartition(".")[0]
+        if not each or each in sources or top == "ovid" or (
+                is_shared and top != name.partition(".")[0]):
+            continue
+        wanted.append(parent)
+        base = root.joinpath(*each.split("."))
+        for path, package in (base / "__init__.py", each), (base.with_suffix(".py"), parent):
+            try:
+                sources[each] = path.read_bytes()
+                wanted += _imports(sources[each], package)
+                break
+            except (OSError, SyntaxError, ValueError, ImportError):
+                pass  # not a module, or one that would fail if it were ever imported
+
+
+def code_hash_of(cls: type) -> int:
+    """Returns a hash, never 0, of the modules of a class and of its base classes."""
+    sources: dict[str, bytes] = {}
+    for base in cls.__mro__:
+        file = getattr(sys.modules.get(base.__module__), "__file__", None)
+        if file and base.__module__.partition(".")[0] not in sys.stdlib_module_names:
+            _read_modules(base.__module__, pathlib.Path(file).absolute(), sources)
+    return zlib.crc32(b"\0".join(source for _, source in sorted(sources.items()))) or 1
