@@ -1,5 +1,6 @@
 harness_files = files(
   'agent_network.cpp',
+  'agent_releases.cpp',
   'agent_trace.cpp',
   'backup_checker.cpp',
   'box_services.cpp',

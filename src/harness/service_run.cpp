@@ -7,6 +7,7 @@
 #include "config/topology.hpp"
 #include "core/base/text_hash.hpp"
 #include "harness/agent_network.hpp"
+#include "harness/agent_releases.hpp"
 #include "harness/agent_trace.hpp"
 #include "harness/box_services.hpp"
 #include "harness/caller.hpp"
@@ -51,6 +52,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(std::make_unique<BoxServices>(*this));  // first: its wipes are unconditional
   plugins_.push_back(make_disk_losses(*this));
   plugins_.push_back(make_planned_restarts(*this));
+  plugins_.push_back(make_agent_releases(*this));
   plugins_.push_back(make_wrong_clocks(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));

@@ -12,7 +12,8 @@ election = executable('election', meson.project_source_root() / 'examples/electi
   link_args: test_linker, link_whole: libraries, dependencies: app_dep)
 stream = executable('stream', 'stream_main.cpp',
   override_options: cold, link_args: test_linker, dependencies: app_dep)
-simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next': ovid_next}
+simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next': ovid_next,
+  'versions': stream}
 foreach line : import('fs').read('campaigns.ini').split('\n')
   if line.startswith('[')
     name = line.strip('[]')

@@ -11,6 +11,7 @@
 #include "../planted/bugs.hpp"
 #include "scenarios.hpp"
 #include "stream_kinds.hpp"
+#include "version_kinds.hpp"
 
 #include "app/commands/sim/sim_command.hpp"
 
@@ -20,6 +21,7 @@ ovid::sim::CampaignOptions campaign_of(const std::string& arguments) {
   ovid::app::RawSim raw;
   raw.kinds = ovid::app::kinds_of_ovid();
   for (const auto& kind : ovid::test::stream::kinds()) raw.kinds.push_back(kind);
+  ovid::test::versions::add_kinds(raw.kinds);
   const std::map<std::string, std::string*> options{{"--apply", &raw.apply},
                                                     {"--faults", &raw.faults}};
   std::istringstream words(arguments);

@@ -8,6 +8,7 @@
 #include "replication_scenarios.hpp"
 #include "resharding_scenarios.hpp"
 #include "time_scenarios.hpp"
+#include "version_scenarios.hpp"
 
 namespace ovid::test::scenarios {
 
@@ -37,6 +38,22 @@ inline const std::map<std::string, void (*)()> kAll{
     {"a_shutdown_hands_over_and_answers", a_shutdown_hands_over_and_answers},
     {"a_shutdown_waits_for_no_silent_peer", a_shutdown_waits_for_no_silent_peer},
     {"the_only_replica_answers_before_it_exits", the_only_replica_answers_before_it_exits},
+    {"a_majority_switches_the_version_and_old_code_only_votes",
+     a_majority_switches_the_version_and_old_code_only_votes},
+    {"a_version_that_cannot_start_leaves_the_old_one_running",
+     a_version_that_cannot_start_leaves_the_old_one_running},
+    {"a_single_replica_switches_after_a_planned_exit",
+     a_single_replica_switches_after_a_planned_exit},
+    {"inputs_wait_for_the_version_that_executed_them",
+     inputs_wait_for_the_version_that_executed_them},
+    {"a_switch_waits_until_a_majority_has_the_snapshot",
+     a_switch_waits_until_a_majority_has_the_snapshot},
+    {"a_replica_that_only_votes_keeps_its_log_short",
+     a_replica_that_only_votes_keeps_its_log_short},
+    {"changed_code_is_a_warning_until_it_agrees", changed_code_is_a_warning_until_it_agrees},
+    {"older_code_refuses_a_backup", older_code_refuses_a_backup},
+    {"slots_move_only_between_shards_of_one_version",
+     slots_move_only_between_shards_of_one_version},
     {"an_idle_grid_writes_nothing", an_idle_grid_writes_nothing},
     {"a_write_needs_one_sync_on_a_majority", a_write_needs_one_sync_on_a_majority},
     {"a_hung_disk_neither_stops_the_group_nor_fills_memory",

@@ -1,9 +1,12 @@
-// `ovid` with the kinds of stream_kinds.hpp.
+// `ovid` with the kinds of stream_kinds.hpp and version_kinds.hpp.
 
 #include "stream_kinds.hpp"
+#include "version_kinds.hpp"
 
 #include "ovid/app/program.hpp"
 
 int main(int argc, char** argv) {
-  return ovid::app::program(argc, argv, ovid::test::stream::kinds());
+  ovid::app::AgentKinds kinds = ovid::test::stream::kinds();
+  ovid::test::versions::add_kinds(kinds);
+  return ovid::app::program(argc, argv, kinds);
 }

@@ -1,0 +1,195 @@
+#pragma once
+
+// New code for an agent while its grid runs.
+
+#include "probe.hpp"
+#include "version_kinds.hpp"
+
+#include "cluster/layout/agent_versions.hpp"
+#include "cluster/layout/controller.hpp"
+
+namespace ovid::test::scenarios {
+
+/// Runs version 1 of a tally as agent "x", which has counted "k" once.
+struct VersionGrid : ProbeGrid {
+  VersionGrid(const std::string& of, std::string_view boxes, std::uint16_t shards = 1)
+      : ProbeGrid(of, false, ""), type(of) {
+    if (type == "checkpointing") spec.agents["x"].logging = cluster::Logging::Effects;
+    place(boxes, static_cast<std::uint16_t>(boxes.size()), shards);
+    start_with(boxes, {1, 1});
+    same(call('a', "k"), "1");
+  }
+
+  void start_with(std::string_view boxes, versions::Release release) {
+    kinds = app::kind_finder({versions::kind(type, release)});
+    start(boxes);
+    run(2000);
+  }
+  void install(std::string_view boxes, versions::Release release) {
+    for (const char box : boxes) {
+      stop(box);
+      start_with({&box, 1}, release);
+    }
+  }
+  const cluster::Reports& reports(char at) { return (*this)[at].supervisor->reports(); }
+  std::string outage(char at) { return version_outage(layout(at), reports(at), group(at)); }
+  /// What `ovid status` would say at box a.
+  std::string problems() {
+    std::string all = fmt::format("{}", fmt::join(version_problems(layout(), reports('a')), ";"));
+    for (const auto& [box, report] : reports('a'))
+      for (const auto& [id, replica] : report.replicas) all += replica.problem;
+    return all;
+  }
+  std::string warnings() {
+    return fmt::format("{}", fmt::join(version_warnings(layout(), reports('a')), ";"));
+  }
+
+  const std::string type;
+};
+
+inline constexpr std::array kVersionedTypes{"checkpointing", "snapshotting"};
+
+inline void a_majority_switches_the_version_and_old_code_only_votes() {
+  for (const char* type : kVersionedTypes) {
+    VersionGrid grid(type, "abc", 2);
+    grid.install("a", {2, 2});
+    same(grid.call('a', "version"), "1");
+    contains(grid.warnings(), "box a has version 2; version 1 runs until a majority");
+    grid.stop('b');
+    same(grid.call('a', "k"), "2");  // with the vote of the new code
+    grid.start_with("b", {2, 2});
+    same(grid.call('c', "version"), "2");
+    same(grid.call('c', "k"), "3");
+    same(grid.problems(), "");
+    grid.kill("b");
+    same(grid.call('c', "k"), "4");  // with the vote of the old code
+    grid.start_with("b", {1, 1});
+    grid.kill("a");
+    grid.run(5000);
+    require(!grid.status('b').leads && !grid.status('c').leads, "old code leads");
+    contains(grid.outage('b'), "version 2");
+    grid.start_with("a", {2, 2});
+    grid.install("bc", {2, 2});
+    grid.kill("a");
+    same(grid.call('c', "k"), "5");
+  }
+}
+
+inline void a_version_that_cannot_start_leaves_the_old_one_running() {
+  for (const char* type : kVersionedTypes) {
+    VersionGrid grid(type, "abc");
+    grid.install("ab", {2, 2, false});
+    contains(grid.problems(),
+             "x on a: version 2 cannot start from the state that version 1 has "
+             "saved: threw: unknown format 1");
+    same(grid.call('a', "version"), "1");
+    same(grid.call('a', "k"), "2");
+    grid.install("c", {2, 2, false});
+    contains(grid.outage('a'), "it runs version 1, which none of its running boxes has");
+    grid.install("abc", {2, 3});
+    same(grid.call('a', "version"), "2");
+    same(grid.call('a', "k"), "3");
+    same(grid.problems() + grid.warnings(), "");
+  }
+}
+
+inline void a_single_replica_switches_after_a_planned_exit() {
+  for (const char* type : kVersionedTypes) {
+    VersionGrid grid(type, "a");
+    grid.install("a", {2, 2});
+    same(grid.call('a', "version"), "2");
+    same(grid.call('a', "k"), "2");
+  }
+}
+
+inline void inputs_wait_for_the_version_that_executed_them() {
+  for (const std::string_view boxes : {"a", "abc"}) {
+    VersionGrid grid("snapshotting", boxes);
+    grid.kill(boxes);
+    grid.start_with(boxes, {2, 2});
+    grid.run(3000);
+    contains(grid.outage('a'), "only version 1 may replay; start that version once on box ");
+    grid.install("a", {1, 1});
+    grid.install("a", {2, 2});
+    same(grid.call('a', "version"), "2");
+    same(grid.call('a', "k"), "2");
+  }
+}
+
+inline void a_switch_waits_until_a_majority_has_the_snapshot() {
+  VersionGrid grid("snapshotting", "abc");
+  grid.install("b", {2, 2});
+  grid.stop('c');
+  same(grid.call('a', "k"), "2");
+  grid['c'].sync_rounds = 30;
+  grid.kinds = app::kind_finder({versions::kind(grid.type, {2, 2})});
+  grid.start("c");
+  grid.until([&] { return grid['b'].log.find("switching to version 2") != std::string::npos; });
+  grid.kill("ac");
+  grid.wipe("b");
+  grid.start_with("c", {2, 2});
+  require(grid.status('c').code.deferred == 0, "c needs the old version");
+}
+
+inline void a_replica_that_only_votes_keeps_its_log_short() {
+  VersionGrid grid("snapshotting", "abc");
+  grid.install("c", {2, 2});
+  for (int i = 0; i < 100; ++i) grid.call('a', "k " + std::string(1000, 'x'));
+  grid.run(1000);
+  require(grid['c'].disk_bytes() < 40'000, "its store holds all inputs");
+}
+
+inline void changed_code_is_a_warning_until_it_agrees() {
+  for (const char* type : kVersionedTypes) {
+    VersionGrid grid(type, "abc");
+    int count = 1;
+    for (const char box : {'c', 'a', 'b'}) {
+      grid.install({&box, 1}, {1, 2});
+      same(grid.call('a', "k"), std::to_string(++count));
+      grid.run(1000);
+      same(grid.problems(), "");
+      if (box != 'b') contains(grid.warnings(), "run different code as version 1");
+    }
+    same(grid.warnings(), "");
+    for (const char box : {'b', 'c'})
+      require(grid.status(box).digest == grid.status('a').digest &&
+                  grid.status(box).code.lineage == grid.status('a').code.lineage,
+              "a follower has kept its own state");
+  }
+}
+
+inline void older_code_refuses_a_backup() {
+  VersionGrid grid("checkpointing", "a");
+  grid.install("a", {2, 2});
+  std::optional<cluster::Image> image;
+  grid['a'].supervisor->backup(grid.group('a'), [&](auto capture) { image = capture->image; });
+  grid.until([&] { return image.has_value(); });
+  const auto restore = [&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.restore("x", {*image}, true, token);
+  };
+  VersionGrid other("checkpointing", "a");
+  same(other.call('a', "k"), "2");
+  contains(error_of([&] { other.operate(restore); }),
+           "saved by version 2 of x, but the program has only version 1");
+  other.install("a", {3, 3});
+  other.operate(restore);
+  other.settle();
+  same(other.call('a', "version"), "3");
+  same(other.call('a', "k"), "2");
+}
+
+inline void slots_move_only_between_shards_of_one_version() {
+  VersionGrid grid("checkpointing", "a");
+  grid.install("a", {2, 2});
+  grid.place("ab", 1, 2);
+  grid.start_with("b", {1, 1});
+  grid.apply();
+  grid.run(3000);
+  contains(progress_of(grid.layout(), grid.reports('a')), "to switch to version 2");
+  require(!grid.layout().move, "slots are unavailable meanwhile");
+  grid.install("b", {2, 2});
+  grid.settle();
+  same(grid.call('a', "k"), "2");
+}
+
+}  // namespace ovid::test::scenarios
