@@ -1,0 +1,149 @@
+"""Changes the code of a Python agent while its boxes run."""
+import importlib
+
+import ovid
+import pytest
+from cluster import wait_until
+from ovid._source import code_hash_of, version_of
+
+COUNTER = '''
+import ovid
+from wording import REPLY
+
+
+class Counter(ovid.ShardedAgent):
+    version = {version}
+
+    def on_start(self, saved):
+        self.counts = {{}}
+        if saved.checkpoint:
+            saved_by, self.counts = saved.checkpoint.decode(tuple[int, dict[str, int]])
+            assert saved_by in {reads}, f"unknown format {{saved_by}}"
+
+    def on_message(self, message):
+        self.counts[message.text] = self.counts.get(message.text, 0) + 1
+        self.checkpoint((self.version, self.counts))
+        message.reply(f"{{REPLY}} {{self.counts[message.text]}} v{{self.version}}")
+
+    @staticmethod
+    def key_of(request):
+        return request.text
+
+    def export_keys(self, keys):
+        yield {{key: count for key, count in self.counts.items() if key in keys}}
+
+    def import_keys(self, piece):
+        self.counts |= piece.decode(dict[str, int])
+        self.checkpoint((self.version, self.counts))
+
+    def drop_keys(self, keys):
+        self.counts = {{key: count for key, count in self.counts.items() if key not in keys}}
+        self.checkpoint((self.version, self.counts))
+'''
+
+
+@pytest.fixture(autouse=True)
+def no_bytecode(monkeypatch):
+    """Python would miss a change within a second that keeps the size of the file."""
+    monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
+
+
+def install(service, version, reads, reply="count"):
+    (service.directory / "counter.py").write_text(COUNTER.format(version=version, reads=reads))
+    (service.directory / "wording.py").write_text(f"REPLY = {reply!r}\n")
+
+
+def begin(service, **settings):
+    install(service, 1, [1])
+    service.define("counter.Counter", **settings)
+    service.start_all()
+    assert count(service) == ["count 1 v1"] * 2
+
+
+def count(service):
+    return [service.call("it", key) for key in "ab"]  # in different shards
+
+
+def restart(service, box):
+    service.stop(box)
+    service.start_all()
+    return service.status()
+
+
+def await_problem(service, text):
+    wait_until(lambda: text in "\n".join(service.status()["problems"]), text)
+
+
+def test_shards_switch_with_a_majority_unless_the_new_version_cannot_start(service):
+    begin(service, replicas=3, shards=2)
+    install(service, 2, [2])
+    for box in "ab":
+        service.stop(box)
+        service.start(box)
+        await_problem(service, f"it/shard2 on {box}: version 2 cannot start")
+    await_problem(service, "unknown format 1")
+    assert not service.healthy("--box", "a", "--probe", "ready")
+    assert count(service) == ["count 2 v1"] * 2
+
+    install(service, 2, [1, 2])
+    service.stop("b")
+    service.stop("a")
+    service.start_all()
+    assert count(service) == ["count 3 v2"] * 2
+    assert service.status()["warnings"] == [
+        "it: box c has version 1, but version 2 runs; it votes, but cannot lead"]
+    service.kill("a")
+    assert count(service) == ["count 4 v2"] * 2
+    status = restart(service, "c")
+    assert status["warnings"] == []
+    assert [group["version"] for group in status["groups"] if group["agent"] == "it"] == [2, 2]
+
+
+def test_older_code_neither_runs_a_single_replica_nor_restores_its_backup(service):
+    begin(service, box="a")
+    install(service, 2, [1, 2])
+    restart(service, "a")
+    assert count(service) == ["count 2 v2"] * 2
+    service.check("backup", service.file, "it", "-o", "it.backup")
+
+    install(service, 1, [1, 2])
+    refused = service.run("restore", service.file, "it", "it.backup", "--dry-run")
+    assert refused.returncode == 1 and "saved by version 2 of it" in refused.stderr
+    service.stop("a")
+    service.start("a")
+    await_problem(service, "it runs version 2, which none of its running boxes has")
+    install(service, 2, [1, 2])
+    restart(service, "a")
+    assert count(service) == ["count 3 v2"] * 2
+
+
+def test_changed_code_without_a_new_version_is_only_a_warning(service):
+    begin(service, replicas=3)
+    install(service, 1, [1], reply="total")
+    for calls, box in enumerate("abc", 2):
+        status = restart(service, box)
+        assert ("run different code as version 1" in str(status["warnings"])) == (box != "c")
+        assert [reply.split()[1] for reply in count(service)] == [str(calls)] * 2
+        assert service.healthy() and service.healthy("--box", box, "--probe", "ready")
+    assert count(service) == ["total 5 v1"] * 2
+    assert not any("deterministic" in service.log(box) for box in "abc")
+
+
+@pytest.mark.parametrize("value, version", [(7, 7), ("1.2", 1), (0, 1), (True, 1), (2**32, 1)])
+def test_other_uses_of_the_attribute_keep_working(value, version):
+    assert version_of(type("Old", (ovid.Agent,), {"version": value})) == version
+
+
+def test_the_code_of_a_class_is_its_module_and_what_that_imports(tmp_path, monkeypatch):
+    files = {"shop/__init__.py": "", "shop/rates.py": "RATE = 1", "lazy.py": "", "unused.py": "",
+             "shop/till.py": "import json, ovid\nfrom .rates import RATE\n"
+                             "class Till(ovid.Agent):\n    def pay(self):\n        import lazy"}
+    (tmp_path / "shop").mkdir()
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    monkeypatch.syspath_prepend(tmp_path)
+    till = importlib.import_module("shop.till").Till
+    for name, text in files.items():
+        before = code_hash_of(till)
+        (tmp_path / name).write_text(text + "\nCHANGED = True")
+        assert (code_hash_of(till) == before) == (name == "unused.py"), name
