@@ -93,11 +93,12 @@ inline app::AgentKind kind(const std::string& type, Release release) {
                      : std::make_unique<Tally>(release);
   };
   made.calls = [](const app::WorkloadContext& context) {
+    // All agents of a kind share its invariant, so each has keys of its own.
     const auto next = [context] {
-      return fmt::format("key{} {}", stream::kKeys[context.random(stream::kKeys.size())],
-                         context.unique());
+      return fmt::format("{{key{}}}{} {}", stream::kKeys[context.random(stream::kKeys.size())],
+                         context.agent.value, context.unique());
     };
-    return app::TerminalWorkload{next, {"key0 last"}, true};
+    return app::TerminalWorkload{next, {fmt::format("last{}", context.agent.value)}, true};
   };
   // An agent with volatile state follows the steps of other code, and one without does not.
   made.traits.volatile_state = release.version == 1 && !type.starts_with("snapshotting");
