@@ -139,6 +139,7 @@ void Upgrades::configure(cluster::Settings& settings) {
   if (!old_installed_.contains(settings.box)) return;
   old_running_.insert(settings.box);
   --settings.levels.max;
+  ++settings.program;
 }
 
 void Upgrades::started(SimulatedBox& box) {
@@ -150,7 +151,11 @@ void Upgrades::started(SimulatedBox& box) {
 
 void Upgrades::switch_program(const SimulatedBox& box, std::uint64_t downtime_ms_max) {
   const std::chrono::milliseconds downtime(1 + random_(downtime_ms_max));
-  if (!run_.try_inject(sim::action_at({box.number}, sim::Verb::Crash, downtime))) return;
+  if (box.stopping_since ||
+      run_.world().now() + downtime > base::Time(sim::quiet_from(run_.scenario.length)))
+    return;
+  const sim::Verb verb = random_(2) == 0 ? sim::Verb::Crash : sim::Verb::Shutdown;
+  run_.world().inject(sim::action_at({box.number}, verb, downtime));
   const bool is_old = old_running_.contains(box.name);
   ++run_.coverage.states[is_old ? kBoxUpgraded : kBoxRolledBack];
   if (is_old)

@@ -1,4 +1,4 @@
-"""formats_test.py FORMATS [--write]: what a service stores and sends is what its level has recorded.
+"""formats_test.py FORMATS [--write]: a service stores and sends what its level has recorded.
 
 FORMATS is the program of formats.cpp. --write records the formats of the highest level, unless an
 earlier version of Ovid has released it.

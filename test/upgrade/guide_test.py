@@ -1,5 +1,5 @@
-"""Follows docs/operating/upgrading.md with real boxes. $OVID_NEXT is the new version. The test plays
-the package manager, systemd and Kubernetes."""
+"""Follows docs/operating/upgrading.md with real boxes. $OVID_NEXT is the new version. The test
+plays the package manager, systemd and Kubernetes."""
 import contextlib
 import itertools
 import os
