@@ -7,6 +7,7 @@ fuzzer found are stored beside the seeds by hand, as found_<what>.bin.
 """
 import argparse
 import pathlib
+import sys
 
 import config_seeds
 import frame_seeds
@@ -19,16 +20,23 @@ FOLDER = pathlib.Path(__file__).resolve().parent / "corpus"
 
 
 def main() -> None:
-    argparse.ArgumentParser(description=__doc__).parse_args()
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--check", action="store_true",
+                        help="change nothing, and fail unless the seeds are up to date")
+    checks = parser.parse_args().check
     for target, seeds in (("config", config_seeds.configurations()),
                           ("frame", frame_seeds.frames()), ("lines", line_seeds.lines()),
                           ("link", link_seeds.links()), ("resp", resp_seeds.streams()),
                           ("commands", resp_seeds.requests()), ("store", store_seeds.stores())):
         folder = FOLDER / target
+        stored = [path for path in folder.glob("*.bin") if not path.name.startswith("found_")]
+        if checks:
+            if {path.stem: path.read_bytes() for path in stored} != seeds:
+                sys.exit(f"the seeds of {target} are outdated; run test/fuzz/corpus.py")
+            continue
         folder.mkdir(parents=True, exist_ok=True)
-        for old in folder.glob("*.bin"):
-            if not old.name.startswith("found_"):
-                old.unlink()
+        for old in stored:
+            old.unlink()
         for name, content in seeds.items():
             (folder / f"{name}.bin").write_bytes(content)
         sizes = [path.stat().st_size for path in folder.glob("*.bin")]

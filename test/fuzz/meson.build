@@ -17,6 +17,7 @@ foreach target, sources : fuzz_targets
       dependencies: [sim_dep, nlohmann_json]),
     args: meson.current_source_dir() / 'corpus' / target, suite: 'fuzz', timeout: 120)
 endforeach
+test('fuzz seeds', python, args: ['-B', files('corpus.py'), '--check'], suite: 'fuzz')
 
 # All fuzzers together run for a minute on two processors. They are built in
 # build-fuzz; without clang the test is skipped.

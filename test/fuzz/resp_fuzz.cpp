@@ -33,7 +33,7 @@ class SmallStore final : public cluster::Calls {
   }
 
   std::string execute(std::string_view request) {
-    constexpr std::size_t kCapacity = 100;
+    constexpr std::size_t kCapacity = 1000;
     const Exact message(request);
     const agent::Scope scope = agents::redis_scope(message.view());
     check(scope.slots.first < scope.slots.end, "a scope is never empty");
@@ -48,7 +48,9 @@ class SmallStore final : public cluster::Calls {
     std::string reply = agents::execute_redis(message.view(), transaction);
     check(outside() == outside_before, "writes stay within their scope");
     check(keyspace_.bytes() <= kCapacity, "the capacity holds");
-    if (scope.read_only || reply.starts_with('-'))
+    const bool has_failed_script =
+        reply.find(" script: ") != std::string::npos;  // keeps its writes
+    if (scope.read_only || (reply.starts_with('-') && !has_failed_script))
       check(contents({}) == before, "reads and failed requests have no effect");
     return reply;
   }
@@ -96,7 +98,8 @@ void parse_with_limit(std::string_view stream, std::size_t limit) {
     if (status == Status::Incomplete || status == Status::Invalid) return;
     std::string_view command = parser.text();
     if (status == Status::Command)
-      check(command.size() <= limit && resp::take_command(command, arguments) && command.empty(),
+      check(command.size() <= limit && resp::take_command(command, arguments) && command.empty() &&
+                arguments == parser.arguments(),
             "commands are well-formed and within the limit");
   }
 }

@@ -1,7 +1,5 @@
 """Seeded random commands get the same replies from the gateway and from redis-server."""
 import contextlib
-import hashlib
-import itertools
 import os
 import pathlib
 import random
@@ -12,33 +10,19 @@ import sys
 import unittest
 
 import collection_commands
+import redis_sessions
+import script_commands
 import string_commands
 from cluster import isolate, wait_until
 from configurations import store_service
 from resp import Redis
 from service import Service
 
+# Its table of commands is generated from the store's; a unit test keeps it current.
 MANUAL = pathlib.Path(__file__).parents[2] / "docs/reference/redis.md"
 # Each has random_command(rng) and comparable(command, reply).
 GENERATORS = [string_commands, collection_commands]
 SEEDS = range(200 if os.environ.get("OVID_LONG") else 4)
-SHA = hashlib.sha1(b"return(1)").hexdigest()
-# For the commands that no generator has. After ~, only the types of the replies are compared.
-SESSIONS = [[command.split() for command in session.split(";")] for session in (
-    "scan x; scan 0 count 0; scan 0 count x; scan 0 match; scan 0 a b; keys",
-    "select 99; select x; select; select 0; auth p; auth u p; hello 4; hello x; ~info; ~command "
-    "count; client getname; client setname n; client getname; config get save; reset; quit",
-    "exec; discard; multi; multi; watch a; set a 1; discard; get a; watch; unwatch a; multi; "
-    "unwatch; select 1; set a 2; exec; get a; select 0; get a",
-    "sadd s a; spop s; sadd s a; spop s 5; exists s",
-    "eval return{KEYS[1],ARGV[1],1.5,true,false} 1 k v; eval return(1) 2 k; eval return(1) x; "
-    "eval return(redis.call('incr',KEYS[1])) 1 n; eval_ro return(redis.call('get',KEYS[1])) 1 n; "
-    "~eval_ro return(redis.call('del',KEYS[1])) 1 n; ~eval ( 0; script flush; "
-    f"script exists {SHA}; evalsha {SHA} 0; script load return(1); evalsha {SHA} 0; "
-    f"evalsha_ro {SHA} 0; eval; script",
-    "publish c m; publish c; pubsub channels; pubsub numsub c; pubsub numpat; subscribe; "
-    "subscribe c; psubscribe c*; ping; unsubscribe c; punsubscribe; unsubscribe; get a",
-)]
 
 
 def in_script(command, comparable):
@@ -142,16 +126,6 @@ class Differential(unittest.TestCase):
                     self.assertEqual(*(comparable_replies(client, request) for client in clients),
                                      [command for command, _ in request])
 
-    def test_every_command_is_compared_in_both_versions(self):
-        table = MANUAL.read_text().split("| group | commands |")[1].split("\n\n")[0]
-        supported = set(re.findall(r"`(\w+)`", table.lower()))
-        self.assertIn("get", supported)
-        for seeds in (SEEDS[:4:2], SEEDS[1:4:2]):
-            sent = {command[0] for seed in seeds for request in random_requests(seed)
-                    for command, _ in request}
-            sent |= {command[0].lstrip("~") for session in SESSIONS for command in session}
-            self.assertEqual(supported - sent, set())
-
     def test_random_patterns(self):
         rng = random.Random(1)
         clients = self.connect()
@@ -163,16 +137,42 @@ class Differential(unittest.TestCase):
                 options = ["MATCH", pattern, "COUNT", rng.randrange(1, 9)]
                 self.assertEqual(*(scan(client, *options) for client in clients), options)
 
-    def test_sessions(self):
-        for version, session in itertools.product((2, 3), SESSIONS):
-            clients = self.connect(version=version)
-            with self.subTest(version=version, session=session[0]):
-                for name, *arguments in session:
-                    for client in clients:
-                        client.send([name.lstrip("~"), *arguments])
-                    replies = [raw_reply(client) for client in clients]
-                    self.assertEqual(*(each[0] if name[0] == "~" else each for each in replies),
-                                     [name, *arguments])
+    def compare_session(self, session, version):
+        """Returns the names of the commands that have succeeded."""
+        clients = self.connect(version=version)
+        succeeded = set()
+        for name, *arguments in session:
+            for client in clients:
+                client.send([name.lstrip("~"), *arguments])
+            replies = [raw_reply(client) for client in clients]
+            self.assertEqual(*(each[0] if name[0] == "~" else each for each in replies),
+                             [name, *arguments])
+            if replies[0][:1] != b"-" and replies[0] != b"+QUEUED\r\n":
+                succeeded.add(name.lstrip("~"))
+        return succeeded
+
+    def test_every_command_succeeds_as_in_redis_in_both_versions(self):
+        table = MANUAL.read_text().split("| group | commands |")[1].split("\n\n")[0]
+        for version in (2, 3):
+            untested = set(re.findall(r"`(\w+)`", table.lower()))
+            self.assertIn("get", untested)
+            for session in redis_sessions.sessions():
+                with self.subTest(version=version, session=session[0]):
+                    untested -= self.compare_session(session, version)
+            self.assertEqual(untested, set(), "add them to redis_sessions.txt")
+
+    def test_random_scripts(self):
+        for seed in SEEDS:
+            rng = random.Random(seed)
+            clients = self.connect("abc"[seed % 3], 2 + seed % 2)
+            commands = [script_commands.random_command(rng) for _ in range(500)]
+            with self.subTest(seed=seed):
+                for client in clients:
+                    client.send(["script", "flush"], *commands)
+                    raw_reply(client)
+                for command in commands:
+                    self.assertEqual(*(script_commands.comparable(command, raw_reply(client))
+                                       for client in clients), command)
 
     def test_inline_commands_and_protocol_errors(self):
         for stream in (b"\r\n*0\r\n*-1\r\n  echo\t\"a\\x41\\n\\\"\"\necho 'b\\'\\n'\r\necho ''\n",
