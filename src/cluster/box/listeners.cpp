@@ -52,8 +52,9 @@ void Listeners::review() {
   const Version before = followed_.value_or(box_.latest.version);
   // The layouts that this box has skipped may have had the whole life of a shard.
   if (box_.latest.version > before + 1 && !streams_.empty() &&
-      has_deleted_group_after(box_.latest, streams_.rbegin()->first))
+      has_deleted_group_after(box_.latest, last_group_))
     for (auto& [agent, followed] : agents_) followed.has_gap = true;
+  last_group_ = box_.latest.last_group;
   if (std::exchange(followed_, box_.latest.version) != box_.latest.version) follow_layout();
   for (auto& [group, stream] : streams_) {
     const auto leader = leadership_of(box_.up, group);

@@ -53,6 +53,7 @@ class Listeners {
   std::map<std::string, Followed> agents_;
   std::map<GroupId, Stream> streams_;
   std::optional<Version> followed_;  // the layout that streams_ reflects
+  GroupId last_group_ = 0;           // of that layout
   std::uint64_t requests_ = 0;
   bool has_work_ = false;
 };

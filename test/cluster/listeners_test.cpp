@@ -1,0 +1,82 @@
+// A box gets every notice of an agent, or tells its listeners of a gap.
+
+#include "cluster/box/listeners.hpp"
+
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "cluster/box/peers.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+/// Box 1, of a grid in which box 2 leads the only shard of agent kv.
+class ListeningBox final : public Context, private agent::Platform {
+ public:
+  static constexpr BoxNumber kLeader = 2;
+  static constexpr GroupId kShard = 2;
+
+  ListeningBox() : Context({}) {
+    platform = this;
+    self = 1;
+    latest = {.grid = 1, .version = 1, .last_group = kShard};
+    latest.groups[kShard] = {.agent = "kv", .slots = {agent::SlotRange{}}};
+    up[kLeader].replicas[kShard].leads = true;
+    peers.up(kLeader);
+    listeners.add({1}, "kv", [this](const Notice& notice) {
+      if (notice.kind == Notice::Kind::Gap) ++gaps;
+    });
+  }
+
+  void follow(Version version, GroupId last_group) {
+    latest.version = version;
+    latest.last_group = last_group;
+    listeners.review();
+    listeners.flush();
+  }
+
+  std::vector<std::string> sent;
+  int gaps = 0;
+  Peers peers{*this, [this](BoxNumber, std::string_view text) { sent.emplace_back(text); }};
+  Listeners listeners{*this};
+
+ private:
+  void post(BoxNumber to, std::string message) override { peers.post(to, message); }
+  void post_durably(BoxNumber, std::string) override { FAIL(); }
+  void perform(agent::Effect) override { FAIL(); }
+  void count_state(std::string_view) override {}
+
+  base::Time now() const override { return {}; }
+  agent::Recovery recover(agent::StreamId) override { return {}; }
+  void write(agent::StreamId, std::string_view) override { FAIL(); }
+  void replace(agent::StreamId, std::string_view) override { FAIL(); }
+  std::uint64_t written() const override { return 0; }
+  std::uint64_t durable() const override { return 0; }
+};
+
+TEST(Listeners, ARequestWaitsForTheFirstReportAndReachesAPeerThatHasJustConnected) {
+  ListeningBox box;
+  box.listeners.flush();
+  EXPECT_TRUE(box.sent.empty());
+  box.up[box.self].box = "a";
+  box.listeners.flush();
+  const std::vector<std::string> expected{tagged(box.up[box.self]),
+                                          tagged(Listen{ListeningBox::kShard, 1})};
+  EXPECT_EQ(box.sent, expected);
+}
+
+TEST(Listeners, SkippingTheWholeLifeOfAShardIsOneGap) {
+  ListeningBox box;
+  box.peers.publish({.box = "a"});
+  box.follow(5, ListeningBox::kShard);
+  EXPECT_EQ(box.gaps, 0);
+  box.follow(9, ListeningBox::kShard + 1);
+  EXPECT_EQ(box.gaps, 1);
+  box.follow(12, ListeningBox::kShard + 1);
+  EXPECT_EQ(box.gaps, 1);
+}
+
+}  // namespace
+}  // namespace ovid::cluster
