@@ -22,7 +22,6 @@ constexpr std::size_t kEditWork = 768;
 constexpr std::size_t kPositionBytes = 4;
 constexpr std::uint64_t kPositions = std::uint64_t{1} << 31;
 constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63;
-constexpr std::int64_t kScanPageSize = 100'000;
 
 std::size_t copy_work(Entry entry) {
   return (entry.key.size() + entry.value.size()) / 8;
@@ -311,7 +310,6 @@ void scan_members(Call& call, ValueType type) {
   if (members.empty()) return call.txn.reply("*2\r\n$1\r\n0\r\n*0\r\n");
   const auto options = scan_options(call.args, 2, call.txn);
   if (!options) return;
-  const std::int64_t count = std::min(options->count, kScanPageSize);
   const bool at_once = members.size() <= kSmallSize;
   const std::string from = to_big_endian(std::min(options->cursor, kPositions), kPositionBytes);
   std::vector<Entry> found;
@@ -322,7 +320,8 @@ void scan_members(Call& call, ValueType type) {
   members.visit({at_once ? 0 : members.lower_bound(from), members.size()}, false, [&](Entry entry) {
     const std::uint64_t position = from_big_endian(entry.key.substr(0, kPositionBytes));
     // A cursor cannot separate members that share a position.
-    if (!at_once && position != previous && (visited >= count || bytes > kScanReplyBytes)) {
+    if (!at_once && position != previous &&
+        (visited >= options->count || bytes > kScanReplyBytes)) {
       next = position;
       return false;
     }

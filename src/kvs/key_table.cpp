@@ -94,7 +94,8 @@ std::pair<std::size_t, bool> seek_entry(std::string_view entries, std::uint32_t 
 KeyTable::Page::Page(std::string_view entries, std::size_t reserve)
     : size(entries.size()),
       capacity(std::max(size, reserve) | (kPageGrowthBytes - 1)),
-      buffer(std::make_shared<char[]>(capacity + 1)) {
+      buffer(std::make_shared_for_overwrite<char[]>(capacity + 1)) {
+  buffer[0] = '\0';
   entries.copy(buffer.get() + 1, size);
   if (size > 0) first_hash = PageEntry{entries.data()}.hash();
 }
@@ -113,21 +114,37 @@ char* KeyTable::Page::splice(std::size_t offset, std::size_t removed, std::size_
   return buffer.get() + 1 + offset;
 }
 
+void KeyTable::Pages::insert(std::size_t index, Page page) {
+  if (size() == 0) {
+    one_ = std::move(page);
+    return;
+  }
+  if (many_.empty()) many_.push_back(std::exchange(one_, {}));
+  many_.insert(many_.begin() + static_cast<std::ptrdiff_t>(index), std::move(page));
+}
+
+void KeyTable::Pages::erase(std::size_t index) {
+  if (many_.empty())
+    one_ = {};
+  else
+    many_.erase(many_.begin() + static_cast<std::ptrdiff_t>(index));
+}
+
 std::size_t KeyTable::Slot::page_of(std::uint32_t hash) const {
-  const auto after = std::partition_point(
+  const Page* const after = std::partition_point(
       pages.begin() + 1, pages.end(), [hash](const Page& page) { return page.first_hash <= hash; });
   return static_cast<std::size_t>(after - pages.begin()) - 1;
 }
 
 std::size_t KeyTable::Slot::page_for_writing(std::uint32_t hash) {
   std::size_t index = 0;
-  if (!pages.empty()) {
+  if (pages.size() > 0) {
     index = page_of(hash);
     // A page that could not be split has only one hash.
     if (pages[index].size <= kPageBytes || pages[index].first_hash == hash) return index;
     if (pages[index].first_hash < hash) ++index;
   }
-  pages.emplace(pages.begin() + static_cast<std::ptrdiff_t>(index), "");
+  pages.insert(index, Page(""));
   return index;
 }
 
@@ -142,7 +159,7 @@ void KeyTable::Slot::split(std::size_t index) {
     offset += entry.size();
   }
   if (cut == 0) return;
-  pages.emplace(pages.begin() + static_cast<std::ptrdiff_t>(index) + 1, entries.substr(cut));
+  pages.insert(index + 1, Page(entries.substr(cut)));
   pages[index] = Page(entries.substr(0, cut));
   split(index + 1);
   split(index);
@@ -234,7 +251,7 @@ std::optional<Deadline> KeyTable::assign(std::string_view key, const Value* valu
   if (found) account(slot, start_of(number) | hash, key, old, false);
   if (value) account(slot, start_of(number) | hash, key, *value, true);
   if (page.size + added == removed) {
-    slot.pages.erase(slot.pages.begin() + static_cast<std::ptrdiff_t>(index));
+    slot.pages.erase(index);
     return old.deadline;
   }
   char* const to = page.splice(offset, removed, added);
@@ -370,8 +387,11 @@ void KeyTable::load_page(std::string_view bytes, const Rebase& rebase) {
   }
   if (size == 0) return;
   const std::uint32_t first_hash = PageEntry{strings.data()}.hash();
-  slot.pages.emplace(std::ranges::upper_bound(slot.pages, first_hash, {}, &Page::first_hash),
-                     std::string_view(strings).substr(0, size));
+  const Page* const after =
+      std::upper_bound(slot.pages.begin(), slot.pages.end(), first_hash,
+                       [](std::uint32_t hash, const Page& page) { return hash < page.first_hash; });
+  slot.pages.insert(static_cast<std::size_t>(after - slot.pages.begin()),
+                    Page(std::string_view(strings).substr(0, size)));
 }
 
 }  // namespace ovid::agents

@@ -90,15 +90,31 @@ class KeyTable {
 
  private:
   struct Page {
+    Page() = default;
     explicit Page(std::string_view entries, std::size_t reserve = 0);
     std::string_view entries() const { return {buffer.get() + 1, size}; }
     /// Makes room for `added` bytes in place of `removed` bytes, and returns it.
     char* splice(std::size_t offset, std::size_t removed, std::size_t added);
 
-    std::size_t size;              // of the entries
-    mutable std::size_t capacity;  // 0 once the buffer is shared: it never changes again
+    std::size_t size = 0;              // of the entries
+    mutable std::size_t capacity = 0;  // 0 once the buffer is shared: it never changes again
     std::shared_ptr<char[]> buffer;
     std::uint32_t first_hash = 0;
+  };
+  /// A vector that holds a single page in place, which spares most lookups a cache miss.
+  class Pages {
+   public:
+    std::size_t size() const { return !many_.empty() ? many_.size() : one_.buffer ? 1 : 0; }
+    const Page* begin() const { return many_.empty() ? &one_ : many_.data(); }
+    const Page* end() const { return begin() + size(); }
+    const Page& operator[](std::size_t index) const { return begin()[index]; }
+    Page& operator[](std::size_t index) { return many_.empty() ? one_ : many_[index]; }
+    void insert(std::size_t index, Page page);
+    void erase(std::size_t index);
+
+   private:
+    std::vector<Page> many_;
+    Page one_;  // without a buffer unless it is the only one
   };
   using Collections = std::map<std::string, Sequence, std::less<>>;
   struct Slot {
@@ -108,9 +124,9 @@ class KeyTable {
     void split(std::size_t index);
     Value value_of(const char* entry) const;
 
-    std::vector<Page> pages;  // in order; equal hashes are in the same page
-    std::uint32_t keys = 0;   // a lookup misses the cache less often if a slot is small
+    std::uint32_t keys = 0;
     std::uint32_t deadlines = 0;
+    Pages pages;                               // in order; equal hashes are in the same page
     std::unique_ptr<Collections> collections;  // null if there are none
   };
 

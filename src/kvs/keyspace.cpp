@@ -1,6 +1,7 @@
 #include "kvs/keyspace.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <initializer_list>
 #include <stdexcept>
@@ -16,6 +17,10 @@ constexpr char kCollectionTag = '\3';
 constexpr unsigned kTableTag = 0x80;
 constexpr std::size_t kCollectionHeaderBytes = 4 + 3 * 8;
 constexpr std::size_t kProgressBytes = 1 + 4 * 8;
+
+std::size_t lowest_bit(std::uint32_t bits) {
+  return static_cast<std::size_t>(std::countr_zero(bits));
+}
 
 void require_well_formed(bool holds) {
   if (!holds) throw std::runtime_error("malformed piece in a snapshot of kvs");
@@ -48,8 +53,8 @@ void share_collection(Database database, std::string_view key, const Value& valu
 
 std::size_t Keyspace::bytes() const {
   std::size_t sum = 0;
-  for (std::size_t database = 0; database < kWatchTable; ++database)
-    sum += tables_[database].bytes();
+  for (std::uint32_t left = used_tables_ & ~(1U << kWatchTable); left != 0; left &= left - 1)
+    sum += tables_[lowest_bit(left)].bytes();
   return sum;
 }
 
@@ -79,9 +84,9 @@ void Keyspace::advance(agent::StepTime to) {
 
 std::optional<std::int64_t> Keyspace::until_first_deadline() const {
   std::optional<std::int64_t> least;
-  for (const KeyTable& each : tables_)
+  for (std::uint32_t left = used_tables_; left != 0; left &= left - 1)
     for (const Clock clock : {Clock::Elapsed, Clock::Unix})
-      if (const auto first = each.first_deadline(clock);
+      if (const auto first = tables_[lowest_bit(left)].first_deadline(clock);
           first && (!least || time.until(*first) < *least))
         least = time.until(*first);
   return least;
@@ -145,7 +150,7 @@ void Keyspace::load(std::string_view piece, const KeyTable::Rebase& rebase) {
     incoming_.reset();
   } else if (piece[0] != kProgressTag) {
     require_well_formed(tag == 0 || (tag > kTableTag && tag <= kTableTag + kWatchTable));
-    tables_.at(tag % kTableTag).load_page(piece, rebase);
+    table(static_cast<Database>(tag % kTableTag)).load_page(piece, rebase);
   }
 }
 

@@ -32,7 +32,10 @@ inline constexpr Database kWatchTable = 17;
 
 class Keyspace {
  public:
-  KeyTable& table(Database database) { return tables_.at(database); }
+  KeyTable& table(Database database) {
+    used_tables_ |= 1U << database;
+    return tables_.at(database);
+  }
   const KeyTable& table(Database database) const { return tables_.at(database); }
   /// What counts towards the capacity: all but the watches.
   std::size_t bytes() const;
@@ -75,6 +78,7 @@ class Keyspace {
   void load_header(std::string_view piece, const KeyTable::Rebase& rebase);
 
   std::array<KeyTable, kWatchTable + 1> tables_;
+  std::uint32_t used_tables_ = 0;  // a bit for each; the others are empty
   std::optional<Incoming> incoming_;
 };
 

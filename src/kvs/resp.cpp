@@ -1,12 +1,47 @@
 #include "kvs/resp.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <limits>
 
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
 
 namespace ovid::resp {
+namespace {
+
+constexpr std::size_t kNoNumber = std::numeric_limits<std::size_t>::max();
+
+bool has_line_end(std::string_view text, std::size_t at) {
+  return at + 1 < text.size() && text[at] == '\r' && text[at + 1] == '\n';
+}
+
+/// Like take_header. Every request passes through here several times for each argument.
+inline std::size_t take_number(std::string_view& input, char type) {
+  if (!input.starts_with(type)) return kNoNumber;
+  std::size_t number = 0;
+  std::size_t at = 1;
+  for (; at < input.size() && input[at] >= '0' && input[at] <= '9'; ++at)
+    if (__builtin_mul_overflow(number, std::size_t{10}, &number) ||
+        __builtin_add_overflow(number, static_cast<std::size_t>(input[at] - '0'), &number))
+      return kNoNumber;
+  if (at == 1 || !has_line_end(input, at)) return kNoNumber;
+  input.remove_prefix(at + 2);
+  return number;
+}
+
+/// Returns the size.
+std::size_t write_header(char* to, char type, std::size_t number) {
+  const std::size_t size = header_size(number);
+  to[0] = type;
+  std::to_chars(to + 1, to + size - 2, number);
+  to[size - 2] = '\r';
+  to[size - 1] = '\n';
+  return size;
+}
+
+}  // namespace
 
 std::optional<std::int64_t> parse_integer(std::string_view text) {
   if (text.starts_with("-0") || (text.starts_with('0') && text.size() > 1)) return std::nullopt;
@@ -27,36 +62,41 @@ bool is_one_of(std::string_view text, std::string_view keywords) {
 }
 
 std::optional<std::size_t> take_header(std::string_view& input, char type) {
-  if (!input.starts_with(type)) return std::nullopt;
-  std::size_t number = 0;
-  const auto [end, failure] =
-      std::from_chars(input.data() + 1, input.data() + input.size(), number);
-  const std::string_view rest = input.substr(static_cast<std::size_t>(end - input.data()));
-  if (failure != std::errc() || !rest.starts_with("\r\n")) return std::nullopt;
-  input = rest.substr(2);
-  return number;
+  const std::size_t number = take_number(input, type);
+  return number == kNoNumber ? std::nullopt : std::optional(number);
 }
 
 bool take_command(std::string_view& input, Arguments& arguments) {
   arguments.clear();
-  arguments.reserve(4);
-  for (std::size_t left = take_header(input, '*').value_or(0); left > 0; --left) {
-    const auto size = take_header(input, '$');
-    if (!size || *size > input.size() || !input.substr(*size).starts_with("\r\n")) return false;
-    arguments.push_back(input.substr(0, *size));
-    input.remove_prefix(*size + 2);
+  const std::size_t count = take_number(input, '*');
+  if (count == 0 || count == kNoNumber) return false;
+  arguments.reserve(std::min<std::size_t>(count, 16));
+  for (std::size_t left = count; left > 0; --left) {
+    const std::size_t size = take_number(input, '$');
+    if (size > input.size() || !has_line_end(input, size)) return false;
+    arguments.emplace_back(input.data(), size);
+    input.remove_prefix(size + 2);
   }
-  return !arguments.empty();
+  return true;
 }
 
 std::string header(char type, std::size_t number) {
-  return type + std::to_string(number) + "\r\n";
+  std::string text(header_size(number), '\0');
+  write_header(text.data(), type, number);
+  return text;
+}
+
+std::size_t header_size(std::size_t number) {
+  std::size_t size = 4;
+  for (; number >= 10; number /= 10) ++size;
+  return size;
 }
 
 void append_bulk(std::string& output, std::string_view bytes) {
-  const std::string length = header('$', bytes.size());
-  output.reserve(output.size() + length.size() + bytes.size() + 2);
-  output.append(length).append(bytes).append("\r\n");
+  std::array<char, 24> length{};
+  const std::size_t size = write_header(length.data(), '$', bytes.size());
+  output.reserve(output.size() + size + bytes.size() + 2);
+  output.append(length.data(), size).append(bytes).append("\r\n");
 }
 
 std::string bulk(std::string_view bytes) {
@@ -79,6 +119,11 @@ std::string error(std::string_view text) {
 
 std::string arity_error(std::string_view command) {
   return error("ERR wrong number of arguments for '" + std::string(command) + "' command");
+}
+
+std::string subcommand_error(std::string_view name) {
+  return error("ERR unknown subcommand or wrong number of arguments for '" +
+               std::string(name.substr(0, 128)) + "'");
 }
 
 }  // namespace ovid::resp

@@ -38,6 +38,10 @@ std::optional<std::size_t> take_header(std::string_view& input, char type);
 bool take_command(std::string_view& input, Arguments& arguments);
 
 std::string header(char type, std::size_t number);
+std::size_t header_size(std::size_t number);
+inline std::size_t bulk_size(std::string_view bytes) {
+  return header_size(bytes.size()) + bytes.size() + 2;
+}
 void append_bulk(std::string& output, std::string_view bytes);
 std::string bulk(std::string_view bytes);
 /// An array of bulk strings.
@@ -45,5 +49,6 @@ std::string command(const Arguments& arguments);
 /// `text` begins with the error code. Line breaks become spaces.
 std::string error(std::string_view text);
 std::string arity_error(std::string_view command);
+std::string subcommand_error(std::string_view name);
 
 }  // namespace ovid::resp

@@ -15,6 +15,7 @@ namespace {
 /// By how much a request may exceed the capacity before it ends.
 constexpr std::size_t kOverdraftBytes = std::size_t{64} << 20;
 constexpr std::size_t kNoticeBytesMax = std::size_t{8} << 20;
+constexpr std::size_t kGrowingReplyBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kSweepKeysMax = 4096;
 
 constexpr std::int64_t kWatchLifetimeMs = 3'600'000;
@@ -189,8 +190,9 @@ bool Transaction::is_unchanged(std::string_view key, std::uint64_t token) {
 }
 
 void Transaction::end_watch(Database database, std::string_view key) {
-  const KeyTable& watches = keyspace_.table(kWatchTable);
-  auto value = watches.empty() ? std::nullopt : watches.find(key);
+  const KeyTable& watches = keyspace().table(kWatchTable);
+  if (watches.empty()) return;
+  auto value = watches.find(key);
   if (!value) return;
   std::string record(value->string);
   const std::size_t at = find_watch(record, database);
@@ -231,6 +233,9 @@ std::uint64_t Transaction::random() {
 bool Transaction::reply_fits(std::size_t added) {
   if (!failed() && reply_.size() + added > settings_.reply_bytes_max)
     fail(reply_too_long_error(settings_.reply_bytes_max));
+  // Growing would copy a large reply into fresh pages again and again. Unused pages cost nothing.
+  if (!failed() && reply_.size() + added > kGrowingReplyBytesMax)
+    reply_.reserve(settings_.reply_bytes_max);
   return !failed();
 }
 
@@ -248,8 +253,7 @@ void Transaction::reply_integer(std::int64_t number) {
 
 void Transaction::reply_value(std::optional<std::string_view> value) {
   if (!value) return reply_null();
-  if (reply_fits(resp::header('$', value->size()).size() + value->size() + 2))
-    resp::append_bulk(reply_, *value);
+  if (reply_fits(resp::bulk_size(*value))) resp::append_bulk(reply_, *value);
 }
 
 std::string Transaction::take_reply(std::size_t from) {
