@@ -89,6 +89,46 @@ TEST_F(RespSessionTest, AnOversizedWatchOrMalformedSelectCountsAsRefused) {
   EXPECT_TRUE(calls_.open.empty());
 }
 
+TEST_F(RespSessionTest, AWatchOfTooManyKeysCountsAsRefused) {
+  resp::Arguments watch(200'000, "k");
+  watch[0] = "WATCH";
+  EXPECT_EQ(after_sending(resp::command(watch) + "MULTI\nSET k v\nEXEC\n"), "-ERR +OK +QUEUED *-1");
+}
+
+TEST_F(RespSessionTest, ASelectCountsAsRefusedInAnAbortedTransactionOrWhileSubscribed) {
+  EXPECT_EQ(after_sending("MULTI\nSELECT 1\nXLEN s\nEXEC\nFLUSHDB\nSELECT 0\nSUBSCRIBE c\n"),
+            "+OK +QUEUED -ERR -EXECABORT -ERR +OK");
+  server_.end_turn();
+  after_failure();
+  after_sending("SELECT 1\nUNSUBSCRIBE\n");
+  server_.end_turn();
+  after_failure();
+  EXPECT_EQ(after_sending("FLUSHDB\n"), "-ERR");
+  EXPECT_TRUE(calls_.open.empty());
+}
+
+TEST(RespSession, ASelectBeforeAuthCountsAsRefused) {
+  HeldCalls calls;
+  RespServer server(calls, {.box = "a", .agent = "kv", .passwords = {"secret"}});
+  RespSession session(server, 1, [] {});
+  session.receive("SELECT 1\nAUTH secret\nFLUSHDB\n");
+  session.run();
+  EXPECT_NE(session.output().find("+OK\r\n-ERR SELECT was refused"), std::string_view::npos);
+  EXPECT_TRUE(calls.open.empty());
+}
+
+TEST_F(RespSessionTest, ALengthWithLeadingZerosIsAProtocolError) {
+  EXPECT_EQ(after_sending("*1\r\n$4\r\nPING\r\n*1\r\n$04\r\nPING\r\nPING\n"), "+PONG -ERR");
+  EXPECT_TRUE(session_.finished());
+}
+
+TEST_F(RespSessionTest, TheQueuesOfABlockedClientCountTowardsItsBuffers) {
+  resp::Arguments pop(1000, "1");
+  pop[0] = "BLPOP";
+  after_sending(resp::command(pop));
+  EXPECT_GT(session_.buffered_bytes(), 100'000U);
+}
+
 TEST_F(RespSessionTest, ABlockedClientCallsOnlyWhenWokenAndMissesNoWakeUp) {
   after_sending("BLPOP k 0\nPING\n");
   after_push();

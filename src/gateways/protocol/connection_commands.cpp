@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "gateways/protocol/gateway_commands.hpp"
 #include "gateways/protocol/server_info.hpp"
 #include "kvs/script.hpp"
 
@@ -81,7 +80,7 @@ std::string ConnectionCommands::client(const resp::Arguments& args) {
   if (is_keyword(args[1], "setinfo") && args.size() == 4) return std::string(resp::kOk);
   if (is_keyword(args[1], "info") && args.size() == 2)
     return resp::bulk(server_.clients.at(id_)->describe());
-  if (!is_keyword(args[1], "list") || args.size() != 2) return unknown_subcommand(args[1]);
+  if (!is_keyword(args[1], "list") || args.size() != 2) return resp::subcommand_error(args[1]);
   std::string lines;
   for (const auto& [number, each] : server_.clients) lines += each->describe();
   return resp::bulk(lines);
@@ -116,7 +115,7 @@ std::string ConnectionCommands::script(const resp::Arguments& args) {
   // A script ends with its budget, and no command runs meanwhile.
   if (is_keyword(args[1], "kill") && args.size() == 2)
     return resp::error("NOTBUSY No scripts in execution right now.");
-  return unknown_subcommand(args[1]);
+  return resp::subcommand_error(args[1]);
 }
 
 }  // namespace ovid::gateways

@@ -6,8 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "kvs/command.hpp"
-
 namespace ovid::gateways {
 namespace {
 
@@ -75,9 +73,10 @@ std::string command_keys(const resp::Arguments& args) {
 
 }  // namespace
 
-const GatewayCommand* find_gateway_command(std::string_view name) {
+const GatewayCommand* find_gateway_command(const agents::redis::Command& row) {
+  if (row.keys.first != 0 && !row.has(agents::redis::kInternal)) return nullptr;  // spares a search
   for (const GatewayCommand& each : kGatewayCommands)
-    if (each.name == name) return &each;
+    if (each.name == row.name) return &each;
   return nullptr;
 }
 
@@ -89,16 +88,11 @@ std::string describe_commands(const resp::Arguments& args, bool resp3) {
   if (args.size() == 2 && is("list")) return resp::command(names);
   if (args.size() > 2 && is("getkeys")) return command_keys({args.begin() + 2, args.end()});
   // After an error for COMMAND DOCS, redis-cli uses its built-in help.
-  if (args.size() > 1 && !is("info")) return unknown_subcommand(args[1]);
+  if (args.size() > 1 && !is("info")) return resp::subcommand_error(args[1]);
   if (args.size() > 2) names.assign(args.begin() + 2, args.end());
   std::string reply = resp::header('*', names.size());
   for (const std::string_view name : names) reply += command_info(name, resp3);
   return reply;
-}
-
-std::string unknown_subcommand(std::string_view name) {
-  return resp::error(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'",
-                                 name.substr(0, 128)));
 }
 
 }  // namespace ovid::gateways

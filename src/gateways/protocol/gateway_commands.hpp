@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "kvs/resp.hpp"
+#include "kvs/command.hpp"
 
 namespace ovid::gateways {
 
@@ -40,10 +40,9 @@ struct GatewayCommand {
   Verb verb;
 };
 
-/// By the name in the table. Null if there is none.
-const GatewayCommand* find_gateway_command(std::string_view name);
+/// Null if the gateway just forwards the command.
+const GatewayCommand* find_gateway_command(const agents::redis::Command& row);
 /// The reply to COMMAND.
 std::string describe_commands(const resp::Arguments& args, bool resp3);
-std::string unknown_subcommand(std::string_view name);
 
 }  // namespace ovid::gateways

@@ -29,7 +29,7 @@ std::optional<agents::Database> parse_database(std::string_view text) {
 
 void RespSession::dispatch(const resp::Arguments& args) {
   const agents::redis::Command* const row = agents::redis::find_command(args[0]);
-  const GatewayCommand* const own = row ? find_gateway_command(row->name) : nullptr;
+  const GatewayCommand* const own = row ? find_gateway_command(*row) : nullptr;
   const auto is = [&](auto... verbs) { return own && ((own->verb == verbs) || ...); };
   if (!connection_.authenticated() && !is(Verb::Auth, Verb::Hello, Verb::Quit, Verb::Reset)) {
     note_refusal(args);
@@ -52,7 +52,7 @@ void RespSession::dispatch(const resp::Arguments& args) {
                     args[0].substr(0, 128))));
   }
   if (!own)
-    submit(parser_.text(), args);
+    submit(row, parser_.text(), args);
   else if (transaction_ && !is(Verb::Exec, Verb::Discard, Verb::Quit, Verb::Reset))
     queue(*own, args);
   else
@@ -166,10 +166,10 @@ void RespSession::reset() {
   reply("+RESET\r\n");
 }
 
-/// A command for the store. `text` is the encoding of `args`.
-void RespSession::submit(std::string_view text, const resp::Arguments& args) {
+/// A command for the store; null if it is unknown. `text` is the encoding of `args`.
+void RespSession::submit(const agents::redis::Command* command, std::string_view text,
+                         const resp::Arguments& args) {
   namespace redis = agents::redis;
-  const redis::Command* command = redis::find_command(args[0]);
   if (command && command->has(redis::kInternal)) command = nullptr;
   if (const auto error = redis::check_command(command, args)) return reject(*error);
   if (refuses_database()) return;
@@ -194,14 +194,14 @@ void RespSession::evaluate(const GatewayCommand& command, const resp::Arguments&
   if (command.verb == Verb::Eval) {
     if (!scripts.find(agents::sha1_hex(args[1])) && !agents::script_syntax_error(args[1]))
       scripts.add(args[1]);
-    return submit(parser_.text(), args);
+    return submit(agents::redis::find_command(args[0]), parser_.text(), args);
   }
   const std::string* const body = scripts.find(args[1]);
   if (!body) return reject(resp::error("NOSCRIPT No matching script. Please use EVAL."));
   resp::Arguments expanded = args;
   expanded[0] = command.name.ends_with("_ro") ? "eval_ro" : "eval";
   expanded[1] = *body;
-  submit(resp::command(expanded), expanded);
+  submit(agents::redis::find_command(expanded[0]), resp::command(expanded), expanded);
 }
 
 void RespSession::enqueue(std::string_view command, bool writes) {
@@ -219,6 +219,7 @@ void RespSession::exec() {
   auto ended = std::exchange(transaction_, std::nullopt);
   if (!ended) return reply(resp::error("ERR EXEC without MULTI"));
   const Watched watched = std::exchange(watched_, {});
+  select_refused_ |= ended->aborted && queued_database_ != database_;
   if (ended->aborted)
     reply(resp::error("EXECABORT Transaction discarded because of previous errors."));
   else if (watched.failed)
@@ -240,7 +241,7 @@ void RespSession::watch(const resp::Arguments& args) {
 
 /// Returns the reply for the client.
 std::string RespSession::record_tokens(std::string reply) {
-  const resp::Arguments args = current_command();
+  const resp::Arguments& args = parser_.arguments();
   std::string_view rest = reply;
   if (resp::take_header(rest, '*') != args.size() - 1) {
     watched_.failed = true;

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <optional>
 
+#include "core/base/check.hpp"
 #include "core/wire/foreign.hpp"
-#include "kvs/resp.hpp"
 
 namespace ovid::gateways {
 namespace {
@@ -13,6 +13,7 @@ namespace {
 constexpr std::int64_t kAnnouncedLengthMax = std::int64_t{512} << 20;
 constexpr std::size_t kEmptyBulkBytes = 6;
 constexpr std::size_t kRetainedCommandBytes = 4096;
+constexpr std::size_t kRetainedArguments = 64;
 constexpr std::string_view kBlanks = " \t\r\n";
 
 char take_byte(std::string_view& line) {
@@ -52,8 +53,11 @@ std::optional<std::string> take_inline_argument(std::string_view& line) {
 RespParser::Status RespParser::parse(std::string_view& input, std::size_t limit) {
   if (arguments_left_ == 0 || skipping_) {
     text_.clear();
+    arguments_.clear();
     if (text_.capacity() > kRetainedCommandBytes) text_.shrink_to_fit();
+    if (arguments_.capacity() > kRetainedArguments) arguments_ = resp::Arguments();
   }
+  if (arguments_left_ == 0 && take_whole(input, limit)) return Status::Command;
   while (!input.empty()) {
     if (first_line_ && wire::begins_tls(input)) return invalid("TLS is not supported");
     if (bytes_left_ == 0) {
@@ -72,9 +76,35 @@ RespParser::Status RespParser::parse(std::string_view& input, std::size_t limit)
     if (!skipping_) text_ += bytes;
     if (bytes_left_ > 0) break;
     if (!skipping_ && !text_.ends_with("\r\n")) return invalid("expected CRLF after a bulk string");
-    if (--arguments_left_ == 0 && !skipping_) return Status::Command;
+    has_name_ = true;
+    if (--arguments_left_ == 0 && !skipping_) return finish_command();
   }
   return Status::Incomplete;
+}
+
+/// The usual case: an array that has arrived in one piece.
+bool RespParser::take_whole(std::string_view& input, std::size_t limit) {
+  const std::string_view allowed = input.substr(0, limit);
+  std::string_view rest = allowed;
+  const bool is_complete = resp::take_command(rest, arguments_);
+  std::size_t size = resp::header_size(arguments_.size());
+  for (const std::string_view each : arguments_) size += resp::bulk_size(each);
+  if (!is_complete || size != allowed.size() - rest.size()) {  // leading zeros are an error
+    arguments_.clear();
+    return false;
+  }
+  text_.append(input.data(), size);
+  for (std::string_view& each : arguments_)
+    each = {text_.data() + (each.data() - input.data()), each.size()};
+  input.remove_prefix(size);
+  first_line_ = false;
+  return true;
+}
+
+RespParser::Status RespParser::finish_command() {
+  std::string_view text = text_;
+  base::check(resp::take_command(text, arguments_), "a command is well-formed");
+  return Status::Command;
 }
 
 RespParser::Status RespParser::parse_line(std::string_view line, std::size_t limit) {
@@ -86,7 +116,7 @@ RespParser::Status RespParser::parse_line(std::string_view line, std::size_t lim
     if (!number || *number > kAnnouncedLengthMax) return invalid("invalid multibulk length");
     if (*number <= 0) return Status::Incomplete;
     arguments_left_ = static_cast<std::size_t>(*number);
-    skipping_ = false;
+    skipping_ = has_name_ = false;
   } else {
     if (!line.starts_with('$')) return invalid(std::string("expected '$', got '") + line[0] + "'");
     if (!number || *number < 0 || *number > kAnnouncedLengthMax)
@@ -95,7 +125,9 @@ RespParser::Status RespParser::parse_line(std::string_view line, std::size_t lim
   }
   if (skipping_) return Status::Incomplete;
   text_ += line;
-  skipping_ = text_.size() + bytes_left_ + (arguments_left_ - 1) * kEmptyBulkBytes > limit;
+  // The name decides what else a refusal fails, so the number of arguments counts only after it.
+  const std::size_t later_bytes = has_name_ ? (arguments_left_ - 1) * kEmptyBulkBytes : 0;
+  skipping_ = text_.size() + bytes_left_ + later_bytes > limit;
   return skipping_ ? Status::TooLarge : Status::Incomplete;
 }
 
@@ -114,7 +146,7 @@ RespParser::Status RespParser::parse_inline(std::string_view line, std::size_t l
   if (count == 0) return Status::Incomplete;
   first_line_ = false;
   text_.insert(0, resp::header('*', count));
-  return text_.size() > limit ? Status::TooLarge : Status::Command;
+  return text_.size() > limit ? Status::TooLarge : finish_command();
 }
 
 RespParser::Status RespParser::invalid(std::string_view reason) {

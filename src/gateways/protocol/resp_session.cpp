@@ -132,7 +132,7 @@ bool RespSession::finished() const {
 }
 
 std::size_t RespSession::buffered_bytes() const {
-  return input_.bytes.size() + parser_.text().size() + output_.consumed + unread_bytes() +
+  return input_.bytes.size() + parser_.buffered_bytes() + output_.consumed + unread_bytes() +
          (transaction_ ? transaction_->commands.size() : 0) + watched_.bytes + topic_bytes_ +
          (pop_ ? pop_->bytes() : 0);
 }
@@ -169,10 +169,9 @@ void RespSession::run() {
     continue_pop();
   } else if (can_resume()) {
     pace_ = Pace::Free;
-    dispatch(current_command());
+    dispatch(parser_.arguments());
   }
   std::string_view input = input_.view();
-  resp::Arguments args;
   for (int left = kCommandsPerTurn; left > 0 && can_parse(); --left) {
     switch (parser_.parse(input, request_limit())) {
       case RespParser::Status::Incomplete:
@@ -180,7 +179,7 @@ void RespSession::run() {
         break;
       case RespParser::Status::Command:
         ++server_.counters.commands;
-        if (std::string_view text = parser_.text(); resp::take_command(text, args)) dispatch(args);
+        dispatch(parser_.arguments());
         break;
       case RespParser::Status::TooLarge:
         note_refusal({name_of(parser_.text()), ""});
@@ -197,13 +196,6 @@ void RespSession::run() {
   input_.consume(input_.view().size() - input.size());
 }
 
-resp::Arguments RespSession::current_command() const {
-  resp::Arguments args;
-  std::string_view text = parser_.text();
-  base::check(resp::take_command(text, args), "the parser keeps a command until it has ended");
-  return args;
-}
-
 void RespSession::call(std::string_view commands, OpenCall open, const Watched* watched) {
   agents::Envelope envelope{database_, connection_.uses_resp3()};
   if (watched)
@@ -215,7 +207,7 @@ void RespSession::call(std::string_view commands, OpenCall open, const Watched* 
   if (open.purpose != Purpose::Reply && open.purpose != Purpose::Part) pace_ = Pace::Exclusive;
   open_.push_back(std::move(open));
   std::string request = agents::encode_envelope(envelope);
-  caller_.call(std::move(request.append(commands)));
+  caller_.call(request.empty() ? std::string(commands) : std::move(request.append(commands)));
 }
 
 void RespSession::complete(cluster::Result result) {
@@ -239,7 +231,7 @@ void RespSession::complete(cluster::Result result) {
       text = record_tokens(std::move(text));
       break;
     case Purpose::Statistics:
-      text = describe_server(current_command(), server_, connection_.uses_resp3(),
+      text = describe_server(parser_.arguments(), server_, connection_.uses_resp3(),
                              agents::parse_statistics(text));
       break;
     case Purpose::Select:
@@ -274,6 +266,7 @@ void RespSession::answer(const OpenCall& call, std::string reply) {
   } else {
     answered() += reply;
   }
+  if (call.followed_by.empty()) return;
   answered() += call.followed_by;
   held_bytes_ -= call.followed_by.size();
 }

@@ -95,7 +95,7 @@ class RespSession final : private RespClient {
     std::size_t bytes = 0;
     bool failed = false;  // clients carry on after an error, so the transaction must fail too
   };
-  /// While it is not Free, no input is parsed, so parser_.text() remains the current command.
+  /// While it is not Free, no input is parsed, so the parser keeps the current command.
   enum class Pace : std::uint8_t {
     Free,
     Deferred,   // it starts once no call is open
@@ -117,7 +117,6 @@ class RespSession final : private RespClient {
   bool can_end_pipeline() const;
   void end_pipeline();
   void release(bool safe_to_resend);
-  resp::Arguments current_command() const;
   /// Adds the envelope.
   void call(std::string_view commands, OpenCall open, const Watched* watched = nullptr);
   void complete(cluster::Result result);
@@ -131,7 +130,8 @@ class RespSession final : private RespClient {
   void dispatch(const resp::Arguments& args);
   void execute(const GatewayCommand& command, const resp::Arguments& args);
   void queue(const GatewayCommand& command, const resp::Arguments& args);
-  void submit(std::string_view text, const resp::Arguments& args);
+  void submit(const agents::redis::Command* command, std::string_view text,
+              const resp::Arguments& args);
   bool split(const agents::redis::Command& command, const resp::Arguments& args);
   void evaluate(const GatewayCommand& command, const resp::Arguments& args);
   void select(std::string_view index);

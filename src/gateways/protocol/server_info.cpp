@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "gateways/protocol/gateway_commands.hpp"
 #include "kvs/glob.hpp"
 
 namespace ovid::gateways {
@@ -96,7 +95,7 @@ std::string info_text(const resp::Arguments& args, const RespServer& server,
 
 std::string config_reply(const resp::Arguments& args, const RespServer& server, bool resp3,
                          const Statistics& store) {
-  if (!resp::is_keyword(args[1], "get") || args.size() < 3) return unknown_subcommand(args[1]);
+  if (!resp::is_keyword(args[1], "get") || args.size() < 3) return resp::subcommand_error(args[1]);
   // The settings with which Redis behaves as the store does.
   std::vector<std::pair<std::string_view, std::string>> settings{
       {"save", ""},
