@@ -135,12 +135,17 @@ std::string unknown_command_error(const Arguments& args) {
                                  prefix(args[0], kQuotedBytes), quoted));
 }
 
+std::optional<std::string_view> omitted_feature(std::string_view name) {
+  for (const Omission& each : kOmissions)
+    if (is_one_of(name, each.commands)) return each.feature;
+  return std::nullopt;
+}
+
 std::optional<std::string> check_command(const Command* command, const Arguments& args) {
   if (!command) {
-    for (const Omission& each : kOmissions)
-      if (is_one_of(args[0], each.commands))
-        return resp::error(fmt::format("ERR unknown command '{}': Ovid does not support {}",
-                                       args[0], each.feature));
+    if (const auto feature = omitted_feature(args[0]))
+      return resp::error(
+          fmt::format("ERR unknown command '{}': Ovid does not support {}", args[0], *feature));
     return unknown_command_error(args);
   }
   if (!command->accepts(args)) return resp::arity_error(command->name);

@@ -53,6 +53,7 @@ inline constexpr Flags kNoScript = 8;
 inline constexpr Flags kInternal = 16;
 /// Cannot fail once it has written, so it needs no undo log when it runs alone.
 inline constexpr Flags kNoUndo = 32;
+inline constexpr Flags kMayPublish = 64;
 
 struct Command {
   std::string_view name;  ///< in lower case
@@ -101,6 +102,8 @@ const Command* find_command(std::string_view name);
 const Command* find_command(std::string_view name, agent::Level level);
 /// The error reply unless the store can run the command with this number of arguments.
 std::optional<std::string> check_command(const Command* command, const Arguments& args);
+/// The feature of a Redis command that the store leaves out.
+std::optional<std::string_view> omitted_feature(std::string_view name);
 /// As Redis words it.
 std::string unknown_command_error(const Arguments& args);
 /// These widen `slots` to what is touched: from none to one slot, and from there to all.

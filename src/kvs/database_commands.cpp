@@ -71,7 +71,7 @@ void echo(const Arguments& args, Transaction& txn) {
   txn.reply(args.size() == 1 ? "+PONG\r\n" : resp::arity_error("ping"));
 }
 
-/// For the rest of a transaction.
+/// For the rest of a transaction or script.
 void select_database(const Arguments& args, Transaction& txn) {
   const auto database = database_argument(args[1], txn);
   if (!database) return;
@@ -95,7 +95,7 @@ constexpr auto kConnectionRows = std::to_array<Command>({
     {"multi", 1, kNoKeys, kInternal, nullptr},
     {"exec", 1, kNoKeys, kInternal, nullptr},
     {"discard", 1, kNoKeys, kInternal, nullptr},
-    {"select", 2, kNoKeys, kNoScript, select_database},
+    {"select", 2, kNoKeys, kRead, select_database},
     {"reset", 1, kNoKeys, kInternal, nullptr},
     {"auth", -2, kNoKeys, kInternal, nullptr},
     {"hello", -1, kNoKeys, kInternal, nullptr},

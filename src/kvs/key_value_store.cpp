@@ -25,6 +25,12 @@ constexpr std::int64_t kExpiryTimerMaxMs = 1000;
 /// The size of an entry bounds the sum of cheaper requests.
 constexpr std::chrono::microseconds kNegligibleCost{50};
 
+/// An agent's message stays where the level of its sender has routed it. If that level lacks the
+/// command, it has not looked at the keys.
+constexpr std::string_view kMisrouted =
+    "-ERR not executed: the command was sent before an upgrade, to another shard than that of its "
+    "keys; send it again\r\n";
+
 /// Removes the slot range from the front of a message, if it has one.
 std::optional<agent::SlotRange> take_slot_range(std::string_view& message) {
   if (!message.starts_with('@')) return std::nullopt;
@@ -86,13 +92,23 @@ void KeyValueStore::resume(const agent::Start& start, agent::Effects& effects) {
   if (keyspace_.until_first_deadline()) effects.timer(kExpiryTimer, {}, {});
 }
 
+bool KeyValueStore::serves(agent::SlotRange slots) const {
+  return std::ranges::any_of(served_, [&](agent::SlotRange each) {
+    return each.first <= slots.first && slots.end <= each.end;
+  });
+}
+
 void KeyValueStore::answer(const agent::Delivery& request, agent::Effects& effects) {
   std::string_view message = request.contents;
   const auto range = take_slot_range(message);
   Transaction::Settings settings{capacity_, range.value_or(agent::SlotRange{}), level_, &effects};
-  if (level_ > agent::kFirstLevel && request.port.value >= agent::kFirstCallPort)
-    settings.reply_bytes_max = agent::kLargeReplyBytesMax;
-  settings.owns_all_slots = owns_all_slots_;
+  settings.owns_all_slots = serves({});
+  if (level_ > agent::kFirstLevel) {
+    if (request.port.value >= agent::kFirstCallPort)
+      settings.reply_bytes_max = agent::kLargeReplyBytesMax;
+    else if (!settings.owns_all_slots && !serves(store_scope(request.contents, level_).slots))
+      return effects.send(agent::Route{{request.port.value}}, kMisrouted);
+  }
   Transaction transaction(keyspace_, settings);
   effects.send(agent::Route{{request.port.value}},
                message.starts_with('*') ? execute_redis(message, transaction)

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <string_view>
+#include <vector>
 
 #include "core/agent/callers.hpp"
 #include "core/agent/level.hpp"
@@ -33,7 +34,7 @@ class KeyValueStore : public agent::Agent,
   void step(const agent::Event& event, agent::Effects& effects) override;
 
   void set_level(agent::Level level) override { level_ = level; }
-  void set_owns_all_slots(bool owns_all) override { owns_all_slots_ = owns_all; }
+  void set_served_slots(const std::vector<agent::SlotRange>& slots) override { served_ = slots; }
 
   base::Rope snapshot() const override;
   std::size_t state_bytes() const override { return keyspace_.bytes(); }
@@ -53,12 +54,13 @@ class KeyValueStore : public agent::Agent,
   Keyspace keyspace_;
 
  private:
+  bool serves(agent::SlotRange slots) const;
   void answer(const agent::Delivery& request, agent::Effects& effects);
   void load_moved(std::string_view piece, base::Duration shift, agent::Effects& effects);
   void set_timer(std::int64_t pause_ms, agent::Effects& effects) const;
 
   agent::Level level_ = agent::kFirstLevel;
-  bool owns_all_slots_ = true;
+  std::vector<agent::SlotRange> served_{agent::SlotRange{}};
 };
 
 /// How messages are routed to the store's shards.

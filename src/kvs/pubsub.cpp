@@ -56,6 +56,11 @@ class Registry {
 };
 
 void publish(const Arguments& args, Transaction& txn) {
+  if (!txn.may_publish())
+    return txn.fail(resp::error(fmt::format(
+        "CROSSSLOT with shards, a transaction or script may PUBLISH only if its keys have the hash "
+        "tag {}; it had no effect",
+        kRegistryKey)));
   Registry registry(txn);
   std::int64_t receivers = registry.subscribers_of(args[1]);
   for (const auto& [pattern, count] : registry.all(Topic::Pattern))
@@ -81,8 +86,7 @@ void describe_subscriptions(const Arguments& args, Transaction& txn) {
     txn.reply_array(channels.size());
     for (const auto& [channel, count] : channels) txn.reply_value(channel);
   } else {
-    txn.reply_error(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'",
-                                args[1].substr(0, 128)));
+    txn.reply(resp::subcommand_error(args[1]));
   }
 }
 
@@ -94,7 +98,7 @@ std::string registry_key(std::string_view gateway, Topic topic) {
 
 Commands pubsub_commands() {
   static constexpr auto kRows = std::to_array<Command>({
-      {"publish", 3, kNoKeys, kWrite, publish},
+      {"publish", 3, kNoKeys, kWrite | kMayPublish, publish},
       {"pubsub", -2, kNoKeys, kRead, describe_subscriptions},
       {"subscribe", -2, kNoKeys, kInternal, nullptr},
       {"psubscribe", -2, kNoKeys, kInternal, nullptr},

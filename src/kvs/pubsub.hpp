@@ -3,6 +3,7 @@
 // The store's side of Pub/Sub. PUBLISH emits a notice, which each gateway matches against the
 // subscriptions of its own clients. So that PUBLISH and PUBSUB can count subscribers, gateways also
 // register them: in ordinary keys of the hidden database, in slot 0, which expire unless renewed.
+// All messages pass through the owner of that slot, whose log orders them.
 
 #include <cstdint>
 #include <string>

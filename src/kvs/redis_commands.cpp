@@ -15,6 +15,7 @@ namespace {
 
 using Reach = redis::KeySpec::Reach;
 
+constexpr agent::SlotRange kKeylessSlots{0, 1};
 constexpr std::string_view kEnvelopeName = "$1\r\n#\r\n";
 constexpr std::string_view kNotOneRequest =
     "-ERR Protocol error: expected one command, or MULTI ... EXEC\r\n";
@@ -44,7 +45,7 @@ Envelope take_envelope(std::string_view& message) {
 /// Removes MULTI and EXEC from a transaction. False if the message is none.
 bool unwrap_transaction(std::string_view& message) {
   const std::size_t framing = resp::kMulti.size() + resp::kExec.size();
-  if (message.size() < framing ||
+  if (message.size() < framing || message[1] != resp::kMulti[1] ||
       !resp::is_keyword(message.substr(0, resp::kMulti.size()), resp::kMulti) ||
       !resp::is_keyword(message.substr(message.size() - resp::kExec.size()), resp::kExec))
     return false;
@@ -95,13 +96,6 @@ std::string encode_envelope(const Envelope& envelope) {
   return text;
 }
 
-CheckedCommand check_redis_command(const resp::Arguments& arguments) {
-  const redis::Command* const command = redis::find_command(arguments[0]);
-  if (auto error = redis::check_command(command, arguments)) return {*std::move(error)};
-  if (command->has(redis::kInternal)) return {redis::unknown_command_error(arguments)};
-  return {"", command->has(redis::kWrite)};
-}
-
 std::optional<StoreStatistics> parse_statistics(std::string_view reply) {
   if (!resp::take_header(reply, '*')) return std::nullopt;
   bool is_complete = true;
@@ -144,11 +138,12 @@ agent::Scope redis_scope(std::string_view message, agent::Level level) {
     }
     redis::include_slots(slots, *command, args);
   }
-  return {slots.value_or(agent::SlotRange{0, 1}), agent::Split::Never, read_only};
+  return {slots.value_or(kKeylessSlots), agent::Split::Never, read_only};
 }
 
 std::string execute_redis(std::string_view message, Transaction& transaction) {
   const agent::Level level = transaction.settings().level;
+  const std::string_view whole = message;
   const Envelope envelope = level == agent::kFirstLevel ? Envelope{} : take_envelope(message);
   const bool alone = !unwrap_transaction(message);
   resp::Arguments args;
@@ -164,6 +159,9 @@ std::string execute_redis(std::string_view message, Transaction& transaction) {
   }
   if ((flags & (redis::kWrite | redis::kLogged)) == 0) transaction.set_read_only();
   if (alone && (flags & redis::kNoUndo) != 0) transaction.disable_rollback();
+  if ((flags & redis::kMayPublish) != 0 && !transaction.settings().owns_all_slots &&
+      redis_scope(whole, level).slots != kKeylessSlots)
+    transaction.forbid_publishing();
   transaction.set_resp3(envelope.resp3);
   if (!are_unchanged(envelope.watched, transaction)) {
     transaction.reply_null_array();
@@ -191,8 +189,7 @@ std::string merge_redis(const std::vector<std::string>& replies) {
     const auto count = resp::take_header(reply, type);
     if (!count) return std::string(reply);
     sum += *count;
-    if (resp::header(type, sum).size() + elements.size() + reply.size() >
-        agent::kLargeReplyBytesMax)
+    if (resp::header_size(sum) + elements.size() + reply.size() > agent::kLargeReplyBytesMax)
       return reply_too_long_error(agent::kLargeReplyBytesMax);
     elements += reply;
   }

@@ -34,13 +34,6 @@ struct Envelope {
 /// What precedes the commands. Empty for the defaults.
 std::string encode_envelope(const Envelope& envelope);
 
-struct CheckedCommand {
-  std::string error{};  ///< for an unknown command or a wrong arity
-  bool writes = false;
-};
-/// For a gateway, so that a transaction with such a command is refused as a whole.
-CheckedCommand check_redis_command(const resp::Arguments& arguments);
-
 /// Of all shards together.
 struct StoreStatistics {
   struct Counts {

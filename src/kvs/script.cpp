@@ -3,6 +3,8 @@
 #include <array>
 #include <span>
 
+#include <fmt/format.h>
+
 #include "kvs/command.hpp"
 #include "kvs/lua/interpreter.hpp"
 
@@ -17,19 +19,17 @@ class ScriptHost final : public lua::Host {
 
   std::optional<std::string> call(const Arguments& args, bool resp3) override {
     const Command* const command = find_command(args[0], txn_.settings().level);
+    if (command == nullptr && omitted_feature(args[0])) return unsupported(args[0]);
     if (command == nullptr) return resp::error("ERR Unknown Redis command called from script");
     if (!command->accepts(args))
       return resp::error("ERR Wrong number of args calling Redis command from script");
+    if (command->name == "info" || command->name == "command") return unsupported(command->name);
     if (command->has(kNoScript | kInternal) || command->run == nullptr)
       return resp::error("ERR This Redis command is not allowed from script");
     if (command->has(kWrite) && !may_write_)
       return resp::error("ERR Write commands are not allowed from read-only scripts.");
-    if (!may_touch(*command, args)) {
-      txn_.fail(resp::error(
-          "CROSSSLOT with shards, a script may touch only the hash slot of its KEYS; it had no "
-          "effect"));
-      return std::nullopt;
-    }
+    if (!may_touch(*command, args))
+      return fail("CROSSSLOT with shards, a script may touch only the hash slot of its KEYS");
     const std::size_t start = txn_.reply_size();
     txn_.set_resp3(resp3);
     command->run(args, txn_);
@@ -44,6 +44,16 @@ class ScriptHost final : public lua::Host {
   std::uint64_t random() override { return txn_.random(); }
 
  private:
+  /// For what Redis would have executed: the script cannot expect it to fail halfway.
+  std::nullopt_t fail(std::string_view error) {
+    txn_.fail(resp::error(fmt::format("{}; it had no effect", error)));
+    return std::nullopt;
+  }
+
+  std::nullopt_t unsupported(std::string_view name) {
+    return fail(fmt::format("ERR the script calls '{}', which Ovid does not support there", name));
+  }
+
   bool may_touch(const Command& command, const Arguments& args) const {
     if (txn_.settings().owns_all_slots) return true;
     std::optional<agent::SlotRange> touched;
@@ -84,7 +94,7 @@ void eval(const Arguments& args, Transaction& txn) {
 Commands script_commands() {
   constexpr KeySpec kCounted{.count_at = 2};
   static constexpr std::array<Command, 5> kRows{{
-      {"eval", -3, kCounted, kWrite | kNoScript, eval<true>},
+      {"eval", -3, kCounted, kWrite | kNoScript | kMayPublish, eval<true>},
       {"eval_ro", -3, kCounted, kLogged | kNoScript, eval<false>},
       {"evalsha", -3, kCounted, kInternal, nullptr},
       {"evalsha_ro", -3, kCounted, kInternal, nullptr},

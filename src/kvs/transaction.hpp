@@ -53,6 +53,9 @@ class Transaction {
   /// Declares that the request changes nothing and may bypass the log. It then sees keys as of the
   /// last logged time, and must not call now() or random().
   void set_read_only() { read_only_ = true; }
+  /// For a request on a shard whose notices have no order with those of plain PUBLISH.
+  void forbid_publishing() { may_publish_ = false; }
+  bool may_publish() const { return may_publish_; }
   /// For a request that writes one string and cannot fail afterwards.
   void disable_rollback() { can_roll_back_ = false; }
 
@@ -178,6 +181,7 @@ class Transaction {
   bool has_time_ = false;
   bool needs_timer_ = false;
   bool can_roll_back_ = true;
+  bool may_publish_ = true;
   static constexpr std::int64_t kWorkMax = std::int64_t{1} << 28;
   std::int64_t budget_ = kWorkMax;
   std::uint64_t expired_ = 0;  // keys that were replaced after their deadline

@@ -52,9 +52,9 @@ class Shard final : private agent::Effects {
     store.step(agent::Start{{}, 1, agent::Recovered{{}, pieces}, {incarnation}}, *this);
   }
 
-  std::string call(const std::string& message) {
+  std::string call(const std::string& message, std::uint16_t port = agent::kFirstCallPort) {
     asked_time = false;
-    store.step(agent::Delivery{{agent::kFirstCallPort}, message}, *this);
+    store.step(agent::Delivery{{port}, message}, *this);
     return reply_;
   }
   /// The reply, with spaces for its line ends.
@@ -374,6 +374,27 @@ TEST(Keyspace, CommandsOnAllKeysWorkInParts) {
   EXPECT_EQ(in_parts(encode_envelope({5, true}) + encode("randomkey")), resp::bulk("a"));
 }
 
+TEST(PubSub, WithShardsOnlyRequestsForSlot0MayPublish) {
+  const auto script = [](const char* keys) {
+    return fmt::format("eval redis.pcall(unpack(ARGV)) {} publish c m", keys);
+  };
+  Shard shard;
+  shard.store.set_served_slots({{0, 9000}});
+  const Envelope watched = shard.watch("k");
+  EXPECT_TRUE(shard("publish c m,", watched).starts_with("-CROSSSLOT"));
+  for (const std::string& request :
+       std::vector<std::string>{"set k v,publish c m", script("1 k"), "set k v," + script("0")})
+    EXPECT_TRUE(shard(request).starts_with("-CROSSSLOT")) << request;
+  EXPECT_EQ(shard.store.state_bytes(), 0U);
+  EXPECT_TRUE(shard.notices.empty());
+  for (const std::string& request :
+       std::vector<std::string>{"publish c m", "set {3560}k v,publish c m", script("0")})
+    shard(request);
+  shard.store.set_served_slots({agent::SlotRange{}});
+  EXPECT_EQ(shard("set k v,publish c m"), "*2 +OK :0");
+  EXPECT_EQ(shard.notices.size(), 4U);
+}
+
 TEST(Levels, RequestsThatLevel1RefusedStayRefused) {
   Shard shard;
   shard.store.set_level(agent::kFirstLevel);
@@ -395,6 +416,19 @@ TEST(Levels, Level1RoutesLaterCommandsToSlot0) {
   EXPECT_EQ(store_slots(encode("lpush k v"), 1), (agent::SlotRange{0, 1}));
   EXPECT_EQ(store_slots(encode_envelope({1}) + encode("get k"), 1), (agent::SlotRange{0, 1}));
   EXPECT_EQ(store_slots(encode("set k v ex 9,expire other 1"), 1), own);
+}
+
+TEST(Levels, AMessageThatAnEarlierLevelHasRoutedTouchesNoKeyOfAnotherShard) {
+  constexpr std::uint16_t kAgentPort = 1;
+  Shard shard;
+  shard.store.set_served_slots({{0, 1}, agent::SlotRange::of_key("own")});
+  for (const char* command : {"lpush k v", "set own v,expire k 1", "swapdb 0 1"})
+    EXPECT_TRUE(shard.call(encode(command), kAgentPort).starts_with("-ERR not executed"))
+        << command;
+  EXPECT_EQ(shard.store.state_bytes(), 0U);
+  EXPECT_EQ(shard.call(encode("lpush own v"), kAgentPort), ":1\r\n");
+  shard.store.set_level(agent::kFirstLevel);
+  EXPECT_TRUE(shard.call(encode("lpush k v"), kAgentPort).starts_with("-ERR command 'lpush'"));
 }
 
 TEST(Levels, ATransactionWithARefusedCommandHasNoEffect) {

@@ -179,6 +179,18 @@ class OtherGrids(unittest.TestCase):
             self.assertRaisesRegex(ReplyError, "CROSSSLOT", client, "MSETNX", "a", 1, "b", 1)
             self.assertRaisesRegex(ReplyError, "wrong number", client, "MSET", "a", 1, "{a}")
 
+    def test_with_shards_every_message_passes_through_slot_0(self):
+        script = "redis.call('set', KEYS[1], 1) return redis.call('publish', 'news', KEYS[1])"
+        with Service(store_service(shards=3)) as service:
+            service.start_all()
+            client, subscriber = service.redis("a"), service.redis("b")
+            subscriber("SUBSCRIBE", "news")
+            for key in "abc":  # one in each shard
+                self.assertRaisesRegex(ReplyError, "^CROSSSLOT", client, "EVAL", script, 1, key)
+            self.assertEqual(client("DBSIZE"), 0)
+            self.assertEqual(client("EVAL", script, 1, "{3560}a"), 1)
+            self.assertEqual(subscriber.receive(), ["message", "news", "{3560}a"])
+
 
 if __name__ == "__main__":
     isolate()

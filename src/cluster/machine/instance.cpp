@@ -11,8 +11,8 @@ using Op = Operation::Kind;
 
 namespace {
 
-void tell_ownership(agent::Agent* agent, bool owns_all) {
-  if (auto* owner = dynamic_cast<agent::SlotOwner*>(agent)) owner->set_owns_all_slots(owns_all);
+void tell_ownership(agent::Agent* agent, const SlotSet& served) {
+  if (auto* owner = dynamic_cast<agent::SlotOwner*>(agent)) owner->set_served_slots(served);
 }
 
 void tell_level(agent::Agent& agent, Level level) {
@@ -189,7 +189,7 @@ void Instance::boot(const Boot& boot, Recording& effects) {
   auto made = kind_->make(name_, attributes);
   needs_store_ = made->needs_store();
   tell_level(*made, boot.level);
-  tell_ownership(made.get(), owns_all_slots_);
+  tell_ownership(made.get(), served_slots_);
   std::vector<std::string_view> appended;
   const Image& image = logging_ == Logging::Inputs ? parked_ : boot.image;
   made->step(Boot{boot.attributes, image, boot.incarnation}.event(appended), effects);
@@ -209,9 +209,10 @@ base::Rope Instance::export_slots(agent::SlotRange slots) const {
   return dynamic_cast<const agent::Shardable&>(*agent_).export_slots(slots);
 }
 
-void Instance::set_owns_all_slots(bool owns_all) {
-  if (owns_all != owns_all_slots_) tell_ownership(agent_.get(), owns_all);
-  owns_all_slots_ = owns_all;
+void Instance::set_served_slots(const SlotSet& slots) {
+  if (slots == served_slots_) return;
+  served_slots_ = slots;
+  tell_ownership(agent_.get(), slots);
 }
 
 void Instance::load(Image image) {

@@ -93,7 +93,7 @@ class Instance {
   const agent::Agent* agent() const { return agent_.get(); }
   void discard() { agent_.reset(); }
   /// For this agent and later ones; see agent::SlotOwner.
-  void set_owns_all_slots(bool owns_all);
+  void set_served_slots(const SlotSet& slots);
   /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
   /// failure. `time` is what Effects::step_time() returns.
   Step run(const Input& input, agent::StepTime time = {});
@@ -117,7 +117,7 @@ class Instance {
   const CountState count_state_;
   std::unique_ptr<agent::Agent> agent_;
   bool needs_store_ = false;
-  bool owns_all_slots_ = true;
+  SlotSet served_slots_{agent::SlotRange{}};
   Image parked_;  // Logging::Inputs: the state while there is no agent
   std::size_t parked_bytes_ = 0;
 };

@@ -24,7 +24,9 @@ Wiring::Wiring(Layout applied, GroupId id, const FindKind& find)
       plan(layout.groups.at(id)),
       agent(plan.agent == kController ? AgentSpec{} : layout.spec.agents.at(plan.agent)),
       find_kind(find),
-      owns_all_slots(covers(plan.slots, {}) && !(layout.move && layout.move->from == group)) {
+      served_slots(layout.move && layout.move->from == group
+                       ? without(plan.slots, {layout.move->slots})
+                       : plan.slots) {
   std::set<std::string> connected;
   for_each_connection(layout.spec, plan.agent, [&](const std::string& other, std::uint16_t port) {
     connected.insert(other);

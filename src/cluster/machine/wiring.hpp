@@ -27,7 +27,7 @@ struct Wiring {
   const GroupPlan& plan;
   const AgentSpec agent;  ///< without a type for the controller
   const FindKind& find_kind;
-  const bool owns_all_slots;  ///< and serves them: none is being moved
+  const SlotSet served_slots;  ///< those of the plan that are not being moved away
   std::map<GroupId, std::string>
       peers;  ///< groups with a route from or to this one, and their agents
   std::set<std::uint16_t> reserved_ports;  ///< used by routes, so that no call may borrow them

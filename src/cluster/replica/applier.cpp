@@ -109,7 +109,7 @@ Step Applier::step_agent(const Input& input, const Machine& machine) {
   base::check(machine.state().version == code_.version,
               "only the version that the log has switched to steps an agent");
   const GroupId group = machine_->wiring().group;
-  instance_->set_owns_all_slots(machine.wiring().owns_all_slots);
+  instance_->set_served_slots(machine.wiring().served_slots);
   const auto* boot = std::get_if<Boot>(&input);
   if (boot && plan().logging != Logging::Inputs) {
     attributes_ = base::text_hash(encode(boot->attributes));

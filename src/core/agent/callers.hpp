@@ -5,7 +5,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <vector>
 
+#include "ovid/agent/state.hpp"
 #include "ovid/base/ids.hpp"
 
 namespace ovid::agent {
@@ -22,8 +24,9 @@ inline constexpr std::size_t kLargeReplyBytesMax = std::size_t{64} << 20;
 class SlotOwner {
  public:
   virtual ~SlotOwner() = default;
-  /// Called between steps, at the same point of the log on all replicas. True until then.
-  virtual void set_owns_all_slots(bool owns_all) = 0;
+  /// Called between steps, at the same point of the log on all replicas; until then it serves all
+  /// slots. The ranges are neither overlapping nor adjacent.
+  virtual void set_served_slots(const std::vector<SlotRange>& slots) = 0;
 };
 
 }  // namespace ovid::agent
