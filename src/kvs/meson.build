@@ -14,6 +14,7 @@ kvs_files = files(
   'keyspace.cpp',
   'list_commands.cpp',
   'lua/arena.cpp',
+  'lua/internals.cpp',
   'lua/interpreter.cpp',
   'lua/libraries.cpp',
   'lua/meter.cpp',

@@ -2,8 +2,10 @@
 
 #include "kvs/script.hpp"
 
+#include <cstdint>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -25,6 +27,13 @@ class ScriptTest : public testing::Test {
     return execute_redis(message, transaction);
   }
   std::string eval(const std::string& script) { return run({"eval", script, "1", "k", "arg"}); }
+  std::int64_t work_of(const std::string& script) {
+    Transaction transaction(keyspace, settings);
+    const std::int64_t before = transaction.work_left();
+    const std::string reply = execute_redis(resp::command({"eval", script, "0"}), transaction);
+    EXPECT_FALSE(reply.starts_with('-')) << script << ": " << reply;
+    return before - transaction.work_left();
+  }
 
   Keyspace keyspace;
   Transaction::Settings settings{.capacity = 1 << 30, .level = 2};
@@ -53,11 +62,21 @@ TEST_F(ScriptTest, AnErrorKeepsEarlierWritesAsInRedis) {
   EXPECT_TRUE(script_syntax_error("return (")->starts_with("-ERR Error compiling script"));
 }
 
+TEST_F(ScriptTest, WhatOnlyRedisSupportsFailsTheScriptWithoutEffect) {
+  for (const char* use : {"redis.pcall('xadd', 's', '*', 'a', 1)", "redis.call('INFO')",
+                          "cmsgpack.pack(1)", "bit.bor(1, 2)", "cjson.encode_sparse_array(true)"}) {
+    const std::string reply = eval("redis.call('set', 'k', 1) pcall(function() "s + use + " end)");
+    EXPECT_TRUE(reply.ends_with("it had no effect\r\n")) << use << ": " << reply;
+    EXPECT_EQ(run({"exists", "k"}), ":0\r\n") << use;
+  }
+}
+
 TEST_F(ScriptTest, HasNoFilesProcessesOrBytecode) {
-  for (const char* name : {"os", "io", "debug", "package", "require", "dofile", "loadfile", "load",
-                           "print", "newproxy", "module"})
+  for (const char* name : {"os", "io", "debug", "package", "require", "dofile", "loadfile", "print",
+                           "newproxy", "module"})
     EXPECT_EQ(eval("return rawget(_G, '"s + name + "')"), resp::kNull) << name;
-  EXPECT_EQ(eval("return string.dump"), resp::kNull);
+  EXPECT_TRUE(eval("return string.dump(function() end)").starts_with("-ERR"));
+  EXPECT_TRUE(eval("return load(function() end)").starts_with("-ERR"));
   EXPECT_EQ(eval("return select(2, loadstring('\\27Lua'))"),
             resp::bulk("precompiled code is not accepted"));
   EXPECT_TRUE(eval("\x1bLua").starts_with("-ERR Error compiling"));
@@ -94,6 +113,41 @@ TEST_F(ScriptTest, ExceedingABudgetHasNoEffectAndCannotBeCaught) {
   EXPECT_TRUE(eval("local t = {} t[1] = t return t").starts_with('-'));
   EXPECT_EQ(eval("local sum = 0 for i = 1, 1e6 do sum = sum + i end return sum"),
             ":500000500000\r\n");
+}
+
+TEST_F(ScriptTest, WorkThatNoInstructionShowsIsCharged) {
+  const std::string sparse =
+      "local t = {} for i = 1, 2^14 do t[i] = 1 t['k' .. i] = 1 end "
+      "local first = next(t) for k in pairs(t) do if k ~= first then t[k] = nil end end ";
+  const std::string varargs =
+      "local t = {} for i = 1, 7000 do t[i] = i end local function g() end ";
+  const std::vector<std::pair<std::string, std::string>> scripts{
+      {sparse, "for i = 1, 100 do next(t, first) end"},
+      {sparse, "local step = pairs(t) for i = 1, 100 do step(t, first) end"},
+      {sparse, "for i = 1, 100 do cjson.encode(t) end"},
+      {sparse, "local all = {} for i = 1, 100 do all[i] = {map = t} end return all"},
+      {varargs, "local function f(...) for i = 1, 100 do g(...) end end f(unpack(t))"},
+      {varargs,
+       "local function f(n) if n == 0 then return unpack(t) end return n, f(n - 1) end f(100)"},
+      {"", "for i = 1, 100 do math.fmod(1e308, 3e-308) end"},
+      {"local source = ('a or '):rep(1000) ", "loadstring('return ' .. source .. 'a')"},
+      {"local t, s = {}, ('x'):rep(99) ",
+       "for i = 1, 255 do t[i] = s .. string.char(i) .. 'y' end"},
+      {"local t = {} for i = 1, 4000 do t[i] = math.min(i, 4000 - i) end ", "table.sort(t)"},
+  };
+  for (const auto& [setup, work] : scripts)
+    EXPECT_GT(work_of(setup + work) - work_of(setup), 500'000) << work;
+}
+
+TEST_F(ScriptTest, OrdinaryTraversalsAndVarargsCostLittle) {
+  for (const char* key : {"i", "-i", "i + 0.5", "'k' .. i", "{}", "function() return i end"}) {
+    const std::string setup = "local t = {} for i = 1, 5000 do t["s + key + "] = i end ";
+    for (const char* work :
+         {"for k in pairs(t) do local _ = next(t) end",
+          "for k in pairs(t) do t[k] = nil if math.random(999) == 1 then collectgarbage() end end",
+          "local function f(...) for i = 1, 5000 do type(i) end end f(unpack({}, 1, 5000))"})
+      EXPECT_LT(work_of(setup + work) - work_of(setup), 15'000'000) << key << ": " << work;
+  }
 }
 
 TEST_F(ScriptTest, OrdinaryPatternsFitTheBudget) {

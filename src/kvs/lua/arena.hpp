@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 namespace ovid::lua {
@@ -24,6 +25,10 @@ class Arena {
   void* resize(void* block, std::size_t old_size, std::size_t size);
   /// At least this much can still be allocated.
   std::size_t available() const { return kBytes - heap_.used; }
+  bool contains(const void* block, std::size_t size) const {
+    return reinterpret_cast<std::uintptr_t>(block) - reinterpret_cast<std::uintptr_t>(base_) <=
+           kBytes - size;
+  }
 
   /// Remembers the contents.
   void save();

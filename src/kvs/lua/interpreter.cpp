@@ -135,8 +135,10 @@ local function error_as_text(ok, ...)
 end
 function pcall(...) return error_as_text(protected_call(...)) end
 
+local refuse, unsupported = load, {bit = true, struct = true, cmsgpack = true}
 setmetatable(_G, {
   __index = function(_, name)
+    if unsupported[name] then refuse() end
     error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
   end,
   __newindex = function() error("Attempt to modify a readonly table", 2) end,
@@ -245,8 +247,10 @@ Outcome run(const Script& script, Host& host) {
 std::optional<std::string> syntax_error(std::string_view body) {
   struct NoStore final : Host {
     std::optional<std::string> call(const resp::Arguments&, bool) override { return {}; }
-    bool charge(std::size_t) override { return true; }
+    bool charge(std::size_t work) override { return (spent += work) < std::size_t{1} << 28; }
     std::uint64_t random() override { return 0; }
+
+    std::size_t spent = 0;
   } host;
   Outcome outcome = interpreter().use(host, [&](lua_State* state) { return compile(state, body); });
   if (outcome.reply.empty()) return std::nullopt;

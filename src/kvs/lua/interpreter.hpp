@@ -39,7 +39,7 @@ struct Outcome {
 
 Outcome run(const Script& script, Host& host);
 
-/// The error reply for a script that does not compile.
+/// The error reply for a script that does not compile. Gives up, without one, at the work limit.
 std::optional<std::string> syntax_error(std::string_view body);
 
 /// Whether the script begins with "#!lua flags=no-writes".

@@ -1,12 +1,12 @@
 #include "kvs/lua/libraries.hpp"
 
 #include <algorithm>
-#include <bit>
+#include <cctype>
 #include <cmath>
 #include <cstdint>
-#include <cstring>
 #include <limits>
 
+#include "kvs/lua/internals.hpp"
 #include "kvs/lua/meter.hpp"
 #include "kvs/lua/pattern_cost.hpp"
 
@@ -106,25 +106,26 @@ void charge_concat(lua_State* state) {
   }
 }
 
-void charge_sort(lua_State* state) {
-  const std::size_t length = table_length(state);
-  for (std::size_t i = 1; i <= length; ++i) {
-    lua_rawgeti(state, 1, static_cast<int>(i));
-    const std::size_t bytes = lua_type(state, -1) == LUA_TSTRING ? lua_objlen(state, -1) : 0;
-    charge(state, (2 * kElementWork + bytes / 16) * std::bit_width(length));
-    lua_pop(state, 1);
-  }
+int compare_charged(lua_State* state) {
+  charge(state, kElementWork + (lua_type(state, 1) == LUA_TSTRING ? lua_objlen(state, 1) / 16 : 0));
+  lua_pushboolean(state, lua_lessthan(state, 1, 2));
+  return 1;
 }
 
-/// A traversal also skips the slots of removed keys. No function of Lua tells their number.
-void charge_slots(lua_State* state, int index) {
-  constexpr std::size_t kHashBitsOffset = 11;  // in a table of Lua 5.1
-  constexpr std::size_t kArraySizeOffset = 56;
-  if (!lua_istable(state, index)) return;
-  const auto* table = static_cast<const unsigned char*>(lua_topointer(state, index));
-  std::uint32_t array_size = 0;
-  std::memcpy(&array_size, table + kArraySizeOffset, sizeof array_size);
-  charge(state, ((std::size_t{1} << table[kHashBitsOffset]) + array_size) / 2);
+/// Some orders take a quadratic number of comparisons, so each is charged.
+void charge_sort(lua_State* state) {
+  if (!lua_istable(state, 1) || !lua_isnoneornil(state, 2)) return;
+  lua_settop(state, 1);
+  lua_pushcfunction(state, compare_charged);
+}
+
+/// The C library divides bit by bit.
+void charge_remainder(lua_State* state) {
+  int dividend = 0;
+  int divisor = 0;
+  std::frexp(lua_tonumber(state, 1), &dividend);
+  std::frexp(lua_tonumber(state, 2), &divisor);
+  charge(state, 4 * at_least_zero(dividend - divisor));
 }
 
 void charge_traversal(lua_State* state) {
@@ -135,7 +136,7 @@ void charge_traversal(lua_State* state) {
 }
 
 void charge_next(lua_State* state) {
-  if (lua_isnoneornil(state, 2)) charge_slots(state, 1);
+  charge(state, 2 * slots_until_next(state));
 }
 
 /// Also keeps the count from overflowing in the library.
@@ -229,6 +230,24 @@ int seed_random(lua_State* state) {
   return 0;
 }
 
+/// Stands for what Redis has and Ovid lacks, which a script cannot expect to fail halfway.
+int refuse_unsupported(lua_State* /*state*/) {
+  throw Abort{
+      "ERR the script uses bit, struct, cmsgpack, load, string.dump or an option of cjson that "
+      "Ovid does not support; it had no effect"};
+}
+
+/// The compiler walks a chain of these whenever it adds one to it.
+std::size_t count_chained_jumps(std::string_view source) {
+  std::size_t count = 0;
+  for (std::size_t begin = 0, end = 0; begin < source.size(); begin = ++end) {
+    while (end < source.size() && std::isalnum(static_cast<unsigned char>(source[end])) != 0) ++end;
+    const std::string_view word = source.substr(begin, end - begin);
+    if (word == "or" || word == "and" || word == "elseif" || word == "break") ++count;
+  }
+  return count;
+}
+
 struct Replacement {
   const char* library;
   const char* name;
@@ -238,30 +257,31 @@ constexpr Replacement kReplacements[] = {
     {"_G", "collectgarbage", collect_garbage},
     {"_G", "dofile", nullptr},
     {"_G", "error", call_charged<charge_strings>},
-    {"_G", "load", nullptr},
+    {"_G", "load", refuse_unsupported},
     {"_G", "loadfile", nullptr},
     {"_G", "loadstring", load_string},
     {"_G", "newproxy", nullptr},
     {"_G", "next", call_charged<charge_next>},
-    {"_G", "pairs", call_charged<charge_next>},
     {"_G", "print", nullptr},
     {"_G", "tonumber", call_charged<charge_strings>},
     {"_G", "tostring", to_string_without_address},
     {"_G", "unpack", call_charged<charge_unpack>},
     {"cjson", "decode", call_json<false>},
-    {"cjson", "decode_max_depth", nullptr},
+    {"cjson", "decode_max_depth", refuse_unsupported},
     {"cjson", "encode", call_json<true>},
-    {"cjson", "encode_keep_buffer", nullptr},
-    {"cjson", "encode_max_depth", nullptr},
-    {"cjson", "encode_sparse_array", nullptr},
-    {"cjson", "new", nullptr},
+    {"cjson", "encode_keep_buffer", refuse_unsupported},
+    {"cjson", "encode_max_depth", refuse_unsupported},
+    {"cjson", "encode_sparse_array", refuse_unsupported},
+    {"cjson", "new", refuse_unsupported},
+    {"math", "fmod", call_charged<charge_remainder>},
+    {"math", "mod", call_charged<charge_remainder>},
     {"math", "random", draw_random},
     {"math", "randomseed", seed_random},
     {"string", "byte", call_charged<charge_byte>},
-    {"string", "dump", nullptr},
+    {"string", "dump", refuse_unsupported},
     {"string", "find", call_charged<charge_find>},
     {"string", "format", call_charged<charge_strings>},
-    {"string", "gfind", nullptr},
+    {"string", "gfind", call_charged<charge_gmatch>},
     {"string", "gmatch", call_charged<charge_gmatch>},
     {"string", "gsub", call_charged<charge_gsub>},
     {"string", "lower", call_charged<charge_strings>},
@@ -303,6 +323,14 @@ void open_libraries(lua_State* state) {
     lua_setfield(state, 1, each.name);
     lua_settop(state, 0);
   }
+  lua_getglobal(state, "pairs");  // it returns its upvalue, which is the original `next`
+  lua_getglobal(state, "next");
+  lua_setupvalue(state, 1, 1);
+  lua_settop(state, 0);
+}
+
+void charge_slots(lua_State* state, int index) {
+  charge(state, slot_count(state, index));
 }
 
 int load_source(lua_State* state, std::string_view source, const char* name) {
@@ -310,7 +338,8 @@ int load_source(lua_State* state, std::string_view source, const char* name) {
     lua_pushliteral(state, "precompiled code is not accepted");
     return LUA_ERRSYNTAX;
   }
-  charge(state, 32 * source.size());
+  const std::size_t jumps = count_chained_jumps(source);
+  charge(state, 32 * source.size() + jumps * jumps);
   // The parser of Lua 5.1 does not protect the chunk's name from the collector.
   lua_pushstring(state, name);
   const int status = luaL_loadbuffer(state, source.data(), source.size(), name);

@@ -11,6 +11,9 @@ namespace ovid::lua {
 
 void open_libraries(lua_State* state);
 
+/// For a traversal of the table at `index`, which also skips the slots of removed keys.
+void charge_slots(lua_State* state, int index);
+
 /// Like luaL_loadbuffer, but for source code only.
 int load_source(lua_State* state, std::string_view source, const char* name);
 

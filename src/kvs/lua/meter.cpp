@@ -4,18 +4,19 @@
 #include <cstring>
 #include <utility>
 
+#include "kvs/lua/internals.hpp"
+
 namespace ovid::lua {
 namespace {
 
 constexpr int kHookInterval = 100;
 constexpr std::size_t kInstructionWork = 8;
 constexpr std::size_t kAllocationWork = 50;
-constexpr std::size_t kLargeBlock = 1024;
-// A string of Lua 5.1 begins with a pointer and a byte for its type; its header ends with its
-// length.
-constexpr std::size_t kTypeOffset = 8;
-constexpr std::size_t kStringHeader = 24;
-static_assert(sizeof(void*) == 8 && LUA_VERSION_NUM == 501);
+constexpr std::size_t kCallEventWork = 8;
+constexpr std::size_t kPassedValueWork = 2;
+/// Lua hashes only a sample of a string that has more than 31 bytes, so similar ones collide.
+constexpr std::size_t kSampledStringBytes = kStringHeaderBytes + 32;
+constexpr std::size_t kBucketLengthMax = std::size_t{1} << 20;
 
 }  // namespace
 
@@ -32,9 +33,8 @@ void* Meter::allocate(void* meter, void* block, std::size_t old_size, std::size_
   if (!self.deferred_) self.charge(0);
   auto* result = static_cast<char*>(self.arena_->resize(block, old_size, size));
   if (result == nullptr && size > 0) throw Abort{kOutOfMemory};
-  self.largest_block_ = std::max(self.largest_block_, size);
-  if (block == nullptr && size >= kLargeBlock) {
-    std::memset(result, 0, kStringHeader);
+  if (block == nullptr && size > kSampledStringBytes) {
+    std::memset(result, 0, kStringHeaderBytes);
     self.last_block_ = {result, size};
   }
   return result;
@@ -44,19 +44,26 @@ void* Meter::allocate(void* meter, void* block, std::size_t old_size, std::size_
 // once a long string exists.
 void Meter::inspect_last_block() {
   const std::string_view block = std::exchange(last_block_, {});
-  if (block.size() <= longest_string_ || block[kTypeOffset] != LUA_TSTRING) return;
-  std::size_t length = 0;
-  std::memcpy(&length, block.data() + kStringHeader - sizeof length, sizeof length);
-  if (length == block.size() - kStringHeader - 1) longest_string_ = block.size();
+  if (block.empty() || !is_string(block)) return;
+  longest_string_ = std::max(longest_string_, block.size());
+  // A bucket normally has one or two strings, and they differ early.
+  const std::size_t others = bucket_length(block, *arena_, kBucketLengthMax);
+  if (others > 4) pending_ += others * (16 + block.size() / 32);
 }
 
 void Meter::count_instructions(lua_State* state) {
-  const auto hook = [](lua_State* thread, lua_Debug*) {
+  const auto hook = [](lua_State* thread, lua_Debug* debug) {
     Meter& self = of(thread);
-    self.inspect_last_block();
-    self.charge(kHookInterval * (kInstructionWork + self.longest_string_ / 256));
+    if (debug->event == LUA_HOOKCOUNT) {
+      self.inspect_last_block();
+      self.charge(kHookInterval * (kInstructionWork + self.longest_string_ / 256));
+    } else if (debug->event != LUA_HOOKTAILRET) {
+      const std::size_t values = static_cast<std::size_t>(lua_gettop(thread)) +
+                                 (debug->event == LUA_HOOKCALL ? forwarded_arguments(thread) : 0);
+      self.charge(kCallEventWork + kPassedValueWork * values);
+    }
   };
-  lua_sethook(state, hook, LUA_MASKCOUNT, kHookInterval);
+  lua_sethook(state, hook, LUA_MASKCOUNT | LUA_MASKCALL | LUA_MASKRET, kHookInterval);
 }
 
 void Meter::flush() {

@@ -30,6 +30,7 @@ class Meter {
   static Meter& of(lua_State* state);
   /// A lua_Alloc.
   static void* allocate(void* meter, void* block, std::size_t old_size, std::size_t size);
+  /// Charges instructions, calls, and the values that calls pass and return.
   static void count_instructions(lua_State* state);
 
   /// Throws Abort.
@@ -47,7 +48,6 @@ class Meter {
 
   Host& host() const { return *host_; }
   std::size_t available_bytes() const { return arena_->available(); }
-  std::size_t largest_block() const { return largest_block_; }
 
  private:
   static constexpr std::size_t kBatch = 10'000;
@@ -58,9 +58,8 @@ class Meter {
   std::size_t pending_ = 0;
   bool deferred_ = false;
   std::optional<std::uint64_t> random_;
-  std::size_t largest_block_ = 0;
   std::size_t longest_string_ = 0;
-  std::string_view last_block_;  // a large block that Lua has not yet initialized
+  std::string_view last_block_;  // a block that Lua has not yet initialized
 };
 
 }  // namespace ovid::lua

@@ -119,6 +119,7 @@ class ReplyWriter {
   }
 
   void write_entries(bool with_values, int depth) {
+    charge_slots(state_, -1);
     std::size_t count = 0;
     for (lua_pushnil(state_); lua_next(state_, -2) != 0; lua_pop(state_, 1)) ++count;
     output += protocols_.client_resp3 ? resp::header(with_values ? '%' : '~', count)

@@ -1,0 +1,140 @@
+#include "kvs/lua/internals.hpp"
+
+#include <bit>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+
+namespace ovid::lua {
+namespace {
+
+static_assert(sizeof(void*) == 8 && LUA_VERSION_NUM == 501);
+
+template <typename Field>
+Field field_at(const void* object, std::ptrdiff_t offset) {
+  Field value{};
+  std::memcpy(&value, static_cast<const char*>(object) + offset, sizeof value);
+  return value;
+}
+
+// A value is eight bytes and its type. A node of a hash part is a value, its key, and the next node
+// with the same main position.
+constexpr std::size_t kValueBytes = 16;
+constexpr std::ptrdiff_t kTypeOffset = 8;
+constexpr std::size_t kNodeBytes = 40;
+constexpr std::ptrdiff_t kNodeKeyOffset = 16;
+constexpr std::ptrdiff_t kNodeNextOffset = 32;
+constexpr int kDeadKeyType = 11;
+constexpr std::ptrdiff_t kStringHashOffset = 12;
+constexpr std::ptrdiff_t kStringLengthOffset = 16;
+
+/// The slots are numbered in the order of next(): the array part, then the hash part.
+class TableLayout {
+ public:
+  explicit TableLayout(const void* table)
+      : array_(field_at<const char*>(table, 24)),
+        nodes_(field_at<const char*>(table, 32)),
+        array_size_(field_at<std::uint32_t>(table, 56)),
+        node_count_(std::size_t{1} << field_at<std::uint8_t>(table, 11)) {}
+
+  std::size_t size() const { return array_size_ + node_count_; }
+  bool is_empty(std::size_t slot) const {
+    return field_at<int>(slot < array_size_ ? array_ + slot * kValueBytes
+                                            : nodes_ + (slot - array_size_) * kNodeBytes,
+                         kTypeOffset) == LUA_TNIL;
+  }
+
+  /// Of the key at `index`. Adds the nodes that the search visits to `visited`.
+  std::optional<std::size_t> slot_of(lua_State* state, int index, std::size_t& visited) const {
+    const int type = lua_type(state, index);
+    const std::size_t odd_count = (node_count_ - 1) | 1;
+    std::uint64_t bits = reinterpret_cast<std::uintptr_t>(lua_topointer(state, index));
+    std::size_t position = static_cast<std::uint32_t>(bits) % odd_count;
+    if (type == LUA_TNUMBER) {
+      const double number = lua_tonumber(state, index);
+      if (number >= 1 && number <= static_cast<double>(array_size_))
+        if (const auto whole = static_cast<std::size_t>(number);
+            static_cast<double>(whole) == number)
+          return whole - 1;
+      bits = std::bit_cast<std::uint64_t>(number);
+      position = static_cast<std::uint32_t>(bits + (bits >> 32)) % odd_count;
+    } else if (type == LUA_TSTRING) {
+      const char* const string = lua_tostring(state, index) - kStringHeaderBytes;
+      bits = reinterpret_cast<std::uintptr_t>(string);
+      position = field_at<std::uint32_t>(string, kStringHashOffset) % node_count_;
+    } else if (type == LUA_TBOOLEAN) {
+      return std::nullopt;
+    }
+    for (const char* node = nodes_ + position * kNodeBytes; node != nullptr;
+         node = field_at<const char*>(node, kNodeNextOffset), ++visited) {
+      const int its_type = field_at<int>(node, kNodeKeyOffset + kTypeOffset);
+      if ((its_type == type || (its_type == kDeadKeyType && type >= LUA_TSTRING)) &&
+          field_at<std::uint64_t>(node, kNodeKeyOffset) == bits)
+        return array_size_ + static_cast<std::size_t>(node - nodes_) / kNodeBytes;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  const char* const array_;
+  const char* const nodes_;
+  const std::size_t array_size_;
+  const std::size_t node_count_;
+};
+
+}  // namespace
+
+std::size_t slot_count(lua_State* state, int index) {
+  return lua_istable(state, index) ? TableLayout(lua_topointer(state, index)).size() : 0;
+}
+
+std::size_t slots_until_next(lua_State* state) {
+  if (!lua_istable(state, 1)) return 0;
+  const TableLayout table(lua_topointer(state, 1));
+  std::size_t visited = 1;
+  std::size_t slot = 0;
+  if (!lua_isnoneornil(state, 2)) {
+    const auto previous = table.slot_of(state, 2, visited);
+    if (!previous) return table.size();
+    slot = *previous + 1;
+  }
+  for (; slot < table.size() && table.is_empty(slot); ++slot) ++visited;
+  return visited;
+}
+
+std::size_t forwarded_arguments(lua_State* state) {
+  constexpr std::ptrdiff_t kCurrentFrameOffset = 40;
+  constexpr std::ptrdiff_t kFrameBytes = 40;  // its base, function, top, next instruction, ...
+  constexpr std::uint32_t kOpcodeMask = 63;
+  constexpr std::uint32_t kCall = 28;
+  constexpr std::uint32_t kTailCall = 29;
+  constexpr std::uint32_t kVararg = 37;
+  const char* const caller = field_at<const char*>(state, kCurrentFrameOffset) - kFrameBytes;
+  // Only a Lua function with `...` has values between itself and its base.
+  const std::size_t count = static_cast<std::size_t>(field_at<const char*>(caller, 0) -
+                                                     field_at<const char*>(caller, 8)) /
+                                kValueBytes -
+                            1;
+  if (count == 0) return 0;
+  const char* const next = field_at<const char*>(caller, 24);
+  const std::uint32_t current = field_at<std::uint32_t>(next, -4) & kOpcodeMask;
+  if (current != kCall && current != kTailCall) return 0;
+  return (field_at<std::uint32_t>(next, -8) & kOpcodeMask) == kVararg ? count : 0;
+}
+
+bool is_string(std::string_view block) {
+  return block[kTypeOffset] == LUA_TSTRING &&
+         field_at<std::size_t>(block.data(), kStringLengthOffset) ==
+             block.size() - kStringHeaderBytes - 1;
+}
+
+std::size_t bucket_length(std::string_view block, const Arena& arena, std::size_t limit) {
+  std::size_t length = 0;
+  // A buffer of the script's own bytes may look like a string.
+  for (const char* each = field_at<const char*>(block.data(), 0);
+       length < limit && arena.contains(each, sizeof each); each = field_at<const char*>(each, 0))
+    ++length;
+  return length;
+}
+
+}  // namespace ovid::lua

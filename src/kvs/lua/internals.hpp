@@ -1,0 +1,28 @@
+#pragma once
+
+// Measures of work that Lua's interface does not reveal. Only this module knows how Lua 5.1 lays
+// out its objects on a 64-bit machine. It never changes them.
+
+#include <cstddef>
+#include <string_view>
+
+#include <lua.hpp>
+
+#include "kvs/lua/arena.hpp"
+
+namespace ovid::lua {
+
+/// The slots of the table at `index`, with or without a key; 0 for another value.
+std::size_t slot_count(lua_State* state, int index);
+/// How many slots next() inspects, with its table and key at the indexes 1 and 2.
+std::size_t slots_until_next(lua_State* state);
+/// In a call hook: how many arguments the caller has copied from its own `...`.
+std::size_t forwarded_arguments(lua_State* state);
+
+inline constexpr std::size_t kStringHeaderBytes = 24;
+/// For a block whose header was zero before Lua got it.
+bool is_string(std::string_view block);
+/// The other strings in the hash bucket of a new one, up to `limit`. Lua has compared it to each.
+std::size_t bucket_length(std::string_view block, const Arena& arena, std::size_t limit);
+
+}  // namespace ovid::lua
