@@ -36,9 +36,24 @@ std::size_t table_length(lua_State* state) {
   return lua_istable(state, 1) ? lua_objlen(state, 1) : 0;
 }
 
+int exponent_at(lua_State* state, int index) {
+  const double number = lua_tonumber(state, index);
+  int exponent = 0;
+  if (std::isfinite(number)) std::frexp(number, &exponent);
+  return exponent;
+}
+
 void charge_strings(lua_State* state) {
   for (int i = lua_gettop(state); i > 0; --i)
     charge(state, 100 + (lua_type(state, i) == LUA_TSTRING ? 2 * lua_objlen(state, i) : 0));
+}
+
+/// Converting a number to decimal takes longer the further it is from 1.
+void charge_format(lua_State* state) {
+  charge_strings(state);
+  for (int i = lua_gettop(state); i > 0; --i)
+    if (lua_type(state, i) == LUA_TNUMBER)
+      charge(state, 100 + 8 * static_cast<std::size_t>(std::abs(exponent_at(state, i))));
 }
 
 void charge_repeat(lua_State* state) {
@@ -121,11 +136,8 @@ void charge_sort(lua_State* state) {
 
 /// The C library divides bit by bit.
 void charge_remainder(lua_State* state) {
-  int dividend = 0;
-  int divisor = 0;
-  std::frexp(lua_tonumber(state, 1), &dividend);
-  std::frexp(lua_tonumber(state, 2), &divisor);
-  charge(state, 4 * at_least_zero(dividend - divisor));
+  charge_strings(state);
+  charge(state, 4 * at_least_zero(exponent_at(state, 1) - exponent_at(state, 2)));
 }
 
 void charge_traversal(lua_State* state) {
@@ -184,6 +196,7 @@ int call_charged(lua_State* state) {
 }
 
 int to_string_without_address(lua_State* state) {
+  if (lua_type(state, 1) == LUA_TNUMBER) charge_format(state);
   const void* address = lua_topointer(state, 1);
   if (address == nullptr || luaL_getmetafield(state, 1, "__tostring") != 0)
     return lua_tocfunction(state, lua_upvalueindex(2))(state);
@@ -280,7 +293,7 @@ constexpr Replacement kReplacements[] = {
     {"string", "byte", call_charged<charge_byte>},
     {"string", "dump", refuse_unsupported},
     {"string", "find", call_charged<charge_find>},
-    {"string", "format", call_charged<charge_strings>},
+    {"string", "format", call_charged<charge_format>},
     {"string", "gfind", call_charged<charge_gmatch>},
     {"string", "gmatch", call_charged<charge_gmatch>},
     {"string", "gsub", call_charged<charge_gsub>},

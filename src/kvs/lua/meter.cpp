@@ -12,7 +12,7 @@ namespace {
 constexpr int kHookInterval = 100;
 constexpr std::size_t kInstructionWork = 8;
 constexpr std::size_t kAllocationWork = 50;
-constexpr std::size_t kCallEventWork = 8;
+constexpr std::size_t kCallEventWork = 16;
 constexpr std::size_t kPassedValueWork = 2;
 /// Lua hashes only a sample of a string that has more than 31 bytes, so similar ones collide.
 constexpr std::size_t kSampledStringBytes = kStringHeaderBytes + 32;
