@@ -53,9 +53,9 @@ constexpr auto kOmissions = std::to_array<Omission>({
     {"sorting", "sort sort_ro"},
     {"serialized values", "dump migrate restore restore-asking"},
     {"Redis Cluster", "asking cluster readonly readwrite spublish ssubscribe sunsubscribe"},
-    {"Redis replication", "failover psync replconf replicaof role slaveof sync"},
+    {"Redis replication", "failover psync replconf replicaof role slaveof sync wait"},
     {"Redis administration",
-     "bgrewriteaof bgsave debug lastsave lolwut monitor object save shutdown"},
+     "bgrewriteaof bgsave debug lastsave latency lolwut monitor object save shutdown slowlog"},
 });
 
 /// Open addressing, because every request looks its commands up several times.

@@ -19,7 +19,9 @@ class ScriptHost final : public lua::Host {
 
   std::optional<std::string> call(const Arguments& args, bool resp3) override {
     const Command* const command = find_command(args[0], txn_.settings().level);
-    if (command == nullptr && omitted_feature(args[0])) return unsupported(args[0]);
+    // A command of a later level was omitted when this script first ran.
+    if (command == nullptr && (omitted_feature(args[0]) || find_command(args[0])))
+      return unsupported(args[0]);
     if (command == nullptr) return resp::error("ERR Unknown Redis command called from script");
     if (!command->accepts(args))
       return resp::error("ERR Wrong number of args calling Redis command from script");
@@ -68,12 +70,9 @@ class ScriptHost final : public lua::Host {
 
 template <bool kMayWrite>
 void eval(const Arguments& args, Transaction& txn) {
-  const auto count = integer_argument(args[2], txn);
-  if (!count) return;
-  if (*count < 0) return txn.reply_error("ERR Number of keys can't be negative");
-  if (*count > std::ssize(args) - 3)
-    return txn.reply_error("ERR Number of keys can't be greater than number of args");
-  const auto keys = std::span(args).subspan(3, static_cast<std::size_t>(*count));
+  if (const auto error = key_count_error(args)) return txn.reply(*error);
+  const auto count = static_cast<std::size_t>(resp::parse_integer(args[2]).value_or(0));
+  const auto keys = std::span(args).subspan(3, count);
   const lua::Script script{args[1], keys, std::span(args).subspan(3 + keys.size()), txn.resp3()};
   std::optional<agent::SlotRange> slots;
   for (const std::string_view key : keys) include_key(slots, key);
@@ -85,6 +84,8 @@ void eval(const Arguments& args, Transaction& txn) {
   txn.set_resp3(script.resp3);
   if (!outcome.aborted)
     txn.reply(outcome.reply);
+  else if (txn.work_left() < 0)
+    txn.fail(resp::error("ERR the script exceeds the work limit; it had no effect"));
   else if (!txn.failed())
     txn.fail(outcome.reply);
 }
@@ -104,6 +105,15 @@ Commands script_commands() {
 }
 
 }  // namespace redis
+
+std::optional<std::string> key_count_error(const resp::Arguments& args) {
+  const auto count = resp::parse_integer(args[2]);
+  if (!count) return std::string(resp::kNotAnInteger);
+  if (*count < 0) return resp::error("ERR Number of keys can't be negative");
+  if (*count > std::ssize(args) - 3)
+    return resp::error("ERR Number of keys can't be greater than number of args");
+  return std::nullopt;
+}
 
 std::optional<std::string> script_syntax_error(std::string_view body) {
   return lua::syntax_error(body);

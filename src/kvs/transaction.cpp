@@ -36,6 +36,10 @@ std::string reply_too_long_error(std::size_t limit) {
       "ERR reply exceeds the limit of {} bytes; request fewer keys, or use SCAN", limit));
 }
 
+std::string value_too_long_error(std::size_t limit) {
+  return resp::error(fmt::format("ERR value exceeds the limit of {} bytes", limit));
+}
+
 std::optional<Value> Transaction::find(std::string_view key) {
   auto value = table().find(key);
   if (value && has_expired(*value)) value.reset();
@@ -291,8 +295,7 @@ bool Transaction::matches(std::string_view pattern, std::string_view text) {
 
 bool Transaction::check_size(std::size_t bytes) {
   if (bytes <= settings_.value_bytes_max) return true;
-  fail(resp::error(
-      fmt::format("ERR value exceeds the limit of {} bytes", settings_.value_bytes_max)));
+  fail(value_too_long_error(settings_.value_bytes_max));
   return false;
 }
 

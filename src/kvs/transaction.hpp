@@ -25,6 +25,7 @@ namespace ovid::agents {
 inline constexpr std::size_t kStoredValueBytesMax = std::size_t{1} << 20;
 
 std::string reply_too_long_error(std::size_t limit);
+std::string value_too_long_error(std::size_t limit);
 
 /// Borrows the keyspace. Views and pointers into the store are valid until the next write, and must
 /// not be passed to one. After a failure commands may carry on: finish() undoes all their writes.

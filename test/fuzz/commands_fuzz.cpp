@@ -82,7 +82,8 @@ bool is_one_reply(std::string_view reply) {
 
 struct Replica {
   std::string execute(std::string_view message, agent::Effects& clock) {
-    agents::Transaction transaction(keyspace, {kCapacity, {}, 2, &clock});
+    agents::Transaction transaction(
+        keyspace, {.capacity = kCapacity, .level = 2, .clock = &clock, .owns_all_slots = false});
     return agents::execute_redis(Exact(message).view(), transaction);
   }
   void restart() {

@@ -44,7 +44,8 @@ class SmallStore final : public cluster::Calls {
     const std::string outside_before = outside();
     ++steps_;
     clock_.set_time({std::chrono::seconds(steps_), std::chrono::seconds(steps_)});
-    agents::Transaction transaction(keyspace_, {kCapacity, {}, 2, &clock_});
+    agents::Transaction transaction(
+        keyspace_, {.capacity = kCapacity, .level = 2, .clock = &clock_, .owns_all_slots = false});
     std::string reply = agents::execute_redis(message.view(), transaction);
     check(outside() == outside_before, "writes stay within their scope");
     check(keyspace_.bytes() <= kCapacity, "the capacity holds");

@@ -25,7 +25,7 @@ def streams() -> Dict[str, bytes]:
     return {name: b"\2" + stream for name, stream in {
         "strings": arrays(b"SET a 1 NX GET", b"SET a 2 IFEQ 1", b"APPEND a 0", b"GETDEL a"),
         "transaction": arrays(b"MULTI", b"MSET a 1 b 2", b"DEL a", b"MGET a b", b"EXEC"),
-        "rollback": b"setnx a 1\nmulti\nincr a\nflushall\nset b " + b"x" * 990 + b"\nexec\ndbsize\n",
+        "rollback": b"setnx a 1\nmulti\nincr a\nflushall\nset b %s\nexec\ndbsize\n" % (b"x" * 990),
         "numbers": b"incrby n 9223372036854775807\nincr n\ndecrby n -1\nstrlen n\nexists n\n",
         "patterns": b"mset ab 1 {a}c 2\nkeys *[^a-b\\]]?\nscan 0 match a* count 1 type string\n",
         "handshake": b"hello 3 auth default p setname n\nclient getname\nselect 0\ninfo all\n"

@@ -186,6 +186,23 @@ TEST_F(RespSessionTest, APartlyExecutedSplitCommandDoesNotClaimToHaveNoEffect) {
   EXPECT_EQ(after_failure(), "-CLUSTERDOWN");
 }
 
+TEST_F(RespSessionTest, ACommandIsValidatedBeforeItIsSplit) {
+  const std::string value((std::size_t{1} << 20) + 1, 'v');
+  EXPECT_EQ(after_sending(resp::command({"MSET", "a", "1", "b", value}) + "MSET a 1 b\n"),
+            "-ERR -ERR");
+  EXPECT_TRUE(calls_.open.empty());
+}
+
+TEST_F(RespSessionTest, WhatIsLeftOutSaysSo) {
+  for (const char* command : {"CONFIG SET maxmemory-policy allkeys-lru\n", "WAIT 1 0\n",
+                              "SLOWLOG GET\n", "LATENCY LATEST\n"}) {
+    session_.receive(command);
+    session_.run();
+    EXPECT_NE(session_.output().find("Ovid does not support"), std::string_view::npos) << command;
+    EXPECT_EQ(replies(), "-ERR");
+  }
+}
+
 TEST_F(RespSessionTest, APipelineWithoutAnyEffectMayBeResent) {
   after_sending("INCR a\nINCR b\nGET c\nGET d\n");
   EXPECT_EQ(after_failure(), "");

@@ -107,7 +107,7 @@ TEST_F(ScriptTest, ExceedingABudgetHasNoEffectAndCannotBeCaught) {
         eval("redis.call('set', 'k', 1) pcall(function() "s + (work[0] == '(' ? "return " : "") +
              work + " end) return 'done'");
     EXPECT_TRUE(reply.starts_with('-')) << work << ": " << reply;
-    EXPECT_EQ(reply.find("compiling"), std::string::npos) << reply;
+    EXPECT_TRUE(reply.ends_with("had no effect\r\n")) << work << ": " << reply;
     EXPECT_EQ(run({"exists", "k"}), ":0\r\n") << work;
   }
   EXPECT_TRUE(eval("local t = {} t[1] = t return t").starts_with('-'));
@@ -121,6 +121,12 @@ TEST_F(ScriptTest, WorkThatNoInstructionShowsIsCharged) {
       "local first = next(t) for k in pairs(t) do if k ~= first then t[k] = nil end end ";
   const std::string varargs =
       "local t = {} for i = 1, 7000 do t[i] = i end local function g() end ";
+  // Values are fixed as late as possible (M. D. McIlroy: "A killer adversary for quicksort").
+  const std::string worst_order =
+      "local t, places, fixed, pivot = {}, {}, 0 for i = 1, 600 do t[i], places[i] = 600, i end "
+      "table.sort(places, function(a, b) if t[a] == 600 and t[b] == 600 then "
+      "t[a == pivot and a or b], fixed = fixed, fixed + 1 end "
+      "pivot = t[a] == 600 and a or t[b] == 600 and b or pivot return t[a] < t[b] end) ";
   const std::vector<std::pair<std::string, std::string>> scripts{
       {sparse, "for i = 1, 100 do next(t, first) end"},
       {sparse, "local step = pairs(t) for i = 1, 100 do step(t, first) end"},
@@ -133,7 +139,8 @@ TEST_F(ScriptTest, WorkThatNoInstructionShowsIsCharged) {
       {"local source = ('a or '):rep(1000) ", "loadstring('return ' .. source .. 'a')"},
       {"local t, s = {}, ('x'):rep(99) ",
        "for i = 1, 255 do t[i] = s .. string.char(i) .. 'y' end"},
-      {"local t = {} for i = 1, 4000 do t[i] = math.min(i, 4000 - i) end ", "table.sort(t)"},
+      {"", "for i = 1, 100 do string.format('%f', 1e308) end"},
+      {worst_order, "table.sort(t)"},
   };
   for (const auto& [setup, work] : scripts)
     EXPECT_GT(work_of(setup + work) - work_of(setup), 500'000) << work;

@@ -17,6 +17,7 @@ constexpr std::size_t kWatchedBytesMax = std::size_t{512} << 10;
 constexpr std::size_t kTopicNameBytesMax = std::size_t{64} << 10;
 /// What a watched key or a subscription is taken to need besides its name.
 constexpr std::size_t kNameOverheadBytes = 48;
+constexpr std::size_t kSha1HexBytes = 40;
 constexpr std::string_view kClientGone = "the client has closed its side of the connection";
 
 std::optional<agents::Database> parse_database(std::string_view text) {
@@ -180,6 +181,10 @@ void RespSession::submit(const agents::redis::Command* command, std::string_view
 }
 
 bool RespSession::split(const agents::redis::Command& command, const resp::Arguments& args) {
+  if (const auto error = SplitCommand::refusal(command, args)) {
+    reply(*error);
+    return true;
+  }
   SplitCommand whole;
   const std::vector<std::string> parts = whole.divide(command, args);
   if (parts.empty()) return false;
@@ -192,12 +197,17 @@ bool RespSession::split(const agents::redis::Command& command, const resp::Argum
 void RespSession::evaluate(const GatewayCommand& command, const resp::Arguments& args) {
   agents::ScriptCache& scripts = server_.scripts;
   if (command.verb == Verb::Eval) {
-    if (!scripts.find(agents::sha1_hex(args[1])) && !agents::script_syntax_error(args[1]))
+    if (!scripts.find(agents::sha1_hex(args[1])) && !agents::key_count_error(args) &&
+        !agents::script_syntax_error(args[1]))
       scripts.add(args[1]);
     return submit(agents::redis::find_command(args[0]), parser_.text(), args);
   }
   const std::string* const body = scripts.find(args[1]);
-  if (!body) return reject(resp::error("NOSCRIPT No matching script. Please use EVAL."));
+  if (!body) {
+    const auto error =
+        args[1].size() == kSha1HexBytes ? agents::key_count_error(args) : std::nullopt;
+    return reject(error.value_or(resp::error("NOSCRIPT No matching script. Please use EVAL.")));
+  }
   resp::Arguments expanded = args;
   expanded[0] = command.name.ends_with("_ro") ? "eval_ro" : "eval";
   expanded[1] = *body;

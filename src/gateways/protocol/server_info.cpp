@@ -95,6 +95,10 @@ std::string info_text(const resp::Arguments& args, const RespServer& server,
 
 std::string config_reply(const resp::Arguments& args, const RespServer& server, bool resp3,
                          const Statistics& store) {
+  if (resp::is_keyword(args[1], "set"))
+    return resp::error(
+        "ERR Ovid does not support CONFIG SET, keyspace notifications or eviction; the store's "
+        "settings are in its service file");
   if (!resp::is_keyword(args[1], "get") || args.size() < 3) return resp::subcommand_error(args[1]);
   // The settings with which Redis behaves as the store does.
   std::vector<std::pair<std::string_view, std::string>> settings{

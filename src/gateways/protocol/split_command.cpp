@@ -9,11 +9,20 @@
 
 namespace ovid::gateways {
 
+std::optional<std::string> SplitCommand::refusal(const agents::redis::Command& command,
+                                                 const resp::Arguments& args) {
+  if (command.name != "mset") return std::nullopt;
+  if (args.size() % 2 == 0) return resp::arity_error(command.name);
+  for (std::size_t i = 2; i < args.size(); i += 2)
+    if (args[i].size() > agents::kStoredValueBytesMax)
+      return agents::value_too_long_error(agents::kStoredValueBytesMax);
+  return std::nullopt;
+}
+
 std::vector<std::string> SplitCommand::divide(const agents::redis::Command& command,
                                               const resp::Arguments& args) {
   const auto step = static_cast<std::size_t>(command.keys.step);
-  if (args.size() <= 1 + step || (args.size() - 1) % step != 0 ||
-      !resp::is_one_of(command.name, "mget mset del unlink exists"))
+  if (args.size() <= 1 + step || !resp::is_one_of(command.name, "mget mset del unlink exists"))
     return {};
   const std::size_t count = (args.size() - 1) / step;
   std::map<std::uint16_t, std::vector<std::size_t>> by_slot;

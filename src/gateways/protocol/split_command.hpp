@@ -4,6 +4,7 @@
 // division by shard, this one stays valid while slots move.
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,9 @@ namespace ovid::gateways {
 
 class SplitCommand {
  public:
+  /// The error reply to a command of which only some parts would be refused.
+  static std::optional<std::string> refusal(const agents::redis::Command& command,
+                                            const resp::Arguments& args);
   /// Returns the parts, each a RESP array. None if this command is not split.
   std::vector<std::string> divide(const agents::redis::Command& command,
                                   const resp::Arguments& args);
