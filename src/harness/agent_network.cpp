@@ -81,6 +81,11 @@ std::string describe_fault(const MessageFault& fault, const std::vector<std::str
 
 }  // namespace
 
+std::string unconnected_route_warning(const std::string& agent, std::uint64_t route) {
+  return fmt::format("{} sent to route {}, which is not connected; the message was dropped", agent,
+                     route);
+}
+
 AgentNetwork::AgentNetwork(ServiceRun& run)
     : run_(run), until_(sim::quiet_from(run.scenario.length)) {
   const Scenario& scenario = run.scenario;
@@ -193,6 +198,26 @@ void AgentNetwork::isolate(Fault& fault) {
       schedule(group, task.holder == former ? std::min(due, fault.at) : due, std::move(task));
 }
 
+/// See sim::Reduction::draws.
+std::uint64_t AgentNetwork::draw_for(Fault& fault) {
+  if (fault.percent == 100 && fault.kind != MessageFault::Kind::Jitter) return 0;
+  const sim::Reduction& reduction = run_.scenario.reduction;
+  const auto at = std::chrono::floor<std::chrono::microseconds>(reduction.planned(now()));
+  const auto [first, end] =
+      std::equal_range(reduction.draws.begin(), reduction.draws.end(), sim::Draw{fault.number},
+                       [](const auto& one, const auto& other) { return one.fault < other.fault; });
+  // Messages that are sent together take their draws in turn.
+  const auto distance = [&](const sim::Draw& each) {
+    return std::pair(std::chrono::abs(each.at - at), fault.drawn.contains(each.number));
+  };
+  const std::uint64_t number = first == end
+                                   ? fault.drawn.size() + 1
+                                   : std::ranges::min_element(first, end, {}, distance)->number;
+  fault.drawn.insert(number);
+  run_.coverage.usage.draws.push_back({fault.number, number, at});
+  return number;
+}
+
 AgentNetwork::Fate AgentNetwork::fate_of(const std::string& from, const std::string& to) {
   advance();
   const std::size_t sender = numbers_.at(from);
@@ -203,7 +228,7 @@ AgentNetwork::Fate AgentNetwork::fate_of(const std::string& from, const std::str
     const bool matches = fault->to ? fault->from == sender && fault->to == receiver
                                    : (fault->from == sender) != (fault->from == receiver);
     if (!matches || time < fault->at || fate.is_lost) continue;
-    sim::SeededRandom random = random_for({run_.seed, fault->number, ++fault->matches});
+    sim::SeededRandom random = random_for({run_.seed, fault->number, draw_for(*fault)});
     if (!random.chance(fault->percent, 100)) continue;
     base::Duration due = time + fault->by;
     if (fault->kind == MessageFault::Kind::Hold) due = fault->at + fault->lasting;
@@ -245,9 +270,7 @@ void AgentNetwork::send(SimulatedBox& box, const cluster::Machine& machine,
     // During a change, a route may not exist yet.
     const auto& routes = run_.grid.agents.at(run_.id_of(wiring.plan.agent)).routes;
     if (send.id < agent::kFirstCallPort && !routes.contains({static_cast<std::uint16_t>(send.id)}))
-      run_.coverage.warnings[fmt::format(
-          "{} sent to route {}, which is not connected; the message was dropped", wiring.plan.agent,
-          send.id)] = 1;
+      run_.coverage.warnings[unconnected_route_warning(wiring.plan.agent, send.id)] = 1;
     return;
   }
   if (!run_.scenario.is_unreliable || send.text.size() > agent::kContentsBytesMax) return;

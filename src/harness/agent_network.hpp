@@ -21,6 +21,8 @@
 
 namespace ovid::harness {
 
+std::string unconnected_route_warning(const std::string& agent, std::uint64_t route);
+
 class AgentNetwork final : public Plugin {
  public:
   explicit AgentNetwork(ServiceRun& run);
@@ -39,7 +41,7 @@ class AgentNetwork final : public Plugin {
   /// A planned fault that this run has. Its times are actual ones.
   struct Fault : MessageFault {
     std::size_t number = 0;
-    std::uint64_t matches = 0;
+    std::set<std::uint64_t> drawn{};
     std::optional<std::size_t> usage{};  // once it has had an effect
   };
   struct Fate {
@@ -65,6 +67,7 @@ class AgentNetwork final : public Plugin {
   void fire_triggers(const cluster::Wiring& wiring, const cluster::Input& input,
                      const cluster::Step& step);
   void isolate(Fault& fault);
+  std::uint64_t draw_for(Fault& fault);
   Fate fate_of(const std::string& from, const std::string& to);
   void send(SimulatedBox& box, const cluster::Machine& machine, const cluster::Operation& send);
   void carry(SimulatedBox& box, const cluster::Machine& machine, const cluster::RouteTarget& target,

@@ -1,6 +1,7 @@
 #include "sim/reduction.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
@@ -14,9 +15,26 @@ namespace ovid::sim {
 namespace {
 
 constexpr std::uint32_t kCaseNumberMax = 1'000'000'000;
+constexpr std::int64_t kDrawTimeUsMax = 1'000'000'000'000;
 
 std::int64_t floor_ms(base::Duration time) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(time).count();
+}
+
+/// "FAULT.NUMBER.MICROSECONDS"
+bool read_draw(std::string_view text, std::vector<Draw>& into) {
+  std::array<std::int64_t, 3> parts{};
+  for (std::int64_t& part : parts) {
+    const auto [first, rest] = base::halves_of(text, '.');
+    part = base::read_integer<std::int64_t>(first, 0, kDrawTimeUsMax).value_or(-1);
+    if (part < 0) return false;
+    text = rest;
+  }
+  const Draw draw{static_cast<std::size_t>(parts[0]), static_cast<std::uint64_t>(parts[1]),
+                  std::chrono::microseconds(parts[2])};
+  if (!text.empty() || (!into.empty() && into.back().fault > draw.fault)) return false;
+  into.push_back(draw);
+  return true;
 }
 
 /// False if the item is malformed or out of order.
@@ -27,6 +45,7 @@ bool read_case_item(std::string_view item, Reduction& into) {
     return true;
   }
   if (item.empty()) return false;
+  if (item[0] == 'd') return read_draw(item.substr(1), into.draws);
   const auto [left, right] = base::halves_of(item.substr(1), item[0] == 't' ? '-' : '.');
   const auto first = base::read_integer<std::uint32_t>(left, 0, kCaseNumberMax);
   const auto second = base::read_integer<std::uint32_t>(right, 0, kCaseNumberMax);
@@ -90,6 +109,9 @@ std::string text_of(const Reduction& reduction) {
   if (!reduction.message_faults) items.emplace_back("messages");
   for (const std::size_t fault : reduction.message_faults.value_or(std::vector<std::size_t>()))
     items.push_back(fmt::format("m{}", fault));
+  for (const Draw& draw : reduction.draws)
+    items.push_back(
+        fmt::format("d{}.{}.{}", draw.fault, draw.number, draw.at / std::chrono::microseconds(1)));
   for (const Reduction::Interval& cut : reduction.cuts)
     items.push_back(fmt::format("t{}-{}", floor_ms(cut.first), floor_ms(cut.end)));
   if (reduction.plain) items.emplace_back("p");

@@ -23,6 +23,15 @@ struct CallId {
   bool operator==(const CallId&) const = default;
 };
 
+/// The random number that has decided what a fault did to one message.
+struct Draw {
+  std::size_t fault = 0;
+  std::uint64_t number = 0;  ///< in the fault's random stream
+  base::Duration at{};       ///< when the message was sent; planned, in whole microseconds
+
+  bool operator==(const Draw&) const = default;
+};
+
 struct Reduction {
   struct Interval {
     base::Duration first{};
@@ -36,6 +45,9 @@ struct Reduction {
   std::vector<Interval> cuts{};  ///< of planned time, in whole ms; ascending and disjoint
   bool plain = false;            ///< fast disks and links, and no faults but those listed
   std::uint64_t variant = 0;     ///< other than 0: other random latencies and timers
+  /// By fault. A message gets the draw that is nearest in time, and so keeps its fate if earlier
+  /// ones are left out. A fault without any draws its numbers in order.
+  std::vector<Draw> draws{};
 
   /// A time inside a cut maps to the moment of that cut.
   base::Duration actual(base::Duration planned) const;
@@ -48,7 +60,7 @@ struct Reduction {
   bool operator==(const Reduction&) const = default;
 };
 
-/// One word for `--case`, such as "c12.5,c40.9,m17,t600-9100,p".
+/// One word for `--case`, such as "c12.5,c40.9,m17,d17.2.9140250,t600-9100,p".
 std::string text_of(const Reduction& reduction);
 std::optional<Reduction> parse_reduction(std::string_view text);
 
@@ -68,6 +80,7 @@ struct Usage {
 
   std::vector<Call> calls{};
   std::vector<Fault> message_faults{};
+  std::vector<Draw> draws{};
   std::uint64_t steps = 0;  ///< of agents, on all replicas
 };
 

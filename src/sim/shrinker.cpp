@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/base/words.hpp"
+#include "sim/network/seeded_random.hpp"
 
 namespace ovid::sim {
 namespace {
@@ -20,7 +21,6 @@ using namespace std::chrono_literals;
 /// In steps of agents and delivered records, plus kShrinkRunCost for each run.
 constexpr std::uint64_t kShrinkBudget = 1'000'000;
 constexpr std::uint64_t kShrinkRunCost = 300;
-constexpr std::uint64_t kShrinkVariants = 6;
 /// The grid is founded by then.
 constexpr base::Duration kFirstCut = 600ms;
 /// A smaller run may fail this much later.
@@ -59,17 +59,12 @@ class Shrinker {
 
   CampaignOptions shrink() {
     attempt([](CampaignOptions& smaller) { smaller.only_faults->clear(); });
-    for (std::uint64_t variant = 0; variant <= kShrinkVariants && has_budget();) {
+    reduce();
+    for (std::size_t tries = 0; has_budget() && size() > 3 && tries < variants_to_try(); ++tries) {
       const std::size_t before = size();
-      variant_ = variant == 0 ? best_.reduction.variant : variant;
-      if (!best_.reduction.plain)
-        attempt([](CampaignOptions& smaller) { smaller.reduction.plain = true; });
-      cut_stretches();
-      drop_items();
-      if (size() <= 3) break;
-      if (size() == before) ++variant;
+      if (drop_in_variant()) reduce();
+      if (size() < before) tries = 0;
     }
-    variant_ = best_.reduction.variant;
     spent_ = std::min(spent_, kShrinkBudget * 9 / 10);
     cut_gaps();
     spent_ = 0;
@@ -77,6 +72,12 @@ class Shrinker {
       smaller.reduction.calls = calls();
       smaller.reduction.message_faults = message_faults();
     });
+    // For a short replay command.
+    if (!attempt([](CampaignOptions& smaller) { smaller.reduction.draws.clear(); }))
+      std::erase_if(best_.reduction.draws, [this](const Draw& each) {
+        const auto& kept = best_.reduction.message_faults;
+        return kept && !std::ranges::binary_search(*kept, each.fault);
+      });
     best_.only_faults = chosen_faults(best_, seed_);
     return best_;
   }
@@ -88,6 +89,11 @@ class Shrinker {
   bool fails_at_end() const { return verdict_.ended + 1s >= length_of(best_); }
   std::size_t size() const {
     return usage().calls.size() + usage().message_faults.size() + best_.only_faults->size();
+  }
+
+  /// The more calls are left, the likelier it is that one is needless, and the harder to hit.
+  std::size_t variants_to_try() const {
+    return 30 + 10 * usage().calls.size() * usage().calls.size();
   }
 
   std::vector<CallId> calls() const {
@@ -104,15 +110,55 @@ class Shrinker {
     return numbers;
   }
 
+  std::vector<Draw> draws() const {
+    std::vector<Draw> all = usage().draws;
+    std::ranges::stable_sort(all, {}, &Draw::fault);
+    return all;
+  }
+
+  /// Until nothing more can be left out of the present variant.
+  void reduce() {
+    for (std::size_t before = 0; std::exchange(before, size()) != size();) {
+      attempt([](CampaignOptions& smaller) { smaller.reduction.plain = true; });
+      cut_stretches();
+      drop_items();
+    }
+  }
+
+  /// A needless call or fault may seem needed, because it changes the timing of the others. So this
+  /// leaves out random items, and also changes latencies, timers or the fate of a message.
+  bool drop_in_variant() {
+    return attempt([this](CampaignOptions& smaller) {
+      Reduction& reduction = smaller.reduction;
+      if (++variants_; random_.chance(1, 2)) reduction.variant = variants_;
+      for (Draw& draw : reduction.draws)
+        if (random_.chance(1, reduction.draws.size())) draw.number = 1 + random_.below(1000);
+      reduction.plain |= random_.chance(1, 2);
+      const auto drop_one = [this](auto& items) {
+        items.erase(items.begin() + static_cast<std::ptrdiff_t>(random_.below(items.size())));
+      };
+      auto& kept_calls = reduction.calls.emplace(calls());
+      auto& kept_faults = reduction.message_faults.emplace(message_faults());
+      if (kept_calls.size() > 1 && random_.chance(3, 4)) {
+        for (auto count = 1 + random_.below((kept_calls.size() + 2) / 3); count > 0; --count)
+          drop_one(kept_calls);
+      } else if (!smaller.only_faults->empty() && (kept_faults.empty() || random_.chance(1, 2))) {
+        drop_one(*smaller.only_faults);
+      } else if (!kept_faults.empty()) {
+        drop_one(kept_faults);
+      }
+    });
+  }
+
   /// Keeps the change if the run still fails the same check.
   template <typename Change>
   bool attempt(const Change& change) {
     if (!has_budget()) return false;
     CampaignOptions smaller = best_;
+    smaller.reduction.draws = draws();
+    const Reduction unchanged = smaller.reduction;
     change(smaller);
-    if (smaller.reduction == best_.reduction && smaller.only_faults == best_.only_faults)
-      return false;
-    smaller.reduction.variant = variant_;
+    if (smaller.reduction == unchanged && smaller.only_faults == best_.only_faults) return false;
     if (!fails_at_end())
       smaller.stop_at =
           smaller.reduction.actual(best_.reduction.planned(verdict_.ended)) + kShrinkSlack;
@@ -201,7 +247,8 @@ class Shrinker {
   CampaignOptions best_;
   Verdict verdict_;  // of best_
   const std::string check_;
-  std::uint64_t variant_ = 0;  // of the attempts
+  std::uint64_t variants_ = 0;  // tried so far
+  SeededRandom random_{seed_};
   std::uint64_t spent_ = 0;
 };
 

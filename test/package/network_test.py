@@ -68,12 +68,13 @@ def test_the_unreliable_network_repeats_and_reorders_and_replicas_agree(tmp_path
     assert states_in(done.stdout) >= {"late", "repeated", "reordered", "crossed a restart"}
 
 
-def test_a_stale_read_shrinks_to_fewer_than_ten_calls_and_replays(tmp_path):
-    checks = {"invariants": [ovid.at_end(protocols.linearizable)]}
+@pytest.mark.parametrize("network", ["ordered", "unreliable"])
+def test_a_stale_read_shrinks_to_at_most_five_calls_and_replays(tmp_path, network):
+    checks = {"invariants": [ovid.at_end(protocols.linearizable)], "network": network}
     ovid.simulate(members(tmp_path, "Register"), seeds=4, seconds=10, **checks)
     failure = failure_of(members(tmp_path, "Register", bug=True), seconds=10, **checks)
     calls = re.findall(r"t=([\d.]+) call ", str(failure))
-    assert 3 <= len(calls) < 10 and f"calls needed, {len(calls)}:" in str(failure)
+    assert 3 <= len(calls) <= 5 and f"calls needed, {len(calls)}:" in str(failure)
     assert float(calls[-1]) < 3
     assert len(failure.replay.partition("s.toml")[2]) < 160
     replay = subprocess.run(failure.replay, shell=True, text=True, capture_output=True,
@@ -140,7 +141,8 @@ def test_unanswered_calls_and_unconnected_routes_warn(tmp_path):
     assert "calls needed, 2:" in str(failure)
 
 
-@pytest.mark.parametrize("option", ["--case c1", "--case m2,m1", "--case t9-3", "--network lossy"])
+@pytest.mark.parametrize("option", ["--case c1", "--case m2,m1", "--case t9-3", "--case d1.2",
+                                    "--case d2.1.5,d1.1.5", "--network lossy"])
 def test_a_malformed_option_is_refused(tmp_path, option):
     done = sim(single(tmp_path, app=ECHO), option)
     assert done.returncode == 2 and option in done.stderr
