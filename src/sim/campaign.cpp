@@ -353,8 +353,10 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
     if (last.size() > (options.names.empty() ? kLastEvents : kLastAgentEvents)) last.pop_front();
   });
   std::string text =
-      fmt::format("seed {} violates an invariant: {}\n  faults needed, {} of {}:\n", seed,
-                  verdict.violation.value_or("?"), faults.size(), schedule.size());
+      fmt::format("seed {} violates an invariant: {}\n", seed, verdict.violation.value_or("?"));
+  if (!schedule.empty())
+    text += fmt::format("  faults needed, {} of {}{}\n", faults.size(), schedule.size(),
+                        faults.empty() ? "" : ":");
   for (std::size_t i = 0; i < faults.size(); ++i) {
     const std::string fault = text_of(actions[i], options.names);
     text += fmt::format("    {}: {}{}\n", faults[i], fault,

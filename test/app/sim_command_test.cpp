@@ -67,7 +67,7 @@ TEST(SimCommand, LetsAGridThatMustBeHealthyHaveNoFaultsButPoorPaths) {
 }
 
 TEST(Faults, ThatFitIntoNoRunAreRefused) {
-  expect_refused("sim --nodes 1", "--faults all: no fault fits into 30 s of 1 nodes");
+  expect_refused("sim --nodes 1", "--faults all: no fault fits into 30 s of 1 node;");
   expect_refused("sim --nodes 1 --faults crash", "--faults crash");
   expect_refused("sim --seconds 6.5", "no fault fits into 6.5 s");
   accepted<SimOptions>("sim --seconds 6.6");

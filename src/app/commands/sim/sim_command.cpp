@@ -19,6 +19,7 @@
 #include "app/commands/sim/sim_setting.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
+#include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
@@ -224,14 +225,15 @@ SimRecording recording_of(const SimOptions& options, const sim::CampaignOptions&
 std::string skipped_in(const sim::Coverage& coverage, std::uint64_t runs) {
   std::string lines;
   for (const auto& [names, count] : coverage.skipped)
-    lines += fmt::format("not checked in {} of {} runs, where a fault never healed: {}\n", count,
-                         runs, names);
+    lines += fmt::format("not checked in {} of {}, where a fault never healed: {}\n", count,
+                         base::counted(runs, "run"), names);
   return lines;
 }
 
 void print_warnings(const sim::Coverage& coverage, std::uint64_t runs) {
   for (const auto& [text, count] : coverage.warnings)
-    print_error(fmt::format("warning: {} (in {} of {} runs)\n", text, count, runs));
+    print_error(
+        fmt::format("warning: {} (in {} of {})\n", text, count, base::counted(runs, "run")));
 }
 
 /// After the trace of one run.
@@ -268,11 +270,16 @@ int report_failure(const SimOptions& options, std::uint64_t seed) {
   return 1;
 }
 
+std::string nodes_text(int nodes) {
+  return nodes == 0 ? "1 to 9 nodes" : base::counted(static_cast<std::uint64_t>(nodes), "node");
+}
+
 int run_range(const SimOptions& options) {
   keep_freed_memory();
   const bool show = isatty(STDERR_FILENO) != 0;
   const auto tell = [&](std::uint64_t done) {
-    print_error(fmt::format("\r{} seeds of {}..{}", done, options.seeds.first, options.seeds.last));
+    print_error(fmt::format("\r{} of {}..{}", base::counted(done, "seed"), options.seeds.first,
+                            options.seeds.last));
   };
   const SeedRuns runs = run_seeds(
       options.kinds, options.seeds, options.jobs,
@@ -281,13 +288,14 @@ int run_range(const SimOptions& options) {
   if (show) print_error(fmt::format("\r{:70}\r", ""));
   if (runs.failed) return report_failure(options, *runs.failed);
   if (runs.faults == 0 && faults_expected(options.campaign)) return no_fault(options);
-  print_result(fmt::format(
-      "{} seeds, {} nodes, {:g} s each: all invariants held; {} records delivered\n", runs.seeds,
-      options.campaign.nodes == 0 ? "1 to 9" : fmt::format("{}", options.campaign.nodes),
-      std::chrono::duration<double>(options.campaign.length).count(), runs.delivered));
+  print_result(fmt::format("{}, {}, {:g} s each: all invariants held; {} records delivered\n",
+                           base::counted(runs.seeds, "seed"), nodes_text(options.campaign.nodes),
+                           std::chrono::duration<double>(options.campaign.length).count(),
+                           runs.delivered));
   if (options.campaign.service)
-    print_result(fmt::format("{} operations completed\n{}{}", runs.coverage.operations,
-                             options.checks, skipped_in(runs.coverage, runs.seeds)));
+    print_result(fmt::format("{} completed\n{}{}",
+                             base::counted(runs.coverage.operations, "operation"), options.checks,
+                             skipped_in(runs.coverage, runs.seeds)));
   print_warnings(runs.coverage, runs.seeds);
   if (options.campaign.service && runs.coverage.operations == 0)
     print_error("warning: no request got a reply; check the return routes and the workload\n");
@@ -541,8 +549,8 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   if (raw.script.empty() && faults_wanted(campaign) &&
       !sim::room_for_faults(campaign.nodes == 0 ? base::kNodesMax : campaign.nodes, campaign.length,
                             campaign.service))
-    return fmt::format("--faults {}: no fault fits into {} s of {} nodes; use --faults none",
-                       raw.faults, raw.seconds, campaign.nodes);
+    return fmt::format("--faults {}: no fault fits into {} s of {}; use --faults none", raw.faults,
+                       raw.seconds, nodes_text(campaign.nodes));
   options.kinds = raw.kinds;
   options.jobs = raw.jobs;
   options.script = raw.script;
