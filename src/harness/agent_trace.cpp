@@ -32,6 +32,8 @@ class AgentTracePlugin final : public Plugin, public cluster::TraceSink {
     }
   }
 
+  std::map<std::uint64_t, cluster::StepTexts>* kept_texts() override { return &texts_; }
+
   void lost(std::uint64_t trace_id) override {
     if (has_failed_ || !run_.world().traces_agents()) return;
     if (auto loss = losses_.extract(trace_id))
@@ -45,6 +47,7 @@ class AgentTracePlugin final : public Plugin, public cluster::TraceSink {
   std::set<std::uint64_t> reported_;                     // steps
   std::map<std::uint64_t, observe::AgentEvent> losses_;  // to report if a sent message is lost
   std::set<std::uint64_t> lost_early_;
+  std::map<std::uint64_t, cluster::StepTexts> texts_;
   bool has_failed_ = false;  // the rest of that turn is of no interest
 };
 

@@ -9,13 +9,14 @@
 #include <utility>
 
 #include "ovid/agent/agent.hpp"
+#include "ovid/agent/describe.hpp"
 #include "sim/control.hpp"
 
 namespace ovid::box {
 
 /// Types lines at the terminal of an agent, whose timers must be below kTyping, until the
 /// workload ends. Somebody who gets no answer waits a while, but not for ever.
-class Scripted final : public agent::Agent {
+class Scripted final : public agent::Agent, public agent::Describing {
  public:
   static constexpr agent::TimerId kTyping{(std::uint32_t{1} << 31) - 1};
   /// So many pauses an answer may take.
@@ -44,6 +45,9 @@ class Scripted final : public agent::Agent {
 
   bool needs_store() const override { return agent_->needs_store(); }
   void step(const agent::Event& event, agent::Effects& effects) override;
+  std::string describe_timer(agent::TimerId id) const override {
+    return id == kTyping ? "user" : Describing::describe_timer(id);
+  }
 
  private:
   void type(agent::Effects& effects);

@@ -42,3 +42,18 @@ class Register(ovid.Agent):
     def workload(caller):
         if caller.agent == "primary":
             yield from [b"write <script>\xff\n", "write last"]
+
+
+class Chatter(ovid.Agent):
+    """Always has a step on its way to the disk."""
+
+    def on_start(self, saved):
+        self.broadcast(Update((0, Role.PRIMARY), ""))
+
+    @ovid.on
+    def update(self, update: Update, sender):
+        self.checkpoint(update)
+        self.set_timer("answer", 0.02)
+
+    def on_timer(self, name):
+        self.on_start(None)

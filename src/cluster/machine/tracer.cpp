@@ -34,6 +34,10 @@ std::string caller_name(const Layout& layout, BoxNumber box) {
   return "client@" + layout.box_name(box);
 }
 
+std::uint64_t step_id(const Machine& machine) {
+  return trace_id(machine.wiring().group, machine.state().life, machine.state().steps) | 1;
+}
+
 }  // namespace
 
 std::uint64_t trace_id(std::uint64_t group, std::uint64_t life, std::uint64_t number) {
@@ -87,8 +91,10 @@ Tracer::Description Tracer::description_of(const agent::Agent* agent, const Inpu
 
 void Tracer::describe(const Machine& machine, const agent::Agent* agent, const Input& input,
                       const Step& step) {
-  if (sink_.wants_steps())
-    described_[machine.state().steps] = description_of(agent, input, step, true);
+  if (!sink_.wants_steps()) return;
+  Description& description = described_[machine.state().steps];
+  description = description_of(agent, input, step, true);
+  if (auto* kept = sink_.kept_texts()) (*kept)[step.digest(step_id(machine))] = description;
 }
 
 void Tracer::read(const Machine& machine, const agent::Agent* agent, BoxNumber caller,
@@ -117,6 +123,8 @@ void Tracer::from_peer(const Machine& machine, const Packet& packet, const Numbe
 void Tracer::begin(const Machine& machine, const Input& input, const Step& step) {
   const auto described = described_.extract(machine.state().steps);
   description_ = described ? std::move(described.mapped()) : Description();
+  if (auto* kept = sink_.kept_texts(); kept && !described)
+    description_ = {(*kept)[step.digest(step_id(machine))]};
   group_ = machine.wiring().group;
   if (std::holds_alternative<Boot>(input)) {
     timers_.clear();
@@ -125,7 +133,7 @@ void Tracer::begin(const Machine& machine, const Input& input, const Step& step)
   if (sink_.wants_steps()) {
     begin_with(machine, input);
     events_.front().agent = machine.wiring().layout.group_name(group_);
-    events_.front().step = trace_id(group_, machine.state().life, machine.state().steps) | 1;
+    events_.front().step = step_id(machine);
     add_changes();
   }
   for (const Operation& each : step.operations) {

@@ -19,6 +19,12 @@ namespace ovid::cluster {
 
 class Machine;
 
+/// The texts of one step's messages and timers, which only its agent can make.
+struct StepTexts {
+  std::map<std::string, std::string, std::less<>> messages{};
+  std::map<agent::TimerId, std::string> timers{};
+};
+
 /// Outlives the supervisor. It adds the times.
 class TraceSink {
  public:
@@ -30,6 +36,9 @@ class TraceSink {
   /// One step, or one event of a caller. Every replica reports a step, and does so again when it
   /// replays its log after a restart.
   virtual void take(std::span<observe::AgentEvent> events, bool is_replay) = 0;
+  /// A box that crashes between logging a step and applying it reports the step in its replay,
+  /// where no agent runs. A sink that survives the crash may keep the texts for that.
+  virtual std::map<std::uint64_t, StepTexts>* kept_texts() { return nullptr; }
 };
 
 /// Names the message or step with this number, of one life of a group.
@@ -70,9 +79,7 @@ class Tracer {
  private:
   using Event = observe::AgentEvent;
   /// What only the agent can say about a step.
-  struct Description {
-    std::map<std::string, std::string, std::less<>> messages{};
-    std::map<agent::TimerId, std::string> timers{};
+  struct Description : StepTexts {
     std::optional<agent::Describing::Fields> fields{};
   };
 
