@@ -11,6 +11,7 @@
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
 #include "kvs/key_listing.hpp"
+#include "kvs/readable_resp.hpp"
 #include "kvs/redis_commands.hpp"
 #include "kvs/store_request.hpp"
 
@@ -85,6 +86,17 @@ void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
     const std::size_t removed = Transaction(keyspace_, {.clock = &effects}).sweep();
     set_timer(removed > 0 ? kSweepPauseMs : 0, effects);
   }
+}
+
+std::string KeyValueStore::describe_message(std::string_view contents) const {
+  std::string_view request = contents;
+  take_slot_range(request);
+  return std::string(contents.substr(0, contents.size() - request.size())) +
+         resp::readable(request);
+}
+
+std::string KeyValueStore::describe_timer(agent::TimerId id) const {
+  return id == kExpiryTimer ? "expiry" : Describing::describe_timer(id);
 }
 
 void KeyValueStore::resume(const agent::Start& start, agent::Effects& effects) {

@@ -8,6 +8,7 @@
 // time at each deadline, and removes the keys that have expired.
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "core/agent/level.hpp"
 #include "kvs/keyspace.hpp"
 #include "ovid/agent/agent.hpp"
+#include "ovid/agent/describe.hpp"
 #include "ovid/agent/state.hpp"
 
 namespace ovid::agents {
@@ -23,7 +25,8 @@ class KeyValueStore : public agent::Agent,
                       public agent::Snapshotting,
                       public agent::Shardable,
                       public agent::Leveled,
-                      public agent::SlotOwner {
+                      public agent::SlotOwner,
+                      public agent::Describing {
  public:
   struct Service {
     std::size_t capacity = std::size_t{1} << 30;  ///< as KeyTable::bytes() counts
@@ -45,6 +48,9 @@ class KeyValueStore : public agent::Agent,
   void import_shifted(std::string_view piece, base::Duration shift,
                       agent::Effects& effects) override;
   void drop_slots(agent::SlotRange slots, agent::Effects&) override { keyspace_.drop(slots); }
+
+  std::string describe_message(std::string_view contents) const override;
+  std::string describe_timer(agent::TimerId id) const override;
 
  protected:
   /// The rest of Start, once the snapshot is loaded.

@@ -21,6 +21,7 @@ kvs_files = files(
   'lua/pattern_cost.cpp',
   'lua/replies.cpp',
   'pubsub.cpp',
+  'readable_resp.cpp',
   'redis_commands.cpp',
   'resp.cpp',
   'script.cpp',

@@ -49,6 +49,22 @@ def test_a_trace_has_each_step_once_in_the_agents_terms(service, placement):
     assert versions and len(versions) == len(set(versions))
 
 
+def test_a_step_that_a_box_finishes_after_a_crash_is_described(service):
+    shutil.copy(pathlib.Path(__file__).with_name("traced.py"), service.directory)
+    service.configure({"name": "test", "boxes": {"a": "127.0.0.1:5401", "b": "127.0.0.1:5402"},
+                       "agents": {"n": {"type": "python:traced.Chatter", "instances": 2}}})
+    trace = service.run("sim", service.file, "--seeds", "5", "--seconds", "9", "--faults",
+                        "crash", "--fault-count", "12", "--trace").stdout
+    assert "restarts" in trace and "Update(" in trace and '{"Update"' not in trace
+
+
+def test_redis_calls_read_as_commands(service):
+    trace = service.check("sim", cluster.ROOT / "examples/store.toml", "--seeds", "2", "--seconds",
+                          "9", "--faults", "none", "--trace")
+    assert re.search(r"(?i)-> \S+ .*\bset \S+ \S+", trace) and "replies OK" in trace
+    assert "\\r\\n$" not in trace
+
+
 def test_links_are_traced_on_request_and_change_no_run(service):
     define(service)
     brief, detailed = simulate(service, "--trace"), simulate(service, "--trace", "--links")
