@@ -55,6 +55,7 @@ class HostedAgent : public agent::Agent, public agent::Describing {
  public:
   HostedAgent(const py::object& host, Watchdog& watchdog)
       : step_(hold(host.attr("step"))),
+        describe_timer_(hold(host.attr("describe_timer"))),
         label_(host.attr("label").cast<std::string>()),
         durable_(host.attr("kind").attr("durable").cast<bool>()),
         watchdog_(watchdog) {
@@ -92,7 +93,7 @@ class HostedAgent : public agent::Agent, public agent::Describing {
   }
   std::string describe_timer(agent::TimerId id) const override {
     const Gil gil;
-    return ask_host("describe_timer", id.value).cast<std::string>();
+    return (*describe_timer_)(id.value).cast<std::string>();
   }
   Fields describe_fields() const override {
     const Gil gil;
@@ -100,15 +101,17 @@ class HostedAgent : public agent::Agent, public agent::Describing {
   }
 
  protected:
-  std::vector<py::tuple> effects_of(const char* handler, const auto&... arguments) const {
+  py::list effects_of(const char* handler, const auto&... arguments) const {
     const Watchdog::Watch watch(watchdog_, label_, handler);
-    return py::cast<std::vector<py::tuple>>((*step_)(handler, arguments...));
+    // Python caches the lookup of a method only by an interned name.
+    return (*step_)(py::reinterpret_steal<py::object>(PyUnicode_InternFromString(handler)),
+                    arguments...);
   }
 
   void handle(agent::Effects& effects, const char* handler, const auto&... arguments) {
     *current_ = &effects;
-    for (const py::tuple& effect : effects_of(handler, arguments...))
-      perform_effect(effect, effects);
+    for (const py::handle effect : effects_of(handler, arguments...))
+      perform_effect(effect.cast<py::tuple>(), effects);
   }
 
   /// Of the handler that runs; null in export_keys. Shared with the host's `clock`.
@@ -116,6 +119,7 @@ class HostedAgent : public agent::Agent, public agent::Describing {
 
  private:
   const Reference step_;
+  const Reference describe_timer_;
   const std::string label_;
   const bool durable_;
   Watchdog& watchdog_;
@@ -130,7 +134,8 @@ class HostedShard final : public HostedAgent, public agent::Shardable {
     const Gil gil;
     base::Rope pieces;
     *current_ = nullptr;
-    for (const py::tuple& effect : effects_of("export_keys", slots.first, slots.end)) {
+    for (const py::handle each : effects_of("export_keys", slots.first, slots.end)) {
+      const auto effect = each.cast<py::tuple>();
       const auto code = static_cast<Code>(effect[0].cast<int>());
       if (code == Code::Fail) throw std::runtime_error(effect[1].cast<std::string>());
       if (code == Code::Append) pieces.push_back(base::Bytes::of(effect[1].cast<std::string>()));

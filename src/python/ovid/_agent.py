@@ -168,7 +168,9 @@ class Agent:
         context, routes = self._ovid, type(self).routes
         context.current(changes_state=False)
         directory, numbers = context.directory, []
-        for to in [route] if isinstance(route, str) or not isinstance(route, Iterable) else route:
+        if isinstance(route, (int, str)) or not isinstance(route, Iterable):
+            route = [route]
+        for to in route:
             if isinstance(to, int) and 0 <= to <= 65535:
                 numbers.append(directory.route_to(to))
             elif isinstance(to, str) and to in routes:

@@ -19,7 +19,33 @@ _SCALARS = {str, int, float, bool, type(None)}
 _UNIONS = (typing.Union, types.UnionType)
 _CONCRETE: dict[Any, Any] = {Sequence: list, Mapping: dict, Set: set}
 RECORDS: dict[str, Any] = {}  # by name: the classes that were encoded or decoded, for traces
-_to_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
+_raw_decode = json.JSONDecoder().raw_decode
+
+
+def _json_writer() -> Callable[[Any], str]:
+    """`json` sets up its C encoder for each value, which takes longer than a short message."""
+    encoder = json.JSONEncoder(separators=(",", ":"), check_circular=False)
+    internals: Any = json.encoder
+    try:
+        chunks = internals.c_make_encoder(None, encoder.default, internals.encode_basestring_ascii,
+                                          None, ":", ",", False, False, True)
+    except (AttributeError, TypeError):
+        return encoder.encode
+    return lambda value: "".join(chunks(value, 0))
+
+
+_to_json = _json_writer()
+
+
+def _from_json(text: str) -> Any:
+    """Like `json.loads`, which is slower because it first looks for surrounding blanks."""
+    try:
+        value, end = _raw_decode(text)
+        if end == len(text):
+            return value
+    except ValueError:
+        pass
+    return json.loads(text)
 
 
 class DecodeError(ValueError):
@@ -131,12 +157,28 @@ def _fields(cls: Any) -> dict[str, Any]:
     return {each.name: hints[each.name] for each in fields}
 
 
+@functools.cache
+def _field_writers(cls: Any) -> list[tuple[str, Any, Callable[[Any], Any]]]:
+    """Each with the scalar type, if any, whose values it would leave as they are."""
+    writers = []
+    for name, hint in _fields(cls).items():
+        try:
+            writers.append((name, _scalar(hint), _writer(hint)))
+        except TypeError as error:
+            raise TypeError(f"cannot encode {cls.__name__}.{name}: {error}") from None
+    return writers
+
+
+def _scalar(hint: Any) -> Any:
+    return hint if hint in _SCALARS else None
+
+
 def _plain_fields(record: Any) -> dict[str, Any]:
     plain = {}
-    for name, hint in _fields(record.__class__).items():
+    for name, scalar, write in _field_writers(record.__class__):
         value = getattr(record, name)
         try:
-            plain[name] = value if type(value) is hint in _SCALARS else _writer(hint)(value)
+            plain[name] = value if type(value) is scalar else write(value)
         except (TypeError, ValueError) as error:
             raise TypeError(f"cannot encode {type(record).__name__}.{name}: {error}") from None
     return plain
@@ -152,12 +194,14 @@ def _writer(hint: Any) -> Callable[[Any], Any]:
     exact = {each for each in (arguments if origin in _UNIONS else [origin])
              if each in _SCALARS or dataclasses.is_dataclass(each) or origin is bytes}
     items = list(map(_writer, arguments)) if origin in (list, dict) else []
-
+    scalars = _scalar_tuple(hint)
     has_peers = _has_peers(hint)
 
     def write(value: Any) -> Any:
         if type(value) in exact:
             return _plain(value)
+        if type(value) is tuple and [*map(type, value)] == scalars:
+            return [*value]
         if items and type(value) is origin:
             return list(map(items[0], value)) if origin is list else _plain_dict(value, *items)
         copy = read(plain := _plain(value, has_peers))
@@ -167,6 +211,13 @@ def _writer(hint: Any) -> Callable[[Any], Any]:
         return plain
 
     return write
+
+
+def _scalar_tuple(hint: Any) -> list[type] | None:
+    """Returns the types in an annotation such as tuple[int, str], and None for any other."""
+    origin, arguments = _parts(hint)
+    is_simple = origin is tuple and arguments and _SCALARS.issuperset(arguments)
+    return list(arguments) if is_simple else None
 
 
 def _has_peers(hint: Any, depth: int = 8) -> bool:
@@ -233,7 +284,7 @@ def _payload_reader(hint: Any) -> Callable[[Payload], Any]:
     read = _reader(resolve(hint))
     if origin is str or arguments and all(type(each) is str for each in arguments):  # a Literal
         return lambda payload: read(payload.text)
-    return lambda payload: read(json.loads(payload.data.decode()))
+    return lambda payload: read(_from_json(payload.data.decode()))
 
 
 @functools.cache
@@ -262,7 +313,7 @@ def _reader(hint: Any) -> Reader:
     if dataclasses.is_dataclass(origin):
         return _union_reader((origin,))
     if hasattr(origin, "_fields"):
-        return lambda value: _construct(origin, dict(zip(
+        return lambda value: _constructor(origin)(dict(zip(
             origin._fields[:len(_expect(list, value))], value, strict=True)))
     if origin in (dict, Counter, OrderedDict):
         key = _reader(arguments[0]) if arguments else _hashable
@@ -271,15 +322,22 @@ def _reader(hint: Any) -> Reader:
         return lambda value: origin({key(k): item(v) for k, v in (
             value.items() if type(value) is dict else pairs(value))})
     if origin is tuple and arguments and ... not in arguments:
-        readers = list(map(_reader, arguments))
-        return lambda value: tuple(
-            read(each) for read, each in zip(readers, _expect(list, value), strict=True))
+        return _tuple_reader(list(map(_reader, arguments)), _scalar_tuple(hint))
     if origin in (set, frozenset) and not arguments:
         return lambda value: origin(_hashable(_expect(list, value)))
     if origin in (list, tuple, set, frozenset):
         element = _reader(arguments[0] if arguments else Any)
         return lambda value: origin(map(element, _expect(list, value)))
     raise TypeError(f"cannot decode values of type {hint!r}")
+
+
+def _tuple_reader(readers: list[Reader], scalars: list[type] | None) -> Reader:
+    def read(value: Any) -> Any:
+        if type(value) is list and [*map(type, value)] == scalars:
+            return tuple(value)
+        return tuple(each(item) for each, item in zip(readers, _expect(list, value), strict=True))
+
+    return read
 
 
 def _read_peer(value: Any) -> Peer:
@@ -299,7 +357,7 @@ def _union_reader(choices: tuple[Any, ...]) -> Reader:
         if type(value) is dict and len(value) == 1:
             [(name, fields)] = value.items()
             if name in classes:
-                return _construct(classes[name], _expect(dict, fields))
+                return _constructor(classes[name])(_expect(dict, fields))
         elif type(value) in choices:
             return value
         for other in others:
@@ -313,26 +371,29 @@ def _union_reader(choices: tuple[Any, ...]) -> Reader:
 
 
 @functools.cache
-def _field_readers(cls: Any) -> dict[str, Reader]:
-    return {name: _reader(hint) for name, hint in _fields(cls).items()}
+def _constructor(cls: Any) -> Callable[[dict[str, Any]], Any]:
+    """Returns a function from the parsed fields of a dataclass or named tuple to an object."""
+    scalars = {name: _scalar(hint) for name, hint in _fields(cls).items()}
+    readers = {name: _reader(hint) for name, hint in _fields(cls).items()}
+    set_after_init = [name for name, each in getattr(cls, "__dataclass_fields__", {}).items()
+                      if not each.init]
 
+    def construct(fields: dict[str, Any]) -> Any:
+        try:
+            values = fields.copy()
+            for name, value in fields.items():
+                if type(value) is not scalars[name]:
+                    values[name] = readers[name](value)
+            if not set_after_init:
+                return cls(**values)
+            late = [(name, values.pop(name)) for name in set_after_init if name in values]
+            record = cls(**values)
+            for name, value in late:
+                object.__setattr__(record, name, value)  # the class may be frozen
+            return record
+        except KeyError as error:
+            raise ValueError(f"{cls.__name__} has no field {error}") from None
+        except TypeError as error:
+            raise ValueError(str(error)) from None
 
-@functools.cache
-def _set_after_init(cls: Any) -> list[str]:
-    return [name for name, each in getattr(cls, "__dataclass_fields__", {}).items()
-            if not each.init]
-
-
-def _construct(cls: Any, fields: dict[str, Any]) -> Any:
-    readers = _field_readers(cls)
-    try:
-        values = {name: readers[name](value) for name, value in fields.items()}
-        late = [(name, values.pop(name)) for name in _set_after_init(cls) if name in values]
-        record = cls(**values)
-        for name, value in late:
-            object.__setattr__(record, name, value)  # the class may be frozen
-        return record
-    except KeyError as error:
-        raise ValueError(f"{cls.__name__} has no field {error}") from None
-    except TypeError as error:
-        raise ValueError(str(error)) from None
+    return construct

@@ -44,9 +44,15 @@ class Run:
                 replies: ByPort) -> str | None:
         """Gets each logical step once, however many replicas execute it."""
         self._time += 1
-        name, world = self._agents[agent], self._world
+        name = self._agents[agent]
         if incarnation is not None and (start := self._started.get((name, incarnation))):
             self._current[start.name] = start
+        if requests or replies:
+            self._add_calls(agent, requests, replies)
+        return self._check(self._each_step)
+
+    def _add_calls(self, agent: int, requests: ByPort, replies: ByPort) -> None:
+        name, world = self._agents[agent], self._world
         arrived = {}  # apart, because a read-only call may share its port with an open one
         for port, data in requests:
             arrived[agent, port] = Call(name, Payload(data), self._time)
@@ -61,7 +67,6 @@ class Run:
                 self._ambiguous.add(key)
             if key not in self._ambiguous:
                 self._open[key] = call
-        return self._check(self._each_step)
 
     def finish(self) -> str | None:
         remaining, self._at_end = self._at_end, []
