@@ -49,7 +49,7 @@ bool Execution::take(const Step& step) {
 
 /// Prefers the same sending step, then the same text, then a first delivery.
 std::optional<MessageId> Execution::find_message(const Step& step) const {
-  const bool ordered = model_.network == Network::Ordered;
+  const bool ordered = model_.network == sim::Delivery::Ordered;
   const bool repeats = !ordered && step.action == Action::Deliver;
   std::optional<MessageId> best;
   int best_score = 0;
@@ -94,7 +94,7 @@ std::vector<Step> Execution::enabled() {
   std::vector<Move> moves;
   if (violation_) return {};
   add_moves(moves);
-  if (model_.network == Network::Unreliable)
+  if (model_.network == sim::Delivery::Unreliable)
     for (const MessageId id : state_.messages) moves.push_back({Action::Lose, id});
   std::vector<Step> steps;
   steps.reserve(moves.size());
@@ -114,6 +114,9 @@ bool Execution::make(const Move& move, std::uint32_t id, const std::string* requ
   if (move.action == Action::Lose) histories_[move.subject].lost = true;
   if (move.action == Action::Deliver) histories_[move.subject].delivered = true;
   const auto first_new = static_cast<MessageId>(messages_.size());
+  const std::size_t first_event = events_.size();
+  if (traced_ && (move.action == Action::Connect || move.action == Action::Disconnect))
+    trace_link(move);
   apply(state_, move, request);
   for (MessageId each = first_new; traced_ && each < messages_.size(); ++each)
     if (histories_[each].sent) in_flight.push_back(each);
@@ -122,6 +125,7 @@ bool Execution::make(const Move& move, std::uint32_t id, const std::string* requ
     if (!violation_ && !histories_[each].delivered &&
         std::ranges::count(state_.messages, each) == 0)
       trace_message(Event::Kind::Lose, each);
+  if (first_event < events_.size()) events_[first_event].step = schedule_.steps.size();
   if (crashes_forever_) fail("an agent crashes again after each restart", {});
   return true;
 }
@@ -140,7 +144,7 @@ void Execution::fail(std::string why, const std::string& agent) {
 const Rules::Output* Execution::run(State& state, Index agent, const Input& input) {
   if (violation_) return nullptr;
   const std::string& name = model_.agents[agent].name;
-  if (traced_) trace_input(agent, input);
+  if (traced_ && input.kind != Input::Kind::Reach) trace_input(agent, input);
   const Performed performed = perform(processes_[agent], input, state.now);
   digest_ = performed.step.digest(digest_);
   output_ = output_of(performed);
@@ -160,9 +164,8 @@ const std::vector<Timer>& Execution::timers(const State& /*state*/, Index agent)
 }
 
 MessageId Execution::add_message(Message message) {
-  messages_.push_back(std::move(message));
   histories_.push_back({schedule_.steps.back().id});
-  return static_cast<MessageId>(messages_.size() - 1);
+  return store(std::move(message));
 }
 
 void Execution::sent(MessageId id, bool lost) {
@@ -179,6 +182,15 @@ void Execution::trace_message(Event::Kind kind, MessageId id) {
   events_.push_back(std::move(event));
 }
 
+void Execution::trace_link(const Move& move) {
+  const Channel& channel = model_.channels[move.subject];
+  const std::string verb = move.action == Action::Connect ? "reaches " : "cannot reach ";
+  events_.push_back({Event::Kind::Input,
+                     model_.agents[channel.from].name,
+                     {},
+                     verb + model_.agents[channel.to].name});
+}
+
 void Execution::trace_input(Index agent, const Input& input) {
   const Actor& actor = model_.agents[agent];
   const Process& stepped = processes_[agent];
@@ -186,18 +198,10 @@ void Execution::trace_input(Index agent, const Input& input) {
     events_.push_back({Event::Kind::Start, actor.name});
   } else if (input.kind == Input::Kind::Timer) {
     events_.push_back({Event::Kind::Timer, actor.name, {}, stepped.timers()[input.subject].name});
-  } else if (input.kind == Input::Kind::Reach) {
-    const Step& step = schedule_.steps.back();
-    if (step.action != Action::Connect && step.action != Action::Disconnect) return;
-    events_.push_back({Event::Kind::Input,
-                       actor.name,
-                       {},
-                       fmt::format("{} {}", step.action == Action::Connect ? "reaches" : "loses",
-                                   model_.agents[model_.channels[step.subject].to].name)});
   } else if (const Message& arrived = messages_[input.subject]; arrived.channel == kNone) {
-    events_.push_back(
-        {Event::Kind::Call, actor.name, fmt::format("caller{}", schedule_.steps.back().subject + 1),
-         stepped.describing().describe_message(arrived.text), input.subject + std::uint64_t{1}});
+    events_.push_back({Event::Kind::Call, actor.name, caller_name(schedule_.steps.back().subject),
+                       stepped.describing().describe_message(arrived.text),
+                       input.subject + std::uint64_t{1}});
     calls_[{agent, arrived.port}] = events_.back();
   } else {
     trace_message(Event::Kind::Deliver, input.subject);

@@ -42,11 +42,11 @@ class Execution final : public Rules {
   /// Its messages are those that have been neither delivered nor lost.
   const State& state() const { return state_; }
   const Process& process(Index agent) const { return processes_[agent]; }
-  const Invariants& invariants() const { return invariants_; }
   /// Of all steps and their effects; the same whenever the schedule is.
   std::uint64_t digest() const { return digest_; }
 
   // If traced.
+  /// The first event of each step has the step's number in the schedule.
   const std::vector<observe::AgentEvent>& events() const { return events_; }
   /// The first timer that has overtaken one that was certain to be due before it; may be empty.
   const std::string& early_timer() const { return early_timer_; }
@@ -70,6 +70,7 @@ class Execution final : public Rules {
   MessageId add_message(Message message) override;
   void sent(MessageId id, bool lost) override;
 
+  void trace_link(const Move& move);
   void trace_input(Index agent, const Input& input);
   void trace_effects(const Performed& performed);
   void trace_message(observe::AgentEvent::Kind kind, MessageId id);

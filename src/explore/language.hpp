@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "ovid/agent/agent.hpp"
 
@@ -16,6 +16,9 @@ namespace ovid::explore {
 
 class Model;
 struct Performed;
+
+/// Sentences, each with the names of the agents to which it applies, if any.
+using Reasons = std::map<std::string, std::set<std::string>>;
 
 /// What the checks say of a state.
 struct Judgement {
@@ -41,6 +44,7 @@ class Language {
   virtual void set_searching(bool on) = 0;
   virtual bool has_checks() const = 0;
   virtual bool has_final_checks() const = 0;
+  virtual bool hosts(const agent::Agent& agent) const = 0;
   /// Nullopt for an agent of another language, or one that cannot be compared.
   virtual std::optional<std::string> state_of(const agent::Agent& agent) = 0;
   /// Gives the next number, from 0, to an agent's state. The agent may be null; it stays alive and
@@ -52,9 +56,9 @@ class Language {
                           const Performed* call) = 0;
   virtual bool holds_at_end(std::uint32_t memory, std::span<const std::uint32_t> states) = 0;
   /// Why the search has missed states, such as a sampled random choice.
-  virtual std::vector<std::string> omissions() = 0;
+  virtual Reasons omissions() = 0;
   /// Why state_of() has failed.
-  virtual std::vector<std::string> remarks() = 0;
+  virtual Reasons remarks() = 0;
 };
 
 }  // namespace ovid::explore

@@ -13,7 +13,14 @@
 
 namespace ovid::explore {
 
-Model::Model(config::Configuration service, app::AgentKinds kinds, Network on,
+void Coverage::add(const Coverage& other) {
+  for (const auto& [name, held] : other.sometimes) sometimes[name] |= held;
+  has_called |= other.has_called;
+  has_replied |= other.has_replied;
+  warnings.insert(other.warnings.begin(), other.warnings.end());
+}
+
+Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery on,
              int callers_per_agent)
     : grid(std::move(service)), network(on), kinds_(std::move(kinds)) {
   for (const app::AgentKind& kind : kinds_)

@@ -10,20 +10,20 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "explore/language.hpp"
 
 #include "cluster/layout/settings.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "sim/campaign.hpp"
 
 namespace ovid::explore {
 
 /// Of an agent, a channel or a caller in its Model.
 using Index = std::uint32_t;
 inline constexpr Index kNone = ~Index{0};
-
-enum class Network : std::uint8_t { Ordered, Unreliable };
 
 /// One direction between two agents. A route in either direction makes both.
 struct Channel {
@@ -50,10 +50,24 @@ struct Actor {
   std::vector<Index> callers{};
 };
 
+/// What the schedules of a model have shown so far.
+struct Coverage {
+  std::map<std::string, bool> sometimes{};  ///< by name, whether each condition has held
+  bool has_called = false;
+  bool has_replied = false;
+  std::set<std::string> warnings{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings);
+  }
+  void add(const Coverage& other);
+};
+
 /// Used by one thread. With a Language, only the newest Execution of a process may take steps.
 class Model {
  public:
-  Model(config::Configuration service, app::AgentKinds kinds, Network on, int callers_per_agent);
+  Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery on,
+        int callers_per_agent);
   Model(const Model&) = delete;
 
   /// kNone if there is none.
@@ -61,7 +75,7 @@ class Model {
   Index channel_between(Index from, Index to) const;
 
   const config::Configuration grid;
-  const Network network;
+  const sim::Delivery network;
   std::vector<Actor> agents;
   std::vector<Channel> channels;
   std::vector<Index> callers;  ///< the agent of each
@@ -69,11 +83,7 @@ class Model {
 
   /// Called before each step of an agent; may be empty.
   std::function<void()> on_step;
-  /// By name, whether each condition of agent::SearchConditions has held.
-  mutable std::map<std::string, bool> sometimes;
-  /// Whether any schedule has had a call, and a reply.
-  mutable bool has_called = false;
-  mutable bool has_replied = false;
+  mutable Coverage coverage;
 
  private:
   Index add_channel(Index from, Index to);

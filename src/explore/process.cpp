@@ -35,10 +35,11 @@ bool Performed::failed() const {
          (step.end != cluster::Step::End::Normal && std::holds_alternative<agent::Start>(event));
 }
 
-Process::Process(const Model& model, Index agent, std::uint64_t seed)
+Process::Process(const Model& model, Index agent, std::uint64_t seed, std::uint64_t variant)
     : model_(model),
       index_(agent),
       seed_(base::text_hash(model.agents[agent].name, seed)),
+      variant_(variant),
       instance_(model.agents[agent].plan, &model.agents[agent].factory, [](std::string_view) {}) {}
 
 Performed Process::start(base::Duration now) {
@@ -50,7 +51,7 @@ Performed Process::start(base::Duration now) {
   const auto saved = std::make_shared<Saved>(Saved{disk_});
   const cluster::Boot boot{model_.grid.agents.at(model_.agents[index_].id).attributes,
                            saved->image,
-                           {sim::SeededRandom(seed_ + ++starts_).next() | 1},
+                           {sim::SeededRandom(seed_ + (variant_ << 32) + ++starts_).next_nonzero()},
                            cluster::kLevels.max};
   timers_.clear();
   Performed done{index_, boot.event(saved->appended), instance_.run(boot, time_at(now)), saved};
@@ -137,7 +138,8 @@ std::optional<std::string> Invariants::observe(const Performed& performed) {
   if (!promises) return std::nullopt;
   box::show_step(*promises, model_.agents[performed.agent].id, performed.event, performed.step);
   if (const auto* conditions = dynamic_cast<const agent::SearchConditions*>(promises))
-    for (const auto& [name, holds] : conditions->sometimes()) model_.sometimes[name] |= holds;
+    for (const auto& [name, holds] : conditions->sometimes())
+      model_.coverage.sometimes[name] |= holds;
   return promises->violation();
 }
 

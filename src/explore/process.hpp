@@ -39,7 +39,8 @@ struct Performed {
 
 class Process {
  public:
-  Process(const Model& model, Index agent, std::uint64_t seed);
+  /// Variants differ only in their values of Start::incarnation.
+  Process(const Model& model, Index agent, std::uint64_t seed, std::uint64_t variant = 0);
   Process(const Process&) = delete;
 
   /// Starts or restarts the agent from what it has saved.
@@ -62,6 +63,7 @@ class Process {
   const Model& model_;
   const Index index_;
   const std::uint64_t seed_;
+  const std::uint64_t variant_;
   cluster::Instance instance_;
   cluster::Image disk_;
   std::vector<Timer> timers_;

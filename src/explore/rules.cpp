@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "harness/agent_network.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -27,6 +28,12 @@ Workloads& Rules::workloads() {
   return workloads_ ? *workloads_ : workloads_.emplace(model_, seed_);
 }
 
+MessageId Rules::store(Message message) {
+  channels_.push_back(message.channel);
+  messages_.push_back(std::move(message));
+  return static_cast<MessageId>(messages_.size() - 1);
+}
+
 State Rules::initial_state(const Bounds& bounds) const {
   return {.agents = std::vector<std::uint32_t>(model_.agents.size()),
           .left = bounds,
@@ -37,18 +44,18 @@ State Rules::initial_state(const Bounds& bounds) const {
 bool Rules::allows(const State& state, const Move& move) {
   if (state.started == (move.action == Action::Start || move.action == Action::StartDisconnected))
     return false;
-  const bool ordered = model_.network == Network::Ordered;
+  const bool ordered = model_.network == sim::Delivery::Ordered;
   switch (move.action) {
     case Action::Start:
       return true;
     case Action::StartDisconnected:
       return state.left.disconnects > 0 && !state.links.empty();
     case Action::Deliver: {
-      const Index channel = messages_[move.subject].channel;
+      const Index channel = channel_of(move.subject);
       if (!is_up(state.links[model_.channels[channel].reverse])) return false;
       if (!ordered) return true;
       const auto head = std::ranges::find_if(
-          state.messages, [&](MessageId each) { return messages_[each].channel == channel; });
+          state.messages, [&](MessageId each) { return channel_of(each) == channel; });
       return head != state.messages.end() && *head == move.subject;
     }
     case Action::Lose:
@@ -79,11 +86,13 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves) {
     offer({Action::Start});
     return offer({Action::StartDisconnected});
   }
+  const bool all_up = state.all_links_up();
   Index previous = kNone;
   for (const MessageId id : state.messages) {
-    const Index channel = messages_[id].channel;
-    if (std::exchange(previous, channel) == channel && model_.network == Network::Ordered) continue;
-    if (is_up(state.links[model_.channels[channel].reverse]))
+    const Index channel = channel_of(id);
+    if (std::exchange(previous, channel) == channel && model_.network == sim::Delivery::Ordered)
+      continue;
+    if (all_up || is_up(state.links[model_.channels[channel].reverse]))
       moves.push_back({Action::Deliver, id});
   }
   for (Index caller = 0; caller < state.callers.size(); ++caller)
@@ -93,6 +102,7 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves) {
     for (std::uint32_t i = 0; i < count; ++i) moves.push_back({Action::Timer, agent, i});
     if (state.left.restarts > 0) moves.push_back({Action::Restart, agent});
   }
+  if (all_up && state.left.disconnects == 0) return;
   for (Index channel = 0; channel < state.links.size(); ++channel)
     if (const Link link = state.links[channel]; link != Link::Up || state.left.disconnects > 0)
       offer({is_up(link) ? Action::Disconnect : Action::Connect, channel});
@@ -105,9 +115,9 @@ void Rules::apply(State& state, const Move& move, const std::string* request) {
     case Action::StartDisconnected:
       return start(state, move.action == Action::Start);
     case Action::Deliver:
-      if (model_.network == Network::Ordered)
+      if (model_.network == sim::Delivery::Ordered)
         state.messages.erase(std::ranges::find(state.messages, move.subject));
-      return step(state, model_.channels[messages_[move.subject].channel].to,
+      return step(state, model_.channels[channel_of(move.subject)].to,
                   {Input::Kind::Message, move.subject});
     case Action::Lose:
       std::erase(state.messages, move.subject);
@@ -158,13 +168,13 @@ void Rules::step(State& state, Index agent, const Input& input) {
   const Output* const output = run(state, agent, input);
   if (!output) return;
   for (const Output::Send& each : output->sends) {
-    const auto reached = [&](MessageId id) { return is_up(state.links[messages_[id].channel]); };
+    const auto reached = [&](MessageId id) { return is_up(state.links[channel_of(id)]); };
     const std::int64_t count = each.turn < 0 ? 0 : std::ranges::count_if(each.copies, reached);
     std::int64_t position = 0;
     for (const MessageId id : each.copies)
       if (each.turn < 0 || (reached(id) && position++ == each.turn % count)) send(state, id);
   }
-  model_.has_replied |= !output->replies.empty();
+  model_.coverage.has_replied |= !output->replies.empty();
   for (const std::uint32_t port : output->replies)
     for (const Index caller : model_.agents[agent].callers)
       if (state.callers[caller].port == port) state.callers[caller].port = 0;
@@ -174,13 +184,13 @@ void Rules::step(State& state, Index agent, const Input& input) {
 }
 
 void Rules::send(State& state, MessageId id) {
-  const Index channel = messages_[id].channel;
+  const Index channel = channel_of(id);
   std::vector<MessageId>& all = state.messages;
   sent(id, state.links[channel] != Link::Up);
   if (state.links[channel] != Link::Up) return;
-  if (model_.network == Network::Ordered) {
+  if (model_.network == sim::Delivery::Ordered) {
     all.insert(std::ranges::upper_bound(all, channel, {},
-                                        [&](MessageId each) { return messages_[each].channel; }),
+                                        [&](MessageId each) { return channel_of(each); }),
                id);
   } else if (const auto at = std::ranges::lower_bound(all, id); at == all.end() || *at != id) {
     all.insert(at, id);
@@ -189,7 +199,7 @@ void Rules::send(State& state, MessageId id) {
 
 void Rules::call(State& state, Index caller, const std::string* request) {
   spend(state.left.calls);
-  model_.has_called = true;
+  model_.coverage.has_called = true;
   const Actor& actor = model_.agents[model_.callers[caller]];
   State::Caller& own = state.callers[caller];
   std::uint32_t number = 0;
@@ -218,14 +228,14 @@ void Rules::restart(State& state, Index agent) {
   for (const Index caller : actor.callers) state.callers[caller].port = 0;
   for (const Index channel : actor.channels) leave_session(state, channel);
   step(state, agent, {});
-  if (model_.network == Network::Ordered) return;
+  if (model_.network == sim::Delivery::Ordered) return;
   for (const Index channel : actor.channels) state.links[channel] = Link::Up;
   tell_reach(state, agent, kNone);
 }
 
 void Rules::connect(State& state, Index channel) {
   const Index reverse = model_.channels[channel].reverse;
-  if (model_.network == Network::Unreliable) {
+  if (model_.network == sim::Delivery::Unreliable) {
     state.links[channel] = Link::Up;
   } else if (state.links[channel] == Link::Invited) {
     state.links[channel] = state.links[reverse] == Link::Up ? Link::Up : Link::Stale;
@@ -239,7 +249,7 @@ void Rules::connect(State& state, Index channel) {
 /// What this side has sent may still arrive, until the other side leaves too.
 void Rules::leave_session(State& state, Index channel) {
   const Index reverse = model_.channels[channel].reverse;
-  if (model_.network == Network::Ordered) {
+  if (model_.network == sim::Delivery::Ordered) {
     drop_messages(state, reverse);
     if (state.links[reverse] == Link::Up) state.links[reverse] = Link::Stale;
   }
@@ -247,7 +257,7 @@ void Rules::leave_session(State& state, Index channel) {
 }
 
 void Rules::drop_messages(State& state, Index channel) const {
-  std::erase_if(state.messages, [&](MessageId id) { return messages_[id].channel == channel; });
+  std::erase_if(state.messages, [&](MessageId id) { return channel_of(id) == channel; });
 }
 
 void Rules::tell_reach(State& state, Index agent, Index channel) {
@@ -293,6 +303,9 @@ Rules::Output Rules::output_of(const Performed& performed) {
     if (route == routes.end()) {
       if (each.id >= agent::kFirstCallPort)
         output.replies.push_back(static_cast<std::uint32_t>(each.id));
+      else
+        model_.coverage.warnings.insert(
+            harness::unconnected_route_warning(model_.agents[performed.agent].name, each.id));
       continue;
     }
     Output::Send& send = output.sends.emplace_back();

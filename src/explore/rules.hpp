@@ -4,6 +4,7 @@
 // agents, and the exhaustive search on numbers that stand for their states.
 
 #include <cstdint>
+#include <cstring>
 #include <deque>
 #include <limits>
 #include <string>
@@ -61,6 +62,11 @@ struct State {
   /// Ordered network: by channel, then oldest first. Unreliable network: a sorted set, from which a
   /// delivery removes nothing.
   std::vector<MessageId> messages{};
+
+  bool all_links_up() const {
+    return links.empty() || (links.front() == Link::Up &&
+                             std::memcmp(links.data(), links.data() + 1, links.size() - 1) == 0);
+  }
 };
 
 struct Move {
@@ -76,6 +82,8 @@ class Rules {
 
   const Model& model() const { return model_; }
   const Message& message(MessageId id) const { return messages_[id]; }
+  /// Faster than through message().
+  Index channel_of(MessageId id) const { return channels_[id]; }
 
  protected:
   struct Input {
@@ -110,8 +118,11 @@ class Rules {
 
   Performed perform(Process& process, const Input& input, base::Duration now) const;
   Output output_of(const Performed& performed);
+  /// Gives it the next id.
+  MessageId store(Message message);
 
-  /// Steps an agent and runs the checks. Null after a violation; valid until the next call.
+  /// Steps an agent and runs the checks. Null after a violation, and perhaps if it is empty;
+  /// valid until the next call.
   virtual const Output* run(State& state, Index agent, const Input& input) = 0;
   virtual const std::vector<Timer>& timers(const State& state, Index agent) const = 0;
   virtual MessageId add_message(Message message) = 0;
@@ -136,7 +147,8 @@ class Rules {
   /// Tells an agent of the routes that use this channel, or of all if it is kNone.
   void tell_reach(State& state, Index agent, Index channel);
 
-  int crashes_ = 0;  // in the current move
+  std::vector<Index> channels_;  // by message
+  int crashes_ = 0;              // in the current move
 
  protected:
   std::optional<Workloads> workloads_;  ///< made at the first use, after the checks

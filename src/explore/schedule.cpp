@@ -84,14 +84,17 @@ void parse_channel(const Model& model, std::string_view& line, Step& step) {
   if (!port.empty()) step.port = static_cast<std::uint16_t>(parse_number(port, 0, 65535));
 }
 
-/// "AGENT" or "AGENT#CALLER".
-Index parse_caller(const Model& model, std::string_view number) {
-  const Actor& actor = model.agents[parse_agent(model, take(number, '#'))];
-  const std::uint64_t caller = number.empty() ? 1 : parse_number(number, 1, kNone);
-  if (caller > actor.callers.size())
-    throw std::invalid_argument(
-        fmt::format("{} has {} callers; see --callers", actor.name, actor.callers.size()));
-  return actor.callers[caller - 1];
+/// "callerN -> AGENT", or "AGENT" for its first caller.
+Index parse_caller(const Model& model, std::string_view& line) {
+  const std::string_view first = take(line);
+  const bool is_named = first.starts_with("caller") && line.starts_with("-> ");
+  if (is_named) take(line);
+  const Actor& actor = model.agents[parse_agent(model, is_named ? take(line) : first)];
+  for (const Index caller : actor.callers)
+    if (!is_named || first == caller_name(caller)) return caller;
+  throw std::invalid_argument(
+      is_named ? fmt::format("{} does not call {}; see --callers", first, actor.name)
+               : actor.name + " takes no calls");
 }
 
 Step parse_step(const Model& model, std::string_view verb, std::string_view line) {
@@ -99,7 +102,7 @@ Step parse_step(const Model& model, std::string_view verb, std::string_view line
   if (found == kVerbs.end()) throw std::invalid_argument(fmt::format("unknown step \"{}\"", verb));
   Step step{static_cast<Action>(found - kVerbs.begin())};
   if (step.action == Action::Call)
-    step.subject = parse_caller(model, take(line));
+    step.subject = parse_caller(model, line);
   else if (step.action == Action::Timer || step.action == Action::Restart)
     step.subject = parse_agent(model, take(line));
   else if (step.action != Action::Start && step.action != Action::StartDisconnected)
@@ -110,17 +113,19 @@ Step parse_step(const Model& model, std::string_view verb, std::string_view line
 
 }  // namespace
 
-std::string_view text_of(Network network) {
-  return network == Network::Ordered ? "ordered" : "unreliable";
+std::string_view text_of(sim::Delivery network) {
+  return network == sim::Delivery::Ordered ? "ordered" : "unreliable";
+}
+
+std::string caller_name(Index caller) {
+  return fmt::format("caller{}", caller + 1);
 }
 
 std::string text_of(const Model& model, const Step& step) {
   std::string line(kVerbs.at(static_cast<std::size_t>(step.action)));
   if (step.action == Action::Call) {
-    const Actor& actor = model.agents[model.callers[step.subject]];
-    line += " " + actor.name;
-    if (const Index before = step.subject - actor.callers.front(); before > 0)
-      line += fmt::format("#{}", before + 1);
+    line += fmt::format(" {} -> {}", caller_name(step.subject),
+                        model.agents[model.callers[step.subject]].name);
   } else if (step.action == Action::Timer || step.action == Action::Restart) {
     line += " " + model.agents[step.subject].name;
   } else if (step.action != Action::Start && step.action != Action::StartDisconnected) {
@@ -139,10 +144,10 @@ std::string text_of(const Model& model, const Schedule& schedule) {
   return schedule.settles ? file + "settle\n" : file;
 }
 
-Network network_of(std::string_view file) {
+sim::Delivery network_of(std::string_view file) {
   while (!file.empty())
-    if (take(file, '\n') == "network unreliable") return Network::Unreliable;
-  return Network::Ordered;
+    if (take(file, '\n') == "network unreliable") return sim::Delivery::Unreliable;
+  return sim::Delivery::Ordered;
 }
 
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file) {
@@ -160,8 +165,10 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
         schedule.settles = true;
       else if (verb != "network")
         schedule.steps.push_back(parse_step(model, verb, line));
+      else if (line != "ordered" && line != "unreliable")
+        throw std::invalid_argument("unknown network; expected ordered or unreliable");
       else if (line != text_of(model.network))
-        throw std::invalid_argument(fmt::format("expected network {}", text_of(model.network)));
+        return fmt::format("the schedule needs --network {}, not {}", line, text_of(model.network));
     } catch (const std::invalid_argument& error) {
       return fmt::format("line {}: {}", number, base::shown(error.what()));
     }

@@ -41,13 +41,15 @@ struct Schedule {
   bool settles = false;  ///< then the system runs without faults, and the final checks follow
 };
 
-std::string_view text_of(Network network);
+std::string_view text_of(sim::Delivery network);
+/// "caller1" ..., over all agents.
+std::string caller_name(Index caller);
 /// One printable line: "deliver node1 -> node2 Prepare(ballot=(3, 1))".
 std::string text_of(const Model& model, const Step& step);
 std::string text_of(const Model& model, const Schedule& schedule);
 
 /// The network that a file names.
-Network network_of(std::string_view file);
+sim::Delivery network_of(std::string_view file);
 /// The schedule, or an error that names the line.
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file);
 

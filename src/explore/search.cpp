@@ -6,15 +6,16 @@
 #include <map>
 #include <memory>
 #include <new>
+#include <span>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "explore/state_set.hpp"
 #include "explore/walk.hpp"
-#include <fmt/format.h>
 
 #include "core/base/check.hpp"
+#include "core/base/text_hash.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -22,25 +23,19 @@ namespace {
 /// Work between two polls; a transition counts 1, and a call of the user's code much more.
 constexpr std::uint64_t kPollWork = 8192;
 constexpr std::uint64_t kUserCodeWork = 128;
+/// Each transition of a C++ agent is repeated with another incarnation, and in a small model often.
+constexpr std::size_t kVariantsMin = 1024;
 
 /// Maps keys of a fixed number of words to numbers.
 class Memo {
  public:
   explicit Memo(std::size_t key_words) : width_(key_words + 1), words_(slots_ * width_, kNone) {}
 
-  /// kNone if the key is new; then the caller assigns it before the next call.
-  std::uint32_t& operator[](const std::uint32_t* key) {
-    std::uint32_t* slot = find(key);
-    if (*slot != kNone) return *slot;
-    if (++size_ > slots_ / 2) {
-      slots_ *= 2;
-      const auto old = std::exchange(words_, std::vector<std::uint32_t>(slots_ * width_, kNone));
-      for (std::size_t at = 0; at < old.size(); at += width_)
-        if (old[at] != kNone) std::copy_n(&old[at], width_, find(&old[at + 1]));
-      slot = find(key);
-    }
-    std::copy_n(key, width_ - 1, slot + 1);
-    return *slot;
+  /// kNone if the key is new; then the caller assigns it before the next call. An array is faster
+  /// than a vector, because its length is a constant.
+  std::uint32_t& operator[](const auto& key) {
+    std::uint32_t* const slot = find(key);
+    return *slot != kNone ? *slot : add(key);
   }
 
   std::size_t growth_bytes() const {
@@ -48,15 +43,28 @@ class Memo {
   }
 
  private:
-  std::uint32_t* find(const std::uint32_t* key) {
+  std::uint32_t* find(const auto& key) {
     std::uint64_t hash = 0;
-    for (std::size_t i = 0; i + 1 < width_; ++i) hash = (hash + key[i]) * 0x9e3779b97f4a7c15;
+    for (const std::uint32_t word : key) hash = (hash + word) * 0x9e3779b97f4a7c15;
     for (hash >>= 32;; ++hash) {
-      std::uint32_t* const slot = &words_[(hash & (slots_ - 1)) * width_];
-      std::size_t same = 1;
-      while (same < width_ && slot[same] == key[same - 1]) ++same;
-      if (*slot == kNone || same == width_) return slot;
+      std::uint32_t* const slot = &words_[(hash & (slots_ - 1)) * (key.size() + 1)];
+      std::uint32_t difference = 0;
+      for (std::size_t i = 0; i < key.size(); ++i) difference |= slot[i + 1] ^ key[i];
+      if (difference == 0 || *slot == kNone) return slot;
     }
+  }
+
+  std::uint32_t& add(std::span<const std::uint32_t> key) {
+    if (++size_ > slots_ / 2) {
+      slots_ *= 2;
+      const auto old = std::exchange(words_, std::vector<std::uint32_t>(slots_ * width_, kNone));
+      for (std::size_t at = 0; at < old.size(); at += width_)
+        if (old[at] != kNone)
+          std::copy_n(&old[at], width_, find(std::span(&old[at + 1], key.size())));
+    }
+    std::uint32_t* const slot = find(key);
+    std::ranges::copy(key, slot + 1);
+    return *slot;
   }
 
   const std::size_t width_;  // a value, then its key
@@ -84,20 +92,21 @@ class Search final : Rules {
   SearchResult run() && {
     try {
       expand_all();
+      vary_incarnations();
       if (result_.states == 0)
-        result_.omissions.insert("the first state is outside the constraints");
+        result_.omissions.try_emplace("the first state is outside the constraints");
       else if (!has_ended_ && language_ && language_->has_final_checks())
-        result_.omissions.insert("messages are always in flight, so no final check has run");
+        result_.omissions.try_emplace("messages are always in flight, so no final check has run");
       else if (!has_ended_ && has_promises_)
-        result_.remarks.insert("messages are always in flight, so no final check has run");
+        result_.remarks.try_emplace("messages are always in flight, so no final check has run");
     } catch (const Stop&) {
       // The result has the reason.
     } catch (const std::bad_alloc&) {
       visited_ = {};
-      result_.omissions.insert("out of memory");
+      result_.omissions.try_emplace("out of memory");
     }
     if (workloads_ && workloads_->sampled())
-      result_.omissions.insert("a workload's random choices were sampled");
+      result_.omissions.try_emplace("a workload's random choices were sampled");
     return std::move(result_);
   }
 
@@ -113,13 +122,17 @@ class Search final : Rules {
   };
   struct Transition {
     std::uint32_t from = 0;
-    std::uint32_t to = 0;
     Input input{};
     base::Duration now{};
     Performed performed{};
     Output output{};
+  };
+  /// What each use of a transition reads. It is kept apart, so that all of them stay in the cache.
+  struct Outcome {
+    std::uint32_t to = 0;
     bool failed = false;
     bool has_call = false;
+    bool has_output = false;
   };
   /// A state of the Invariants.
   struct Verdict {
@@ -137,7 +150,7 @@ class Search final : Rules {
 
   void expand_all() {
     State state = initial_state(options_.bounds);
-    encode(state, bytes_);
+    bytes_.resize(encode(state, bytes_, 0));
     visited_.insert(bytes_, visited_.hash(bytes_), 0);
     Position level_end = 0;
     for (std::uint32_t depth = 0;; position_ = visited_.next(position_)) {
@@ -173,7 +186,6 @@ class Search final : Rules {
   std::optional<Move> find_successors(const State& state) {
     moves_.clear();
     successors_.clear();
-    bytes_.clear();
     add_moves(state, moves_);
     add_work(moves_.size() + 1);
     bool is_copy = false;
@@ -186,12 +198,11 @@ class Search final : Rules {
       // Most deliveries from a set of messages are repetitions that change nothing.
       is_copy = !changed_ && move.action == Action::Deliver &&
                 next_.messages.size() == state.messages.size() &&
-                model_.network == Network::Unreliable;
+                model_.network == sim::Delivery::Unreliable;
       result_.constrained |= !in_bounds_;
       if (is_copy || !in_bounds_) continue;
-      const std::size_t begin = bytes_.size();
-      encode(next_, bytes_);
-      successors_.push_back({move, bytes_.size()});
+      const std::size_t begin = successors_.empty() ? 0 : successors_.back().end;
+      successors_.push_back({move, encode(next_, bytes_, begin)});
       successors_.back().hash = visited_.hash(bytes_of(begin, successors_.back()));
     }
     return std::nullopt;
@@ -224,7 +235,7 @@ class Search final : Rules {
         options_.poll(result_, visited_.growth_bytes() + transition_of_.growth_bytes() +
                                    verdict_of_.growth_bytes() + judgement_of_.growth_bytes());
     if (reason.empty()) return;
-    result_.omissions.insert(reason);
+    result_.omissions.try_emplace(reason);
     throw Stop();
   }
 
@@ -232,7 +243,7 @@ class Search final : Rules {
   /// is in flight. An unreliable network may lose them all. A failure counts only if it survives
   /// settling.
   void check_end(const State& state, bool is_deepest) {
-    const bool ordered = model_.network == Network::Ordered;
+    const bool ordered = model_.network == sim::Delivery::Ordered;
     if (ordered && !state.messages.empty() && !is_deepest) return;
     has_ended_ = true;
     if (has_promises_ && !verdicts_[state.checks].holds_at_end)
@@ -243,7 +254,7 @@ class Search final : Rules {
     State rest = state;
     if (!ordered) rest.messages.clear();
     std::string key;
-    encode(rest, key);
+    key.resize(encode(rest, key, 0));
     if (!ended_.insert(key, ended_.hash(key), 0)) return;
     add_work(kUserCodeWork);
     if (verdicts_[state.checks].holds_at_end.value_or(true) &&
@@ -274,43 +285,47 @@ class Search final : Rules {
         state.agents[agent], input.kind == Input::Kind::Start ? agent : input.subject,
         input.reached << 2 | static_cast<std::uint32_t>(input.kind),
         static_cast<std::uint32_t>(now), static_cast<std::uint32_t>(now >> 32)};
-    std::uint32_t& number = transition_of_[key.data()];
+    std::uint32_t& number = transition_of_[key];
     if (number == kNone) number = add_transition(agent, state.agents[agent], input, state.now);
-    const Transition& transition = *transitions_[number];
-    violated_ = transition.failed;
+    const Outcome outcome = outcomes_[number];
+    violated_ = outcome.failed;
     if (violated_) return nullptr;
-    changed_ |= std::exchange(state.agents[agent], transition.to) != transition.to ||
-                !transition.output.replies.empty() || transition.output.crashed;
+    const Output* const output = outcome.has_output ? &transitions_[number]->output : nullptr;
+    changed_ |= std::exchange(state.agents[agent], outcome.to) != outcome.to ||
+                (output && (!output->replies.empty() || output->crashed));
     in_bounds_ = true;  // the last step of a move decides
     if (has_promises_) observe(state, number);
-    if (language_ && !violated_) judge(state, transition.has_call ? number : kNone);
-    return violated_ ? nullptr : &transition.output;
+    if (language_ && !violated_) judge(state, outcome.has_call ? number : kNone);
+    return violated_ ? nullptr : output;
   }
 
   std::uint32_t add_transition(Index agent, std::uint32_t from, const Input& input,
                                base::Duration now) {
     std::unique_ptr<Process> process = restore(agent, from);
-    Transition& added = *transitions_.emplace_back(std::make_unique<Transition>(
-        Transition{from, 0, input, now, perform(*process, input, now)}));
+    Transition& added = *transitions_.emplace_back(
+        std::make_unique<Transition>(Transition{from, input, now, perform(*process, input, now)}));
     const auto number = static_cast<std::uint32_t>(transitions_.size() - 1);
     if (added.performed.step.asked_time && !keeps_time_) throw ReadsClock();
     if (added.performed.step.asked_time)
-      result_.omissions.insert(
-          fmt::format("{} reads the clock, whose values were sampled", model_.agents[agent].name));
+      result_.omissions["the values of the clock were sampled"].insert(model_.agents[agent].name);
     added.output = output_of(added.performed);
-    added.failed = added.performed.failed();
-    added.has_call = !added.output.replies.empty() || (input.kind == Input::Kind::Message &&
-                                                       message(input.subject).channel == kNone);
-    added.to = static_cast<std::uint32_t>(locals_.size());
-    if (auto state = added.failed ? std::nullopt : process->comparable_state())
-      added.to = local_of_.try_emplace(*std::move(state), added.to).first->second;
-    else if (!added.failed)
-      result_.remarks.insert(fmt::format("{} is compared by its inputs, so few states merge",
-                                         model_.agents[agent].name));
-    if (added.to == locals_.size())
+    const Output& output = added.output;
+    Outcome& outcome = outcomes_.emplace_back(Outcome{
+        .to = static_cast<std::uint32_t>(locals_.size()),
+        .failed = added.performed.failed(),
+        .has_call = !output.replies.empty() ||
+                    (input.kind == Input::Kind::Message && channel_of(input.subject) == kNone),
+        .has_output = !output.sends.empty() || !output.replies.empty() || output.crashed});
+    if (process->agent() && !(model_.language && model_.language->hosts(*process->agent())))
+      native_transitions_.push_back(number);
+    if (auto state = outcome.failed ? std::nullopt : process->comparable_state())
+      outcome.to = local_of_.try_emplace(*std::move(state), outcome.to).first->second;
+    else if (!outcome.failed)
+      result_.remarks["compared by inputs, so few states merge"].insert(model_.agents[agent].name);
+    if (outcome.to == locals_.size())
       add_local({number, process->timers()}, std::move(process));
     else
-      locals_[added.to].spare = std::move(process);
+      locals_[outcome.to].spare = std::move(process);
     if (!has_promises_) added.performed.saved.reset();
     return number;
   }
@@ -322,39 +337,75 @@ class Search final : Rules {
   }
 
   std::unique_ptr<Process> restore(Index agent, std::uint32_t local) {
-    std::vector<const Transition*> path;
-    for (; local != 0 && !locals_[local].spare; local = path.back()->from)
-      path.push_back(transitions_[locals_[local].reached_by].get());
+    std::vector<std::uint32_t> path;
+    for (; local != 0 && !locals_[local].spare; local = transitions_[path.back()]->from)
+      path.push_back(locals_[local].reached_by);
     work_ += kUserCodeWork * (path.size() + 1);
     auto process = local != 0 ? std::move(locals_[local].spare)
                               : std::make_unique<Process>(model_, agent, seed_);
     for (auto each = path.rbegin(); each != path.rend(); ++each) {
-      const Performed again = perform(*process, (*each)->input, (*each)->now);
-      if (sends_of(again) == sends_of((*each)->performed) &&
-          process->timers().size() == locals_[(*each)->to].timers.size())
-        continue;
-      result_.omissions.insert(fmt::format(
-          "{} acts differently in equal states: it is not deterministic, or uses a set's order",
-          model_.agents[agent].name));
+      if (repeats(*process, *each)) continue;
+      result_.omissions["steps differ in equal states, by nondeterminism or the order of a set"]
+          .insert(model_.agents[agent].name);
       throw Stop();
     }
     return process;
   }
 
+  /// Takes the step again. False if it has other effects. Invariants in C++ also see the notes.
+  bool repeats(Process& process, std::uint32_t number, bool with_notes = false) const {
+    const Transition& transition = *transitions_[number];
+    const Performed again = perform(process, transition.input, transition.now);
+    return sends_of(again, with_notes) == sends_of(transition.performed, with_notes) &&
+           std::ranges::equal(process.timers(), locals_[outcomes_[number].to].timers, {},
+                              &Timer::name, &Timer::name);
+  }
+
+  /// Start::incarnation is the only source of randomness that a C++ agent has. Reading it leaves no
+  /// trace, so the search looks for steps or states that change with it.
+  void vary_incarnations() {
+    const std::size_t count = native_transitions_.size();
+    for (std::size_t i = 0; count > 0 && i < std::max(count, kVariantsMin); ++i) {
+      std::vector path{native_transitions_[i % count]};
+      while (const std::uint32_t from = transitions_[path.back()]->from)
+        path.push_back(locals_[from].reached_by);
+      add_work(kUserCodeWork * path.size());
+      const Index agent = transitions_[path.front()]->performed.agent;
+      Process process(model_, agent, seed_, i + 1);
+      const auto is_repeated = [&](std::uint32_t each) {
+        return repeats(process, each, has_promises_);
+      };
+      bool is_same = std::all_of(path.rbegin(), path.rend(), is_repeated);
+      if (const auto state = is_same ? process.comparable_state() : std::nullopt) {
+        const auto known = local_of_.find(*state);
+        is_same = known != local_of_.end() && known->second == outcomes_[path.front()].to;
+      }
+      if (!is_same)
+        result_.omissions["the values of Start::incarnation were sampled"].insert(
+            model_.agents[agent].name);
+    }
+    if (count > 0 && result_.omissions.empty())
+      result_.remarks.try_emplace(
+          "only for this seed's Start::incarnation; a sample of other values made no difference");
+  }
+
   /// Without what may differ between equal states: the ids of timers, and the order of routes.
-  static std::uint64_t sends_of(const Performed& performed) {
+  static std::uint64_t sends_of(const Performed& performed, bool with_notes) {
     using Kind = cluster::Operation::Kind;
     cluster::Step step = performed.step;
     std::erase_if(step.operations, [](const cluster::Operation& each) {
       return each.kind == Kind::Timer || each.kind == Kind::Cancel;
     });
     std::ranges::stable_sort(step.operations, {}, &cluster::Operation::id);
-    return step.digest();
+    std::uint64_t digest = step.digest();
+    for (const cluster::Operation& each : step.operations)
+      if (with_notes && each.kind == Kind::Note) digest = base::text_hash(each.text, digest);
+    return digest;
   }
 
   void observe(State& state, std::uint32_t transition) {
     const std::array key{state.checks, transition};
-    std::uint32_t& number = verdict_of_[key.data()];
+    std::uint32_t& number = verdict_of_[key];
     if (number == kNone) {
       Invariants invariants = restore_invariants(state.checks);
       const bool violated = invariants.observe(transitions_[transition]->performed).has_value();
@@ -362,7 +413,7 @@ class Search final : Rules {
       if (auto same = violated ? std::nullopt : invariants.comparable_state())
         number = verdict_by_state_.try_emplace(*std::move(same), number).first->second;
       else if (!violated)
-        result_.remarks.insert("the invariants are not agent::Comparable, so no states merge");
+        result_.remarks.try_emplace("the invariants are not agent::Comparable, so no states merge");
       if (number == verdicts_.size())
         verdicts_.push_back({state.checks, transition, violated, invariants.in_bounds()});
     }
@@ -386,7 +437,7 @@ class Search final : Rules {
     key_.assign(state.agents.begin(), state.agents.end());
     key_.push_back(state.memory);
     key_.push_back(call);
-    std::uint32_t& packed = judgement_of_[key_.data()];
+    std::uint32_t& packed = judgement_of_[key_];
     if (packed == kNone) {
       work_ += kUserCodeWork;
       const Judgement found = language_->judge(
@@ -404,7 +455,7 @@ class Search final : Rules {
 
   MessageId add_message(Message message) override {
     const auto [at, is_new] = id_of_.try_emplace(message, static_cast<MessageId>(messages_.size()));
-    if (is_new) messages_.push_back(std::move(message));
+    if (is_new) store(std::move(message));
     return at->second;
   }
 
@@ -417,6 +468,8 @@ class Search final : Rules {
   std::vector<Local> locals_;
   std::unordered_map<std::string, std::uint32_t> local_of_;
   std::vector<std::unique_ptr<Transition>> transitions_;
+  std::vector<Outcome> outcomes_;                  // by transition
+  std::vector<std::uint32_t> native_transitions_;  // those of C++ agents
   Memo transition_of_{5};
   std::vector<Verdict> verdicts_;
   std::unordered_map<std::string, std::uint32_t> verdict_by_state_;
@@ -446,8 +499,8 @@ SearchResult search_once(const Model& model, const SearchOptions& options, bool 
   if (model.language) model.language->begin_search(model);
   SearchResult result = Search(model, options, keeps_time).run();
   if (!model.language) return result;
-  for (std::string& each : model.language->omissions()) result.omissions.insert(std::move(each));
-  for (std::string& each : model.language->remarks()) result.remarks.insert(std::move(each));
+  result.omissions.merge(model.language->omissions());
+  result.remarks.merge(model.language->remarks());
   model.language->set_searching(false);
   return result;
 }

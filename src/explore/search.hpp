@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "explore/rules.hpp"
@@ -16,12 +15,11 @@ namespace ovid::explore {
 
 struct SearchResult {
   std::uint64_t states = 0;
-  std::uint32_t depth = 0;            ///< the steps to the deepest state, with the start
-  bool constrained = false;           ///< a state was out of the checks' bounds
-  std::set<std::string> omissions{};  ///< why it is not complete
-  std::set<std::string> remarks{};
+  std::uint32_t depth = 0;   ///< the steps to the deepest state, with the start
+  bool constrained = false;  ///< a state was out of the checks' bounds
+  Reasons omissions{};       ///< why it is not complete
+  Reasons remarks{};
   std::optional<Schedule> counterexample{};  ///< a shortest one
-  std::string nondeterminism{};              ///< an agent has not repeated a step
 };
 
 struct SearchOptions {

@@ -94,7 +94,7 @@ class Shrinker {
 /// Little patience is much faster, but may end at a schedule that only needs longer to settle.
 Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& go_on,
              std::size_t kept) {
-  for (const int patience : {2, 4, 5, kSettleStages}) {
+  for (const int patience : {2, 4, 6, 7, kSettleStages}) {
     Trial trial =
         run_schedule(model, Shrinker(model, failure, go_on, kept, patience).run().schedule);
     if (trial.violation) return trial;

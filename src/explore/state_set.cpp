@@ -11,7 +11,7 @@ constexpr int kChunkBits = 20;
 constexpr std::uint64_t kChunkBytes = std::uint64_t{1} << kChunkBits;
 constexpr std::uint64_t kPositionMask = (std::uint64_t{1} << 40) - 1;
 constexpr std::size_t kHeaderBytes = sizeof(StateSet::Position) + sizeof(std::uint32_t);
-constexpr std::size_t kVarintBytesMax = 10;
+constexpr std::size_t kWordBytesMax = 5;  ///< of 32 bits, as a varint
 
 void put(char*& to, std::uint64_t number) {
   for (; number >= 0x80; number >>= 7) *to++ = static_cast<char>(number | 0x80);
@@ -31,13 +31,14 @@ void get(const char*& from, Number& number) {
 
 }  // namespace
 
-void encode(const State& state, std::string& bytes) {
-  const std::size_t begin = bytes.size();
-  bytes.resize(begin + kVarintBytesMax + state.links.size() +
-               kVarintBytesMax / 2 *
-                   (8 + state.agents.size() + 2 * state.callers.size() + state.messages.size()));
-  char* to = bytes.data() + begin;
-  const bool all_up = std::ranges::all_of(state.links, [](Link each) { return each == Link::Up; });
+std::size_t encode(const State& state, std::string& buffer, std::size_t begin) {
+  const std::size_t numbers =
+      10 + state.agents.size() + 2 * state.callers.size() + state.messages.size();
+  if (const std::size_t end = begin + state.links.size() + kWordBytesMax * numbers;
+      buffer.size() < end)
+    buffer.resize(end);
+  char* to = buffer.data() + begin;
+  const bool all_up = state.all_links_up();
   put(to, 2U * all_up + state.started);
   put(to, static_cast<std::uint64_t>(state.now.count()));
   put(to, state.checks);
@@ -54,7 +55,7 @@ void encode(const State& state, std::string& bytes) {
       put(to, each.port);
     }
   for (const MessageId each : state.messages) put(to, each);
-  bytes.resize(static_cast<std::size_t>(to - bytes.data()));
+  return static_cast<std::size_t>(to - buffer.data());
 }
 
 void decode(std::string_view bytes, State& state) {
@@ -71,7 +72,10 @@ void decode(std::string_view bytes, State& state) {
     --*each;
   }
   for (std::uint32_t& each : state.agents) get(from, each);
-  for (Link& each : state.links) each = (flags & 2) != 0 ? Link::Up : static_cast<Link>(*from++);
+  if ((flags & 2) != 0)
+    std::ranges::fill(state.links, Link::Up);
+  else
+    for (Link& each : state.links) each = static_cast<Link>(*from++);
   if (left.calls > 0)
     for (State::Caller& each : state.callers) {
       get(from, each.calls);

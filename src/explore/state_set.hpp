@@ -13,8 +13,9 @@
 
 namespace ovid::explore {
 
-/// Appends a compact form that is equal exactly for equal states of one model.
-void encode(const State& state, std::string& bytes);
+/// Writes a compact form, which is equal exactly for equal states of one model, at `begin` and
+/// returns its end. The buffer grows as needed, and never shrinks.
+std::size_t encode(const State& state, std::string& buffer, std::size_t begin);
 /// `state` must have the sizes of the model.
 void decode(std::string_view bytes, State& state);
 

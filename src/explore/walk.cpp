@@ -18,8 +18,14 @@ struct Stage {
   int timers = 0;
   std::chrono::seconds time{};  // more timers fire until this has passed
 };
-constexpr std::array<Stage, kSettleStages> kStages{
-    {{0, 0}, {0, 8}, {0, 32}, {0, 256}, {1, 256}, {4, 256}, {16, 2048, std::chrono::seconds(30)}}};
+constexpr std::array<Stage, kSettleStages> kStages{{{0, 0},
+                                                    {0, 8},
+                                                    {0, 32},
+                                                    {0, 256},
+                                                    {1, 256},
+                                                    {4, 256},
+                                                    {16, 256},
+                                                    {0, 1792, std::chrono::seconds(30)}}};
 /// Between two timers, in case the agents never stop sending.
 constexpr int kDeliveriesMax = 500;
 constexpr std::size_t kStageStepsMax = 200'000;
@@ -55,7 +61,7 @@ class Walker {
   Walker(Execution& execution, std::uint64_t seed)
       : execution_(execution),
         model_(execution.model()),
-        ordered_(model_.network == Network::Ordered),
+        ordered_(model_.network == sim::Delivery::Ordered),
         random_(seed ^ 0x77616c6b),
         isolated_(model_.channels.size()) {}
 
@@ -87,7 +93,7 @@ class Walker {
       if (!due_.try_emplace(id, step_).second) continue;
       // A random choice among the messages rarely lets one wait for a whole exchange of others.
       if (chance(delay_)) due_[id] += log_uniform(2, 60);
-      if (const Channel& channel = model_.channels[execution_.message(id).channel];
+      if (const Channel& channel = model_.channels[execution_.channel_of(id)];
           channel.from != channel.to)
         to_others.push_back(id);
     }
@@ -103,7 +109,7 @@ class Walker {
     disturb_new_messages();
     if (!ordered_ && isolation_loses_)
       for (const MessageId id : std::vector(execution_.state().messages))
-        if (isolated_[execution_.message(id).channel]) execution_.make({Action::Lose, id});
+        if (isolated_[execution_.channel_of(id)]) execution_.make({Action::Lose, id});
     for (auto* each : {&moves_, &arrivals_, &timers_, &calls_}) each->clear();
     execution_.add_moves(moves_);
     for (const Move& move : moves_) {
@@ -116,7 +122,7 @@ class Walker {
   /// What the network does by itself: deliveries, and news of sessions.
   bool is_arrival(const Move& move) const {
     if (move.action == Action::Deliver)
-      return !isolated_[execution_.message(move.subject).channel] && due_.at(move.subject) <= step_;
+      return !isolated_[execution_.channel_of(move.subject)] && due_.at(move.subject) <= step_;
     if (move.action == Action::Connect) return !isolated_[move.subject];
     if (move.action != Action::Disconnect) return false;
     if (ordered_ && isolation_loses_ && isolated_[move.subject]) return true;
@@ -138,7 +144,7 @@ class Walker {
 
   void repeat() {
     std::swap(copies_[below(copies_.size())], copies_.back());
-    if (isolated_[execution_.message(copies_.back().subject).channel]) return;
+    if (isolated_[execution_.channel_of(copies_.back().subject)]) return;
     execution_.make(copies_.back());
     copies_.pop_back();
   }

@@ -20,7 +20,7 @@ struct Trial {
 
 /// Settling has stages: the first only reconnects and delivers, and later ones add more and more
 /// timers, in the order of their deadlines, and calls.
-inline constexpr int kSettleStages = 7;
+inline constexpr int kSettleStages = 8;
 void settle(Execution& execution, int stages);
 
 /// Skips steps that are not possible. A final check fails only if it does so after each of the

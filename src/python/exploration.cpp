@@ -1,6 +1,7 @@
 #include "python/exploration.hpp"
 
 #include <utility>
+#include <vector>
 
 #include "explore/process.hpp"
 #include "python/hosted_agent.hpp"
@@ -58,6 +59,11 @@ void PythonLanguage::set_searching(bool on) {
   bound_->attr("searching") = on;
 }
 
+bool PythonLanguage::hosts(const agent::Agent& agent) const {
+  const Gil gil;
+  return !host_of(&agent).is_none();
+}
+
 std::optional<std::string> PythonLanguage::state_of(const agent::Agent& agent) {
   const Gil gil;
   return search_->attr("state_of")(host_of(&agent)).cast<std::optional<std::string>>();
@@ -83,14 +89,14 @@ bool PythonLanguage::holds_at_end(std::uint32_t memory, std::span<const std::uin
   return search_->attr("holds_at_end")(memory, tuple_of(states)).cast<bool>();
 }
 
-std::vector<std::string> PythonLanguage::omissions() {
+explore::Reasons PythonLanguage::omissions() {
   const Gil gil;
-  return search_->attr("omissions")().cast<std::vector<std::string>>();
+  return search_->attr("omissions")().cast<explore::Reasons>();
 }
 
-std::vector<std::string> PythonLanguage::remarks() {
+explore::Reasons PythonLanguage::remarks() {
   const Gil gil;
-  return search_->attr("remarks").cast<std::vector<std::string>>();
+  return search_->attr("remarks").cast<explore::Reasons>();
 }
 
 }  // namespace ovid::python

@@ -7,7 +7,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "explore/language.hpp"
 #include "python/reference.hpp"
@@ -26,13 +25,14 @@ class PythonLanguage : public explore::Language {
   void set_searching(bool on) override;
   bool has_checks() const override { return has_checks_; }
   bool has_final_checks() const override { return has_final_checks_; }
+  bool hosts(const agent::Agent& agent) const override;
   std::optional<std::string> state_of(const agent::Agent& agent) override;
   void add_state(const agent::Agent* agent) override;
   explore::Judgement judge(std::uint32_t memory, std::span<const std::uint32_t> states,
                            const explore::Performed* call) override;
   bool holds_at_end(std::uint32_t memory, std::span<const std::uint32_t> states) override;
-  std::vector<std::string> omissions() override;
-  std::vector<std::string> remarks() override;
+  explore::Reasons omissions() override;
+  explore::Reasons remarks() override;
 
  private:
   const Reference bound_;

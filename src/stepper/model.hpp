@@ -18,7 +18,7 @@ struct Choice {
   std::string step;    ///< empty for a message that must wait
   std::string verb;    ///< "deliver", "lose", "repeat", "fire", "call", "restart" ...
   std::string agent;   ///< whom it happens to; may be empty
-  std::string peer{};  ///< the sender of a message, or the other end of a channel
+  std::string peer{};  ///< the sender of a message or a request, or the other end of a channel
   std::string text{};  ///< the message, timer or request
 };
 

@@ -2,6 +2,7 @@
 import collections
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -11,6 +12,7 @@ import ovid
 import pytest
 import specifications
 from ovid._fingerprint import NotComparable, fingerprint
+from stepper_test import ask, serving
 from subjects import Adder, Gossip, Racer, Relay, Sleeper
 
 HERE = pathlib.Path(__file__).parent
@@ -86,6 +88,34 @@ def test_a_counterexample_is_drawn_and_replays_as_a_regression_test(tmp_path):
     assert ovid.explore(fixed, invariants=checks, replay=saved).skipped == 1
 
 
+def test_report_diagram_and_schedule_agree_on_numbers_and_callers(tmp_path):
+    def never_both(world):
+        return [call.agent for call in world.calls] != ["gossip2", "gossip1"]
+
+    pair, saved = ovid.cluster(Gossip, n=2), tmp_path / "saved"
+    report = str(failure_of(pair, invariants=[never_both], options=["--save", saved]))
+    calls = re.findall(r"(\d)\. (caller\d -> .*)", report)
+    assert calls == [("2", "caller3 -> gossip2 3.1"), ("3", "caller1 -> gossip1 1.1")]
+    assert saved.read_text().splitlines()[3:] == ["start", *(f"call {text}" for _, text in calls)]
+    saved.write_text('network unreliable\nstart\ncall gossip2 x\nlose gossip2 -> gossip1 ["x"]\n'
+                     "disconnect gossip1 -> gossip2\nrestart gossip2\ncall gossip1 y\n")
+    failure = failure_of(pair, invariants=[never_both], replay=saved)
+    assert re.findall(r"(\d)\. (\S+ \S+)", str(failure)) == list(zip("123456", [
+        "gossip1 starts", "caller3 ->", "gossip2 -x", "gossip1 cannot", "gossip2 restarts",
+        "caller1 ->"]))
+    assert re.findall(r"font-size='10'[^>]*>(\d)<", failure.diagram.read_text()) == list("2456")
+    with pytest.raises(ValueError, match="the schedule needs --network unreliable, not ordered"):
+        ovid.explore(pair, replay=saved, network="ordered")
+
+
+def test_a_reason_is_given_once_and_a_dropped_message_warns():
+    summary = str(ovid.explore(ovid.cluster(Racer, n=2, does="draw"), exhaustive=True, calls=0))
+    assert "not exhaustive: random choices were sampled (racer1, racer2)\n" in summary
+    summary = str(ovid.explore(racer("stray"), exhaustive=True, calls=0))
+    assert "warning: racer1 sent to route 5, which is not connected" in summary
+    assert "search: 1 state, depth 1" in str(ovid.explore(racer(), exhaustive=True, depth=1))
+
+
 def test_a_walk_is_shrunk_and_its_replay_stops_at_a_breakpoint():
     failure = failure_of(ovid.cluster(Adder, n=3, debug=True), network="unreliable", depth=1,
                          walks=1000, invariants=[at_most_once])
@@ -127,10 +157,10 @@ def test_a_timer_that_fires_early_is_pointed_out():
 
 
 @pytest.mark.parametrize("does, options, reason", [
-    ("draw", {}, "random choices of racer1"),
+    ("draw", {}, "random choices were sampled (racer1)"),
     ("", {"invariants": [lambda world: world.memory.setdefault(*world.all(Racer))]}, "an agent"),
     ("", {"invariants": [ovid.constraint(lambda world: None)]}, "outside the constraints"),
-    ("clock", {}, "racer1 reads the clock"),
+    ("clock", {}, "clock were sampled (racer1)"),
     ("count", {"seconds": 0.3}, "time limit"),
     ("count", {"options": ["--memory-mib", "1"]}, "memory limit"),
     ("", {"workloads": {"racer": lambda caller: [caller.random.random()]}}, "workload"),
@@ -146,7 +176,7 @@ def test_bounds_make_a_search_complete_and_are_named():
             "constraints")]:
         found = ovid.explore(racer("count"), exhaustive=True, calls=0, **options)
         assert (found.states, found.depth, found.complete) == (10, 4, True) and named in str(found)
-    assert "racer1 holds a lock" in str(ovid.explore(racer("lock"), exhaustive=True))
+    assert "a lock cannot be compared (racer1)" in str(ovid.explore(racer("lock"), exhaustive=True))
 
 
 def test_a_constraint_sees_only_whole_steps():
@@ -195,6 +225,18 @@ def test_an_interruption_prints_what_was_covered(tmp_path):
         process.send_signal(signal.SIGINT)
         assert "not exhaustive: it was interrupted" in process.communicate()[0]
     assert process.returncode == 130
+
+
+def test_cpp_agents_are_served_and_searched(tmp_path):
+    service = specifications.two_phase(2, "rm", "tm").replace("quorum = 2", "quorum = 1")
+    program = os.environ["OVID_BUILD"] + "/test/explore/two_phase"
+    with serving(program, tmp_path, service, "ordered") as address:
+        steps = ["start", "timer rm1 1"]
+        choices = ask(address, "/position", steps)["choices"]
+        assert "deliver rm1 -> tm prepared" in [each["step"] for each in choices]
+        found = ask(address, "/search", steps)["schedule"]
+        assert found[:2] == steps
+        assert "another has aborted" in ask(address, "/position", found)["violation"]
 
 
 def test_invalid_input_is_a_usage_error(tmp_path):

@@ -28,7 +28,7 @@ config::Configuration parsed(const std::string& text, const app::AgentKinds& kin
 
 Model commit_model(int managers, int quorum) {
   const app::AgentKinds kinds = two_phase::kinds();
-  return {parsed(two_phase::service(managers, quorum), kinds), kinds, Network::Unreliable, 1};
+  return {parsed(two_phase::service(managers, quorum), kinds), kinds, sim::Delivery::Unreliable, 1};
 }
 
 constexpr Bounds kNoFaults{.restarts = 0, .disconnects = 0};
@@ -40,7 +40,7 @@ TEST(Search, CountsThePublishedStatesOfTwoPhaseCommit) {
     EXPECT_EQ(result.states, states);
     EXPECT_TRUE(result.omissions.empty());
     EXPECT_FALSE(result.counterexample);
-    EXPECT_TRUE(model.sometimes.at("commits"));
+    EXPECT_TRUE(model.coverage.sometimes.at("commits"));
   }
 }
 
@@ -58,8 +58,44 @@ TEST(Search, FindsAShortestCounterexampleThatSurvivesItsFile) {
 TEST(Search, SaysWhyItHasStopped) {
   const auto poll = [](const SearchResult&, std::size_t) { return "enough"; };
   const SearchResult result = search(commit_model(5, 5), {.bounds = kNoFaults, .poll = poll});
-  EXPECT_EQ(result.omissions, std::set<std::string>{"enough"});
+  EXPECT_EQ(result.omissions, (Reasons{{"enough", {}}}));
   EXPECT_LT(result.states, 8832U);
+}
+
+/// Tells the other what a coin shows, at its second timer. One in `odds` throws is heads.
+class Gambler final : public agent::Agent {
+ public:
+  explicit Gambler(std::uint64_t odds) : odds_(odds) {}
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    if (const auto* start = std::get_if<agent::Start>(&event)) {
+      coin_ = start->incarnation.value % odds_;
+      effects.timer({1}, 1ms, 1ms);
+    } else if (const auto* timer = std::get_if<agent::Timer>(&event)) {
+      if (timer->id.value == 1) effects.timer({2}, 1ms, 1ms);
+      if (timer->id.value == 2) effects.send(agent::Route{{1}}, coin_ == 0 ? "heads" : "tails");
+    }
+  }
+
+ private:
+  const std::uint64_t odds_;
+  std::uint64_t coin_ = 0;
+};
+
+TEST(Search, IsNotCompleteIfAnAgentDrawsFromItsIncarnation) {
+  for (const std::uint64_t odds : {1U, 2U, 10U}) {
+    const app::AgentKinds kinds{
+        {.type = {.name = "gambler"},
+         .make = [odds](const config::Attributes&) { return std::make_unique<Gambler>(odds); }}};
+    const Model model(parsed(R"(name = "coins"
+boxes = { x = "127.0.0.1:5401" }
+agents.a = { type = "gambler", routes = { 1 = "b:1" } }
+agents.b = { type = "gambler", routes = { 1 = "a:1" } })",
+                             kinds),
+                      kinds, sim::Delivery::Ordered, 1);
+    const Reasons sampled{{"the values of Start::incarnation were sampled", {"a", "b"}}};
+    EXPECT_EQ(search(model, {{.calls = 0, .restarts = 0, .disconnects = 0}}).omissions,
+              odds == 1 ? Reasons() : sampled);
+  }
 }
 
 TEST(Walk, RepeatsWithItsSeedAndShrinksToTheShortest) {
@@ -80,7 +116,7 @@ TEST(Schedule, KeepsAnyBytesAndNamesTheLineOfAnError) {
   EXPECT_EQ(read.steps.at(1).text, bytes);
   EXPECT_TRUE(read.settles);
   for (const char* line : {"jump", "timer nobody 1", "deliver rm1 tm", "deliver rm1 -> rm2 x",
-                           "call tm x", "seed x", "timer tm \\x1", "network ordered"})
+                           "call tm x", "seed x", "timer tm \\x1", "network lossy"})
     EXPECT_TRUE(std::get<std::string>(parse_schedule(model, std::string("start\n") + line))
                     .starts_with("line 2: "))
         << line;
@@ -211,7 +247,7 @@ TEST(OrderedNetwork, AllowsEveryOrderThatTheSimulatorProduces) {
   campaign.broadcasts = false;
   harness::simulate({service}, kinds, campaign);
   campaign.links = link::Config::for_grid({}, campaign.nodes, campaign.nodes);
-  const Model model(service, kinds, Network::Ordered, 1);
+  const Model model(service, kinds, sim::Delivery::Ordered, 1);
   std::set<std::string> verbs;
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     ASSERT_EQ(sim::run_seed(campaign, seed).violation, std::nullopt) << "seed " << seed;
@@ -231,7 +267,7 @@ TEST(OrderedNetwork, AllowsEveryOrderThatTheSimulatorProduces) {
 TEST(OrderedNetwork, AllowsNoOrderThatTheContractForbids) {
   Order order;
   const app::AgentKinds kinds = numberers(order, true);
-  const Model model(parsed(kNumberers, kinds), kinds, Network::Ordered, 1);
+  const Model model(parsed(kNumberers, kinds), kinds, sim::Delivery::Ordered, 1);
   const SearchResult result = search(model, {{.timers = 3, .restarts = 1, .disconnects = 1}});
   EXPECT_FALSE(result.counterexample) << text_of(model, *result.counterexample);
   EXPECT_TRUE(result.omissions.empty());
@@ -239,7 +275,7 @@ TEST(OrderedNetwork, AllowsNoOrderThatTheContractForbids) {
   for (std::uint64_t seed = 1; seed <= 100; ++seed)
     EXPECT_EQ(walk(model, seed).violation, std::nullopt) << "seed " << seed;
 
-  const Model unreliable(parsed(kNumberers, kinds), kinds, Network::Unreliable, 1);
+  const Model unreliable(parsed(kNumberers, kinds), kinds, sim::Delivery::Unreliable, 1);
   EXPECT_TRUE(search(unreliable, {{.timers = 1, .restarts = 0, .disconnects = 0}}).counterexample);
 }
 

@@ -1,17 +1,17 @@
 #!/usr/bin/python3
-"""Measures `ovid explore` in pairs on one core: against spin, and against `ovid sim`.
+"""Measures `ovid explore` in pairs, by CPU time: against spin, and against `ovid sim`.
 
 Run it from the project's root on an optimized build, after `ninja -C build test/explore/two_phase`.
 """
 import argparse
 import os
 import re
+import resource
 import shutil
 import statistics
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -31,9 +31,10 @@ def report(world):
 
 
 def timed(command, directory):
-    began = time.perf_counter()
+    """Returns the CPU time of the command and its workers, which other load hardly changes."""
+    began = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
     output = subprocess.run(command, cwd=directory, check=True, text=True, capture_output=True)
-    return time.perf_counter() - began, output.stdout
+    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - began, output.stdout
 
 
 def search_rates(build, directory, rounds):
@@ -72,9 +73,9 @@ def step_rates(service, directory, rounds):
     for _ in range(rounds):
         seconds, _ = timed([*command, "sim", service, "--seeds", "1..30", "--jobs", "1"], directory)
         rates["sim"].append(steps / seconds)
-        _, output = timed([*command, "explore", service, "--seconds=5", "--jobs=1"], directory)
-        walked, seconds = re.search(r"(\d+) steps in ([\d.]+) s", output).groups()
-        rates["explore"].append(int(walked) / float(seconds))
+        seconds, output = timed(
+            [*command, "explore", service, "--walks=1000", "--depth=1", "--jobs=1"], directory)
+        rates["explore"].append(int(re.search(r"(\d+) steps in", output)[1]) / seconds)
     return rates
 
 

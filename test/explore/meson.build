@@ -1,6 +1,6 @@
-# For measure.py, and for the large state count.
+# For the state counts, and for measure.py, which is why it is optimized.
 two_phase = executable('two_phase', 'two_phase_main.cpp',
-  override_options: test_options, link_args: test_linker, dependencies: app_dep)
+  link_args: test_linker, dependencies: app_dep)
 if gtest.found()
   test('unit explore', executable('unit_explore', 'explore_test.cpp',
       override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest]),

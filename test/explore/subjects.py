@@ -104,6 +104,8 @@ class Racer(ovid.Agent):
             case "cheat":
                 self.checkpoint(random.random())
                 self.append(random.random())
+            case "stray":
+                self.send(5, "")
             case "raise":
                 raise KeyError("missing")
             case "exit":

@@ -33,8 +33,14 @@ CLICK = """
 @pytest.fixture
 def address(tmp_path):
     shutil.copy(pathlib.Path(__file__).with_name("traced.py"), tmp_path)
-    (tmp_path / "service.toml").write_text(SERVICE)
-    command = [cluster.OVID, "explore", "service.toml", "--serve", "--network", "unreliable",
+    with serving(cluster.OVID, tmp_path, SERVICE, "unreliable") as served:
+        yield served
+
+
+@contextlib.contextmanager
+def serving(program, tmp_path, service, network):
+    (tmp_path / "service.toml").write_text(service)
+    command = [program, "explore", "service.toml", "--serve", "--network", network,
                "--callers", "1", "--seconds", "60"]
     with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True) as server:
@@ -74,9 +80,28 @@ def test_bad_input_gets_an_error_and_files_come_back(address):
                               ("/open", "start\nrestart nobody", "line 2")]:
         status, text, _ = request(address, path, body)
         assert status == 400 and error in text
-    steps = ["seed 7", "start", "call primary write \\xff", "restart backup"]
+    steps = ["seed 7", "start", "call caller2 -> primary write \\xff", "restart backup"]
     file = json.loads(request(address, "/save", json.dumps(steps))[1])["file"]
     assert json.loads(request(address, "/open", file)[1])["schedule"] == steps
+
+
+def ask(address, path, steps):
+    status, text, _ = request(address, path, json.dumps(steps))
+    assert status == 200, text
+    return json.loads(text)
+
+
+def test_the_ordered_network_queues_messages_and_loses_them_only_with_a_channel(tmp_path):
+    shutil.copy(pathlib.Path(__file__).with_name("traced.py"), tmp_path)
+    with serving(cluster.OVID, tmp_path, SERVICE, "ordered") as address:
+        def fates(steps):
+            return [each["verb"] for each in ask(address, "/position", steps)["choices"]
+                    if "Update" in each["text"]]
+
+        steps = ["start", "call primary write 1", "timer primary flush", "call primary write 2",
+                 "timer primary flush"]
+        assert fates(steps) == ["deliver", "queued"]
+        assert fates([*steps, "disconnect backup -> primary"]) == []
 
 
 @pytest.mark.skipif(not (shutil.which("chromium") and shutil.which("chromedriver")),
@@ -102,6 +127,7 @@ def test_a_user_steps_branches_and_searches(address):
         assert "from primary" not in page.text("agents")
         click("header", "", "Back")
         click(".line", "from primary", "deliver")
+        assert "4. deliver primary -> backup" in page.text("steps")
         assert "or: lose primary -> backup" in page.text("steps")
         click("details", "repeat", "repeat")
         click(".name", "backup", "restart")

@@ -28,10 +28,10 @@ const Events kRun{{Kind::Start, "n10"},
                   {Kind::Lose, "n2", "n10", "Beat", 1},
                   {Kind::Timer, "n10", "", "beat"},
                   {Kind::Send, "n10", "n2", "Beat", 1},
-                  {Kind::Deliver, "n2", "n10", "Beat", 1},
+                  {Kind::Deliver, "n2", "n10", "Beat", 1, {}, 5},
                   {Kind::Change, "n2", "term", "1"},
-                  {Kind::Deliver, "n2", "n10", "Beat", 1},
-                  {Kind::Start, "n2"},
+                  {Kind::Deliver, "n2", "n10", "Beat", 1, {}, 6},
+                  {Kind::Start, "n2", "", "", 0, {}, 7},
                   {Kind::Violation, "", "", "</text>\x1b"}};
 
 Events read_back(const std::vector<record::File>& files) {
@@ -64,7 +64,7 @@ TEST(Sequence, KeepsTheLastRowsAndSaysSo) {
 }
 
 TEST(Sequence, TextStaysText) {
-  EXPECT_NE(sequence_page(kRun).find("&lt;/text&gt;\\x1b"), std::string::npos);
+  EXPECT_NE(page_of(Sequence(kRun)).find("&lt;/text&gt;\\x1b"), std::string::npos);
 }
 
 TEST(AgentTrace, NumbersTheStepsOfARunWithoutTime) {

@@ -188,7 +188,10 @@ std::string line_of(const Sequence::Row& row) {
   const bool is_start = row.event->kind == observe::AgentEvent::Kind::Start;
   if (is_start && row.is_repeated) trace.lines_of(events);
   events.insert(events.end(), row.consequences.begin(), row.consequences.end());
-  for (observe::AgentEvent& each : events) each.at.reset();
+  for (observe::AgentEvent& each : events) {
+    each.at.reset();
+    each.step = 0;
+  }
   std::string text;
   for (const std::string& line : trace.lines_of(events))
     text += (text.empty() ? "" : "; ") +
@@ -215,7 +218,7 @@ Timeline timeline_of(const Sequence& sequence) {
     const bool is_global = event.kind >= observe::AgentEvent::Kind::Fault;
     if (is_global && timeline.columns.size() == sequence.lifelines.size()) add_column("(world)");
     timeline.rows.push_back(
-        {event.at.value_or(std::chrono::milliseconds(row.number)),
+        {event.at.value_or(std::chrono::milliseconds(timeline.rows.size() + 1)),
          is_global ? sequence.lifelines.size() : row.lifeline,
          event.text.empty() ? observe::text_of(event.kind) : std::string_view(event.text)});
   }

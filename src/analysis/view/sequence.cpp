@@ -92,8 +92,7 @@ class SequenceBuilder {
       return;
     }
     if (event.kind > AgentKind::Violation || event.is_consequence()) return;
-    steps_ += event.begins_step() ? 1U : 0U;
-    Sequence::Row row{&event, lifeline(event.agent), steps_, consequences};
+    Sequence::Row row{&event, lifeline(event.agent), consequences};
     if (event.kind == AgentKind::Deliver) {
       row.sender = lifeline(event.peer);
       const auto sent = take_send(event.id);
@@ -116,7 +115,6 @@ class SequenceBuilder {
   std::map<std::uint64_t, std::deque<Sent>> in_flight_;
   std::map<std::uint64_t, std::uint32_t> delivered_;  // by id: the row of the latest send
   std::set<std::string> started_;
-  std::size_t steps_ = 0;
 };
 
 bool is_first_start(const Sequence::Row& row) {

@@ -37,7 +37,6 @@ struct Sequence {
   struct Row {
     const Event* event;
     std::size_t lifeline = 0;  ///< unless the event has no agent
-    std::size_t number = 0;    ///< of the step, as in the trace
     std::span<const Event> consequences{};
     std::size_t sender = 0;                  ///< the lifeline that a delivery comes from
     std::optional<std::uint32_t> sent_in{};  ///< and the row, if there is one
@@ -66,9 +65,6 @@ extern const std::string_view kSequencePage;
 
 inline std::string sequence_svg(std::span<const observe::AgentEvent> events) {
   return figure_of(Sequence(events, {}, kSequenceFigureRowsMax));
-}
-inline std::string sequence_page(std::span<const observe::AgentEvent> events) {
-  return page_of(Sequence(events, {}, kSequencePageRowsMax));
 }
 
 }  // namespace ovid::view

@@ -302,12 +302,12 @@ class Drawing {
     const bool is_fault = row.event->kind == Kind::Fault;
     const int y = y_ + std::max({labels.cause.height(), labels.changes.height() / 2, 10}) + 4;
     row_y_.push_back(y);
-    if (row.event->at || row.event->begins_step())
+    if (row.event->at || row.event->step != 0)
       front_ += svg::text(
           kGutter - 10, y + 4,
           row.event->at
               ? fmt::format("{:.3f}", std::chrono::duration<double>(*row.event->at).count())
-              : std::to_string(row.number),
+              : std::to_string(row.event->step),
           "text-anchor='end' font-size='10' fill='#8a94a0'");
     if (is_fault) return draw_fault(*row.event, y);
     const std::string group =

@@ -84,12 +84,10 @@ std::vector<std::string> AgentTrace::lines_of(std::span<const AgentEvent> events
       lines.back() += ", " + base::on_one_line(event.peer);
       continue;
     }
-    steps_ += event.begins_step() ? 1U : 0U;
     std::string when = event.at
                            ? fmt::format("{:.6f}", std::chrono::duration<double>(*event.at).count())
-                           : fmt::format("{:>3}.", steps_);
-    if (event.is_consequence() || (!event.at && !event.begins_step()))
-      when.assign(when.size(), ' ');
+                           : fmt::format("{:>3}.", event.step);
+    if (event.is_consequence() || (!event.at && event.step == 0)) when.assign(when.size(), ' ');
     lines.push_back(when + " " + base::on_one_line(what));
   }
   return lines;

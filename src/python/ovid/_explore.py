@@ -64,12 +64,12 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
     arguments = [f"--{name}={value}" for name, value in given.items() if value is not None]
     arguments += ["--exhaustive"] * bool(exhaustive) + list(map(str, listed("options", options)))
     checks = listed("invariants", invariants)
-    report, _ = run_test("explore", file, arguments,
-                         [each for each in checks if not isinstance(each, Condition)], workloads,
-                         [each for each in checks if isinstance(each, Condition)])
-    if replayed := re.search(r"^(\d+) of (\d+) steps replayed", report, re.MULTILINE):
+    report = "".join(run_test(
+        "explore", file, arguments, [each for each in checks if not isinstance(each, Condition)],
+        workloads, [each for each in checks if isinstance(each, Condition)]))
+    if replayed := re.search(r"^(\d+) of (\d+) steps? replayed", report, re.MULTILINE):
         return Exploration(report, skipped=int(replayed[2]) - int(replayed[1]))
-    search = re.search(r"^search: (\d+) states, depth (\d+); (complete)?", report, re.MULTILINE)
+    search = re.search(r"^search: (\d+) states?, depth (\d+); (complete)?", report, re.MULTILINE)
     walked = re.search(r"^random walks: (\d+)", report, re.MULTILINE)
     assert search, report
     return Exploration(report, int(search[1]), int(search[2]), bool(search[3]),

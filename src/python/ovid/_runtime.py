@@ -47,6 +47,7 @@ class Runtime:
         self._steps: list[Step] | None = None
         self._rerun = False
         self._exploring = sys.argv[1:2] == ["explore"]
+        self._explored: tuple[list[Invariant], list[Invariant]] | None = None  # checks, watchers
         self.searching = False  # `run` is a Search
         self.reached: dict[str, bool] = {}  # the `sometimes` checks of `ovid explore`
 
@@ -84,8 +85,11 @@ class Runtime:
                 write(2, f"ovid: workload for unknown agent {min(unknown)}; "
                          f"expected one of {', '.join(agents.values())}\n")
                 exit_now(2)
-            self.run = (ExploredRun(agents, self._checks(), None, self._watchers())
-                        if self._exploring else Run(agents, self._checks(), self._steps))
+            if self._exploring:  # its runs are short, so finding the checks would dominate them
+                self._explored = self._explored or (self._checks(), self._watchers())
+                self.run = ExploredRun(agents, self._explored[0], None, self._explored[1])
+            else:
+                self.run = Run(agents, self._checks(), self._steps)
         self.run.types.add(type_name)
         return self.run
 

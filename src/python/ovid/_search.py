@@ -11,6 +11,8 @@ from ._host import Host
 from ._run import ByPort, Run
 from ._world import Call, Caller, Check, Invariant, Workload, World
 
+Reasons = dict[str, set[str]]  # as in explore/language.hpp
+
 
 @dataclasses.dataclass(frozen=True)
 class Condition:
@@ -68,9 +70,18 @@ def unused_conditions(used: Iterable[Condition]) -> list[str]:
 
 
 class ExploredRun(Run):
-    """Exits if a workload raises. No schedule would show that, since schedules hold requests."""
+    """A run without replicas."""
+
+    _shown: dict[str, Any] = {}  # replaced but never changed, since a check may keep it
+
+    def started(self, host: Host, incarnation: int) -> None:
+        self._shown = {**self._shown, host.name: host.agent}
+
+    def _running(self) -> dict[str, Any]:
+        return self._shown
 
     def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
+        """Exits if the workload raises. No schedule would show that, since they hold requests."""
         yield from super().requests(workload, agent, seed)
         if self._failure and self._failure.startswith("the workload of"):
             write(1, f"{self._failure}\n{self.traceback}")
@@ -99,12 +110,11 @@ class Search(ExploredRun):
         self._final = [each for each in invariants if each.at_end]
         self.has_checks = bool(invariants or watched)
         self.has_final_checks = bool(self._final)
-        self.remarks: list[str] = []
-        self._omissions: set[str] = set()
+        self.remarks: Reasons = {}
+        self._omissions: Reasons = {}
         self._generators: list[tuple[Caller, object]] = []
         self._names = agents
         self._objects: list[Any] = []  # by the number of an agent's state
-        self._shown: dict[str, Any] = {}
         self._histories = {b"": _History([], [], {}, 0)}  # by fingerprint
         self._memories: dict[bytes, dict[Any, Any]] = {b"": {}}
         self._spares: dict[bytes, dict[Any, Any]] = {}  # copies that the checks may change
@@ -113,9 +123,6 @@ class Search(ExploredRun):
         self._loaded: int | None = None  # the number of what the world holds
         self._has_others = False  # agents that are not written in Python
 
-    def started(self, host: Host, incarnation: int) -> None:
-        return None
-
     def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
         def watched(caller: Caller) -> Iterable[object]:
             self._generators.append((caller, caller.random.getstate()))
@@ -123,17 +130,18 @@ class Search(ExploredRun):
 
         return super().requests(watched, agent, seed)
 
-    def omissions(self) -> list[str]:
+    def omissions(self) -> Reasons:
         if any(caller.random.getstate() != state for caller, state in self._generators):
-            self._omissions.add("a workload's random choices were sampled")
-        return sorted(self._omissions)
+            self._omissions["a workload's random choices were sampled"] = set()
+        return self._omissions
 
     def state_of(self, host: Host | None) -> bytes | None:
+        if not host:
+            return None
         try:
-            return fingerprint(host.agent) if host else None
+            return fingerprint(host.agent)
         except NotComparable as error:
-            if (remark := f"{host and host.name} holds a {error}") not in self.remarks:
-                self.remarks.append(remark)
+            self.remarks.setdefault(f"a {error} cannot be compared", set()).add(host.name)
             return None
 
     def add_state(self, host: Host | None) -> None:
@@ -141,7 +149,7 @@ class Search(ExploredRun):
         self._has_others |= agent is None and bool(self._objects)
         self._objects.append(agent if self.has_checks else None)
         if host and agent is not None and agent._ovid.generator:
-            self._omissions.add(f"the random choices of {host.name} were sampled")
+            self._omissions.setdefault("random choices were sampled", set()).add(host.name)
 
     def judge(self, number: int, states: tuple[int, ...],
               step: tuple[int, ByPort, ByPort] | None) -> tuple[int, bool, bool]:
@@ -159,7 +167,7 @@ class Search(ExploredRun):
             try:
                 memory = self._keep_memory()
             except (NotComparable, TypeError, copy.Error) as error:
-                self._omissions.add(f"world.memory cannot be compared or copied: {error}")
+                self._omissions[f"world.memory cannot be compared or copied: {error}"] = set()
                 self._loaded = None
                 return number, False, False
             self._loaded = number = self._numbers.setdefault((memory, history), len(self._states))
@@ -195,6 +203,3 @@ class Search(ExploredRun):
         self._shown = dict(zip(self._names, map(self._objects.__getitem__, states)))
         if self._has_others or 0 in states:
             self._shown = {name: each for name, each in self._shown.items() if each is not None}
-
-    def _running(self) -> dict[str, Any]:
-        return self._shown

@@ -73,18 +73,17 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         options += ["--seconds", str(seconds)]
     if isinstance(file, Cluster) and not file.takes_calls and not workloads:
         expect_replies = False
-    report, errors = run_test("sim", file, ["--seeds", seeds, "--faults", faults, *options],
-                              invariants, workloads)
+    report, warnings = run_test("sim", file, ["--seeds", seeds, "--faults", faults, *options],
+                                invariants, workloads)
     if expect_replies and "0 operations completed" in report.splitlines():
         raise AssertionError(_NO_REPLIES)
-    warnings = "".join(re.findall(r"^warning: .*\n", errors, re.MULTILINE))
     return report.replace("\ntrace hash ", f"\n{warnings}trace hash ")
 
 
 def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
              invariants: Iterable[Check], workloads: Mapping[str, Workload] | None,
              conditions: Iterable[object] = ()) -> tuple[str, str]:
-    """Runs ``ovid sim`` or ``ovid explore`` with a test's code. Returns its output and errors."""
+    """Runs ``ovid sim`` or ``ovid explore`` with a test's code. Returns its report and warnings."""
     __tracebackhide__ = True
     if workloads and not (isinstance(workloads, Mapping)
                           and all(map(callable, workloads.values()))):
@@ -101,7 +100,7 @@ def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
                 [command, file_in(file, directory), *arguments],
                 {TEST_VARIABLE: test_file, "TMPDIR": directory, **measuring})
         if status == 0:
-            return report, errors
+            return report, "".join(re.findall(r"^warning: .*\n", errors, re.MULTILINE))
         seed = re.match(r"seed (\d+)", report)
         if not seed and not (command == "explore" and status == 1 and report):
             raise (ValueError if status == 2 else RuntimeError)(

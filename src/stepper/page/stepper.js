@@ -83,8 +83,8 @@
   function choiceLines(choices) {
     const lines = new Map();
     for (const choice of choices) {
-      const kind = {fire: "timer", call: "request"}[choice.verb] ??
-        (choice.verb.endsWith("connect") ? `channel to ${choice.peer}` : `from ${choice.peer}`);
+      const kind = choice.verb === "fire" ? "timer" :
+        `${choice.verb.endsWith("connect") ? "channel to" : "from"} ${choice.peer}`;
       const key = choice.step ? JSON.stringify([kind, choice.text]) : lines.size;
       if (!lines.has(key)) {
         lines.set(key, element("div", "line", element("span", "",
@@ -118,11 +118,13 @@
   function stepItems() {
     const items = [];
     let isAhead = current === root;
+    let number = 0;
     for (let node = root.next; node; node = node.next) {
       const branches = [...node.parent.children.values()].filter((other) => other !== node);
       const target = node;
+      const label = node.step.startsWith("seed ") ? node.step : `${++number}. ${node.step}`;
       items.push(element("li", node === current ? "current" : isAhead ? "ahead" : "",
-        button("", node.step, () => goTo(target)),
+        button("", label, () => goTo(target)),
         ...branches.map((other) => button("branch", `or: ${other.step}`, () => goTo(other)))));
       if (node === current) isAhead = true;
     }

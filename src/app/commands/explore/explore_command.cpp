@@ -7,7 +7,6 @@
 #include <limits>
 #include <map>
 #include <optional>
-#include <set>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -23,6 +22,7 @@
 #include "app/commands/explore/workers.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/codec.hpp"
+#include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "os/files.hpp"
@@ -66,26 +66,32 @@ std::uint64_t default_memory_mib() {
 /// What a worker tells its parent.
 struct Findings {
   std::string schedule{};  ///< that fails
-  std::string nondeterminism{};
   // Of a search.
   std::uint32_t depth = 0;
   bool constrained = false;
-  std::set<std::string> omissions{};
-  std::set<std::string> remarks{};
-  // Of the model.
-  std::map<std::string, bool> sometimes{};
-  bool has_called = false;
-  bool has_replied = false;
+  explore::Reasons omissions{};
+  explore::Reasons remarks{};
+  // Of walks.
+  bool is_nondeterministic = false;
+  explore::Coverage coverage{};
 
   static auto fields(auto& self) {
-    return std::tie(self.schedule, self.nondeterminism, self.sometimes, self.has_called,
-                    self.has_replied, self.depth, self.constrained, self.omissions, self.remarks);
+    return std::tie(self.schedule, self.depth, self.constrained, self.omissions, self.remarks,
+                    self.is_nondeterministic, self.coverage);
   }
 };
 
 bool is_failure(const Workers::Result& result) {
   const auto findings = cluster::decode<Findings>(result.output);
-  return !findings || !findings->schedule.empty() || !findings->nondeterminism.empty();
+  return !findings || !findings->schedule.empty() || findings->is_nondeterministic;
+}
+
+std::vector<std::string> texts_of(const explore::Reasons& reasons) {
+  std::vector<std::string> texts;
+  for (const auto& [reason, agents] : reasons)
+    texts.push_back(agents.empty() ? reason
+                                   : fmt::format("{} ({})", reason, fmt::join(agents, ", ")));
+  return texts;
 }
 
 class Exploration {
@@ -108,7 +114,8 @@ class Exploration {
     }
     std::vector<std::string> reached;
     std::vector<std::string> unreached;
-    for (const auto& [name, held] : sometimes_) (held ? reached : unreached).push_back(name);
+    for (const auto& [name, held] : model_.coverage.sometimes)
+      (held ? reached : unreached).push_back(name);
     if (!unreached.empty()) {
       print_result(base::printable_lines(
           fmt::format("the exploration violates a sometimes check: {} never held\n{}",
@@ -118,9 +125,9 @@ class Exploration {
     if (!reached.empty())
       summary_ += fmt::format("checked: sometimes {}\n", fmt::join(reached, ", "));
     print_result(base::printable_lines(
-        fmt::format("{} network, {:.2f} s: all invariants held\n{}{}", text_of(model_.network),
-                    clock_.seconds(), summary_, checks)));
-    if (model_.has_called && !model_.has_replied)
+        fmt::format("{} network, {:.2f} s: all invariants held\n{}{}",
+                    explore::text_of(model_.network), clock_.seconds(), summary_, checks)));
+    if (model_.coverage.has_called && !model_.coverage.has_replied)
       print_error("warning: no request got a reply; check the return routes and the workload\n");
     return 0;
   }
@@ -155,10 +162,8 @@ class Exploration {
     model_.on_step = [&counters] { counters.steps.fetch_add(1, std::memory_order_relaxed); };
   }
   std::string encoded(Findings findings) const {
-    findings.sometimes = model_.sometimes;
-    findings.has_called = model_.has_called;
-    findings.has_replied = model_.has_replied;
-    if (model_.language) findings.sometimes.merge(model_.language->sometimes());
+    findings.coverage = model_.coverage;
+    if (model_.language) findings.coverage.add({model_.language->sometimes()});
     return cluster::encode(findings);
   }
 
@@ -184,8 +189,6 @@ class Exploration {
         {bounds_or(kSearchBounds), static_cast<std::uint32_t>(options_.depth), seed_, poll});
     counters.states = result.states;
     return encoded({result.counterexample ? text_of(model_, *result.counterexample) : "",
-                    result.nondeterminism,
-
                     result.depth, result.constrained, std::move(result.omissions),
                     std::move(result.remarks)});
   }
@@ -197,7 +200,7 @@ class Exploration {
     Workers worker(1, model_.language,
                    [&](int, WorkerCounters& counters) { return search_job(counters, seconds); });
     const auto progress = [&] {
-      show_progress(fmt::format("{} states", worker.sum(&WorkerCounters::states)));
+      show_progress(base::counted(worker.sum(&WorkerCounters::states), "state"));
       return true;
     };
     const Workers::Result result = worker.wait(interruption_, progress, is_failure).front();
@@ -205,11 +208,12 @@ class Exploration {
     if (is_failure(result)) return report_failure("the search", result, std::nullopt);
     const Findings findings = add(result);
     summary_ = fmt::format(
-        "search: {} states, depth {}; {}\n", worker.sum(&WorkerCounters::states), findings.depth,
+        "search: {}, depth {}; {}\n", base::counted(worker.sum(&WorkerCounters::states), "state"),
+        findings.depth,
         findings.omissions.empty()
             ? "complete within " + bounds_text(findings.constrained)
-            : fmt::format("not exhaustive: {}", fmt::join(findings.omissions, "; ")));
-    for (const std::string& remark : findings.remarks) summary_ += "  " + remark + "\n";
+            : fmt::format("not exhaustive: {}", fmt::join(texts_of(findings.omissions), "; ")));
+    for (const std::string& remark : texts_of(findings.remarks)) summary_ += "  " + remark + "\n";
     return true;
   }
 
@@ -225,8 +229,8 @@ class Exploration {
         findings.schedule = text_of(model_, trial.schedule);
       else if (counters.walks++ % kRepeatedWalks == 0 &&
                explore::walk(model_, counters.seed, bounds_or({})).digest != trial.digest)
-        findings.nondeterminism = "an agent or a workload";
-      if (trial.violation || !findings.nondeterminism.empty()) break;
+        findings.is_nondeterministic = true;
+      if (trial.violation || findings.is_nondeterministic) break;
     }
     return encoded(std::move(findings));
   }
@@ -237,8 +241,8 @@ class Exploration {
       return walk_job(number, counters);
     });
     const auto figures = [&] {
-      return fmt::format("{} walks, {} steps", workers.sum(&WorkerCounters::walks),
-                         workers.sum(&WorkerCounters::steps));
+      return fmt::format("{}, {}", base::counted(workers.sum(&WorkerCounters::walks), "walk"),
+                         base::counted(workers.sum(&WorkerCounters::steps), "step"));
     };
     const auto progress = [&] {
       show_progress(figures());
@@ -260,9 +264,7 @@ class Exploration {
 
   Findings add(const Workers::Result& result) {
     Findings findings = cluster::decode<Findings>(result.output).value();
-    model_.has_called |= findings.has_called;
-    model_.has_replied |= findings.has_replied;
-    for (const auto& [name, held] : findings.sometimes) sometimes_[name] |= held;
+    model_.coverage.add(findings.coverage);
     return findings;
   }
 
@@ -284,7 +286,7 @@ class Exploration {
           "{}: {} is not deterministic: a schedule does not repeat\n  Use no clock, no random "
           "numbers and no state but those that Ovid provides. Checks must not change agents.\n",
           subject,
-          findings->nondeterminism.empty() ? "an agent or a check" : findings->nondeterminism)));
+          findings->is_nondeterministic ? "an agent or a workload" : "an agent or a check")));
       return false;
     }
     has_violation_ = true;
@@ -320,13 +322,18 @@ class Exploration {
   Interruption interruption_;
   double shown_ = 0;
   std::string summary_;
-  std::map<std::string, bool> sometimes_;
   bool has_violation_ = false;
 };
 
 int refuse_exploration(const std::string& why) {
   print_error(fmt::format("ovid: {}\n", base::on_one_line(why)));
   return 2;
+}
+
+/// Returns the status.
+int after_warnings(const explore::Model& model, int status) {
+  for (const std::string& each : model.coverage.warnings) print_error("warning: " + each + "\n");
+  return status;
 }
 
 }  // namespace
@@ -393,19 +400,21 @@ int run_explore(const ExploreOptions& options) {
         !error.empty())
       return refuse_exploration("--replay " + options.replay + ": " + error);
   saved = as_utf8(saved);
-  const explore::Network network = options.network.empty()        ? explore::network_of(saved)
-                                   : options.network == "ordered" ? explore::Network::Ordered
-                                                                  : explore::Network::Unreliable;
+  const sim::Delivery network = options.network.empty()        ? explore::network_of(saved)
+                                : options.network == "ordered" ? sim::Delivery::Ordered
+                                                               : sim::Delivery::Unreliable;
   explore::Model model(std::move(*service), options.kinds, network, options.callers);
   if (options.replay.empty() && options.serve)
     return serve_exploration(options, model, {*seed, {explore::Step()}});
-  if (options.replay.empty()) return Exploration(options, model, *seed).run();
+  if (options.replay.empty())
+    return after_warnings(model, Exploration(options, model, *seed).run());
   const auto schedule = explore::parse_schedule(model, saved);
   if (const auto* error = std::get_if<std::string>(&schedule))
     return refuse_exploration("--replay " + options.replay + ": " + *error);
   if (options.serve)
     return serve_exploration(options, model, std::get<explore::Schedule>(schedule));
-  return replay_schedule(options, model, std::get<explore::Schedule>(schedule));
+  return after_warnings(model,
+                        replay_schedule(options, model, std::get<explore::Schedule>(schedule)));
 }
 
 }  // namespace ovid::app

@@ -13,6 +13,7 @@
 #include "app/commands/sim/sim_setting.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/agent_events.hpp"
 #include "drivers/disk/recordings.hpp"
@@ -102,8 +103,9 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
                       const std::string& origin) {
   const Traced traced = trace_failure(model, failure);
   const std::string& violation = *failure.violation;
-  std::string text = fmt::format("{} violates an invariant: {}\n  counterexample, {} steps ({}):\n",
-                                 subject, violation, traced.schedule.steps.size(), origin);
+  std::string text =
+      fmt::format("{} violates an invariant: {}\n  counterexample, {} ({}):\n", subject, violation,
+                  base::counted(traced.schedule.steps.size(), "step"), origin);
   const std::vector<std::string> lines =
       observe::trace_of(without_initial_fields(traced.execution->events()));
   for (std::size_t i = 0; i < std::min(lines.size(), kReportedLinesMax); ++i)
@@ -147,8 +149,9 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
     print_result(base::printable_lines(fmt::format("the schedule violates an invariant: {}\n{}",
                                                    *violation, early_timer_note(early_timer))));
   else
-    print_result(fmt::format("{} of {} steps replayed: all invariants held\n",
-                             schedule.steps.size() - skipped, schedule.steps.size()));
+    print_result(fmt::format("{} of {} replayed: all invariants held\n",
+                             schedule.steps.size() - skipped,
+                             base::counted(schedule.steps.size(), "step")));
   if (violation || !options.record.empty())
     print_result(base::printable_lines(save_files(options, execution, {})));
   return violation ? 1 : 0;

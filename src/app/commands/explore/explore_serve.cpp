@@ -116,6 +116,7 @@ class ServedModel final : public stepper::Model {
     explore::Index agent = step.subject;
     if (step.action == Action::Call) {
       agent = model_.callers[step.subject];
+      choice.peer = explore::caller_name(step.subject);
       choice.text = execution.process(agent).describing().describe_message(step.text);
     } else if (step.action == Action::Timer) {
       choice.verb = "fire";
@@ -138,7 +139,7 @@ class ServedModel final : public stepper::Model {
       if (offered.insert(text_of(model_, step)).second)
         choices.push_back(choice_of(execution, step));
     }
-    const bool is_ordered = model_.network == explore::Network::Ordered;
+    const bool is_ordered = model_.network == sim::Delivery::Ordered;
     for (const explore::MessageId id : execution.state().messages) {
       const explore::Message& message = execution.message(id);
       if (!is_ordered || open.erase(message.channel) > 0) continue;
@@ -174,7 +175,7 @@ int serve_exploration(const ExploreOptions& options, const explore::Model& model
   };
   stepper::serve(served,
                  {static_cast<std::uint16_t>(options.port),
-                  fmt::format("{}, {} network", model.grid.name, text_of(model.network)),
+                  fmt::format("{}, {} network", model.grid.name, explore::text_of(model.network)),
                   served.lines_of(initial), announce, [&] { return interruption.happened(); }});
   return 0;
 }
