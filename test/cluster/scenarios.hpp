@@ -54,6 +54,7 @@ inline const std::map<std::string, void (*)()> kAll{
     {"older_code_refuses_a_backup", older_code_refuses_a_backup},
     {"slots_move_only_between_shards_of_one_version",
      slots_move_only_between_shards_of_one_version},
+    {"replicas_do_not_move_to_older_code_alone", replicas_do_not_move_to_older_code_alone},
     {"an_idle_grid_writes_nothing", an_idle_grid_writes_nothing},
     {"a_write_needs_one_sync_on_a_majority", a_write_needs_one_sync_on_a_majority},
     {"a_hung_disk_neither_stops_the_group_nor_fills_memory",

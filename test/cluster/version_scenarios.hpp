@@ -178,6 +178,21 @@ inline void older_code_refuses_a_backup() {
   same(other.call('a', "k"), "2");
 }
 
+inline void replicas_do_not_move_to_older_code_alone() {
+  VersionGrid grid("snapshotting", "a");
+  grid.install("a", {2, 2});
+  grid.place("ab", 1);
+  grid.spec.agents["x"].boxes = {"b"};
+  grid.start_with("b", {1, 1});
+  grid.apply();
+  grid.run(3000);
+  contains(progress_of(grid.layout(), grid.reports('a')), "none of its new boxes has version 2");
+  same(grid.call('a', "k"), "2");
+  grid.install("b", {2, 2});
+  grid.settle();
+  same(grid.call('b', "k"), "3");
+}
+
 inline void slots_move_only_between_shards_of_one_version() {
   VersionGrid grid("checkpointing", "a");
   grid.install("a", {2, 2});

@@ -98,6 +98,14 @@ std::string awaited_version(const Layout& layout, const Reports& reports,
                      layout.group_name(shards.begin()->second), shards.rbegin()->first);
 }
 
+bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNumber>& boxes,
+                  AgentVersion version) {
+  return std::ranges::any_of(boxes, [&](BoxNumber box) {
+    const ReplicaStatus* status = status_of(reports, box, group);
+    return !status || status->epoch == 0 || status->code.version >= version;
+  });
+}
+
 std::string version_refusal(const std::vector<Image>& images, const std::string& agent,
                             const Kind& kind) {
   const auto latest = std::ranges::max_element(images, {}, &Image::version);

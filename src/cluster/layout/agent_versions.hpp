@@ -19,6 +19,9 @@ std::vector<std::string> version_problems(const Layout& layout, const Reports& r
 std::set<std::string> version_warnings(const Layout& layout, const Reports& reports);
 /// Slots move only between shards that run the same version. Empty if all shards of the agent do.
 std::string awaited_version(const Layout& layout, const Reports& reports, const std::string& agent);
+/// False if all of these boxes are known to have older code than this version.
+bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNumber>& boxes,
+                  AgentVersion version);
 /// Empty unless a later version than that of the kind has saved one of these images.
 std::string version_refusal(const std::vector<Image>& images, const std::string& agent,
                             const Kind& kind);

@@ -54,6 +54,8 @@ std::string awaited_replicas(const Layout& layout, const Reports& reports) {
     std::string text = "moving the replicas of " + layout.group_name(id);
     for (const BoxNumber box : boxes)
       if (!reports.contains(box)) text += "; box " + layout.box_name(box) + " is down";
+    if (status && !can_any_lead(reports, id, boxes, status->code.logged))
+      text += fmt::format("; none of its new boxes has version {}", status->code.logged);
     return text;
   }
   return {};

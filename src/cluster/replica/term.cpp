@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 
+#include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/codec.hpp"
 #include "core/base/check.hpp"
 
@@ -186,15 +187,8 @@ std::optional<Voters> Term::voters_for(const std::vector<BoxNumber>& boxes) cons
     voters[box] = is_ready ? status->id : present.at(box);
     ready += is_ready ? 1 : 0;
   }
-  return 2 * ready > boxes.size() && can_lead(voters) ? std::optional(voters) : std::nullopt;
-}
-
-/// Voters that all have older code could elect no leader.
-bool Term::can_lead(const Voters& voters) const {
-  return std::ranges::any_of(voters, [&](const auto& voter) {
-    const ReplicaStatus* status = status_of(box_.up, voter.first, group_);
-    return status && status->code.version >= applier_.code().version;
-  });
+  if (!can_any_lead(box_.up, group_, boxes, applier_.code().version)) return std::nullopt;
+  return 2 * ready > boxes.size() ? std::optional(voters) : std::nullopt;
 }
 
 void Term::review_voters() {

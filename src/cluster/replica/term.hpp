@@ -77,7 +77,6 @@ class Term {
   bool takes_part_in_move() const;
   bool pauses_timers() const;
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
-  bool can_lead(const Voters& voters) const;
   void raise_level();
   bool is_connecting();
   void send_notices();
