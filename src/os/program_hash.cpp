@@ -8,7 +8,7 @@
 
 #include <link.h>
 
-#include "core/store/codec.hpp"
+#include "core/base/text_hash.hpp"
 
 namespace ovid::app {
 namespace {
@@ -20,7 +20,7 @@ void hash_segment(std::ifstream& file, const ElfW(Phdr) & segment, std::uint32_t
   for (std::size_t left = segment.p_filesz; left > 0; left -= block.size()) {
     block.resize(std::min(left, std::size_t{64} << 10));
     if (!file.read(block.data(), std::ssize(block))) return;
-    hash = hash * 31 + store::checksum_of(block);
+    hash = static_cast<std::uint32_t>(base::text_hash(block, hash));
   }
 }
 
