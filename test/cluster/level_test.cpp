@@ -144,6 +144,23 @@ TEST(CallTable, AnInheritedPortThatIsInUseTakesBothAnswers) {
   EXPECT_EQ(out.at(1).results[0].second.outcome, cluster::Outcome::Unknown);
 }
 
+TEST(CallTable, TheLengthOfAShortResultDoesNotDecideWhichCallsAreAdmitted) {
+  const auto admits_after = [](std::size_t error_bytes, std::size_t counted_bytes_min) {
+    cluster::CallTable table;
+    table.accept({.incarnation = 1}, nullptr);
+    std::uint64_t number = 0;
+    for (const std::size_t bytes : {(std::size_t{8} << 20) - 50, error_bytes}) {
+      table.admit(0, ++number, nullptr, counted_bytes_min);
+      table.finish(0, number, {cluster::Outcome::Replied, std::string(bytes, 'x')}, nullptr);
+    }
+    return table.admit(0, ++number, nullptr, counted_bytes_min);
+  };
+  EXPECT_TRUE(admits_after(40, 512));
+  EXPECT_TRUE(admits_after(60, 512));
+  EXPECT_FALSE(admits_after(512, 512));
+  EXPECT_FALSE(admits_after(60, 0));
+}
+
 TEST(Levels, ALeaderRaisesTheLevelBeforeItServes) {
   ProbeGrid grid(kStore);
   std::optional<cluster::Image> image;

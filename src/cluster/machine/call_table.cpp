@@ -10,6 +10,14 @@ namespace {
 constexpr std::size_t kResultBytesMax = std::size_t{8} << 20;
 constexpr std::size_t kCallPorts = 65536 - agent::kFirstCallPort;
 
+bool is_full(const CallSession& session, std::size_t counted_bytes_min) {
+  if (session.result_bytes <= kResultBytesMax) return false;
+  std::size_t counted = 0;
+  for (const auto& [number, result] : session.results)
+    if (result.text.size() >= counted_bytes_min) counted += result.text.size();
+  return counted > kResultBytesMax;
+}
+
 }  // namespace
 
 Results& CallTable::response(BoxNumber box, Outbox out) const {
@@ -43,10 +51,11 @@ bool CallTable::accept(const Requests& requests, Outbox out) {
   return false;
 }
 
-bool CallTable::admit(BoxNumber box, std::uint64_t number, Outbox out) {
+bool CallTable::admit(BoxNumber box, std::uint64_t number, Outbox out,
+                      std::size_t counted_bytes_min) {
   CallSession& session = sessions_.at(box);
   if (number <= session.executed) return false;
-  if (session.result_bytes > kResultBytesMax) {
+  if (is_full(session, counted_bytes_min)) {
     refuse(box, out);
     return false;
   }

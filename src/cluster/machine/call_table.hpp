@@ -69,8 +69,8 @@ class CallTable {
   /// Processes the header. False if the calls must be ignored.
   bool accept(const Requests& requests, Outbox out);
   /// Marks a call as executed. False for a duplicate, and while too many results are
-  /// unacknowledged.
-  bool admit(BoxNumber box, std::uint64_t number, Outbox out);
+  /// unacknowledged. Those of fewer than `counted_bytes_min` do not count.
+  bool admit(BoxNumber box, std::uint64_t number, Outbox out, std::size_t counted_bytes_min = 0);
   /// Makes the box send its remaining calls again.
   void refuse(BoxNumber box, Outbox out) const;
   void finish(BoxNumber box, std::uint64_t number, Result result, Outbox out);

@@ -22,6 +22,9 @@ constexpr std::size_t kOperationOverheadBytes = 16;
 struct Rules {
   /// Once the logged effects of an entry have this size, it delivers nothing more.
   std::size_t entry_effect_bytes_max;
+  /// Shorter results do not count towards the limit of a session, so that two programs which word
+  /// an error differently admit the same calls.
+  std::size_t counted_result_bytes_min;
   bool limits_cost;  ///< to kStepsCostMax
   /// They may be for the imported keys, like those that the former owner has yet to deliver.
   bool holds_messages_of_imports;
@@ -32,10 +35,12 @@ struct Rules {
 Rules rules_of(Level level) {
   if (level == kFirstLevel)
     return {.entry_effect_bytes_max = std::numeric_limits<std::size_t>::max(),
+            .counted_result_bytes_min = 0,
             .limits_cost = false,
             .holds_messages_of_imports = false,
             .first_start_ends_sessions = true};
   return {.entry_effect_bytes_max = std::size_t{1} << 20,
+          .counted_result_bytes_min = 512,
           .limits_cost = true,
           .holds_messages_of_imports = true,
           .first_start_ends_sessions = false};
@@ -114,7 +119,9 @@ void Machine::on(const Requests& requests) {
     if (!has_room()) return;
     // Only a leader that runs ahead of the log can add the entry again.
     if (is_costly()) return state_.calls.refuse(requests.box, results());
-    if (state_.calls.admit(requests.box, call.number, results())) deliver_call(requests.box, call);
+    if (state_.calls.admit(requests.box, call.number, results(),
+                           rules_of(state_.level).counted_result_bytes_min))
+      deliver_call(requests.box, call);
   }
 }
 

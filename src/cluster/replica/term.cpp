@@ -260,7 +260,9 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
     std::string& entry = pending_.front();
     if (entry == kDueTimers) {
       // Those that do not fit wait for the next move.
-      for (const std::size_t limit = batch.bytes + batch_bytes; batch.bytes < limit;) {
+      const std::size_t bytes_max = batch.bytes + batch_bytes;
+      const base::Duration cost_max = batch.cost + kStepsCostMax;
+      while (batch.bytes < bytes_max && batch.cost < cost_max) {
         const auto fire = applier_.take_due_timer();
         if (!fire) break;
         add(batch, tagged(*fire));
