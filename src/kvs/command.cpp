@@ -38,6 +38,8 @@ struct Omission {
   std::string_view commands;
 };
 
+/// Calling one of these undoes a script, unlike calling an unknown command. So the names are part
+/// of level 2: one that a later level supports stays here, and none may be added without a level.
 constexpr auto kOmissions = std::to_array<Omission>({
     {"streams",
      "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup "

@@ -19,9 +19,7 @@ class ScriptHost final : public lua::Host {
 
   std::optional<std::string> call(const Arguments& args, bool resp3) override {
     const Command* const command = find_command(args[0], txn_.settings().level);
-    // A command of a later level was omitted when this script first ran.
-    if (command == nullptr && (omitted_feature(args[0]) || find_command(args[0])))
-      return unsupported(args[0]);
+    if (command == nullptr && omitted_feature(args[0])) return unsupported(args[0]);
     if (command == nullptr) return resp::error("ERR Unknown Redis command called from script");
     if (!command->accepts(args))
       return resp::error("ERR Wrong number of args calling Redis command from script");

@@ -263,7 +263,7 @@ void Transaction::reply_value(std::optional<std::string_view> value) {
 std::string Transaction::take_reply(std::size_t from) {
   std::string taken = reply_.substr(from);
   reply_.resize(from);
-  charge(taken.size() / 8);
+  if (!taken.starts_with('-')) charge(taken.size() / 8);  // an error may be reworded
   return taken;
 }
 

@@ -146,6 +146,18 @@ TEST_F(ScriptTest, WorkThatNoInstructionShowsIsCharged) {
     EXPECT_GT(work_of(setup + work) - work_of(setup), 500'000) << work;
 }
 
+TEST_F(ScriptTest, TheWordingOfAnErrorDoesNotChangeTheWork) {
+  for (const char* script : {"redis.pcall('incr', 'k')", "pcall(redis.call, 'incr', 'k')"}) {
+    run({"set", "k", "text"});
+    const std::size_t short_error = run({"incr", "k"}).size();
+    const std::int64_t work = work_of(script);
+    run({"del", "k"});
+    run({"sadd", "k", "member"});
+    ASSERT_GT(run({"incr", "k"}).size(), short_error + 16);
+    EXPECT_EQ(work_of(script), work) << script;
+  }
+}
+
 TEST_F(ScriptTest, OrdinaryTraversalsAndVarargsCostLittle) {
   for (const char* key : {"i", "-i", "i + 0.5", "'k' .. i", "{}", "function() return i end"}) {
     const std::string setup = "local t = {} for i = 1, 5000 do t["s + key + "] = i end ";

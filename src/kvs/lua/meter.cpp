@@ -66,6 +66,18 @@ void Meter::count_instructions(lua_State* state) {
   lua_sethook(state, hook, LUA_MASKCOUNT | LUA_MASKCALL | LUA_MASKRET, kHookInterval);
 }
 
+void Meter::push_error_text(lua_State* state, std::string_view text) {
+  inspect_last_block();
+  const std::size_t pending = pending_;
+  const std::size_t longest_string = longest_string_;
+  defer();
+  lua_pushlstring(state, text.data(), text.size());
+  last_block_ = {};
+  longest_string_ = longest_string;
+  pending_ = pending;
+  charge(2 * kAllocationWork);
+}
+
 void Meter::flush() {
   const std::size_t work = std::exchange(pending_, 0);
   if (host_ != nullptr && !host_->charge(work)) throw Abort{};

@@ -41,6 +41,8 @@ class Meter {
   void flush();
   /// Allocations do not end the script until the next call of charge().
   void defer() { deferred_ = true; }
+  /// Pushes the text of the store's error for a fixed charge, because it may be reworded.
+  void push_error_text(lua_State* state, std::string_view text);
 
   /// The host seeds the generator unless the script does.
   std::uint64_t random();

@@ -61,9 +61,12 @@ void push_next(lua_State* state, std::string_view& input) {
     input.remove_prefix(size + 2);
   } else if (type == '*' || type == '%' || type == '~') {
     push_aggregate(state, input, type, static_cast<int>(number));
+  } else if (type == '-') {
+    Meter::of(state).push_error_text(state, line);
+    wrap(state, "err");
   } else {
     push_string(state, line);
-    wrap(state, type == '-' ? "err" : "ok");
+    wrap(state, "ok");
   }
 }
 
