@@ -298,6 +298,14 @@ TEST(Grids, ANodeThatIsBeyondThisGridIsNamedAsOneOfAnother) {
   EXPECT_EQ(grid[0].happened.with("outside this grid"), 0);
 }
 
+TEST(Grids, AMemberThatGreetsBeforeItIsKnownCausesNoWarning) {
+  Grid grid(2, [](link::Config& config) { config.dynamic = true; });
+  grid.start_all();
+  grid.put(0, greeting({.from = 1, .nodes = 2}));
+  EXPECT_EQ(grid[0].happened.with("dropped"), 0);
+  EXPECT_FALSE(grid.up(0, 1));
+}
+
 TEST_F(Greeting0, AGreetingWithoutAValidHelloRecordIsDropped) {
   for (const char* text : {"hi 3 ", "hello 3", "hello 03 ", "hello 3 a b"}) {
     Message words = greeting(echo());

@@ -260,10 +260,11 @@ void LinkManager::frames(base::Time now, const Frames& frames) {
   if (e.to != config_.self)
     return shared_.drops.count(std::nullopt, DropReason::Stranger, "a message for another node");
   if (e.greeting && !greets_this_grid(e, frames.body)) return;
-  if (e.from == config_.self || e.from.value >= links_.size() ||
-      (config_.dynamic && !peers_.contains(e.from)))
+  if (e.from == config_.self || e.from.value >= links_.size())
     return shared_.drops.count(std::nullopt, DropReason::Stranger,
                                "a message from outside this grid");
+  // Nodes learn of a new or removed member at different times. Greetings are repeated.
+  if (config_.dynamic && !peers_.contains(e.from)) return;
   link(e.from).frame(now, e, frames.body);
 }
 
