@@ -94,9 +94,9 @@ inline void a_shutdown_waits_for_no_silent_peer() {
   same(grid.await(call), "unknown: box a is shutting down");
 }
 
-inline void the_only_replica_answers_before_it_exits() {
+inline void require_answers_before_exit(std::uint16_t replicas) {
   ProbeGrid grid(kStore, false, "");
-  grid.place("abc", 1);
+  grid.place("abc", replicas);
   grid.start("abc");
   grid.run(1500);
   const auto host = static_cast<char>('a' + grid.layout().groups.at(grid.group('a')).boxes.front());
@@ -111,6 +111,11 @@ inline void the_only_replica_answers_before_it_exits() {
   grid.stop(host);
   same(grid.await(accepted), "ok");
   contains(grid.await(late), "not executed");
+}
+
+inline void a_leader_without_a_successor_answers_before_it_exits() {
+  require_answers_before_exit(1);
+  require_answers_before_exit(2);
 }
 
 inline void equally_slow_disks_still_serve() {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <map>
 #include <utility>
 #include <vector>
@@ -42,16 +43,22 @@ bool Election::yields_to_disks(const ReplicaStatus& own, std::size_t healthier) 
   return is_worse && (!own.leads || box_.now() > worse_since_ + kElectionTimeout);
 }
 
+bool Election::has_staying_majority(const ReplicaStatus& own) const {
+  const auto staying = std::ranges::count_if(own.voters, [this](const auto& voter) {
+    const ReplicaStatus* status = status_of(box_.up, voter.first, group_);
+    return status && status->id == voter.second && !is_stopping(box_.up, voter.first);
+  });
+  return 2 * staying > std::ssize(own.voters);
+}
+
 bool Election::awaits_successor(const ReplicaStatus& own) const {
-  std::size_t staying = 0;
   bool has_candidate = false;
   for (const auto& [box, id] : own.voters) {
     const ReplicaStatus* peer = status_of(box_.up, box, group_);
     if (box == box_.self || !peer || peer->id != id || is_stopping(box_.up, box)) continue;
-    ++staying;
     has_candidate |= peer->priority > 1;
   }
-  return has_candidate && 2 * staying > own.voters.size() &&
+  return has_candidate && has_staying_majority(own) &&
          leader_of(box_.up, group_).value_or(box_.self) == box_.self;
 }
 
@@ -75,7 +82,8 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
   const bool eligible = candidate.fit && !stands_back && own.votes(box_.self) &&
                         2 * (peers.size() + 1) > own.voters.size();
   own.priority = !eligible ? 0 : lags || box_.stopping ? 1 : priority_of(candidate);
-  has_leader |= leader_stops && own.priority <= 1;  // it leads until a better voter deposes it
+  // A stopping leader goes on until a better voter deposes it, if the group can do without it.
+  has_leader |= leader_stops && (own.priority <= 1 || !has_staying_majority(own));
 
   eligible_since_ = eligible ? std::min(eligible_since_, box_.now()) : base::kNever;
   const bool new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;

@@ -31,6 +31,7 @@ class Election {
  private:
   std::uint32_t priority_of(const Candidate& candidate) const;
   bool is_preferred() const;
+  bool has_staying_majority(const ReplicaStatus& own) const;
   bool yields_to_disks(const ReplicaStatus& own, std::size_t healthier);
   void postpone();
 
