@@ -12,18 +12,37 @@ constexpr std::size_t kOpenFetchesMax = 32;
 /// A box may give up on a peer that has left a request unanswered for this long.
 constexpr base::Duration kFetchPatience = std::chrono::seconds(10);
 
+bool is_from_outside(std::string_view entry) {
+  return entry.starts_with(cluster::Requests::kName) || entry.starts_with(cluster::Packet::kName);
+}
+
 }  // namespace
 
 void CostChecker::batched(std::string_view entries, std::size_t limit) const {
   std::size_t bytes = 0;
   for (base::FieldReader from(entries); from.more();) {
     const std::string_view entry = from.string();
-    if (bytes >= limit &&
-        (entry.starts_with(cluster::Requests::kName) || entry.starts_with(cluster::Packet::kName)))
+    if (bytes >= limit && is_from_outside(entry))
       return fail_(
           fmt::format("a batch grew further after {} bytes; the bound is {}", bytes, limit));
     bytes += entry.size() + from.string().size();
   }
+}
+
+void CostChecker::queued(const std::deque<std::string>& entries, std::size_t limit) const {
+  std::size_t bytes = 0;
+  for (const std::string& entry : entries) {
+    if (!is_from_outside(entry)) continue;
+    if (bytes >= limit)
+      return fail_(fmt::format("a leader's queue grew further after {} bytes; the bound is {}",
+                               bytes, limit));
+    bytes += entry.size();
+  }
+}
+
+void CostChecker::queued_reads(std::size_t batches, std::size_t boxes) const {
+  if (batches > boxes)
+    fail_(fmt::format("a leader has queued {} batches of reads from {} boxes", batches, boxes));
 }
 
 void CostChecker::requested(cluster::BoxNumber from, const cluster::Fetch& fetch, base::Time now) {

@@ -1,10 +1,12 @@
 #pragma once
 
-// Checks the bounds on the work of one box's process: the size of its batches, the requests for
-// chunks that it has queued at a peer, and the bytes that its repairs make others send.
+// Checks the bounds on the work of one box's process: the size of its batches and of its leaders'
+// queues, the requests for chunks that it has queued at a peer, and the bytes that its repairs make
+// others send.
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <string>
@@ -21,6 +23,9 @@ class CostChecker {
 
   /// `entries` are followed by their logged steps. No call or message may begin beyond `limit`.
   void batched(std::string_view entries, std::size_t limit) const;
+  /// A leader's queue: no call or message may begin beyond `limit`.
+  void queued(const std::deque<std::string>& entries, std::size_t limit) const;
+  void queued_reads(std::size_t batches, std::size_t boxes) const;
 
   void requested(cluster::BoxNumber from, const cluster::Fetch& fetch, base::Time now);
   void received(cluster::BoxNumber from, const cluster::Chunk& chunk);

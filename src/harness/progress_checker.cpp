@@ -34,8 +34,6 @@ ProgressChecker::ProgressChecker(ServiceRun& run)
 void ProgressChecker::configure(cluster::Settings& settings) {
   if (!enabled_ || !run_.scenario.randomize) return;
   settings.tuning.batch_bytes = 512;  // so that batches reach their bound
-  // With the smallest chunks, a move takes many more round trips than on real boxes.
-  settings.tuning.chunk_bytes = std::max<std::size_t>(settings.tuning.chunk_bytes, 4096);
 }
 
 /// Its disk becomes slow or blocks, its links become narrow and long, or one of them fails.
@@ -58,13 +56,10 @@ void ProgressChecker::handicap_a_box() {
       slow_until_ = run_.world().now() + fault.lasting + std::chrono::milliseconds(fault.amount);
     return;
   }
-  // A move takes several commits, each of two round trips while the store uses the time.
-  const std::uint64_t least_delay_ms = run_.scenario.specs.size() > 1 ? 25 : 50;
   if (fault.verb == sim::Verb::Poor)
-    fault.quality = {
-        .rate_bits_per_s = 12'000'000,
-        .delay = std::chrono::milliseconds(least_delay_ms + run_.random(least_delay_ms)),
-        .queue_bytes = 16 << 10};
+    fault.quality = {.rate_bits_per_s = 12'000'000,
+                     .delay = std::chrono::milliseconds(50 + run_.random(50)),
+                     .queue_bytes = 16 << 10};
   const std::size_t peers = fault.verb == sim::Verb::Poor ? boxes - 1 : 1;
   for (std::size_t i = 1; i <= peers; ++i) {
     fault.left = {{box}};

@@ -32,10 +32,10 @@ constexpr agent::TimerId kClientTick{2};
 
 constexpr std::array kGroupRareStates{
     "batch of a former leader voided",  "batch spans several slots",
-    "call sent again after a failover", "empty replica got a snapshot",
-    "lagging replica got a snapshot",   "log replaced by a snapshot",
-    "slot recovered by a new leader",   "state transferred in chunks",
-    "wiped replica readmitted"};
+    "call sent again after a failover", "input dropped by a full queue",
+    "empty replica got a snapshot",     "lagging replica got a snapshot",
+    "log replaced by a snapshot",       "slot recovered by a new leader",
+    "state transferred in chunks",      "wiped replica readmitted"};
 
 }  // namespace
 
@@ -100,6 +100,9 @@ cluster::Settings ServiceRun::settings_of(const std::string& box, cluster::Obser
   shrink(settings.tuning.snapshot_bytes, 512, 7);
   shrink(settings.tuning.retained_bytes, 64, 8);
   shrink(settings.tuning.pipeline_slots, 1, 4);
+  // So that queues reach their bound. That delays calls.
+  if (scenario.randomize && !scenario.checks_progress && seed % 4 == 0)
+    settings.tuning.queue_bytes = 2048;
   for (const auto& plugin : plugins_) plugin->configure(settings);
   return settings;
 }

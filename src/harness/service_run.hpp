@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -122,6 +123,11 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
   }
   void batched(std::string_view entries, std::size_t limit) override {
     cost_.batched(entries, limit);
+  }
+  void queued(const std::deque<std::string>& entries, std::size_t read_batches,
+              std::size_t limit) override {
+    cost_.queued(entries, limit);
+    cost_.queued_reads(read_batches, run_.scenario.boxes.size());
   }
   void requested(cluster::BoxNumber from, const cluster::Fetch& fetch) override {
     cost_.requested(from, fetch, run_.world().now());

@@ -40,7 +40,6 @@ class FaultyClock {
     return fmt::format("wrong clocks: monotonic {:+.3f} s, wall {:+.3f} s, running at {} %",
                        monotonic.count(), wall.count(), percent_);
   }
-  bool has_been_slow() const { return has_been_slow_; }
 
  private:
   void run_until(base::Time now) {
@@ -62,7 +61,6 @@ class FaultyClock {
     if (kind == 1) shown_.wall += jump;
     if (kind == 2) shown_.wall -= jump;
     if (kind == 3) percent_ = kPercents.at(random_(kPercents.size()));
-    has_been_slow_ |= percent_ < 100 || kind == 2;
   }
 
   app::RandomBelow random_;
@@ -71,7 +69,6 @@ class FaultyClock {
   base::Time read_at_{};
   base::Time next_change_{};
   int percent_ = 100;
-  bool has_been_slow_ = false;
   bool has_changed_ = false;
 };
 
@@ -122,12 +119,11 @@ class WrongClocks final : public Plugin {
       run_.fail("the time of " + name + " went backwards");
     if (faulty_) ++run_.coverage.states["time used while a box has a wrong clock"];
     if (!unprotected_.contains(wiring.plan.agent))
-      check_not_early(name, wiring.plan.agent, group, time, earliest(wiring.plan.agent, input));
+      check_not_early(name, group, time, earliest(wiring.plan.agent, input));
   }
 
   base::Duration tolerance(const std::string& agent) const {
-    if (unprotected_.contains(agent)) return ovid::agent::kTimerMax;
-    return faulty_ && faulty_->has_been_slow() ? 2 * cluster::kClockLeadMax : base::Duration();
+    return unprotected_.contains(agent) ? ovid::agent::kTimerMax : base::Duration();
   }
 
  private:
@@ -159,14 +155,14 @@ class WrongClocks final : public Plugin {
     return found == first_called_.end() ? base::Time() : found->second;
   }
 
-  void check_not_early(const std::string& name, const std::string& agent, Group& group,
-                       agent::StepTime time, base::Time since) {
+  void check_not_early(const std::string& name, Group& group, agent::StepTime time,
+                       base::Time since) {
     const base::Duration now = run_.world().now().time_since_epoch();
     if (const base::Duration ahead = time.unix_time - kSimulatedEpoch - now; ahead.count() > 0)
       run_.fail(fmt::format("the Unix time of {} is {:.3f} ms ahead", name, base::in_ms(ahead)));
     group.origin = std::min(group.origin, time.elapsed - since.time_since_epoch());
     const base::Duration gained = time.elapsed - group.origin - now;
-    if (gained > tolerance(agent))
+    if (gained > base::Duration())
       run_.fail(
           fmt::format("a deadline of {} would end {:.3f} ms early", name, base::in_ms(gained)));
   }

@@ -58,7 +58,8 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
           false,
           kind.type.name == config::kStoreProtocol ? agents::store_slots : nullptr,
           std::max(kind.version, cluster::kFirstAgentVersion),
-          kind.code_hash};
+          kind.code_hash,
+          kind.type.name == config::kStoreProtocol};
 }
 
 cluster::FindKind kind_finder(const AgentKinds& kinds) {

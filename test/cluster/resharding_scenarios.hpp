@@ -312,6 +312,23 @@ inline void a_resharding_leaves_other_groups_alone() {
   same(grid.call('a', "count", "z"), "1");
 }
 
+inline void a_call_outlasts_a_slow_move() {
+  ProbeGrid grid(kStore);
+  const std::string value(40'000, 'v');
+  for (int key = 0; key < 6; ++key)  // their slot moves
+    same(grid.call('a', "put {a}" + std::to_string(key) + " " + value), "ok");
+  for (const char box : {'a', 'b', 'c'}) grid[box].sync_rounds = 30;
+  grid.spec.agents["x"].shards = 2;
+  grid.apply();
+  grid.until([&] {
+    const auto& move = grid.layout('b').move;
+    return move && move->slots.contains(agent::SlotRange::of_key("a").first);
+  });
+  const base::Time sent = grid.now();
+  same(grid.call('b', "put a w"), "ok");
+  require(grid.now() - sent > std::chrono::milliseconds(2600), "the move was not slow");
+}
+
 inline void a_far_box_is_served_during_a_resharding() {
   ProbeGrid grid(kStore, false, "");
   grid.tuning.move_bytes = 0;  // one slot at a time

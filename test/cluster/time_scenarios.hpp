@@ -144,23 +144,110 @@ inline void one_wrong_clock_ends_no_lease() {
   }
 }
 
-/// Only the clock of voter 1 is wrong. Voter 0 has no anchor, or one that was lowered.
+/// Only the clock of voter 1 is wrong. Voter 0 misses a round that counts too little.
 inline void a_voter_that_missed_a_round_keeps_no_uncounted_time() {
   using std::chrono::seconds;
   const cluster::Voters voters{{0, 1}, {1, 1}, {2, 1}};
   for (const bool has_anchor : {false, true}) {
     cluster::Timestamp last;
     const auto round = [&](const std::map<cluster::BoxNumber, int>& clocks) {
-      cluster::ClockRound read{.leader = 1};
+      cluster::ClockRound read{.leader = 1, .reached = last.time.elapsed};
       for (const auto& [box, shown] : clocks) read.readings[box] = {seconds(shown)};
-      last = fresh_timestamp(last, majority_time(last, read.readings, voters), read, voters);
+      read.began = read.ended = read.readings.extract(1).mapped();
+      last = fresh_timestamp(last, read, voters);
       return last.time.elapsed;
     };
     if (has_anchor) round({{0, 0}, {1, 0}, {2, 0}});
-    round({{1, 30}, {2, 0}});
-    const base::Duration taken = round({{0, 60}, {1, 60}});
-    require(round({{0, 61}, {1, 9000}, {2, 61}}) - taken <= seconds(1), "the time has leapt");
+    const base::Duration taken = round({{1, 0}, {2, 30}});
+    require(round({{0, 31}, {1, 9000}, {2, 31}}) - taken <= seconds(1), "the time has leapt");
   }
+}
+
+inline void a_clock_that_regains_lost_time_ends_no_lease() {
+  for (const char wrong : {'a', 'b', 'c'}) {
+    LeaseGrid grid;
+    grid['c'].delay = std::chrono::milliseconds(20);
+    grid.take();
+    grid.run(1000);
+    for (int lost_ms = 20; lost_ms <= 100; lost_ms += 40) {
+      grid.clock_errors[wrong].monotonic -= std::chrono::milliseconds(lost_ms);
+      const base::Time sent = grid.now();
+      grid.call('a', "take");
+      grid.clock_errors[wrong].monotonic += std::chrono::seconds(1);
+      const std::chrono::milliseconds left(std::stoll(grid.call('a', "left")));
+      // The step was taken at least one commit of 30 ms ago.
+      require(left + (grid.now() - sent) >= LeaseProbe::kLease + std::chrono::milliseconds(30),
+              "the lease ends early");
+    }
+  }
+}
+
+inline void a_busy_group_loses_no_time_to_jitter() {
+  LeaseGrid grid;
+  grid.take();
+  for (int i = 0; i < 60; ++i) {
+    grid[i % 2 ? 'b' : 'c'].delay = std::chrono::milliseconds(10);
+    grid[i % 2 ? 'c' : 'b'].delay = {};
+    grid.call('a', "left");
+  }
+  grid.check_lease(500);
+}
+
+inline void one_slow_clock_is_outvoted() {
+  for (const char slow : {'a', 'b'}) {
+    LeaseGrid grid;
+    grid['c'].delay = std::chrono::milliseconds(10);  // so that b replies first
+    grid.take();
+    for (const base::Time began = grid.now(); grid.now() < began + std::chrono::seconds(8);) {
+      const auto call = grid.begin('a', "left");
+      for (int i = 0; i < 30; ++i, grid.run(10))
+        grid.clock_errors[slow].monotonic -= std::chrono::milliseconds(5);
+      grid.await(call);
+    }
+    grid.check_lease(1000);
+  }
+}
+
+inline void a_key_that_expired_during_an_outage_is_not_served() {
+  ProbeGrid grid(kStore);
+  same(grid.call('a', "*5\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n$2\r\nEX\r\n$1\r\n5\r\n"),
+       "+OK\r\n");
+  grid.run(1500);
+  grid.kill("abc");
+  grid.run(10'000);
+  grid.start("abc");
+  same(grid.call('b', "*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"), "$-1\r\n");
+}
+
+inline void time_passes_while_a_majority_fails_in_turn() {
+  LeaseGrid grid;
+  grid.take();
+  grid.run(1000);
+  grid.kill("a");
+  grid.run(1000);
+  grid.check_lease(500);
+  grid.kill("c");
+  grid.run(10'000);
+  grid.start("a");
+  grid.run(1500);
+  grid.check_lease(800);
+}
+
+inline void a_distant_leader_reads_the_clocks_only_for_likely_uses() {
+  LeaseGrid grid;
+  grid['a'].delay = std::chrono::milliseconds(80);
+  const auto latency = [&](int calls) {
+    std::vector<TestGrid::Pending> open;
+    for (int i = 0; i < calls; ++i, grid.run(30)) open.push_back(grid.begin('a', "add"));
+    const base::Time sent = grid.now();
+    grid.call('a', "add");
+    return base::in_ms(grid.now() - sent);
+  };
+  grid.call('a', "take");
+  grid.run(1000);
+  require(latency(1) < 2.5 * 180, "a call waits for the round of another");
+  grid.run(6000);
+  require(latency(0) < 1.5 * 180, "a call waits for a round although the time is not in use");
 }
 
 inline void a_correction_of_unix_time_ends_no_lease() {

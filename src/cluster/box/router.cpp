@@ -48,6 +48,19 @@ bool is_losing_slots(const Layout& layout, GroupId group) {
   return !without(plan.slots, layout.change->goals.at(group).slots).empty();
 }
 
+/// The agent whose slots are moving, if the groups that the move needs are working; else empty.
+std::string agent_on_the_move(const Context& box) {
+  const Layout& layout = box.latest;
+  if (!layout.move) return {};
+  for (const GroupId group : {layout.controller(), layout.move->from, layout.move->to}) {
+    const auto leader = leader_of(box.up, group);
+    if (!leader || !status_of(box.up, *leader, group)->problem.empty() ||
+        box.up.at(*leader).disk == DiskHealth::Blocked)
+      return {};
+  }
+  return layout.groups.at(layout.move->from).agent;
+}
+
 }  // namespace
 
 base::ClientId Router::connect(std::string agent, OnResult on_result, base::Duration timeout) {
@@ -340,14 +353,15 @@ void Router::finish(Call& call, Result result) {
   call.result = std::move(result);
 }
 
-void Router::expire(Forwarder::Ticket ticket, Client& client) {
-  const Call& call = client.calls[ticket.second - client.first];
+void Router::expire(Forwarder::Ticket ticket, Client& client, bool is_moving) {
+  Call& call = client.calls[ticket.second - client.first];
   if (call.result || call.pulling) return;
+  if (is_moving && call.group == 0) call.moving_at = box_.now();
   Forwarder* const via = forwarder(call.group);
   if (via) client.progress_at = std::max(client.progress_at, via->heard_at());
-  const bool is_stuck =
-      box_.now() >
-      std::max(call.started, via ? via->heard_at() : client.progress_at) + kProgressTimeout;
+  const bool is_stuck = box_.now() > std::max({call.started, call.moving_at,
+                                               via ? via->heard_at() : client.progress_at}) +
+                                         kProgressTimeout;
   // A long poll must not keep a change from ending.
   const bool delays_change =
       via && box_.latest.is_departing(call.group) && box_.latest.change->stage == Stage::Retire;
@@ -375,8 +389,10 @@ void Router::tick() {
     if (box_.now() > download.heard_at + kProgressTimeout) end_download(id, false);
   }
   for (auto& [group, each] : forwarders_) each.tick();
+  const std::string moving = agent_on_the_move(box_);
   for (auto& [id, client] : clients_)
-    for (std::size_t i = 0; i < client.calls.size(); ++i) expire({id, client.first + i}, client);
+    for (std::size_t i = 0; i < client.calls.size(); ++i)
+      expire({id, client.first + i}, client, client.agent == moving);
 }
 
 }  // namespace ovid::cluster

@@ -48,6 +48,7 @@ class Router final : public Calls {
   struct Call {
     std::string request;
     base::Time started;
+    base::Time moving_at{};  // when it last waited while a move was making progress
     std::optional<agent::Scope> scope{};
     Version redirected = 0;  // wait for a later layout
     bool needs_log = false;  // although it is read-only
@@ -96,7 +97,7 @@ class Router final : public Calls {
   void end_download(std::uint64_t id, bool is_complete);
   void repeat_through_log(Client& client, std::size_t index, GroupId group);
   static void finish(Call& call, Result result);
-  void expire(Forwarder::Ticket ticket, Client& client);
+  void expire(Forwarder::Ticket ticket, Client& client, bool is_moving);
 
   Context& box_;
   std::map<base::ClientId, Client> clients_;

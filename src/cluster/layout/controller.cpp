@@ -116,9 +116,22 @@ std::string awaited_switch(const Layout& layout, const Reports& reports) {
   return {};
 }
 
+/// Moves at the pace of a near majority would flood the link to a distant replica, and delay the
+/// calls that share it. `version` is that of the last committed layout.
+std::string awaited_hosts(const Layout& layout, const Reports& reports, Version version) {
+  for (const auto& [id, goal] : layout.change->goals) {
+    if (without(goal.slots, layout.groups.at(id).slots).empty()) continue;
+    for (const BoxNumber box : goal.boxes)
+      if (reports.contains(box) && reports.at(box).version + 1 < version)
+        return "waiting for box " + layout.box_name(box) + " to catch up with the moves";
+  }
+  return {};
+}
+
 std::string awaited_slots(const Layout& layout, const Reports& reports) {
   if (!layout.move) {
-    const std::string text = awaited_messages(layout, reports);
+    std::string text = awaited_messages(layout, reports);
+    if (text.empty()) text = awaited_hosts(layout, reports, layout.version);
     return text.empty() ? awaited_switch(layout, reports) : text;
   }
   const ReplicaStatus* target = most_advanced(reports, layout.move->to);
@@ -247,7 +260,9 @@ void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) 
     if (layout.handover) return;
   }
   layout.change->stage = Stage::MoveSlots;
-  if (!awaited_switch(layout, reports).empty()) return;
+  if (!awaited_switch(layout, reports).empty() ||
+      !awaited_hosts(layout, reports, layout.version - 1).empty())
+    return;
   for (const auto& [id, goal] : layout.change->goals) {
     const SlotSet missing = without(goal.slots, layout.groups.at(id).slots);
     if (missing.empty()) continue;

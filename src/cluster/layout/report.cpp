@@ -45,8 +45,9 @@ std::vector<std::string> clock_warnings(const Reports& reports) {
   for (const auto& [offset, name] : clocks)
     if (offset != median)
       warnings.push_back(fmt::format(
-          "box {}: its clock is {} s {} that of box {}; check its time synchronization", name,
-          std::abs(offset - median), offset > median ? "ahead of" : "behind", reference));
+          "box {}: its clock is {} s {} that of box {}; check {}", name, std::abs(offset - median),
+          offset > median ? "ahead of" : "behind", reference,
+          clocks.size() == 2 ? "the time synchronization of both" : "its time synchronization"));
   return warnings;
 }
 

@@ -25,6 +25,8 @@ struct Kind {
   agent::SlotRange (*slots_at_level)(std::string_view message, Level level) = nullptr;
   AgentVersion version = kFirstAgentVersion;
   std::uint64_t code_hash = 0;  ///< 0: Settings::program
+  /// Its reads see the time of its last step. So a new leader fires its timers before any read.
+  bool expires_by_timer = false;
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;
@@ -39,6 +41,8 @@ struct Tuning {
   std::size_t pipeline_slots = 2;
   /// Of entries and their effects. A batch ends with the entry that reaches it.
   std::size_t batch_bytes = std::size_t{128} << 10;
+  /// A leader with so many bytes of entries waiting drops calls and messages, which are sent again.
+  std::size_t queue_bytes = std::size_t{32} << 20;
 };
 
 struct ClockValues {

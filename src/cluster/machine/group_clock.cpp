@@ -20,10 +20,32 @@ std::optional<base::Duration> elapsed_by(const Timestamp& last, BoxNumber box,
                                        : now.wall - then.wall);
 }
 
-base::Duration reached_by_majority(std::vector<base::Duration> values, std::size_t voters) {
-  if (values.size() <= voters / 2) return {};
+std::optional<base::Duration> reached_by_majority(std::vector<base::Duration> values,
+                                                  std::size_t voters) {
+  if (values.size() <= voters / 2) return std::nullopt;
   std::ranges::sort(values, std::greater());
   return values[voters / 2];
+}
+
+/// Nullopt unless a majority has both a reading and an anchor.
+std::optional<base::Duration> majority_elapsed(const Timestamp& last, const ClockReadings& readings,
+                                               const Voters& voters) {
+  std::vector<base::Duration> estimates;
+  for (const auto& [box, reading] : readings)
+    if (const auto elapsed = elapsed_by(last, box, reading); elapsed && voters.contains(box))
+      estimates.push_back(*elapsed);
+  return reached_by_majority(std::move(estimates), voters.size());
+}
+
+/// A voter that is absent or behind may count from what a majority had reached before its reading.
+void add_indirect_anchors(Timestamp& next, const ClockRound& round, const Voters& voters) {
+  const Timestamp direct = next;
+  for (const auto& [box, ordered] : round.ordered) {
+    const auto reached = majority_elapsed(direct, ordered.earlier, voters);
+    const auto own = elapsed_by(direct, box, ordered.reading);
+    if (voters.contains(box) && reached && (!own || *own < *reached))
+      next.anchors[box] = {ordered.reading, *reached};
+  }
 }
 
 }  // namespace
@@ -31,45 +53,32 @@ base::Duration reached_by_majority(std::vector<base::Duration> values, std::size
 agent::StepTime majority_time(const Timestamp& last, const ClockReadings& readings,
                               const Voters& voters) {
   std::vector<base::Duration> walls;
-  std::vector<base::Duration> estimates;
+  for (const auto& [box, reading] : readings)
+    if (voters.contains(box)) walls.push_back(reading.wall);
+  const auto wall = reached_by_majority(std::move(walls), voters.size());
+  const auto elapsed = majority_elapsed(last, readings, voters);
+  return {std::max(last.time.unix_time, wall.value_or(last.time.unix_time)),
+          std::max(last.time.elapsed, elapsed.value_or(last.time.elapsed))};
+}
+
+Timestamp fresh_timestamp(const Timestamp& last, const ClockRound& round, const Voters& voters) {
+  ClockReadings readings = round.readings;
+  readings[round.leader] = round.ended;
+  Timestamp next{
+      .time = majority_time(last, readings, voters), .is_fresh = true, .leader = round.leader};
+  const bool starts_over = !majority_elapsed(last, readings, voters);
   for (const auto& [box, reading] : readings) {
-    if (!voters.contains(box)) continue;
-    walls.push_back(reading.wall);
-    if (const auto elapsed = elapsed_by(last, box, reading)) estimates.push_back(*elapsed);
+    const auto estimate = elapsed_by(last, box, reading);
+    if (!voters.contains(box) || !(estimate || starts_over)) continue;
+    // What the group has not counted by now must never be counted, because a deadline may begin
+    // here. Only the leader has measured how long ago the inputs had arrived.
+    const base::Duration since =
+        box == round.leader ? round.ended.monotonic - round.began.monotonic : base::Duration();
+    const base::Duration least = std::min(round.reached, next.time.elapsed) + since;
+    next.anchors[box] = {reading,
+                         std::clamp(estimate.value_or(least), least, next.time.elapsed + since)};
   }
-  return {std::max(last.time.unix_time, reached_by_majority(std::move(walls), voters.size())),
-          std::max(last.time.elapsed, reached_by_majority(std::move(estimates), voters.size()))};
-}
-
-bool has_witness(const Timestamp& last, const ClockReadings& readings, const Voters& voters) {
-  const auto witnesses = std::ranges::count_if(last.anchors, [&](const auto& each) {
-    return voters.contains(each.first) && readings.contains(each.first) &&
-           each.second.lag <= kClockLeadMax;
-  });
-  return 2 * witnesses > std::ssize(voters);
-}
-
-Timestamp fresh_timestamp(const Timestamp& last, agent::StepTime time, const ClockRound& round,
-                          const Voters& voters) {
-  // What the group has not counted by now must never be counted, because a deadline may begin
-  // here. But a reply is read at an unknown moment of the round, and so gets that much leeway.
-  const base::Duration least = std::max(last.time.elapsed, time.elapsed - round.duration);
-  const base::Duration lead = std::min(round.duration, kClockLeadMax);
-  Timestamp next{.time = time, .is_fresh = true};
-  base::Duration uncounted{};
-  for (const auto& [box, reading] : round.readings) {
-    if (!voters.contains(box)) continue;
-    const base::Duration estimate = elapsed_by(last, box, reading).value_or(least);
-    const base::Duration most = time.elapsed + (box == round.leader ? base::Duration() : lead);
-    uncounted = std::max(uncounted, estimate - most);
-    const base::Duration elapsed = std::clamp(estimate, least, most);
-    next.anchors[box] = {reading, elapsed, std::max(base::Duration(), time.elapsed - elapsed)};
-  }
-  if (!has_witness(last, round.readings, voters)) return next;  // `uncounted` may be too small
-  for (const auto& [box, anchor] : last.anchors)
-    if (voters.contains(box))  // absent ones may have seen that time pass too
-      next.anchors.emplace(
-          box, ClockAnchor{anchor.reading, anchor.elapsed - uncounted, anchor.lag + uncounted});
+  add_indirect_anchors(next, round, voters);
   return next;
 }
 

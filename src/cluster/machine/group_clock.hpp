@@ -3,7 +3,6 @@
 // The time of a group, and how a leader derives it from the clocks of the voters. The reasoning is
 // in docs/internals/time.md.
 
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string_view>
@@ -13,9 +12,6 @@
 #include "ovid/agent/effects.hpp"
 
 namespace ovid::cluster {
-
-/// The most by which a voter's estimate may stay ahead of the group's elapsed time.
-inline constexpr base::Duration kClockLeadMax = std::chrono::milliseconds(50);
 
 /// Both clocks of a box at one moment.
 struct ClockReading {
@@ -31,9 +27,8 @@ using ClockReadings = std::map<BoxNumber, ClockReading>;
 struct ClockAnchor {
   ClockReading reading{};
   base::Duration elapsed{};
-  base::Duration lag{};  ///< by which its estimate may be too low even if its clocks are right
 
-  static auto fields(auto& self) { return std::tie(self.reading, self.elapsed, self.lag); }
+  static auto fields(auto& self) { return std::tie(self.reading, self.elapsed); }
 };
 
 /// A log entry: the time of the steps that follow it. Only ever the first entry of a batch.
@@ -42,27 +37,37 @@ struct Timestamp {
   agent::StepTime time{};
   std::map<BoxNumber, ClockAnchor> anchors{};
   /// The clocks were read after all inputs had arrived that precede the next Timestamp.
+  /// Otherwise the anchors of the last fresh one remain, and `time.elapsed` is void without them.
   bool is_fresh = false;
+  BoxNumber leader = 0;  ///< its anchor was read after all others
 
-  static auto fields(auto& self) { return std::tie(self.time, self.anchors, self.is_fresh); }
+  static auto fields(auto& self) {
+    return std::tie(self.time, self.anchors, self.is_fresh, self.leader);
+  }
 };
 
 /// What a majority of the voters' clocks have reached, and at least `last.time`.
 agent::StepTime majority_time(const Timestamp& last, const ClockReadings& readings,
                               const Voters& voters);
 
-/// Whether the readings include a right clock that knows how much time has passed since `last`.
-bool has_witness(const Timestamp& last, const ClockReadings& readings, const Voters& voters);
-
-/// A round of readings that began after `last` was chosen.
-struct ClockRound {
-  ClockReadings readings{};
-  BoxNumber leader = 0;       ///< its reading is the earliest
-  base::Duration duration{};  ///< by the leader's clock
+/// A reading, and readings of other boxes that are known to have been taken before it.
+struct OrderedReading {
+  ClockReading reading{};
+  ClockReadings earlier{};
 };
 
-/// Anchors the voters at `time`, which is the majority_time() of the round.
-Timestamp fresh_timestamp(const Timestamp& last, agent::StepTime time, const ClockRound& round,
-                          const Voters& voters);
+/// What a leader knows of the clocks once a majority has replied to a round.
+struct ClockRound {
+  ClockReadings readings{};  ///< of the followers, taken after the round began
+  BoxNumber leader = 0;
+  ClockReading began{};      ///< by the leader's clocks
+  ClockReading ended{};      ///< after all other readings
+  base::Duration reached{};  ///< the elapsed time of a timestamp from before the round
+  std::map<BoxNumber, OrderedReading> ordered{};  ///< of any age
+};
+
+/// The timestamp for inputs that arrived before the round began. No anchor of a right clock lets a
+/// deadline that begins at this or an earlier timestamp end early.
+Timestamp fresh_timestamp(const Timestamp& last, const ClockRound& round, const Voters& voters);
 
 }  // namespace ovid::cluster

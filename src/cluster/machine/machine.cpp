@@ -282,9 +282,15 @@ void Machine::on(const SwitchVersion& next) {
 }
 
 void Machine::on(const Timestamp& timestamp) {
-  const agent::StepTime before = std::exchange(state_.timestamp, timestamp).time;
-  base::check(timestamp.time.elapsed >= before.elapsed, "elapsed time never decreases");
-  state_.timestamp.time.unix_time = std::max(before.unix_time, timestamp.time.unix_time);
+  Timestamp& current = state_.timestamp;
+  const agent::StepTime before = current.time;
+  if (timestamp.is_fresh)
+    current = timestamp;
+  else if (!current.anchors.empty())
+    current.time.elapsed = std::max(before.elapsed, timestamp.time.elapsed);
+  current.is_fresh = timestamp.is_fresh;
+  current.time.unix_time = std::max(before.unix_time, timestamp.time.unix_time);
+  base::check(current.time.elapsed >= before.elapsed, "elapsed time never decreases");
 }
 
 void Machine::record_use_of_time(const Input& input) {

@@ -138,6 +138,9 @@ class Applier {
   void prepare_to_lead();
   base::Time next_timer() const { return timers_.next(); }
   std::optional<Fire> take_due_timer();
+  void make_timers_due() {
+    for (const auto& [id, timer] : machine_->state().timers) timers_.set(id, box_.now());
+  }
 
  private:
   struct LoggedEntry {

@@ -22,12 +22,18 @@ class BoxClocks {
   /// Asks these peers for a reading, and returns the number of the round.
   std::uint64_t begin_round(const Voters& boxes);
   void receive(BoxNumber from, const ClockProbe& probe);
-  void disconnect(BoxNumber peer) { peers_.erase(peer); }
+  void disconnect(BoxNumber peer);
 
   /// The latest readings of the peers that have replied to this round or a later one.
   ClockReadings since(std::uint64_t round) const;
   /// The latest readings of all boxes, this one included.
   ClockReadings latest() const;
+  /// A recent reading of each of these peers, or its last one if it is down.
+  std::map<BoxNumber, OrderedReading> ordered(const Voters& boxes) const;
+  /// Whether a majority of the voters has lately replied within this time.
+  bool replies_within(const Voters& voters, base::Duration limit) const;
+  /// Whether the peer's monotonic clock has lately kept pace with this box's.
+  bool agrees_with(BoxNumber peer) const;
   /// See Report::clock_offsets.
   std::map<BoxNumber, std::int64_t> offsets() const;
 
@@ -36,11 +42,28 @@ class BoxClocks {
     std::uint64_t round = 0;
     ClockReading reading{};
     base::Duration offset{};  // the smallest that the delays of the messages cannot explain
+    base::Duration round_trip{};
   };
+  struct Asked {
+    std::uint64_t round = 0;
+    ClockReadings known{};  // when it began
+  };
+  /// The range in which the difference of the monotonic clocks was at some time.
+  struct Pace {
+    base::Duration least{};
+    base::Duration most{};
+    base::Time renew_at{};
+    base::Time suspect_until{};
+  };
+
+  void compare_pace(BoxNumber peer, base::Duration least, base::Duration most);
 
   Context& box_;
   std::uint64_t round_ = 0;
   std::map<BoxNumber, Peer> peers_;
+  std::map<BoxNumber, Asked> asked_;  // the oldest round that a peer has not replied to
+  std::map<BoxNumber, OrderedReading> ordered_;
+  std::map<BoxNumber, Pace> paces_;
 };
 
 }  // namespace ovid::cluster

@@ -3,7 +3,9 @@
 // What the replicas of one box share.
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,6 +38,8 @@ class Observer {
   virtual void proposed(GroupId group, const Voters& voters) = 0;
   // The cost of batches and transfers.
   virtual void batched(std::string_view /*entries*/, std::size_t /*limit*/) {}
+  virtual void queued(const std::deque<std::string>& /*entries*/, std::size_t /*read_batches*/,
+                      std::size_t /*limit*/) {}
   virtual void requested(BoxNumber /*from*/, const Fetch& /*fetch*/) {}
   virtual void received(BoxNumber /*from*/, const Chunk& /*chunk*/) {}
   virtual void disconnected(BoxNumber /*peer*/) {}

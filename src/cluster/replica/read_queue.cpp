@@ -1,5 +1,6 @@
 #include "cluster/replica/read_queue.hpp"
 
+#include <algorithm>
 #include <cstddef>
 
 #include "cluster/layout/codec.hpp"
@@ -13,8 +14,15 @@ constexpr std::size_t kReadResultBytes = std::size_t{1} << 20;
 }  // namespace
 
 void ReadQueue::add(BoxNumber from, const Reads& reads, std::string_view message) {
+  // A box waits only for its latest batch.
+  std::erase_if(waiting_, [&](const Waiting& each) { return !each.on_image && each.from == from; });
   if (!reads.calls.empty())
     waiting_.push_back({asked_.round + 1, reads.calls.back().routed, from, std::string(message)});
+}
+
+std::size_t ReadQueue::batches() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(waiting_, [](const Waiting& each) { return !each.on_image; }));
 }
 
 void ReadQueue::confirm(BoxNumber voter, const Confirm& reply) {
@@ -44,6 +52,11 @@ bool ReadQueue::serve() {
     if (phase != Phase::Stopped && (phase != Phase::Running || !applier_.warm())) break;
     if (waiting_.front().routed > applier_.configured()) break;
     if (machine.state().level < box_.latest.level) break;
+    if (timers_awaited_ > 0 &&
+        std::ranges::any_of(machine.state().timers, [this](const auto& each) {
+          return each.second.serial <= timers_awaited_;
+        }))
+      break;
     const Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
     next.on_image ? next.on_image(applier_.image()) : answer(next);

@@ -4,6 +4,7 @@
 // ballot in a round that began after the read arrived (D. Ongaro, "Consensus: Bridging Theory and
 // Practice", 2014, section 6.4).
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -35,7 +36,11 @@ class ReadQueue {
   void tick() const;
   /// False if a read waits for the agent's uncommitted steps, so that no more should be proposed.
   bool serve();
+  /// Serves nothing while a timer that is set now has yet to fire.
+  void await_timers() { timers_awaited_ = applier_.machine().state().steps; }
   bool empty() const { return waiting_.empty(); }
+  /// Of reads that are waiting: at most one for each box.
+  std::size_t batches() const;
   /// The term is over. Boxes send their reads to the next leader.
   void cancel();
   /// Whether a read has asked for the time since the last call.
@@ -56,9 +61,10 @@ class ReadQueue {
   Context& box_;
   Applier& applier_;
   Confirm asked_;
-  std::set<BoxNumber> confirming_;  // the round of asked_
-  std::uint64_t confirmed_ = 0;     // the round of asked_, or the one before
-  std::deque<Waiting> waiting_;     // in the order of their rounds
+  std::set<BoxNumber> confirming_;    // the round of asked_
+  std::uint64_t confirmed_ = 0;       // the round of asked_, or the one before
+  std::deque<Waiting> waiting_;       // in the order of their rounds
+  std::uint64_t timers_awaited_ = 0;  // up to this serial
   bool asked_time_ = false;
 };
 

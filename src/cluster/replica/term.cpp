@@ -17,7 +17,6 @@ constexpr std::size_t kCaughtUpTicks = 4;
 constexpr int kRetryTicks = 25;
 /// How long calls wait for the routes of an agent that has just started.
 constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
-constexpr std::size_t kPendingBytesMax = std::size_t{32} << 20;
 /// In the pending entries: stands for the timers that are due when the entry before it is added.
 constexpr std::string_view kDueTimers = "due timers";
 
@@ -52,13 +51,20 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
 }
 
 void Term::propose(std::string entry) {
+  timekeeper_.expect_step();
+  enqueue(std::move(entry));
+}
+
+void Term::enqueue(std::string entry) {
   pending_bytes_ += pending_.emplace_back(std::move(entry)).size();
 }
 
-void Term::offer(std::string_view entry, Version routed) {
+void Term::offer(std::string_view entry, Version routed, bool has_inputs) {
   routed_ = std::max(routed_, routed);
   configure(box_.latest);
-  if (pending_bytes_ < kPendingBytesMax) propose(std::string(entry));
+  const std::size_t limit = box_.settings.tuning.queue_bytes;
+  if (pending_bytes_ >= limit) return box_.count_state("input dropped by a full queue");
+  has_inputs ? propose(std::string(entry)) : enqueue(std::string(entry));
 }
 
 void Term::raise_level() {
@@ -78,9 +84,16 @@ bool Term::configure(const Layout& layout) {
   }
   const bool has_new_move = part.move != configured_.move;
   configured_ = std::move(part);
-  propose(tagged(Configure{configured_}));
-  if (has_new_move && takes_part_in_move()) propose(std::string(kDueTimers));
+  enqueue(tagged(Configure{configured_}));
+  if (has_new_move && takes_part_in_move() && applier_.next_timer() <= box_.now()) {
+    enqueue(std::string(kDueTimers));
+    timekeeper_.expect_timer();
+  }
   return true;
+}
+
+base::Time Term::next_timer() const {
+  return std::min(timekeeper_.deadline(), pauses_timers() ? base::kNever : applier_.next_timer());
 }
 
 bool Term::takes_part_in_move() const {
@@ -95,11 +108,13 @@ bool Term::pauses_timers() const {
 }
 
 void Term::receive(const Requests& requests, std::string_view message) {
-  offer(message, requests.calls.empty() ? 0 : requests.calls.back().routed);
+  offer(message, requests.calls.empty() ? 0 : requests.calls.back().routed,
+        !requests.calls.empty());
 }
 
 void Term::receive(const Packet& packet, std::string_view message) {
-  if (transmitter_.receive(packet)) offer(message, packet.messages.empty() ? 0 : packet.routed);
+  if (transmitter_.receive(packet))
+    offer(message, packet.messages.empty() ? 0 : packet.routed, !packet.messages.empty());
 }
 
 void Term::receive(BoxNumber from, const Listen& listen) {
@@ -284,36 +299,58 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
   return batch.entries.take();
 }
 
-std::vector<std::string> Term::take_proposals() {
-  const Tuning& tuning = box_.settings.tuning;
-  if (!pauses_timers())
-    while (const auto fire = applier_.take_due_timer()) {
-      propose(tagged(*fire));
-      timekeeper_.expect_timer();
-    }
-  if (!reads_.serve() || closed_ ||
-      proposed_.size() >= (applier_.plan().logging == Logging::None ? 1 : tuning.pipeline_slots))
-    return {};
-  for (; !delayed_.empty() && !is_connecting(); delayed_.pop_back())
+void Term::propose_due_timers() {
+  // Any time may have passed without a leader, and a restart has set the timers anew.
+  if (!timekeeper_.is_stopped() && !std::exchange(has_checked_timers_, true) &&
+      box_.settings.find_kind(applier_.machine().wiring().agent.type)->expires_by_timer) {
+    applier_.make_timers_due();
+    reads_.await_timers();
+  }
+  while (const auto fire = applier_.take_due_timer()) {
+    propose(tagged(*fire));
+    timekeeper_.expect_timer();
+  }
+}
+
+void Term::add_own_entries() {
+  for (; !delayed_.empty() && !is_connecting(); delayed_.pop_back()) {
     pending_.push_front(std::move(delayed_.back()));
+    timekeeper_.expect_step();
+  }
   const bool restarts = !pending_.empty() && pending_.front().starts_with(Restart::kName);
   if (!applier_.warm() && applier_.has_logged_version() &&
       latest().state().phase == Phase::Running && !restarts) {
     box_.count_state("agent restarted by a leader without its volatile state");
     pending_bytes_ += pending_.emplace_front(tagged(Restart{{box_.next()}})).size();
+    timekeeper_.expect_step();
   }
   // One part at a time, so that calls for the other slots never wait behind a large import.
   const auto is_import = [](const std::string& entry) { return entry.starts_with(Import::kName); };
   if (importer_.has_entries() && std::ranges::none_of(pending_, is_import))
     propose(importer_.take_entry());
+}
+
+std::vector<std::string> Term::take_proposals() {
+  const Tuning& tuning = box_.settings.tuning;
+  if (!pauses_timers()) propose_due_timers();
+  const bool has_room =
+      reads_.serve() && !closed_ &&
+      proposed_.size() < (applier_.plan().logging == Logging::None ? 1 : tuning.pipeline_slots);
+  if (has_room) add_own_entries();
   if (reads_.take_asked_time()) timekeeper_.expect_use();
+  timekeeper_.poll(pending_.size(), has_room, proposed_.empty());
+  if (box_.settings.observer)
+    box_.settings.observer->queued(pending_, reads_.batches(), tuning.queue_bytes);
+  if (!has_room) return {};
   if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty()) &&
-      !timekeeper_.wants_batch(proposed_.empty()))
+      !timekeeper_.wants_batch())
     return {};
   const auto admitted = timekeeper_.admit(pending_.size(), proposed_.empty());
   if (!admitted) return {};
 
+  const std::size_t waiting = pending_.size();
   const std::string bytes = next_batch(*admitted);
+  timekeeper_.taken(waiting - pending_.size());
   if (box_.settings.observer) box_.settings.observer->batched(bytes, tuning.batch_bytes);
   std::vector<std::string> commands;
   for (std::size_t at = 0; at == 0 || at < bytes.size(); at += tuning.chunk_bytes) {

@@ -24,6 +24,7 @@ class Term {
  public:
   Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics& metrics);
 
+  /// For an entry that makes the agent take a step.
   void propose(std::string entry);
   /// False if this version, or a later one, has been proposed already, or if the log can do
   /// without.
@@ -54,7 +55,7 @@ class Term {
   bool is_idle() const {
     return pending_.empty() && delayed_.empty() && proposed_.empty() && reads_.empty();
   }
-  base::Time next_timer() const { return pauses_timers() ? base::kNever : applier_.next_timer(); }
+  base::Time next_timer() const;
 
  private:
   struct Proposed {
@@ -69,13 +70,17 @@ class Term {
   };
 
   const Machine& latest() const { return ahead_ ? *ahead_ : applier_.machine(); }
+  void enqueue(std::string entry);
   /// For an entry that its sender repeats. Dropped while too much is pending.
-  void offer(std::string_view entry, Version routed);
+  void offer(std::string_view entry, Version routed, bool has_inputs);
   /// False if the entry has to be added again for the rest of its calls or messages.
   bool add(Batch& batch, std::string_view entry);
+  /// Those that wait until there is room for a batch.
+  void add_own_entries();
   std::string next_batch(const Timekeeper::Admission& admitted);
   bool takes_part_in_move() const;
   bool pauses_timers() const;
+  void propose_due_timers();
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
   void raise_level();
   bool is_connecting();
@@ -110,6 +115,7 @@ class Term {
   bool closed_ = false;                  // it has been proposed
   std::deque<paxos::Slot> recent_;       // the applied slot at the last few ticks
   int ticks_ = 0;
+  bool has_checked_timers_ = false;
 };
 
 }  // namespace ovid::cluster

@@ -2,22 +2,32 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 namespace ovid::cluster {
 namespace {
 
-/// So long after a call has asked for the time, every batch gets a round.
+/// So long after a call has asked for the time, every step gets a round.
 constexpr base::Duration kInUseFor = std::chrono::seconds(5);
-/// Otherwise batches share a timestamp for so long. A step that asks then costs the group that
-/// much of its elapsed time.
+/// Otherwise batches share a timestamp for so long, and no step waits longer for a round. One that
+/// asks all the same costs the group as much of its elapsed time as the timestamp is old.
 constexpr base::Duration kTimestampReuse = std::chrono::milliseconds(50);
+/// Between rounds that overlap, or that no batch can follow at once.
+constexpr base::Duration kRoundInterval = std::chrono::milliseconds(10);
+constexpr std::size_t kRoundsMax = 64;
 constexpr base::Duration kWallStepMin = std::chrono::seconds(1);
 
 }  // namespace
 
 void Timekeeper::expect_use() {
   in_use_until_ = box_.now() + kInUseFor;
+}
+
+void Timekeeper::expect_step() {
+  needs_round_ = needs_round_ || box_.now() < in_use_until_ ||
+                 (state().uses_time && box_.now() >= round_at_ + kTimestampReuse &&
+                  box_.clocks.replies_within(voters(), kTimestampReuse));
 }
 
 agent::StepTime Timekeeper::estimate() const {
@@ -49,70 +59,108 @@ bool Timekeeper::is_stopped() const {
           box_.latest.groups.at(applier_.machine().wiring().group).restored);
 }
 
-bool Timekeeper::wants_batch(bool is_drained) const {
-  if (is_stopped()) return false;
-  return round_ ||
-         (is_drained && state().uses_time && (needs_anchors_ || state().timestamp.anchors.empty()));
+void Timekeeper::poll(std::size_t pending, bool has_room, bool is_drained) {
+  deadline_ = base::kNever;
+  if (is_stopped()) return rounds_.clear();
+  const bool lacks_anchors =
+      is_drained && state().uses_time && (needs_anchors_ || state().timestamp.anchors.empty());
+  if (rounds_.empty() && (lacks_anchors || (!last_ && pending > 0))) needs_round_ = true;
+  const bool may_begin = needs_round_ && rounds_.size() < kRoundsMax;
+  if (may_begin && (box_.now() >= round_at_ + kRoundInterval || (rounds_.empty() && has_room))) {
+    const ClockReading own = box_.clocks.own();
+    rounds_.push_back({box_.clocks.begin_round(voters()), own, box_.now(),
+                       follows_fresh_ ? last_->time.elapsed : state().timestamp.time.elapsed,
+                       pending});
+    round_at_ = box_.now();
+    needs_round_ = false;
+  } else if (may_begin) {
+    deadline_ = round_at_ + kRoundInterval;
+  }
+  for (Round& round : rounds_)
+    if (!round.is_complete && !(round.is_complete = is_complete(round))) break;
+}
+
+/// A majority suffices, but the time loses what the anchors of its members lag. So a round briefly
+/// waits for the same followers as before, until they have cost kTick in a row. The first round of
+/// a term waits for all, as does one that only renews the anchors, or has to outvote a slow clock.
+bool Timekeeper::is_complete(Round& round) {
+  const ClockReadings readings = box_.clocks.since(round.number);
+  const auto agreeing = std::ranges::count_if(readings, [this](const auto& each) {
+    return voters().contains(each.first) && box_.clocks.agrees_with(each.first);
+  });
+  const bool wants_all = !last_ || round.entries == 0 || 2 * (agreeing + 1) <= std::ssize(voters());
+  std::set<BoxNumber> replied;
+  bool expects_more = false;
+  for (const auto& [box, id] : voters()) {
+    if (box == box_.self) continue;
+    if (readings.contains(box))
+      replied.insert(box);
+    else if (box_.up.contains(box) && (wants_all || awaited_.contains(box)))
+      expects_more = state().uses_time;
+  }
+  if (2 * (replied.size() + 1) <= voters().size()) return false;
+  if (!round.majority_at) round.majority_at = box_.now();
+  const base::Time limit = (wants_all ? round.began : *round.majority_at - waited_) + kTick;
+  if (expects_more && box_.now() < limit) {
+    deadline_ = std::min(deadline_, limit);
+    return false;
+  }
+  const bool keeps_followers = !awaited_.empty() && std::ranges::includes(replied, awaited_);
+  if (!keeps_followers) awaited_ = std::move(replied);
+  const base::Duration delay = box_.now() - *round.majority_at;
+  waited_ = keeps_followers && delay > base::Duration() ? waited_ + delay : base::Duration();
+  return true;
+}
+
+ClockRound Timekeeper::readings_of(const Round& round) const {
+  ClockRound all{
+      box_.clocks.since(round.number), box_.self, round.own, box_.clocks.own(), round.reached,
+      box_.clocks.ordered(voters())};
+  all.ordered.insert(predecessor_.begin(), predecessor_.end());
+  all.ordered[box_.self] = {all.ended, all.readings};
+  return all;
 }
 
 std::optional<Timekeeper::Admission> Timekeeper::admit(std::size_t pending, bool is_drained) {
   if (is_stopped()) return Admission{pending};
-  const bool is_due =
-      state().uses_time && (box_.now() >= stamped_at_ + kTimestampReuse || wants_batch(is_drained));
   is_idle_ = false;
-  if (!round_ && !needs_round_ && !is_due && box_.now() >= in_use_until_)
-    return Admission{pending, stale_timestamp()};
-  if (!round_) {
-    const ClockReading own = box_.clocks.own();
-    round_ = {box_.clocks.begin_round(voters()), own, box_.now(), pending};
-    needs_round_ = false;
-  }
+  if (rounds_.empty() && !needs_round_) return Admission{pending, stale_timestamp()};
+  while (rounds_.size() > 1 && rounds_[1].is_complete) rounds_.pop_front();
   // Whether a step has asked for a stale time is known only once it is applied.
-  const bool follows_fresh = last_ && last_->is_fresh;
-  ClockRound round{box_.clocks.since(round_->number), box_.self};
-  round.readings[box_.self] = round_->own;
-  Timestamp before = follows_fresh ? *last_ : state().timestamp;
-  if ((!follows_fresh && !is_drained) || !is_complete(before, round.readings, pending))
+  if (rounds_.empty() || !rounds_.front().is_complete || (!follows_fresh_ && !is_drained))
     return std::nullopt;
 
-  round.duration = std::max(base::Duration(), box_.clocks.own().monotonic - round_->own.monotonic);
+  const Round& round = rounds_.front();
+  Timestamp before = follows_fresh_ ? *last_ : state().timestamp;
+  if (!last_ && before.anchors.contains(before.leader)) {
+    OrderedReading& ordered = predecessor_[before.leader];
+    for (const auto& [box, anchor] : before.anchors)
+      (box == before.leader ? ordered.reading : ordered.earlier[box]) = anchor.reading;
+  }
+  ClockRound readings = readings_of(round);
   before.time.unix_time = std::max(before.time.unix_time, estimate().unix_time);
   // This origin lets a group without a log continue after a restart.
   if (!state().uses_time && before.time.elapsed == base::Duration())
-    before.time.elapsed = before.time.unix_time;
-  last_ = fresh_timestamp(before, majority_time(before, round.readings, voters()), round, voters());
+    readings.reached = before.time.elapsed = before.time.unix_time;
+  last_ = fresh_timestamp(before, readings, voters());
+  follows_fresh_ = true;
   stamped_at_ = box_.now();
   needs_anchors_ = false;
-  if (round_->entries > 0) anchors_sought_ = 0;
-  return Admission{std::exchange(round_, std::nullopt)->entries, last_};
+  if (round.entries > 0) anchors_sought_ = 0;
+  return Admission{round.entries, last_};
 }
 
-/// Never advances the elapsed time.
+void Timekeeper::taken(std::size_t entries) {
+  for (Round& round : rounds_) round.entries -= std::min(round.entries, entries);
+  while (!rounds_.empty() && rounds_.front().entries == 0) rounds_.pop_front();
+}
+
 std::optional<Timestamp> Timekeeper::stale_timestamp() {
-  if (box_.now() >= stamped_at_ + kTimestampReuse) {
-    last_ = Timestamp{.time = {estimate().unix_time, last_->time.elapsed}};
-    stamped_at_ = box_.now();
-    return last_;
-  }
-  return std::exchange(last_->is_fresh, false) ? last_ : std::nullopt;
-}
-
-/// A majority suffices. But the first round of a term has to account for the time without a leader,
-/// and one without inputs is for anchors, so these briefly wait for all voters that are up. One
-/// without a witness waits for those whose anchors it would drop.
-bool Timekeeper::is_complete(const Timestamp& before, const ClockReadings& readings,
-                             std::size_t pending) const {
-  const bool wants_all = !last_ || pending == 0;
-  const bool wants_anchored = !has_witness(before, readings, voters());
-  std::size_t replied = 0;
-  bool expects_more = false;
-  for (const auto& [box, id] : voters()) {
-    replied += readings.count(box);
-    expects_more |= !readings.contains(box) && box_.up.contains(box) &&
-                    (wants_all || (wants_anchored && before.anchors.contains(box)));
-  }
-  return 2 * replied > voters().size() &&
-         !(state().uses_time && expects_more && box_.now() < round_->began + kTick);
+  if (!last_ ||
+      (!std::exchange(follows_fresh_, false) && box_.now() < stamped_at_ + kTimestampReuse))
+    return std::nullopt;
+  stamped_at_ = box_.now();
+  return Timestamp{.time = majority_time(*last_, box_.clocks.latest(), voters())};
 }
 
 }  // namespace ovid::cluster
