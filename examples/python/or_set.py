@@ -67,7 +67,7 @@ class Replica(ovid.Agent):
 
     @staticmethod
     def workload(caller: ovid.Caller) -> Iterator[str]:
-        for _ in range(20):
+        for _ in range(3):
             yield f"{caller.random.choice(['add', 'remove'])} {caller.random.choice('xyz')}"
 
 
