@@ -226,7 +226,9 @@ void SimulatedBox::tick() {
 /// Steps take no time, but in some seeds a few count as slow, which ends their entries and batches.
 std::chrono::microseconds SimulatedBox::cost_of(const cluster::Machine& machine,
                                                 const cluster::Step& step) {
-  const bool is_slow = run_.scenario.randomize && run_.seed % 4 == 0 &&
+  // The calls behind a slow step are sent again, which takes a distant box several round trips.
+  const bool is_slow = run_.scenario.randomize && !run_.scenario.checks_progress &&
+                       run_.seed % 4 == 0 &&
                        base::text_hash("slow step", run_.seed + machine.state().steps) % 16 == 0;
   return is_slow ? cluster::kStepsCostMax : step.cost;
 }
