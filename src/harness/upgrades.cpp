@@ -200,9 +200,9 @@ void Upgrades::stepped(SimulatedBox& box, const cluster::Machine& machine,
   const std::pair outcome(state.level, digest_without_wording(step));
   const auto first = steps_.try_emplace({wiring.group, state.life, state.steps}, outcome).first;
   if (first->second != outcome)
-    run_.fail(fmt::format(
-        "box {} executes step {} of {} (\"{}\") under other rules than first executed it", box.name,
-        state.steps, wiring.layout.group_name(wiring.group), cluster::text_of(input)));
+    run_.fail(
+        fmt::format("step {} of {} (\"{}\") is executed under other rules than first executed it",
+                    state.steps, wiring.layout.group_name(wiring.group), cluster::text_of(input)));
 }
 
 std::string Upgrades::describe() const {

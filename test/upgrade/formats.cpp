@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <memory>
 #include <set>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -27,6 +28,7 @@
 #include "core/wire/envelope.hpp"
 #include "kvs/command.hpp"
 #include "kvs/key_value_store.hpp"
+#include "kvs/redis_commands.hpp"
 #include "ovid/agent/effect.hpp"
 #include "paxos/message.hpp"
 
@@ -159,13 +161,12 @@ void print_encodings() {
 }
 
 /// A store with a key of each type, and a clock that stands still.
-class SampleStore final : private agent::AsValues {
+class SampleStore final : public agents::KeyValueStore, private agent::AsValues {
  public:
   static constexpr std::array kKeys{"none", "text", "timed", "list", "hash", "set", "zset", "1"};
 
-  explicit SampleStore(agent::Level level) : level_(level) {
-    store.set_level(level);
-    store.step(agent::Start{{}, 1, agent::Recovered{}, {7}}, *this);
+  explicit SampleStore(agent::Level level) : KeyValueStore(Service()), sample_level_(level) {
+    step(agent::Start{{}, 1, agent::Recovered{}, {7}}, *this);
     for (const resp::Arguments& words :
          std::vector<resp::Arguments>{{"set", "text", "12"},
                                       {"set", "timed", "x", "ex", "90"},
@@ -181,13 +182,16 @@ class SampleStore final : private agent::AsValues {
 
   /// An error is cut to its code, because its wording may change.
   std::string call(const resp::Arguments& words) {
-    store.step(agent::Delivery{{agent::kFirstCallPort}, resp::command(words)}, *this);
-    return reply_.starts_with('-') ? reply_.substr(0, reply_.find(' ')) : reply_;
+    agents::Transaction transaction(keyspace_,
+                                    {.capacity = capacity_, .level = sample_level_, .clock = this});
+    const std::string text = agents::execute_redis(resp::command(words), transaction);
+    work += transaction.work_done();
+    return text.starts_with('-') ? text.substr(0, text.find(' ')) : text;
   }
 
   std::string contents_of(std::string_view key) {
     const std::string type = call({"type", key});
-    if (level_ == agent::kFirstLevel) return call({"get", key});
+    if (sample_level_ == agent::kFirstLevel) return call({"get", key});
     return type + call({"pttl", key}) +
            call(type == "+list\r\n"   ? resp::Arguments{"lrange", key, "0", "-1"}
                 : type == "+zset\r\n" ? resp::Arguments{"zrange", key, "0", "-1", "withscores"}
@@ -196,21 +200,18 @@ class SampleStore final : private agent::AsValues {
                                       : resp::Arguments{"get", key});
   }
 
-  agents::KeyValueStore store{{}};
+  std::int64_t work = 0;  ///< of all calls; it decides where an entry of the log ends
 
  private:
-  void done(agent::Effect effect) override {
-    if (auto* sent = std::get_if<agent::Send>(&effect)) reply_ = std::move(sent->contents);
-  }
+  void done(agent::Effect /*effect*/) override {}
   agent::StepTime step_time() override {
     return {std::chrono::seconds(1'000'000), std::chrono::seconds(50)};
   }
 
-  const agent::Level level_;
-  std::string reply_;
+  const agent::Level sample_level_;
 };
 
-/// The replies and the effects of a command with the fewest arguments, on a key of each type.
+/// The replies, effects and work of a command with the fewest arguments, on a key of each type.
 std::uint64_t behavior_of(const agents::redis::Command& command, agent::Level level) {
   SampleStore sample(level);
   std::string seen;
@@ -219,17 +220,36 @@ std::uint64_t behavior_of(const agents::redis::Command& command, agent::Level le
     words.resize(static_cast<std::size_t>(std::abs(command.arity)), "1");
     seen += sample.call(words);
     seen += sample.contents_of(key);
-    seen += std::to_string(sample.store.state_bytes());
+    seen += std::to_string(sample.state_bytes());
   }
-  return base::fnv1a(seen);
+  return base::fnv1a(seen + std::to_string(sample.work));
+}
+
+constexpr std::string_view kSampleScript = R"(
+  local all = redis.call('lrange', KEYS[2], 0, -1)
+  for i = 1, 100 do all[#all + 1] = string.format('%d', redis.call('incr', KEYS[1])) end
+  redis.pcall('incr', KEYS[2])
+  table.sort(all)
+  return {cjson.encode(all), string.find(table.concat(all), '1%d+'), math.random(1000)})";
+
+/// A script that calls one of these is undone, whereas an unknown command only ends it.
+void print_omitted_commands() {
+  const std::string tables = agents::redis::manual_tables();
+  std::istringstream rows(tables.substr(tables.find("| not supported |")));
+  for (std::string text, name; std::getline(rows, text, '`') && std::getline(rows, name, '`');)
+    fmt::print("omitted command: {}\n", name);
 }
 
 void print_store() {
+  print_omitted_commands();
   for (agent::Level level = agent::kFirstLevel; level <= cluster::kLevels.max; ++level) {
     std::uint64_t pages = 0;
-    for (const base::Bytes& piece : SampleStore(level).store.snapshot())
+    for (const base::Bytes& piece : SampleStore(level).snapshot())
       pages = base::fnv1a(std::to_string(pages).append(piece.view()));
     fmt::print("store pages at level {}: {:016x}\n", level, pages);
+    SampleStore sample(level);
+    const std::string reply = sample.call({"eval", kSampleScript, "2", "text", "list"});
+    fmt::print("script at level {}: {:016x}, work {}\n", level, base::fnv1a(reply), sample.work);
   }
   for (const agents::redis::Family& family : agents::redis::families())
     for (const agents::redis::Command& command : family.commands) {

@@ -59,6 +59,8 @@ def breaks(before, after, level):
         since = re.fullmatch(r"(command \S+): .* since (\d+)", line)
         if " fields " in line and line.split()[0] in records:
             found.append(f"a new member belongs in `added`: {line}")
+        if line.startswith("omitted "):
+            found.append(f"level {level} treats it as unknown: {line}")
         if since and since[1] not in commands and int(since[2]) <= level:
             found.append(f"a new command must name its level: {line}")
     return found

@@ -58,6 +58,7 @@ class Upgrade(ServiceCase):
         self.clients = {box: self.enterContext(contextlib.ExitStack()) for box in BOXES}
         self.keys = (f"count{number}" for number in itertools.count())
         self.counts = {}
+        self.scripts = 0  # that have written before they failed
 
     def start(self):
         self.service.start_all()
@@ -88,7 +89,10 @@ class Upgrade(ServiceCase):
             self.assertRaisesRegex(ReplyError, "not an integer", redis, "INCRBY", "word", "x")
             self.assertRaisesRegex(ReplyError, "unknown command", redis, "PREPEND", "word", "x")
             self.assertRaisesRegex(ReplyError, "Unknown Redis command", redis, "EVAL",
-                                   "return redis.call('prepend', KEYS[1], 'x')", 1, "word")
+                                   "redis.call('incr', KEYS[1]) redis.call('prepend', KEYS[2], 1)",
+                                   2, "scripts", "word")
+            self.scripts += 1
+            self.assertEqual(redis("GET", "scripts"), str(self.scripts))
             self.assertNotIn("greetings", self.service.log(box))
 
     def act(self, host, line):

@@ -60,6 +60,7 @@ void Term::enqueue(std::string entry) {
 }
 
 void Term::offer(std::string_view entry, Version routed, bool has_inputs) {
+  raise_level();  // its sender may know of the new level already
   routed_ = std::max(routed_, routed);
   configure(box_.latest);
   const std::size_t limit = box_.settings.tuning.queue_bytes;
