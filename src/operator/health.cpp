@@ -111,7 +111,9 @@ std::string GridHealth::restore_objection(const rpc::Restore& restore) const {
     if (plan.agent != restore.agent) continue;
     if (std::string why = cluster::fence_objection(layout, reports, group); !why.empty())
       return why;
-    if (std::string why = cluster::version_outage(layout, reports, group); !why.empty()) return why;
+    if (std::string why = cluster::version_outage(layout, reports, group);
+        !why.empty() && !cluster::is_stranded(layout, reports, group))
+      return why;
     if (!restore.delete_data && cluster::holds_data(layout, reports, group))
       return layout.group_name(group) +
              " has data that the restore would replace; pass --delete-data to do so";

@@ -29,6 +29,8 @@ ovid::sim::CampaignOptions campaign_of(const std::string& arguments) {
   for (std::string option; words >> option;) {
     if (option == "--progress")
       raw.progress = true;
+    else if (option == "--seconds")
+      words >> raw.seconds;
     else if (option == "--fault-count")
       words >> raw.fault_count;
     else

@@ -31,6 +31,16 @@ struct VersionGrid : ProbeGrid {
       start_with({&box, 1}, release);
     }
   }
+  /// Returns the request that restores it. Box a must lead.
+  std::function<cluster::Supervisor::Refusal(cluster::Supervisor&, std::uint64_t)> backup() {
+    std::optional<cluster::Image> image;
+    (*this)['a'].supervisor->backup(group('a'),
+                                    [&](auto capture) { image = capture.value().image; });
+    until([&] { return image.has_value(); });
+    return [image](cluster::Supervisor& box, std::uint64_t token) {
+      return box.restore("x", {*image}, true, token);
+    };
+  }
   const cluster::Reports& reports(char at) { return (*this)[at].supervisor->reports(); }
   std::string outage(char at) { return version_outage(layout(at), reports(at), group(at)); }
   /// What `ovid status` would say at box a.
@@ -158,15 +168,48 @@ inline void changed_code_is_a_warning_until_it_agrees() {
   }
 }
 
+inline void a_planned_exit_leaves_no_inputs_behind_under_load() {
+  VersionGrid grid("snapshotting", "ab");
+  grid.install("b", {2, 2});
+  grid['a'].supervisor->shut_down({});
+  grid.until([&] {
+    grid.begin('b', "other");
+    return grid['a'].supervisor->may_exit();
+  });
+  grid.kill("a");
+  grid.start_with("a", {2, 2});
+  same(grid.call('a', "version"), "2");
+}
+
+inline void an_old_backup_is_the_way_back() {
+  for (const char* type : kVersionedTypes) {
+    VersionGrid grid(type, "abc");
+    const auto restore = grid.backup();
+    grid.install("abc", {2, 2});
+    same(grid.call('a', "k"), "2");
+    grid.install("abc", {1, 1});
+    grid.operate(restore);
+    grid.settle();
+    same(grid.call('a', "version"), "1");
+    same(grid.call('a', "k"), "2");
+  }
+}
+
+inline void one_box_does_not_switch_a_restored_group() {
+  VersionGrid grid("checkpointing", "abc");
+  const auto restore = grid.backup();
+  grid.install("a", {2, 2});
+  for (int tries = 0; leader_of(grid.reports('a'), grid.layout().controller()) != 0; ++tries) {
+    require(tries < 5, "box a does not lead the controller");
+    grid.install("bc", {1, 1});
+  }
+  contains(error_of([&] { grid.operate(restore); }), "complete or undo the rollout first");
+}
+
 inline void older_code_refuses_a_backup() {
   VersionGrid grid("checkpointing", "a");
   grid.install("a", {2, 2});
-  std::optional<cluster::Image> image;
-  grid['a'].supervisor->backup(grid.group('a'), [&](auto capture) { image = capture->image; });
-  grid.until([&] { return image.has_value(); });
-  const auto restore = [&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.restore("x", {*image}, true, token);
-  };
+  const auto restore = grid.backup();
   VersionGrid other("checkpointing", "a");
   same(other.call('a', "k"), "2");
   contains(error_of([&] { other.operate(restore); }),
@@ -178,7 +221,7 @@ inline void older_code_refuses_a_backup() {
   same(other.call('a', "k"), "2");
 }
 
-inline void replicas_do_not_move_to_older_code_alone() {
+inline void replicas_do_not_move_to_other_code_alone() {
   VersionGrid grid("snapshotting", "a");
   grid.install("a", {2, 2});
   grid.place("ab", 1);
@@ -187,6 +230,7 @@ inline void replicas_do_not_move_to_older_code_alone() {
   grid.apply();
   grid.run(3000);
   contains(progress_of(grid.layout(), grid.reports('a')), "none of its new boxes has version 2");
+  grid.install("b", {3, 3, false});
   same(grid.call('a', "k"), "2");
   grid.install("b", {2, 2});
   grid.settle();

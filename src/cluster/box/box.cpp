@@ -460,6 +460,12 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
       if (goal.agent == agent && !up.contains(box))
         return {"box " + latest.box_name(box) +
                 " is down; start it, with an empty directory if need be"};
+  const AgentVersion own = settings.find_kind(latest.spec.agents.at(agent).type)->version;
+  if (std::ranges::any_of(shards, [&](const Image& each) { return each.version < own; }))
+    for (const auto& [group, goal] : next.change->goals)
+      if (const std::string why = founder_refusal(latest, up, agent, goal.boxes, own);
+          goal.agent == agent && !why.empty())
+        return {"box " + settings.box + " cannot restore: " + why};
   if (term->configure(next)) replicas_.stage(token, shards);
   return {};
 }

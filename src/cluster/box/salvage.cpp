@@ -221,6 +221,14 @@ class AgentSalvager {
       if (!latest.applier) latest = std::move(next);
     }
     if (!latest.applier) return latest;
+    // The next version could not replay what this one just has.
+    if (latest.applier->has_executed()) {
+      result_.losses.push_back(fmt::format(
+          "{}: the log entries from {} on need version {} of the agent, and are left out; with a "
+          "later snapshot, that version may recover them",
+          group.name, latest.applier->executed(), latest.applier->needed_version()));
+      return latest;
+    }
     throw std::runtime_error(
         fmt::format("the log of {} has inputs that only version {} of the agent may replay; run "
                     "this command with that version",

@@ -1,6 +1,7 @@
 #include "cluster/layout/agent_versions.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -20,29 +21,48 @@ std::map<std::string, const ReplicaStatus*> running_replicas(const Layout& layou
   return replicas;
 }
 
+std::size_t count_voters(const Reports& reports, GroupId group, const Voters& voters,
+                         const std::function<bool(const ReplicaStatus&)>& holds) {
+  return static_cast<std::size_t>(std::ranges::count_if(voters, [&](const auto& voter) {
+    const ReplicaStatus* status = status_of(reports, voter.first, group);
+    return status && status->id == voter.second && status->epoch > 0 && holds(*status);
+  }));
+}
+
 }  // namespace
 
 std::string version_outage(const Layout& layout, const Reports& reports, GroupId group) {
   const ReplicaStatus* latest = most_advanced(reports, group);
   const auto replicas = running_replicas(layout, reports, group);
-  if (!latest || 2 * replicas.size() <= latest->voters.size()) return {};
+  if (!latest || replicas.empty() || leader_of(reports, group)) return {};
+  const auto voters = [&](const auto& holds) {
+    return count_voters(reports, group, latest->voters, holds);
+  };
+  if (2 * voters([](const auto&) { return true; }) <= latest->voters.size()) return {};
   const auto& [box, furthest] = *std::ranges::max_element(
       replicas, {}, [](const auto& each) { return each.second->executed(); });
   const AgentVersion needed = furthest->code.needed;
-  const auto has_needed = [&](const auto& each) { return each.second->code.version == needed; };
-  if (std::ranges::any_of(replicas, has_needed)) return {};
+  if (voters([&](const auto& each) { return each.code.version == needed; }) > 0) return {};
   const std::string name = layout.group_name(group);
   if (furthest->executed() < latest->applied)
     return fmt::format(
         "{} is stopped, and has lost nothing: its log has inputs that only version {} may replay; "
         "start that version once on box {}, and stop it with SIGTERM",
         name, needed, box);
-  if (std::ranges::any_of(replicas, [](const auto& each) { return each.second->code.is_due; }))
+  if (voters([](const auto& each) { return each.code.is_due; }) > 0)
     return fmt::format("{} has no leader while it switches to a new version", name);
   return fmt::format(
       "{} is stopped: it runs version {}, which none of its running boxes has; start that version "
       "on one of them, or a working later version on a majority",
       name, needed);
+}
+
+bool is_stranded(const Layout& layout, const Reports& reports, GroupId group) {
+  if (version_outage(layout, reports, group).empty()) return false;
+  const Voters& voters = most_advanced(reports, group)->voters;
+  return voters.size() == count_voters(reports, group, voters, [](const ReplicaStatus& each) {
+           return !each.code.is_due || each.code.deferred > 0;
+         });
 }
 
 std::vector<std::string> version_problems(const Layout& layout, const Reports& reports) {
@@ -102,8 +122,23 @@ bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNu
                   AgentVersion version) {
   return std::ranges::any_of(boxes, [&](BoxNumber box) {
     const ReplicaStatus* status = status_of(reports, box, group);
-    return !status || status->epoch == 0 || status->code.version >= version;
+    return !status || status->epoch == 0 || status->code.version == version;
   });
+}
+
+std::string founder_refusal(const Layout& layout, const Reports& reports, const std::string& agent,
+                            const std::vector<BoxNumber>& boxes, AgentVersion version) {
+  const auto is_older = [&](BoxNumber box) {
+    return std::ranges::any_of(layout.groups, [&](const auto& group) {
+      const ReplicaStatus* status = status_of(reports, box, group.first);
+      return group.second.agent == agent && status && status->code.version < version;
+    });
+  };
+  if (2 * std::ranges::count_if(boxes, is_older) < std::ssize(boxes)) return {};
+  return fmt::format(
+      "it has version {} of {}, but no majority of that agent's boxes does; complete or undo the "
+      "rollout first",
+      version, agent);
 }
 
 std::string version_refusal(const std::vector<Image>& images, const std::string& agent,

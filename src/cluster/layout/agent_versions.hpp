@@ -13,15 +13,22 @@ namespace ovid::cluster {
 
 /// Why no replica of a group without a leader may lead; empty unless its versions are the reason.
 std::string version_outage(const Layout& layout, const Reports& reports, GroupId group);
+/// Whether all voters are up, and none has a version that may lead. The group then serves nothing
+/// until a box restarts, and such a box begins with the layout that it has stored.
+bool is_stranded(const Layout& layout, const Reports& reports, GroupId group);
 /// New versions that cannot start, and switches that are under way.
 std::vector<std::string> version_problems(const Layout& layout, const Reports& reports);
 /// Boxes whose code differs from what their group runs, or from each other's.
 std::set<std::string> version_warnings(const Layout& layout, const Reports& reports);
 /// Slots move only between shards that run the same version. Empty if all shards of the agent do.
 std::string awaited_version(const Layout& layout, const Reports& reports, const std::string& agent);
-/// False if all of these boxes are known to have older code than this version.
+/// False if all of these boxes are known to have other code than this version.
 bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNumber>& boxes,
                   AgentVersion version);
+/// Why a box with this version must not found the groups of a restore: it would switch them alone,
+/// although most of `boxes` have older code. Empty if it may.
+std::string founder_refusal(const Layout& layout, const Reports& reports, const std::string& agent,
+                            const std::vector<BoxNumber>& boxes, AgentVersion version);
 /// Empty unless a later version than that of the kind has saved one of these images.
 std::string version_refusal(const std::vector<Image>& images, const std::string& agent,
                             const Kind& kind);

@@ -1,6 +1,9 @@
 #include "cluster/layout/fence.hpp"
 
+#include <algorithm>
 #include <cstddef>
+
+#include "cluster/layout/agent_versions.hpp"
 
 namespace ovid::cluster {
 
@@ -44,6 +47,12 @@ std::string awaited_fence(const Layout& layout, const Reports& reports) {
     const ReplicaStatus* status = most_advanced(reports, id);
     // A late founder starts from its box's latest layout, which no log may have yet.
     if (status && status->settled && status->configured >= plan.resharded) continue;
+    const auto has_stored_fence = [&, version = plan.resharded](const auto& voter) {
+      const Report& report = reports.at(voter.first);
+      return report.drained >= version && report.disk != DiskHealth::Blocked;
+    };
+    if (is_stranded(layout, reports, id) && std::ranges::all_of(status->voters, has_stored_fence))
+      continue;
     return "waiting for " + layout.group_name(id) + " to stop serving" +
            (has_majority(layout, reports, id) ? "" : "; " + majority_remedy(reports, id));
   }

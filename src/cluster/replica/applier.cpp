@@ -69,18 +69,17 @@ Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
 }
 
 void Applier::extend_lineage() {
-  const auto before = std::exchange(execution_.code_hash, code_.hash);
-  if (!before)
-    execution_.lineage = code_.hash;
-  else if (*before != code_.hash)
+  if (std::exchange(execution_.code_hash, code_.hash) != code_.hash)
     execution_.lineage =
         base::text_hash(encode(std::pair(code_.hash, machine_->state().steps)), execution_.lineage);
 }
 
-/// Levels let every later program replay the inputs of a built-in agent.
+bool Applier::is_leveled() const {
+  return dynamic_cast<const agent::Leveled*>(instance_->agent()) != nullptr;
+}
+
 bool Applier::needs_snapshot_at_exit() const {
-  return plan().logging == Logging::Inputs && has_executed_ &&
-         !dynamic_cast<const agent::Leveled*>(instance_->agent());
+  return plan().logging == Logging::Inputs && has_executed_ && !is_leveled();
 }
 
 std::string Applier::try_start() {

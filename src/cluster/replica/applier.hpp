@@ -127,6 +127,9 @@ class Applier {
   }
   /// Whether it may have executed inputs since its last snapshot that a later program cannot.
   bool needs_snapshot_at_exit() const;
+  bool has_executed() const { return has_executed_; }
+  /// Whether levels let every later program replay the agent's inputs.
+  bool is_leveled() const;
   std::uint64_t lineage() const { return execution_.lineage; }
   /// Starts a temporary agent from the saved state, without effects. Returns why that failed.
   std::string try_start();

@@ -65,6 +65,11 @@ std::optional<BoxNumber> LogTail::compare(const Voters& voters, const CodeStatus
   return differing;
 }
 
+bool LogTail::differs_from(const ReplicaStatus& peer) const {
+  return peer.applied >= first_ && peer.applied <= end() &&
+         positions_[peer.applied - first_].digest != peer.digest;
+}
+
 /// Only agreement beyond the point of a known disagreement counts.
 bool LogTail::confirmed(const Voters& voters) const {
   paxos::Slot disputed = 0;

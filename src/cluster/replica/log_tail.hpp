@@ -30,6 +30,8 @@ class LogTail {
   /// Compares with the latest reports of the peers whose state the same code has computed. Returns
   /// a box that has newly been found to differ.
   std::optional<BoxNumber> compare(const Voters& voters, const CodeStatus& own);
+  /// False also if the peer is at a slot that is not retained here.
+  bool differs_from(const ReplicaStatus& peer) const;
   bool confirmed(const Voters& voters) const;
   /// A peer that differs from this replica, and that a majority agrees with.
   std::optional<BoxNumber> outvoted_by() const;

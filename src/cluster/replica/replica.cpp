@@ -136,11 +136,11 @@ bool Replica::prepare_exit() {
   if (!has_durable_state() || !applier_->needs_snapshot_at_exit() ||
       box_.up.at(box_.self).disk == DiskHealth::Blocked)
     return true;
-  is_exiting_ = true;
+  // A single voter is sure to commit what it has proposed; others may never get the votes.
+  if (!std::exchange(is_exiting_, true) && applier_->position().voters.size() > 1)
+    resign_at_ = box_.now() + kTick;
   download_.reset();
-  // Only a single voter is sure to commit what it has proposed.
-  if (term_ && term_->has_uncommitted_batches() && applier_->position().voters.size() == 1)
-    return false;
+  if (term_ && term_->has_uncommitted_batches() && box_.now() < resign_at_) return false;
   member_.resign();
   end_term();
   if (incoming_.empty() && !std::exchange(has_begun_last_snapshot_, true)) {
@@ -333,7 +333,7 @@ void Replica::catch_up() {
       is_held_back() || is_exiting_)
     return;
   auto better = tail_.outvoted_by();
-  if (!better && applier_ && !term_) better = gate_.donor(*applier_);
+  if (!better && applier_ && !term_) better = gate_.donor(*applier_, tail_);
   if (better && (best.first || !donor)) {
     donor = better;
     best.first = false;
@@ -407,7 +407,11 @@ void Replica::update_status() {
 }
 
 const ReplicaStatus& Replica::report() {
-  if (has_durable_state()) update_status();
+  if (has_durable_state())
+    update_status();
+  else if (const auto spec = box_.latest.spec.agents.find(box_.latest.groups.at(group_).agent);
+           spec != box_.latest.spec.agents.end())
+    status_.code.version = box_.settings.find_kind(spec->second.type)->version;
   if (is_held_back())
     status_.problem =
         held_back_text(box_.settings.box) + "; correct the program and restart the box";
@@ -511,7 +515,8 @@ void Replica::check_invariants() const {
 
 base::Time Replica::deadline() const {
   if (!has_durable_state()) return base::kNever;
-  return std::min(alarms_.next(), term_ && !steps_down() ? term_->next_timer() : base::kNever);
+  if (!term_) return alarms_.next();
+  return std::min(alarms_.next(), steps_down() ? resign_at_ : term_->next_timer());
 }
 
 }  // namespace ovid::cluster

@@ -138,6 +138,7 @@ class Replica final : private paxos::Outside {
   std::uint64_t first_snapshot_mark_ = 0;  // it reports no state until that is durable
   std::set<std::pair<BoxNumber, std::uint64_t>> greeted_;  // connected voters, and their epoch
   bool is_exiting_ = false;
+  base::Time resign_at_ = base::kNever;  // then, even with uncommitted batches
   bool has_begun_last_snapshot_ = false;
   std::optional<std::uint64_t> exit_mark_;  // that snapshot is durable from this mark on
   bool recovering_ = false;

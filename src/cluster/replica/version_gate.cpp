@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 
 #include <fmt/format.h>
 
@@ -98,16 +99,35 @@ bool VersionGate::has_successor(const Applier& applier) const {
          }) > 0;
 }
 
-std::optional<BoxNumber> VersionGate::donor(const Applier& applier) const {
+/// Loading a snapshot stalls a voter, so all others must be up and fit to lead.
+bool VersionGate::should_adopt(const Applier& applier, const LogTail& tail,
+                               BoxNumber leader) const {
+  const ReplicaStatus& led = *status_of(box_.up, leader, group_);
+  if (leader == box_.self || !applier.has_logged_version() ||
+      led.code.logged != applier.logged_version() || led.code.lineage == applier.lineage())
+    return false;
+  // Within a level, all programs compute the same state.
+  if (applier.is_leveled() && !tail.differs_from(led)) return false;
+  const Voters& voters = applier.position().voters;
+  return voters.size() - voters.count(box_.self) ==
+         count_peers(applier, [code = applier.code()](const ReplicaStatus& peer) {
+           return peer.code.version == code.version && peer.code.hash == code.hash &&
+                  peer.priority > 0;
+         });
+}
+
+std::optional<BoxNumber> VersionGate::donor(const Applier& applier, const LogTail& tail) {
   if (applier.plan().logging != Logging::Inputs) return std::nullopt;
   const Code code = applier.code();
   const auto leader = leader_of(box_.up, group_);
   if (!applier.is_deferring()) {
-    if (!leader || *leader == box_.self || !applier.has_logged_version()) return std::nullopt;
-    const CodeStatus& led = status_of(box_.up, *leader, group_)->code;
-    const bool agrees =
-        led.version == code.version && led.logged == code.version && led.hash == code.hash;
-    return agrees && led.lineage != applier.lineage() ? leader : std::nullopt;
+    // Followers begin one after the other, so that each sees whether another one has.
+    const Voters& voters = applier.position().voters;
+    const auto rank = std::distance(voters.begin(), voters.lower_bound(box_.self));
+    adopt_at_ = leader && should_adopt(applier, tail, *leader)
+                    ? std::min(adopt_at_, box_.now() + 2 * rank * kTick)
+                    : base::kNever;
+    return box_.now() >= adopt_at_ ? leader : std::nullopt;
   }
   // Before a switch, the snapshot must follow the last input of the old version.
   const bool is_switching = !leader && code.version > applier.logged_version() &&

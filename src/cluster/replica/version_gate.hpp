@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cluster/replica/applier.hpp"
+#include "cluster/replica/log_tail.hpp"
 
 namespace ovid::cluster {
 
@@ -28,7 +29,7 @@ class VersionGate {
   /// Whether a voter waits to switch the group to a later version than this replica has.
   bool has_successor(const Applier& applier) const;
   /// The peer whose snapshot should replace this replica's state, although that does not lag.
-  std::optional<BoxNumber> donor(const Applier& applier) const;
+  std::optional<BoxNumber> donor(const Applier& applier, const LogTail& tail);
   /// Whether a snapshot of this peer would leave more inputs to other versions than are left now.
   static bool is_setback(const Applier& applier, const ReplicaStatus& peer);
 
@@ -36,6 +37,7 @@ class VersionGate {
   /// Of the other voters that are up.
   template <typename Predicate>
   std::size_t count_peers(const Applier& applier, Predicate holds) const;
+  bool should_adopt(const Applier& applier, const LogTail& tail, BoxNumber leader) const;
   bool is_due(const Applier& applier) const;
   bool is_durable() const { return box_.platform->durable() >= installed_mark_; }
 
@@ -44,6 +46,7 @@ class VersionGate {
   std::optional<std::pair<std::uint64_t, Version>> tried_;  // the agent's steps, and the layout
   base::Time retry_at_{};
   std::string failure_;
+  base::Time adopt_at_ = base::kNever;  // the leader's snapshot
   bool has_installed_ = false;
   std::uint64_t installed_mark_ = 0;
 };
