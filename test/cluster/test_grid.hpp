@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/box/supervisor.hpp"
+#include "cluster/machine/instance.hpp"
 #include "cluster/machine/quarantine.hpp"
 #include "ovid/agent/effect.hpp"
 
