@@ -266,6 +266,51 @@ inline void a_correction_of_unix_time_ends_no_lease() {
   grid.check_lease(400);
 }
 
+inline void a_busy_distant_group_notices_a_correction_of_unix_time() {
+  LeaseGrid grid;
+  grid['a'].delay = grid['b'].delay = std::chrono::milliseconds(60);
+  const auto keep_busy = [&](int ms) {
+    for (; ms > 0; ms -= 100, grid.run(100)) grid.begin('a', "add");
+  };
+  grid.take();
+  keep_busy(6000);
+  for (const char* box : {"b", "c"}) {
+    grid.kill(box);
+    grid.start(box);
+    grid['b'].delay = std::chrono::milliseconds(60);
+    keep_busy(2000);
+  }
+  for (const char box : {'a', 'b', 'c'}) grid.clock_errors[box].wall = std::chrono::hours(1);
+  keep_busy(2000);
+  grid.check_lease(2000);
+}
+
+inline void a_correction_is_noticed_while_unix_time_stands_still() {
+  LeaseGrid grid;
+  grid.take();
+  const auto set_walls = [&](int hours) {
+    for (const char box : {'a', 'b', 'c'}) grid.clock_errors[box].wall = std::chrono::hours(hours);
+    grid.run(1500);
+  };
+  set_walls(-24);
+  grid.take();
+  set_walls(-22);
+  grid.kill("abc");
+  grid.start("abc");
+  grid.run(1500);
+  grid.check_lease(600);
+}
+
+inline void a_clock_that_lost_time_long_ago_is_outvoted() {
+  LeaseGrid grid;
+  grid['c'].delay = std::chrono::milliseconds(10);  // so that b replies first
+  for (int i = 0; i < 30; ++i) grid.take();
+  grid.run(1000);
+  grid.clock_errors['b'].monotonic = -std::chrono::seconds(8);
+  grid.run(10'000);
+  grid.check_lease(1000);
+}
+
 inline void a_lease_does_not_begin_in_the_past() {
   LeaseGrid grid(cluster::Logging::Inputs);
   grid.run(5000);  // the first use of the time finds it stale

@@ -34,22 +34,23 @@ agent::StepTime Timekeeper::estimate() const {
   return majority_time(state().timestamp, box_.clocks.latest(), voters());
 }
 
-/// An idle group renews its anchors after a voter has restarted, or the wall clocks have been set
-/// forward. Otherwise a failover could lose the idle time, or a restart could count the step.
+/// A group without rounds renews its anchors after a voter has restarted, or the wall clocks have
+/// been set forward. Otherwise a failover could lose time, or a restart could count the step.
 void Timekeeper::tick() {
-  if (!std::exchange(is_idle_, true) || !state().uses_time) return;
-  const Timestamp& logged = state().timestamp;
+  if (box_.now() < round_at_ + kTick || !rounds_.empty() || !state().uses_time) return;
+  const std::map<BoxNumber, ClockAnchor>& anchors = state().timestamp.anchors;
   std::uint64_t unanchored = 0;
-  for (const auto& [box, reading] : box_.clocks.latest())
-    if (const auto anchor = logged.anchors.find(box);
-        voters().contains(box) && (anchor == logged.anchors.end() ||
-                                   anchor->second.reading.incarnation != reading.incarnation))
-      unanchored += reading.incarnation;
-  const agent::StepTime now = estimate();
-  const base::Duration step =
-      (now.unix_time - logged.time.unix_time) - (now.elapsed - logged.time.elapsed);
-  needs_anchors_ = std::exchange(anchors_sought_, unanchored) != unanchored && unanchored != 0;
-  needs_anchors_ |= step > kWallStepMin;
+  std::size_t stepped = 0;
+  for (const auto& [box, now] : box_.clocks.latest()) {
+    if (!voters().contains(box)) continue;
+    const ClockReading then = anchors.contains(box) ? anchors.at(box).reading : ClockReading();
+    if (then.incarnation != now.incarnation)
+      unanchored += now.incarnation;
+    else if ((now.wall - then.wall) - (now.monotonic - then.monotonic) > kWallStepMin)
+      ++stepped;
+  }
+  needs_anchors_ |= std::exchange(anchors_sought_, unanchored) != unanchored && unanchored != 0;
+  needs_anchors_ |= 2 * stepped > voters().size();
 }
 
 /// A group that is being restored begins with one voter, whose clocks nobody could outvote.
@@ -63,7 +64,7 @@ void Timekeeper::poll(std::size_t pending, bool has_room, bool is_drained) {
   deadline_ = base::kNever;
   if (is_stopped()) return rounds_.clear();
   const bool lacks_anchors =
-      is_drained && state().uses_time && (needs_anchors_ || state().timestamp.anchors.empty());
+      state().uses_time && (needs_anchors_ || (is_drained && state().timestamp.anchors.empty()));
   if (rounds_.empty() && (lacks_anchors || (!last_ && pending > 0))) needs_round_ = true;
   const bool may_begin = needs_round_ && rounds_.size() < kRoundsMax;
   if (may_begin && (box_.now() >= round_at_ + kRoundInterval || (rounds_.empty() && has_room))) {
@@ -84,11 +85,15 @@ void Timekeeper::poll(std::size_t pending, bool has_room, bool is_drained) {
 /// waits for the same followers as before, until they have cost kTick in a row. The first round of
 /// a term waits for all, as does one that only renews the anchors, or has to outvote a slow clock.
 bool Timekeeper::is_complete(Round& round) {
-  const ClockReadings readings = box_.clocks.since(round.number);
+  ClockReadings readings = box_.clocks.since(round.number);
   const auto agreeing = std::ranges::count_if(readings, [this](const auto& each) {
     return voters().contains(each.first) && box_.clocks.agrees_with(each.first);
   });
-  const bool wants_all = !last_ || round.entries == 0 || 2 * (agreeing + 1) <= std::ssize(voters());
+  readings[box_.self] = box_.clocks.own();
+  const bool loses_time =
+      majority_time(state().timestamp, readings, voters()).elapsed + kTick < estimate().elapsed;
+  const bool wants_all =
+      !last_ || round.entries == 0 || 2 * (agreeing + 1) <= std::ssize(voters()) || loses_time;
   std::set<BoxNumber> replied;
   bool expects_more = false;
   for (const auto& [box, id] : voters()) {
@@ -123,7 +128,6 @@ ClockRound Timekeeper::readings_of(const Round& round) const {
 
 std::optional<Timekeeper::Admission> Timekeeper::admit(std::size_t pending, bool is_drained) {
   if (is_stopped()) return Admission{pending};
-  is_idle_ = false;
   if (rounds_.empty() && !needs_round_) return Admission{pending, stale_timestamp()};
   while (rounds_.size() > 1 && rounds_[1].is_complete) rounds_.pop_front();
   // Whether a step has asked for a stale time is known only once it is applied.

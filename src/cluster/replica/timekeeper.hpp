@@ -76,7 +76,6 @@ class Timekeeper {
   base::Time deadline_ = base::kNever;
   bool needs_round_ = false;
   bool needs_anchors_ = false;
-  bool is_idle_ = false;              // no batch since the last tick
   std::uint64_t anchors_sought_ = 0;  // the incarnations for which that was last tried
 };
 
