@@ -131,14 +131,16 @@ inline void a_switch_waits_until_a_majority_has_the_snapshot() {
   grid.install("b", {2, 2});
   grid.stop('c');
   same(grid.call('a', "k"), "2");
-  grid['c'].sync_rounds = 30;
   grid.kinds = app::kind_finder({versions::kind(grid.type, {2, 2})});
   grid.start("c");
-  grid.until([&] { return grid['b'].log.find("switching to version 2") != std::string::npos; });
-  grid.kill("ac");
-  grid.wipe("b");
-  grid.start_with("c", {2, 2});
-  require(grid.status('c').code.deferred == 0, "c needs the old version");
+  grid.until([&] { return grid.status('b').code.is_due; });
+  grid['c'].disk_hangs = true;
+  grid.run(1500);
+  require(grid.status('b').code.logged == 1, "only b has the snapshot of the old version");
+  grid['c'].disk_hangs = false;
+  grid.run(1000);
+  same(grid.call('a', "version"), "2");
+  same(grid.call('a', "k"), "3");
 }
 
 inline void a_replica_that_only_votes_keeps_its_log_short() {
