@@ -52,6 +52,8 @@ bool ReadQueue::serve() {
     if (phase != Phase::Stopped && (phase != Phase::Running || !applier_.warm())) break;
     if (waiting_.front().routed > applier_.configured()) break;
     if (machine.state().level < box_.latest.level) break;
+    // A group that nobody could lead is replaced once its voters have stored the fence.
+    if (box_.latest.groups.at(asked_.group).fenced && !machine.wiring().plan.fenced) break;
     if (timers_awaited_ > 0 &&
         std::ranges::any_of(machine.state().timers, [this](const auto& each) {
           return each.second.serial <= timers_awaited_;
