@@ -49,7 +49,7 @@ bool is_losing_slots(const Layout& layout, GroupId group) {
 }
 
 /// The agent whose slots are moving, if the groups that the move needs are working; else empty.
-std::string agent_on_the_move(const Context& box) {
+std::string agent_with_moving_slots(const Context& box) {
   const Layout& layout = box.latest;
   if (!layout.move) return {};
   for (const GroupId group : {layout.controller(), layout.move->from, layout.move->to}) {
@@ -389,7 +389,7 @@ void Router::tick() {
     if (box_.now() > download.heard_at + kProgressTimeout) end_download(id, false);
   }
   for (auto& [group, each] : forwarders_) each.tick();
-  const std::string moving = agent_on_the_move(box_);
+  const std::string moving = agent_with_moving_slots(box_);
   for (auto& [id, client] : clients_)
     for (std::size_t i = 0; i < client.calls.size(); ++i)
       expire({id, client.first + i}, client, client.agent == moving);

@@ -76,8 +76,7 @@ std::vector<std::string> version_problems(const Layout& layout, const Reports& r
       if (replica->code.is_due) due = std::max(due, replica->code.version);
     }
     if (due > 0)
-      problems.push_back(
-          fmt::format("{} is switching to version {}", layout.group_name(group), due));
+      problems.push_back(fmt::format("{} {}{}", layout.group_name(group), kSwitching, due));
   }
   return problems;
 }

@@ -41,7 +41,7 @@ struct Operation {
 };
 agent::Effect effect_of(const Operation& operation);
 
-/// An entry, a batch and a turn of the box each end with the step that reaches this cost.
+/// Entries, batches and turns end at this cost; see docs/internals/replication-protocol.md.
 inline constexpr std::chrono::milliseconds kStepsCostMax{20};
 
 struct Step {

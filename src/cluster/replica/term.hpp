@@ -75,7 +75,7 @@ class Term {
   void offer(std::string_view entry, Version routed, bool has_inputs);
   /// False if the entry has to be added again for the rest of its calls or messages.
   bool add(Batch& batch, std::string_view entry);
-  /// Those that wait until there is room for a batch.
+  /// Adds the entries that wait until there is room for a batch.
   void add_own_entries();
   std::string next_batch(const Timekeeper::Admission& admitted);
   bool takes_part_in_move() const;
