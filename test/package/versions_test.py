@@ -12,7 +12,7 @@ from wording import REPLY
 
 
 class Counter(ovid.ShardedAgent):
-    version = {version}
+    code_version = {version}
 
     def on_start(self, saved):
         self.counts = {{}}
@@ -22,8 +22,8 @@ class Counter(ovid.ShardedAgent):
 
     def on_message(self, message):
         self.counts[message.text] = self.counts.get(message.text, 0) + 1
-        self.checkpoint((self.version, self.counts))
-        message.reply(f"{{REPLY}} {{self.counts[message.text]}} v{{self.version}}")
+        self.checkpoint((self.code_version, self.counts))
+        message.reply(f"{{REPLY}} {{self.counts[message.text]}} v{{self.code_version}}")
 
     @staticmethod
     def key_of(request):
@@ -34,11 +34,11 @@ class Counter(ovid.ShardedAgent):
 
     def import_keys(self, piece):
         self.counts |= piece.decode(dict[str, int])
-        self.checkpoint((self.version, self.counts))
+        self.checkpoint((self.code_version, self.counts))
 
     def drop_keys(self, keys):
         self.counts = {{key: count for key, count in self.counts.items() if key not in keys}}
-        self.checkpoint((self.version, self.counts))
+        self.checkpoint((self.code_version, self.counts))
 '''
 
 
@@ -129,9 +129,14 @@ def test_changed_code_without_a_new_version_is_only_a_warning(service):
     assert not any("deterministic" in service.log(box) for box in "abc")
 
 
-@pytest.mark.parametrize("value, version", [(7, 7), ("1.2", 1), (0, 1), (True, 1), (2**32, 1)])
-def test_other_uses_of_the_attribute_keep_working(value, version):
-    assert version_of(type("Old", (ovid.Agent,), {"version": value})) == version
+def test_an_attribute_named_version_is_the_agents_own():
+    assert version_of(type("Old", (ovid.Agent,), {"version": 7})) == 1
+
+
+@pytest.mark.parametrize("value", ["1.2", 0, True, 2**32])
+def test_an_invalid_version_is_refused(value):
+    with pytest.raises(TypeError, match="Bad.code_version is .*; expected an int from 1"):
+        version_of(type("Bad", (ovid.Agent,), {"code_version": value}))
 
 
 def test_the_code_of_a_class_is_its_module_and_what_that_imports(tmp_path, monkeypatch):

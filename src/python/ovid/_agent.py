@@ -92,8 +92,8 @@ class Agent:
     The parameters of ``__init__`` are the ``attrs`` of the service file. A handler must not block,
     perform I/O, read the clock, use the `random` module or keep state outside ``self``.
 
-    A class attribute ``version``, an int from 1 (the default), numbers the code. Raise it when the
-    behavior or the saved state changes; `on_start` must accept what earlier versions have saved.
+    A class attribute ``code_version``, an int from 1 (the default), numbers the code. Raise it when
+    the behavior or the saved state changes; `on_start` must accept what earlier versions saved.
     """
 
     routes: ClassVar[Mapping[str, int]] = {}

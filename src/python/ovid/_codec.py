@@ -29,9 +29,11 @@ def _json_writer() -> Callable[[Any], str]:
     try:
         chunks = internals.c_make_encoder(None, encoder.default, internals.encode_basestring_ascii,
                                           None, ":", ",", False, False, True)
-    except (AttributeError, TypeError):
-        return encoder.encode
-    return lambda value: "".join(chunks(value, 0))
+        sample = {"b": [1, 0.5, None], "a": "\u00e9"}
+        agrees = "".join(chunks(sample, 0)) == encoder.encode(sample)
+    except (AttributeError, TypeError):  # the function is private, and may change
+        agrees = False
+    return (lambda value: "".join(chunks(value, 0))) if agrees else encoder.encode
 
 
 _to_json = _json_writer()

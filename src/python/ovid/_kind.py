@@ -109,6 +109,7 @@ class Kind:
         _validate(cls)
         try:
             self.handlers = Handlers(cls)
+            self.version = version_of(cls)
         except TypeError as error:
             raise LoadError(str(error)) from None
         self.path = path
@@ -118,7 +119,7 @@ class Kind:
             if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)]
         self.routes = dict(cls.routes)
         self.route_names = {number: name for name, number in cls.routes.items()}
-        self.version, self.code_hash = version_of(cls), code_hash_of(cls)
+        self.code_hash = code_hash_of(cls)
         self.durable = bool(cls.durable)
         self.has_timers = cls.on_timer is not Agent.on_timer
         self.has_reads = cls.is_read_only is not Agent.is_read_only

@@ -10,9 +10,12 @@ VERSION_MAX = 2**32 - 1
 
 
 def version_of(cls: type) -> int:
-    """Agents that are older than versions may use the attribute for anything else."""
-    version = getattr(cls, "version", 1)
-    return version if type(version) is int and 1 <= version <= VERSION_MAX else 1
+    """Raises TypeError if the class has an invalid version."""
+    version = getattr(cls, "code_version", 1)
+    if type(version) is not int or not 1 <= version <= VERSION_MAX:
+        raise TypeError(
+            f"{cls.__name__}.code_version is {version!r}; expected an int from 1 to {VERSION_MAX}")
+    return version
 
 
 def _imports(source: bytes, package: str) -> Iterator[str]:
