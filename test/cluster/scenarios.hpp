@@ -65,6 +65,8 @@ inline const std::map<std::string, void (*)()> kAll{
     {"a_replica_that_only_votes_keeps_its_log_short",
      a_replica_that_only_votes_keeps_its_log_short},
     {"changed_code_is_a_warning_until_it_agrees", changed_code_is_a_warning_until_it_agrees},
+    {"changed_code_that_cannot_start_gives_way_to_other_code",
+     changed_code_that_cannot_start_gives_way_to_other_code},
     {"a_planned_exit_leaves_no_inputs_behind_under_load",
      a_planned_exit_leaves_no_inputs_behind_under_load},
     {"an_old_backup_is_the_way_back", an_old_backup_is_the_way_back},

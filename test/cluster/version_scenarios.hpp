@@ -170,6 +170,19 @@ inline void changed_code_is_a_warning_until_it_agrees() {
   }
 }
 
+inline void changed_code_that_cannot_start_gives_way_to_other_code() {
+  VersionGrid grid("checkpointing", "abc");
+  grid.install("abc", {2, 2});
+  grid.kill("abc");
+  app::AgentKind broken = versions::kind(grid.type, {2, 3});
+  broken.make = versions::kind(grid.type, {1, 3}).make;
+  grid.kinds = app::kind_finder({broken});
+  grid.start("a");
+  grid.start_with("bc", {2, 2});
+  contains(grid['a'].log, "cannot start");
+  same(grid.call('a', "k"), "2");
+}
+
 inline void a_planned_exit_leaves_no_inputs_behind_under_load() {
   VersionGrid grid("snapshotting", "ab");
   grid.install("b", {2, 2});

@@ -166,7 +166,7 @@ void Applier::apply(std::string_view command, Outputs* out, bool recovering) {
     instance_->discard();
   }
   if (tracer_) tracer_->set_replaying(recovering);
-  is_foreign_ = part.code_hash != code_.hash;
+  follows_other_code_ = part.code_hash != code_.hash;
   const std::string joined = std::exchange(position_.partial, {});
   apply_batch(part.first ? part.bytes : joined, !has_run && !recovering, out);
 }
@@ -238,14 +238,14 @@ Step Applier::follow(const Input& input, base::FieldReader& transcript, bool run
   if (!runs_agent || !has_logged_version() || !(warm() || std::holds_alternative<Boot>(input)))
     return logged;
   // Its state would differ from that of an agent that resumes from what the other code has saved.
-  if (is_foreign_ && !has_volatile_state()) {
+  if (follows_other_code_ && !has_volatile_state()) {
     instance_->discard();
     return logged;
   }
   const Step own = take_step(input);
   if (is_held_back_ || own.digest() == logged.digest()) return logged;
   instance_->discard();
-  if (divergence_.empty() && !is_foreign_) {
+  if (divergence_.empty() && !follows_other_code_) {
     divergence_ = fmt::format(
         "is not deterministic: at step {} (\"{}\"), the replica on box {} {}",
         machine_->state().steps, text_of(input), box_.settings.box,

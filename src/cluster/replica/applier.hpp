@@ -130,6 +130,8 @@ class Applier {
   bool has_executed() const { return has_executed_; }
   /// Whether levels let every later program replay the agent's inputs.
   bool is_leveled() const;
+  /// Whether the last batch holds the steps of other code than this replica's.
+  bool follows_other_code() const { return follows_other_code_; }
   std::uint64_t lineage() const { return execution_.lineage; }
   /// Starts a temporary agent from the saved state, without effects. Returns why that failed.
   std::string try_start();
@@ -176,7 +178,7 @@ class Applier {
   Execution execution_;
   std::size_t deferred_bytes_ = 0;
   bool has_executed_ = false;            // an entry, since it was loaded
-  bool is_foreign_ = false;              // other code has taken the steps of the current batch
+  bool follows_other_code_ = false;      // other code has taken the steps of the current batch
   std::deque<std::uint64_t> ahead_;      // the last parts of batches that the agent has run early
   base::Timers<agent::TimerId> timers_;  // kept by followers too, so a failover does not delay them
   std::set<agent::TimerId> firing_;      // proposed, but not applied

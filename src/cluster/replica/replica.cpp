@@ -442,7 +442,8 @@ void Replica::review() {
   for (auto action = Election::Action::Campaign; action != Election::Action::None;) {
     update_term();
     update_status();
-    const bool may_lead = term_ || (gate_.may_lead(*applier_) && !steps_down());
+    const bool may_lead = (term_ || (gate_.may_lead(*applier_) && !steps_down())) &&
+                          !gate_.yields_to_other_code(*applier_, term_.has_value());
     action = election_.review(
         status_,
         {member_.leader().phase() != LeaderPhase::Passive, leader_ && leader_->box == box_.self,

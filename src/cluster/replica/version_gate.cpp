@@ -12,6 +12,7 @@ namespace ovid::cluster {
 namespace {
 
 constexpr base::Duration kTrialInterval = std::chrono::seconds(5);
+constexpr base::Duration kYieldFor = std::chrono::seconds(30);
 constexpr std::size_t kTrialFailureBytesMax = 1000;
 
 }  // namespace
@@ -97,6 +98,17 @@ bool VersionGate::has_successor(const Applier& applier) const {
   return count_peers(applier, [&](const ReplicaStatus& peer) {
            return peer.code.is_due && peer.code.version > applier.code().version;
          }) > 0;
+}
+
+bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
+  const auto has_other_code = [code = applier.code()](const ReplicaStatus& peer) {
+    return peer.code.version == code.version && peer.code.hash != code.hash && peer.priority > 1;
+  };
+  if (leads && applier.plan().logging == Logging::Effects && !applier.follows_other_code() &&
+      applier.machine().state().problem.starts_with(kCannotStart) &&
+      count_peers(applier, has_other_code) > 0)
+    yields_until_ = box_.now() + kYieldFor;
+  return box_.now() < yields_until_;
 }
 
 /// Loading a snapshot stalls a voter, so all others must be up and fit to lead.

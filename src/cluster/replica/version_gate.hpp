@@ -28,6 +28,8 @@ class VersionGate {
   bool may_lead(const Applier& applier) const;
   /// Whether a voter waits to switch the group to a later version than this replica has.
   bool has_successor(const Applier& applier) const;
+  /// For a while after this code has failed to start as the leader, if a voter has other code.
+  bool yields_to_other_code(const Applier& applier, bool leads);
   /// The peer whose snapshot should replace this replica's state, although that does not lag.
   std::optional<BoxNumber> donor(const Applier& applier, const LogTail& tail);
   /// Whether a snapshot of this peer would leave more inputs to other versions than are left now.
@@ -47,6 +49,7 @@ class VersionGate {
   base::Time retry_at_{};
   std::string failure_;
   base::Time adopt_at_ = base::kNever;  // the leader's snapshot
+  base::Time yields_until_{};
   bool has_installed_ = false;
   std::uint64_t installed_mark_ = 0;
 };
