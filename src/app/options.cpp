@@ -189,8 +189,7 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
               declare_sim, sim_options),
       command("explore",
               {"FILE [options]", "search the schedules of a service's agents",
-               "--network --seconds --exhaustive --calls --timers --restarts --depth --replay "
-               "--save --serve",
+               "--network --seconds --exhaustive --calls --timers --depth --replay --save --serve",
                "examples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
       command("replay",
