@@ -74,6 +74,19 @@ TEST_F(Ending, ARestartSoQuickThatNobodyWasRefusedIsADownAndAnUpAllTheSame) {
   EXPECT_EQ(grid_[0].told, (Told{"down 1 new incarnation", "up 1", "1: first words"}));
 }
 
+TEST_F(Ending, AnEchoOfANewIncarnationEndsTheSessionWhileTheOwnConnectionIsDown) {
+  Greeting restarted{
+      .from_incarnation = {0x77}, .from_epoch = {0x55}, .nodes = grid_.config_of(0).nodes};
+  grid_.put(0, greeting(restarted));
+  const wire::Envelope answer = grid_.asked(0, 1).sent.back().envelope;
+  ASSERT_TRUE(answer.greeting);
+  grid_.links(0).report(grid_.now(), id(1), link::Report::Disconnected);
+  restarted.to_incarnation = answer.from_incarnation;
+  restarted.to_epoch = answer.from_epoch;
+  grid_.put(0, greeting(restarted));
+  EXPECT_EQ(grid_[0].told, Told{"down 1 new incarnation"});
+}
+
 TEST_F(Ending, StaleFramesOfOlderSessionsAreNeverDeliveredAndEndNothing) {
   talk(20);
   std::vector<Message> old = grid_.asked(1, 0).sent;

@@ -125,10 +125,11 @@ void Link::frame(base::Time now, const wire::Envelope& envelope, std::string_vie
   if (in_session(envelope)) return hear(now, envelope, body);
   if (envelope.from_epoch == base::Epoch{} || envelope.from_incarnation == base::Incarnation{})
     return drop(DropReason::Malformed, "a greeting without an epoch");
+  // The echo shows that the session is over, even if no new one can begin yet.
+  if (session_ && handshake_.is_echoed_by(envelope, shared_.incarnation))
+    end_session(now, envelope.from_incarnation == session_->peer() ? Cause::PeerLeft
+                                                                   : Cause::NewIncarnation);
   if (echoes_offer(envelope)) {
-    if (session_)
-      end_session(now, envelope.from_incarnation == session_->peer() ? Cause::PeerLeft
-                                                                     : Cause::NewIncarnation);
     if (envelope.first > 1) {  // the peer began it earlier: its first records are lost
       handshake_.withdraw();
       return consider(now, envelope);  // the answer shows that this node is not in it
