@@ -111,7 +111,8 @@ class Schema {
     print("fields", static_cast<decltype(T::fields(std::declval<T&>()))*>(nullptr));
     print("added",
           static_cast<decltype(cluster::codec::added_members(std::declval<T&>()))*>(nullptr));
-    if constexpr (requires { typename T::Reply; })
+    // For g++, a structure named Reply has itself as a member.
+    if constexpr (requires { requires !std::is_same_v<T, typename T::Reply>; })
       fmt::print("{} reply: {}\n", name, describe<decltype(app::rpc::Response<T>::reply)>(name));
   }
 

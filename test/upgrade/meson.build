@@ -21,6 +21,8 @@ test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade
 test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
   suite: 'sim', timeout: 900)
 
+# The build directory holds the headers of the next release, which this program must not see.
 formats = executable('formats', 'formats.cpp', override_options: test_options,
+  implicit_include_directories: false,
   link_args: test_linker, link_with: [cluster, kvs, paxos], dependencies: core_dep)
 test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: 'unit')
