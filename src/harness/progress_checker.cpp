@@ -54,6 +54,9 @@ void ProgressChecker::handicap_a_box() {
     slow_box_ = box;
     if (run_.try_inject(fault))  // the last slow sync may begin as the fault ends
       slow_until_ = run_.world().now() + fault.lasting + std::chrono::milliseconds(fault.amount);
+    // It then loses what it leads, and has to win that back with its slow disk.
+    if (lasting_ms % 2 == 0)
+      run_.try_inject(sim::action_at({box}, sim::Verb::Pause, std::chrono::milliseconds(1500)));
     return;
   }
   if (fault.verb == sim::Verb::Poor)
