@@ -18,6 +18,9 @@ namespace {
 constexpr const char* kServedDuringChange = "request answered while slots move";
 constexpr const char* kServedDespiteMinority = "request answered despite an unhealthy minority";
 constexpr base::Duration kLatencyMax = std::chrono::seconds(3);
+/// Once a single disk has been slow for kSlowDiskOnset, and nothing else is wrong.
+constexpr base::Duration kSlowDiskLatencyMax = std::chrono::seconds(1);
+constexpr base::Duration kSlowDiskOnset = std::chrono::seconds(5);
 /// After a fault, boxes have this long to reconnect and catch up.
 constexpr base::Duration kRecoveryGrace = std::chrono::seconds(4);
 
@@ -52,6 +55,7 @@ void ProgressChecker::handicap_a_box() {
                               std::int64_t{1000}};
     fault.amount = syncs_ms[run_.random(syncs_ms.size())];
     slow_box_ = box;
+    slow_since_ = run_.world().now();
     if (run_.try_inject(fault))  // the last slow sync may begin as the fault ends
       slow_until_ = run_.world().now() + fault.lasting + std::chrono::milliseconds(fault.amount);
     // It then loses what it leads, and has to win that back with its slow disk.
@@ -95,6 +99,18 @@ void ProgressChecker::tick(SimulatedBox& box) {
 
 base::Time ProgressChecker::last_fault(cluster::BoxNumber box) const {
   return std::max(run_.world().last_fault({box}), box == slow_box_ ? slow_until_ : base::Time{});
+}
+
+bool ProgressChecker::has_only_a_slow_disk(base::Time called) const {
+  const auto is_local = [](sim::Verb verb) {
+    return verb == sim::Verb::DiskSlow || verb == sim::Verb::Pause;
+  };
+  const auto is_well = [&](const auto& box) {
+    return box.second == slow_box_ || last_fault(box.second) < called - kRecoveryGrace;
+  };
+  return called < slow_until_ && called >= slow_since_ + kSlowDiskOnset &&
+         std::ranges::all_of(run_.scenario.faults, is_local) &&
+         std::ranges::all_of(run_.scenario.boxes, is_well);
 }
 
 bool ProgressChecker::are_all_healthy(base::Time since) const {
@@ -142,7 +158,7 @@ void ProgressChecker::returned(SimulatedBox& box, const std::string& agent, base
   }
   const base::Duration latency = run_.world().now() - called;
   const bool replied = result.outcome == cluster::Outcome::Replied;
-  if (!replied || latency > kLatencyMax)
+  if (!replied || latency > (has_only_a_slow_disk(called) ? kSlowDiskLatencyMax : kLatencyMax))
     run_.fail(fmt::format("despite a healthy majority, a request to {} took {:.0f} ms{}", agent,
                           base::in_ms(latency), replied ? "" : " and failed: " + result.text));
   else if (unhealthy > 0)

@@ -31,6 +31,7 @@ class ProgressChecker final : public Plugin {
  private:
   void handicap_a_box();
   base::Time last_fault(cluster::BoxNumber box) const;
+  bool has_only_a_slow_disk(base::Time called) const;
   bool are_all_healthy(base::Time since) const;
   /// How many voters are unhealthy, if a majority is connected to the box and healthy since then.
   std::optional<int> unhealthy_minority(cluster::BoxNumber box, const cluster::GroupPlan& plan,
@@ -40,6 +41,7 @@ class ProgressChecker final : public Plugin {
   bool enabled_;
   base::Time handicap_at_ = base::kNever;
   cluster::BoxNumber slow_box_ = 0;
+  base::Time slow_since_{};
   base::Time slow_until_{};
   base::Time changing_at_{};  // the last time when the layout was not stable
   cluster::Version version_ = 0;
