@@ -292,6 +292,8 @@ void Replica::learn(const base::Rope& commands) {
 void Replica::update_term() {
   if (member_.leader().phase() != LeaderPhase::Active) return end_term();
   if (term_ || applier_->position().next < member_.leader().recovered_end()) return;
+  // An earlier term of this ballot may have proposals under way, which would void the new one's.
+  if (applier_->position().next < member_.leader().next()) return;
   if (applier_->position().next > member_.leader().next()) return member_.resign();
   gate_.try_start(*applier_, true);
   if (!gate_.may_lead(*applier_)) {
