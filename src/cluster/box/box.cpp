@@ -447,12 +447,10 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
   if (std::ranges::any_of(shards, [&](const Image& each) { return each.level > latest.level; }))
     refusal.push_back(fmt::format(
         "the data was written by a newer version of Ovid; the grid is at level {}", latest.level));
-  if (refusal.empty())
-    if (std::string why =
-            version_refusal(shards, agent, *settings.find_kind(latest.spec.agents.at(agent).type));
-        !why.empty())
-      refusal.push_back("box " + settings.box + ": " + why);
   if (!refusal.empty()) return refusal;
+  const Kind& kind = *settings.find_kind(latest.spec.agents.at(agent).type);
+  if (const std::string why = version_refusal(shards, agent, kind); !why.empty())
+    return {"box " + settings.box + ": " + why};
   const Layout next =
       begin_restore(latest, agent, slots, {{self, generations_->store()}}, delete_data, token);
   for (const auto& [group, goal] : next.change->goals)
@@ -460,12 +458,13 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
       if (goal.agent == agent && !up.contains(box))
         return {"box " + latest.box_name(box) +
                 " is down; start it, with an empty directory if need be"};
-  const AgentVersion own = settings.find_kind(latest.spec.agents.at(agent).type)->version;
-  if (std::ranges::any_of(shards, [&](const Image& each) { return each.version < own; }))
-    for (const auto& [group, goal] : next.change->goals)
-      if (const std::string why = founder_refusal(latest, up, agent, goal.boxes, own);
-          goal.agent == agent && !why.empty())
-        return {"box " + settings.box + " cannot restore: " + why};
+  const bool would_switch =
+      std::ranges::any_of(shards, [&](const Image& each) { return each.version < kind.version; });
+  for (const auto& [group, goal] : next.change->goals) {
+    if (!would_switch || goal.agent != agent) continue;
+    const std::string why = founder_refusal(latest, up, agent, goal.boxes, kind.version);
+    if (!why.empty()) return {"box " + settings.box + " cannot restore: " + why};
+  }
   if (term->configure(next)) replicas_.stage(token, shards);
   return {};
 }
