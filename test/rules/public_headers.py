@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The headers that are installed need no others but those of C++, and each is needed."""
+"""All of include/ is installed, needs no other headers but those of C++, and is needed."""
 import pathlib
 import re
 from typing import List, Set
@@ -33,6 +33,9 @@ def check(root: pathlib.Path) -> List[Finding]:
             if not (_OF_CPP.match(target) if angled else target in headers):
                 found.append(Finding(f"include/{header}", line,
                                      f"is installed, and includes {target}, which is not"))
+    for path in sorted((root / "include").rglob("*.hpp")):
+        if (header := path.relative_to(root / "include").as_posix()) not in headers:
+            found.append(Finding(LIST, 1, f"does not install {header}"))
     page = (root / PAGE).read_text(encoding="utf-8")
     return found + [Finding(LIST, 1, f"installs {header}, which {PAGE} does not name and no other "
                             "installed header includes")
