@@ -211,7 +211,7 @@ std::vector<Command> inspection_commands() {
       command("show", {"FILE...", "print recordings as text", "", "run.ovr"}, declare_show,
               as_typed<ShowOptions>),
       command("draw",
-              {"FILE... [options]", "draw recordings as a space-time diagram",
+              {"FILE... [options]", "draw recordings as a sequence or space-time diagram",
                "--output --window --svg", "run.ovr -o run.html"},
               declare_draw, draw_options_of),
       command("data",
