@@ -53,6 +53,13 @@ TEST(NodeOptions, LetSilenceLimitsGrowUnlessAllPeersAreOnThisMachine) {
   EXPECT_FALSE(options_of("node 0 3 10000 --host 10.1.2.3 --silence-ms 4000").links.learns());
 }
 
+TEST(NodeOptions, TheWindowStartsWideOnlyWhereNoPathCanBeSlow) {
+  EXPECT_EQ(options_of("node 0 3 10000").links.first_window_records, link::kLoopbackWindowRecords);
+  for (const std::string more :
+       {"--host 10.1.2.3", "--peer 1=127.0.0.1:5000", "--silence-ms-max 1200"})
+    EXPECT_EQ(options_of("node 0 3 10000 " + more).links.first_window_records, 1U) << more;
+}
+
 TEST(NodeOptions, ByDefaultThePingIsHalfOfTheSilence) {
   EXPECT_EQ(options_of("node 0 1 10000 --silence-ms 1500").links.ping, 750ms);
 }

@@ -23,6 +23,10 @@ inline constexpr base::Duration kSilenceMax = 3s;
 /// Config::first_window_records for the boxes of a service, about TCP's initial window (RFC 6928).
 /// A failover moves all traffic at once to links that were idle.
 inline constexpr std::size_t kServiceWindowRecords = 8;
+/// The same for plain nodes that reach each other over loopback, without relays. Their path is
+/// never slow, and a window that starts small sends in slices of one record, which keeps busy
+/// processors too busy for it to grow. With this one, a slice is a whole batch.
+inline constexpr std::size_t kLoopbackWindowRecords = 512;
 
 struct Config {
   /// The defaults below, scaled to a grid of n nodes of which `nodes_here` (1..n) share a machine

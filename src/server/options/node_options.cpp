@@ -343,6 +343,8 @@ std::variant<NodeOptions, std::string> node_options_of(const RawNode& raw,
                                                        const Surroundings& surroundings) {
   if (const std::string what = complaint(raw, surroundings); !what.empty()) return what;
   NodeOptions options = options_of(raw);
+  if (within_this_machine(raw) && raw.silence_ms_max == 0)
+    options.links.first_window_records = link::kLoopbackWindowRecords;
   options.box.grid = grid_of(options.mesh);
   options.box.box = options.mesh.self.value;
   options.store = {raw.grid, static_cast<std::uint32_t>(raw.nodes), options.mesh.self.value, {}};
