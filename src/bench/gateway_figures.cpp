@@ -24,7 +24,11 @@ Commits commits_at_leader(const Choice& choice, const CommitPlan& plan, bool cur
   return RespClients(port, plan).run();
 }
 
-void compare_with_etcd(const Choice& choice, CommitPlan plan, bool curve, Table& table) {
+/// What is measured besides the store without encryption, and etcd.
+enum class Also : std::uint8_t { Nothing, Curve, Redis };
+
+void compare_with_etcd(const Choice& choice, CommitPlan plan, Also also, Table& table) {
+  const bool curve = also == Also::Curve;
   plan.length = choice.seconds;
   plan.multiplexed = false;
   const std::string figure = fmt::format("{}{}, {} conn.", curve ? "curve: " : "",
@@ -32,10 +36,15 @@ void compare_with_etcd(const Choice& choice, CommitPlan plan, bool curve, Table&
   const std::string no_etcd = why_no_etcd(choice.etcd);
   CommitRows plain(figure, "ovid", "request");
   CommitRows encrypted(figure, "ovid, CURVE", "request");
+  CommitRows redis(figure, kRedisGroup, "request");
   CommitRows etcd(figure, kEtcd, "request");
   for (int round = 0; round < choice.rounds; ++round) {
     plain.add(commits_at_leader(choice, plan, false));
     if (curve) encrypted.add(commits_at_leader(choice, plan, true));
+    if (also == Also::Redis) {
+      const RedisGroup group(choice);
+      redis.add(RespClients(group.port(), plan).run());
+    }
     if (no_etcd.empty())
       etcd.add(commits_of_etcd(choice.etcd, Folder(choice.folder).path(), plan, choice.sessions));
   }
@@ -43,6 +52,10 @@ void compare_with_etcd(const Choice& choice, CommitPlan plan, bool curve, Table&
   if (curve) {
     encrypted.show(table);
     table.add_ratio(encrypted.rate, plain.rate);
+  }
+  if (also == Also::Redis) {
+    redis.show(table);
+    table.add_ratio(plain.rate, redis.rate);
   }
   if (!no_etcd.empty()) return table.skip(kEtcd, no_etcd);
   etcd.show(table);
@@ -57,15 +70,16 @@ Row largest_replica(const std::string& figure, const ServiceGrid& grid) {
 }  // namespace
 
 void measure_resp(const Choice& choice, Table& table) {
-  for (const int clients : {1, kManyConnections})
-    compare_with_etcd(choice, {.clients = clients}, false, table);
-  compare_with_etcd(choice, {.clients = kManyConnections, .keys = kReadKeys, .reads = true}, false,
-                    table);
+  const Also also = has_redis(table) ? Also::Redis : Also::Nothing;
+  for (int clients = 1; clients <= kManyConnections; clients *= 4)
+    compare_with_etcd(choice, {.clients = clients}, also, table);
+  compare_with_etcd(choice, {.clients = kManyConnections, .keys = kReadKeys, .reads = true},
+                    Also::Nothing, table);
 }
 
 void measure_curve(const Choice& choice, Table& table) {
   for (const int clients : {1, kManyConnections})
-    compare_with_etcd(choice, {.clients = clients}, true, table);
+    compare_with_etcd(choice, {.clients = clients}, Also::Curve, table);
 }
 
 void measure_size(const Choice& choice, Table& table) {

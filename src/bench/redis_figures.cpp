@@ -82,14 +82,8 @@ struct RedisLoadRows {
   }
 
   void run_on_redis(const Choice& choice) {
-    const RedisServer primary(choice);
-    const std::array replicas{RedisServer(choice, &primary), RedisServer(choice, &primary)};
-    primary.wait_for_replicas(static_cast<int>(replicas.size()));
-    run(choice, primary.port(), [&] {
-      Seconds total = primary.process().processor_time();
-      for (const RedisServer& each : replicas) total += each.process().processor_time();
-      return total;
-    });
+    const RedisGroup group(choice);
+    run(choice, group.port(), [&] { return group.processor_time(); });
   }
 };
 
@@ -114,7 +108,7 @@ void measure_redis(const Choice& choice, Table& table) {
   if (!has_redis(table)) return;
   Choice other_build = choice;
   other_build.program = choice.against;
-  RedisLoadRows ovid("ovid"), sharded("ovid, 4 shards"), redis("3 x Redis"), other("the other");
+  RedisLoadRows ovid("ovid"), sharded("ovid, 4 shards"), redis(kRedisGroup), other("the other");
   for (int round = 0; round < choice.rounds; ++round) {
     redis.run_on_redis(choice);
     sharded.run_on_store(choice, 4);

@@ -43,4 +43,15 @@ void RedisServer::stop() {
   process_->terminate();
 }
 
+RedisGroup::RedisGroup(const Choice& choice)
+    : primary_(choice), replicas_{RedisServer(choice, &primary_), RedisServer(choice, &primary_)} {
+  primary_.wait_for_replicas(static_cast<int>(replicas_.size()));
+}
+
+Seconds RedisGroup::processor_time() const {
+  Seconds total = primary_.process().processor_time();
+  for (const RedisServer& each : replicas_) total += each.process().processor_time();
+  return total;
+}
+
 }  // namespace ovid::bench

@@ -1,6 +1,7 @@
 #pragma once
 // The baseline for the store under Redis clients.
 
+#include <array>
 #include <optional>
 
 #include "bench/folder.hpp"
@@ -33,6 +34,21 @@ class RedisServer {
   const Folder folder_;
   const int port_;
   std::optional<Child> process_;
+};
+
+inline constexpr const char* kRedisGroup = "3 x Redis";
+
+/// A primary and two replicas that follow it.
+class RedisGroup {
+ public:
+  explicit RedisGroup(const Choice& choice);
+
+  int port() const { return primary_.port(); }
+  Seconds processor_time() const;
+
+ private:
+  const RedisServer primary_;
+  const std::array<RedisServer, 2> replicas_;
 };
 
 }  // namespace ovid::bench

@@ -52,6 +52,15 @@ class PlotTest(unittest.TestCase):
             self.assertIn("</svg>", picture)
             self.assertIn("bare, shared", picture)
 
+    def test_writes_are_drawn_as_latency_against_throughput(self) -> None:
+        self.plot(*(row(f"SET, {clients} conn.{suffix}", of, 3, 100, unit, clients * value)
+                    for of in ("ovid", "etcd") for clients in (1, 16, 256)
+                    for suffix, unit, value in (("", "requests/s", 300), (", time, p99", "us", 900))))
+        pictures = self.pictures()
+        self.assertEqual(set(pictures), {"latency"})
+        for text in ("etcd", "requests per second", ">256<"):
+            self.assertIn(text, pictures["latency"])
+
     def test_what_was_measured_at_one_size_makes_no_picture(self) -> None:
         self.plot(row("start", "all see all", 3, 0, "ms", 15),
                   row("start", "all see all", 16, 0, "ms", 70),
