@@ -22,6 +22,7 @@ long_test = {'suite': 'long', 'env': {'OVID_LONG': '1'}, 'timeout': 1800}
 unit_tests = {
   'base': [
     'bytes_test.cpp',
+    'fields_test.cpp',
     'fifo_test.cpp',
     'node_set_test.cpp',
     'numbers_test.cpp',

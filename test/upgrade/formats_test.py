@@ -22,7 +22,7 @@ def member_names():
     names = {}
     for header in (each for name in DIRECTORIES for each in (ROOT / "src" / name).rglob("*.hpp")):
         scopes = []
-        for token in TOKEN.finditer(re.sub(r"//.*", "", header.read_text())):
+        for token in TOKEN.finditer(re.sub(r"//.*|['\"][{}]['\"]", "", header.read_text())):
             if token[2]:
                 record = "::".join(filter(None, scopes)).removeprefix("ovid::")
                 for index, name in enumerate(re.findall(r"self\.(\w+)", token[3])):

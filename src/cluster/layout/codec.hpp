@@ -53,14 +53,6 @@ auto added_members(T& value) {
     return std::tuple();
 }
 
-/// Reads the next field only if it is this word.
-inline bool consume(base::FieldReader& from, std::string_view word) {
-  base::FieldReader rest = from;
-  if (rest.word() != word) return false;
-  from = rest;
-  return true;
-}
-
 /// Reads up to and including the brace that closes the current record.
 inline void skip_record(base::FieldReader& from) {
   for (std::size_t depth = 1; depth > 0 && from.ok();) {
@@ -105,10 +97,10 @@ void put(base::FieldWriter& to, const T& value) {
     to.number(value.size());
     for (const auto& each : value) put(to, each);
   } else if constexpr (requires { T::fields(value); }) {
-    to.word("{");
+    to.word('{');
     std::apply([&](const auto&... each) { (put(to, each), ...); }, T::fields(value));
     std::apply([&](const auto&... each) { (put(to, each), ...); }, added_members(value));
-    to.word("}");
+    to.word('}');
   } else {
     std::apply([&](const auto&... each) { (put(to, each), ...); }, members(value));
   }
@@ -143,14 +135,14 @@ void take_element(base::FieldReader& from, Container& all) {
 
 template <typename T>
 void take_record(base::FieldReader& from, T& value) {
-  bool is_open = consume(from, "{");
+  bool is_open = from.skip('{');
   std::apply([&](auto&... each) { (take(from, each), ...); }, T::fields(value));
   [[maybe_unused]] const auto take_added = [&](auto& member) {
-    is_open = is_open && !consume(from, "}");
+    is_open = is_open && !from.skip('}');
     if (is_open) take(from, member);
   };
   std::apply([&](auto&... each) { (take_added(each), ...); }, added_members(value));
-  if (is_open) skip_record(from);
+  if (is_open && !from.skip('}')) skip_record(from);
 }
 
 template <typename T>

@@ -5,10 +5,13 @@
 // that are each followed by a comma are netstrings (D. J. Bernstein, 1997).
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "core/base/numbers.hpp"
@@ -25,14 +28,30 @@ class FieldWriter {
     text_ += word;
     return *this;
   }
-  FieldWriter& number(std::uint64_t number) { return word(std::to_string(number)); }
+  FieldWriter& word(char word) {
+    if (!text_.empty()) text_ += separator_;
+    text_ += word;
+    return *this;
+  }
+  FieldWriter& number(std::uint64_t number) {
+    if (number < 10) return word(static_cast<char>('0' + number));
+    std::array<char, 21> field{separator_};
+    char* const end = std::to_chars(&field[1], field.end(), number).ptr;
+    text_ += std::string_view(&field[text_.empty() ? 1 : 0], end);
+    return *this;
+  }
   FieldWriter& string(std::string_view bytes) {
+    // With room for what follows, which would otherwise copy a long string again.
+    if (const std::size_t size = text_.size() + bytes.size() + kSpareBytes; size > text_.capacity())
+      text_.reserve(size);
     (number(bytes.size()).text_ += ':') += bytes;
     return *this;
   }
   std::string take() { return std::move(text_); }
 
  private:
+  static constexpr std::size_t kSpareBytes = 64;
+
   char separator_;
   std::string text_;
 };
@@ -49,16 +68,24 @@ class FieldReader {
     if (word.empty()) fail();
     return word;
   }
-  std::uint64_t number() { return number_in(word()); }
+  /// Reads the next field only if it is this word.
+  bool skip(char word) { return left_.starts_with(word) && end_field(1); }
+  std::uint64_t number() {
+    std::uint64_t number = 0;
+    if (const std::size_t digits = read_digits(number); digits > 0 && end_field(digits))
+      return number;
+    fail();
+    return 0;
+  }
   std::string_view string() {
-    const auto [length, rest] = halves_of(left_, ':');
-    const std::size_t size = number_in(length);
-    if (length.size() == left_.size() || size > rest.size() ||
-        (size < rest.size() && rest[size] != separator_))
-      fail();
-    if (!ok_) return {};
-    left_ = rest.substr(std::min(size + 1, rest.size()));
-    return rest.substr(0, size);
+    std::uint64_t size = 0;
+    const std::size_t digits = read_digits(size);
+    if (digits > 0 && size < left_.size() - digits && left_[digits] == ':') {
+      const std::string_view bytes = left_.substr(digits + 1, size);
+      if (end_field(digits + 1 + size)) return bytes;
+    }
+    fail();
+    return {};
   }
   /// Parses a field that has been read, or a part of one.
   template <typename Number = std::uint64_t>
@@ -77,6 +104,18 @@ class FieldReader {
   }
 
  private:
+  /// Returns how many; 0 if the text does not begin with a number that fits.
+  std::size_t read_digits(std::uint64_t& number) const {
+    const auto [end, error] = std::from_chars(left_.data(), left_.data() + left_.size(), number);
+    return error == std::errc() ? static_cast<std::size_t>(end - left_.data()) : 0;
+  }
+  /// Removes a field of this size, unless something other than a separator follows it.
+  bool end_field(std::size_t size) {
+    if (size < left_.size() && left_[size] != separator_) return false;
+    left_.remove_prefix(std::min(size + 1, left_.size()));
+    return true;
+  }
+
   char separator_;
   std::string_view left_;
   bool ok_ = true;

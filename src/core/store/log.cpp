@@ -51,6 +51,7 @@ void Log::add(AgentNumber agent, std::uint64_t number, Kind kind, std::string_vi
   const std::uint64_t before = has_pending() ? last_pending_checksum_ : last_.checksum;
   Position position = end();
   position.offset += begin;
+  pending_.reserve(begin + bytes);
   pending_.resize(begin + kValueHeaderBytes);
   last_pending_checksum_ = encode({.before = low_half(before),
                                    .contents = checksum_of(value),
