@@ -73,12 +73,17 @@ void write_entry(char* to, std::uint32_t hash, std::string_view key, const Value
   value.string.copy(to + value_size - value.string.size(), value.string.size());
 }
 
+void prefetch_bytes(const void* first, std::size_t size) {
+  constexpr std::size_t kCacheLineBytes = 64;
+  for (std::size_t at = 0; at < std::min(size, kPageBytes); at += kCacheLineBytes)
+    __builtin_prefetch(static_cast<const char*>(first) + at);
+}
+
 /// The offset at which the key belongs, and whether it is there.
 std::pair<std::size_t, bool> seek_entry(std::string_view entries, std::uint32_t hash,
                                         std::string_view key) {
   // Each entry leads to the next, so its cache misses would otherwise come one after the other.
-  for (std::size_t at = 0; at < std::min(entries.size(), kPageBytes); at += 64)
-    __builtin_prefetch(&entries[at]);
+  prefetch_bytes(entries.data(), entries.size());
   std::size_t offset = 0;
   while (offset < entries.size()) {
     const PageEntry entry{&entries[offset]};
@@ -170,6 +175,19 @@ const KeyTable::Slot* KeyTable::find_slot(std::size_t number) const {
   const std::vector<Slot>& block = blocks_[number / kBlockSlots];
   return block.empty() || block[number % kBlockSlots].keys == 0 ? nullptr
                                                                 : &block[number % kBlockSlots];
+}
+
+void KeyTable::prefetch(std::uint16_t soon, std::uint16_t later) const {
+  if (blocks_.empty() || std::max(soon, later) >= agent::kHashSlots) return;
+  if (const std::vector<Slot>& block = blocks_[later / kBlockSlots]; !block.empty())
+    prefetch_bytes(&block[later % kBlockSlots], sizeof(Slot));
+  const Slot* const slot = find_slot(soon);
+  if (!slot) return;
+  const Pages& pages = slot->pages;
+  if (pages.size() == 1)
+    prefetch_bytes(pages[0].buffer.get(), pages[0].size);
+  else
+    prefetch_bytes(pages.begin(), pages.size() * sizeof(Page));
 }
 
 KeyTable::Slot& KeyTable::slot_at(std::size_t number) {

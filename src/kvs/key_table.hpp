@@ -59,6 +59,8 @@ class KeyTable {
   /// Null removes the key. Returns the deadline that it had.
   std::optional<Deadline> assign(std::string_view key, const Value* value);
   void assign(std::string_view key, const Value& value) { assign(key, &value); }
+  /// Starts loading the keys of slot `soon` into the cache, and the address of those of `later`.
+  void prefetch(std::uint16_t soon, std::uint16_t later) const;
   /// Into a table that has no keys in these slots.
   void move_slots(agent::SlotRange slots, KeyTable& to);
 

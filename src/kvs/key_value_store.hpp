@@ -26,6 +26,7 @@ class KeyValueStore : public agent::Agent,
                       public agent::Shardable,
                       public agent::Leveled,
                       public agent::SlotOwner,
+                      public agent::Prefetching,
                       public agent::Describing {
  public:
   struct Service {
@@ -38,6 +39,9 @@ class KeyValueStore : public agent::Agent,
 
   void set_level(agent::Level level) override { level_ = level; }
   void set_served_slots(const std::vector<agent::SlotRange>& slots) override { served_ = slots; }
+  void prefetch(std::uint16_t soon, std::uint16_t later) const override {
+    keyspace_.table(0).prefetch(soon, later);
+  }
 
   base::Rope snapshot() const override;
   std::size_t state_bytes() const override { return keyspace_.bytes(); }

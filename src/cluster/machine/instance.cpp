@@ -1,5 +1,7 @@
 #include "cluster/machine/instance.hpp"
 
+#include <algorithm>
+
 #include "core/agent/cost_meter.hpp"
 #include "core/base/match.hpp"
 #include "core/base/text_hash.hpp"
@@ -195,6 +197,7 @@ void Instance::boot(const Boot& boot, Recording& effects) {
   made->step(Boot{boot.attributes, image, boot.incarnation}.event(appended), effects);
   if (effects.ended()) return;
   agent_ = std::move(made);
+  prefetching_ = dynamic_cast<const agent::Prefetching*>(agent_.get());
   parked_ = {};
 }
 
@@ -203,6 +206,13 @@ void Instance::import_pieces(const Import& import, Recording& effects) {
       import.time ? effects.step_time().elapsed - import.time->elapsed : base::Duration();
   for (const std::string_view piece : import.pieces)
     dynamic_cast<agent::Shardable&>(*agent_).import_shifted(piece, shift, effects);
+}
+
+void Instance::prefetch(std::span<const Request> calls) const {
+  constexpr std::size_t kSoon = 2;  // two short steps take about as long as a cache miss
+  if (warm() && prefetching_ && calls.size() > kSoon)
+    prefetching_->prefetch(calls[kSoon].slots.first,
+                           calls[std::min(2 * kSoon, calls.size() - 1)].slots.first);
 }
 
 base::Rope Instance::export_slots(agent::SlotRange slots) const {

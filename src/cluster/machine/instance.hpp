@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <new>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -97,6 +98,8 @@ class Instance {
   /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
   /// failure. `time` is what Effects::step_time() returns.
   Step run(const Input& input, agent::StepTime time = {});
+  /// Announces that these calls are next.
+  void prefetch(std::span<const Request> calls) const;
   /// Throws if the agent does.
   base::Rope export_slots(agent::SlotRange slots) const;
 
@@ -116,6 +119,7 @@ class Instance {
   const Logging logging_;
   const CountState count_state_;
   std::unique_ptr<agent::Agent> agent_;
+  const agent::Prefetching* prefetching_ = nullptr;  // the same agent, while it exists
   bool needs_store_ = false;
   SlotSet served_slots_{agent::SlotRange{}};
   Image parked_;  // Logging::Inputs: the state while there is no agent

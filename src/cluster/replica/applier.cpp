@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <span>
 #include <stdexcept>
 #include <utility>
 
@@ -207,7 +208,11 @@ void Applier::apply_entry(const LoggedEntry& logged, bool runs_agent, Outputs* o
   if (next) logged_version_ = next->version;
   if (defer(logged.slot, logged.text, next)) return;
   base::FieldReader transcript(logged.transcript);
+  std::span<const Request> calls;  // that are still to come, unless the machine skips some
+  if (const auto* requests = std::get_if<Requests>(&entry)) calls = requests->calls;
   const Machine::RunStep run = [&](const Input& input) {
+    instance_->prefetch(calls);
+    if (!calls.empty()) calls = calls.subspan(1);
     Step step = plan().logging == Logging::Effects ? follow(input, transcript, runs_agent)
                                                    : take_step(input);
     track_timers(input, step);

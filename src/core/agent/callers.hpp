@@ -29,4 +29,12 @@ class SlotOwner {
   virtual void set_served_slots(const std::vector<SlotRange>& slots) = 0;
 };
 
+/// A second base class for an agent whose state is much larger than the processor's cache.
+class Prefetching {
+ public:
+  virtual ~Prefetching() = default;
+  /// Called between steps, with the hash slots of two calls that will follow. It is only a hint.
+  virtual void prefetch(std::uint16_t soon, std::uint16_t later) const = 0;
+};
+
 }  // namespace ovid::agent
