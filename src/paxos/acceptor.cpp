@@ -49,4 +49,10 @@ bool Acceptor::has(Slot slot, const Command& command) const {
   return found != accepted_.end() && found->second.command == command;
 }
 
+const Command* Acceptor::find(const Ballot& ballot, Slot slot) const {
+  const auto found = accepted_.find(slot);
+  return found != accepted_.end() && found->second.ballot == ballot ? &found->second.command
+                                                                    : nullptr;
+}
+
 }  // namespace ovid::paxos

@@ -29,6 +29,8 @@ class Acceptor {
   P1b answer(const P1a& question, std::size_t page_bytes = kPageBytes) const;
   /// Whether it has accepted this command for the slot, in any ballot.
   bool has(Slot slot, const Command& command) const;
+  /// Null unless its latest acceptance for the slot is of this ballot.
+  const Command* find(const Ballot& ballot, Slot slot) const;
 
   const std::map<Slot, PValue>& accepted() const { return accepted_; }
 

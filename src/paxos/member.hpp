@@ -73,6 +73,7 @@ class Member {
   const Leader& leader() const { return leader_; }
   const Acceptor& acceptor() const { return acceptor_; }
   Journal& journal() { return journal_; }
+  const Journal& journal() const { return journal_; }
 
   /// Whether it proposes nothing, and knows every decision that it has heard of.
   bool idle() const { return !leader_.busy() && !behind(); }

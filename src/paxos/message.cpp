@@ -64,9 +64,9 @@ std::optional<Message> read_content(FieldReader& from) {
 
 }  // namespace
 
-std::string encode(const Letter& letter) {
+std::string encode(MemberId from, const Message& message) {
   FieldWriter to;
-  to.number(letter.from.value);
+  to.number(from.value);
   std::visit(base::Match{
                  [&](const P1a& m) { to.word("p1a").word(text_of(m.ballot)).number(m.first); },
                  [&](const P1b& m) {
@@ -91,7 +91,7 @@ std::string encode(const Letter& letter) {
                  [&](const Kept& m) { to.word("kept").number(m.next); },
                  [&](const LeaveOut& m) { to.word("leave-out").number(m.slot); },
              },
-             letter.message);
+             message);
   return to.take();
 }
 

@@ -113,7 +113,10 @@ struct Letter {
   bool operator==(const Letter&) const = default;
 };
 
-std::string encode(const Letter& letter);
+std::string encode(MemberId from, const Message& message);
+inline std::string encode(const Letter& letter) {
+  return encode(letter.from, letter.message);
+}
 /// nullopt: that is no message.
 std::optional<Letter> decode(std::string_view text);
 

@@ -168,6 +168,45 @@ inline void slow_votes_cause_no_flood_of_retransmissions() {
   require(grid['a'].sent_bytes < 30'000, std::to_string(grid['a'].sent_bytes) + " bytes were sent");
 }
 
+inline void a_follower_gets_each_command_once() {
+  constexpr std::size_t kWrites = 30;
+  constexpr std::size_t kValueBytes = 20'000;
+  ProbeGrid grid(kStore, false, "");
+  grid.tuning = {};
+  grid.start("abc");
+  grid.run(1500);
+  grid['a'].sent_bytes = 0;
+  for (std::size_t i = 0; i < kWrites; ++i)
+    same(grid.call('a', "put k " + std::string(kValueBytes, 'v')), "ok");
+  grid.run(500);
+  for (const char box : {'b', 'c'})
+    require(grid.status(box).applied == grid.status('a').applied, "a follower lags");
+  require(grid['a'].sent_bytes < kWrites * kValueBytes * 23 / 10,
+          std::to_string(grid['a'].sent_bytes) + " bytes were sent");
+}
+
+/// Box b accepts another command in the same ballot, as if its leader had run on an older disk.
+inline void a_decision_for_another_command_is_fetched() {
+  ProbeGrid grid(kStore);
+  grid.call('a', "put k v");
+  grid.run(500);  // until all voters are asked again
+  const auto put = grid.begin('a', "put k right");
+  bool is_replaced = false;
+  grid.edit = [&](char to, std::string& text) {
+    const std::size_t at = text.find("right");
+    if (to == 'b' && at != std::string::npos && !std::exchange(is_replaced, true))
+      text.replace(at, 5, "wrong");
+  };
+  same(grid.await(put), "ok");
+  grid.run(1000);
+  grid.edit = {};
+  require(is_replaced, "box b was not asked");
+  require(grid.status('b').applied == grid.status('a').applied, "box b has not caught up");
+  grid.kill("a");
+  same(grid.call('b', "get k"), "right");
+  require(grid.status('b').leads, "another box has answered");
+}
+
 inline void snapshots_bound_the_log_and_restart_nobody() {
   ProbeGrid grid;
   grid.kill("c");

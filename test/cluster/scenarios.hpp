@@ -16,6 +16,8 @@ inline const std::map<std::string, void (*)()> kAll{
     {"founding_needs_every_box", founding_needs_every_box},
     {"an_edited_file_opens_no_empty_agent", an_edited_file_opens_no_empty_agent},
     {"a_lost_majority_stops_until_a_restore", a_lost_majority_stops_until_a_restore},
+    {"a_follower_gets_each_command_once", a_follower_gets_each_command_once},
+    {"a_decision_for_another_command_is_fetched", a_decision_for_another_command_is_fetched},
     {"the_first_write_is_reported_at_once", the_first_write_is_reported_at_once},
     {"every_disk_can_be_replaced_in_turn", every_disk_can_be_replaced_in_turn},
     {"an_older_copy_of_a_disk_is_refused", an_older_copy_of_a_disk_is_refused},

@@ -117,6 +117,7 @@ class TestGrid {
   std::map<char, std::shared_ptr<cluster::DeathRecord>> deaths;
   std::map<char, cluster::ClockValues> clock_errors;
   std::map<char, cluster::Levels> levels;  // of the boxes that pretend to be another release
+  std::function<void(char to, std::string& message)> edit;  // before it is under way
   static constexpr std::chrono::seconds kEpoch{1'700'000'000};
 
   base::Time now() const { return now_; }
@@ -246,6 +247,7 @@ class TestGrid {
       for (agent::Send& send : boxes_[from].transmit()) {
         const auto to = static_cast<char>('a' + std::get<agent::Address>(send.to).node.value);
         if (!running_.contains(to)) continue;
+        if (edit) edit(to, send.contents);
         in_flight_.emplace(now_ + boxes_[from].delay + boxes_[to].delay,
                            std::tuple(from, to, std::move(send.contents)));
       }

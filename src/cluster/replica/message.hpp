@@ -32,6 +32,22 @@ struct Consensus {
   }
 };
 
+/// In place of a decision, for a voter that has the command already: the one that was proposed for
+/// this slot under this ballot is decided.
+struct Chosen {
+  static constexpr std::string_view kName = "chosen";
+  GroupId group = 0;
+  std::uint64_t epoch = 0;
+  paxos::Ballot ballot{};
+  paxos::Slot slot = 0;
+  /// Of the command. A box that runs on an undetected older copy of its disk may repeat a ballot.
+  std::uint64_t hash = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.group, self.epoch, self.ballot, self.slot, self.hash);
+  }
+};
+
 /// Asks the voters whether they have promised a higher ballot. Only those that have not reply.
 struct Confirm {
   static constexpr std::string_view kName = "confirm";
@@ -186,7 +202,7 @@ struct Fragment {
 
 using Message = std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet,
                              Report, Configure, Fetch, Chunk, Sightings, Fragment, Listen, Notices,
-                             Pull, Piece, ClockProbe>;
+                             Pull, Piece, ClockProbe, Chosen>;
 
 /// Encodes an alternative of Message or Entry, without copying it into the variant.
 template <typename Alternative>

@@ -102,6 +102,7 @@ void Replica::enter_epoch() {
   std::vector<paxos::MemberId> members;
   for (const auto& [box, id] : applier_->position().voters) members.push_back({box});
   member_.reconfigure(std::move(members), applier_->position().epoch, *this);
+  votes_.clear();
   asked_ = false;
 }
 
@@ -186,19 +187,43 @@ void Replica::send(const std::vector<paxos::MemberId>& to, const paxos::Message&
     return;
   std::set<BoxNumber> receivers;
   for (const paxos::MemberId each : to) receivers.insert(each.value);
-  if (std::holds_alternative<paxos::Decision>(message)) {
+  if (const auto* decision = std::get_if<paxos::Decision>(&message)) {
     receivers.merge(box_.latest.groups.at(group_).hosts());  // also those that do not vote yet
     receivers.erase(box_.self);
+    std::erase_if(receivers, [&](BoxNumber box) {
+      const auto chosen = reference_for(box, *decision);
+      if (chosen) box_.post(box, tagged(*chosen));
+      return chosen.has_value();
+    });
   }
   if (receivers.empty()) return;
-  const paxos::Letter letter{{box_.self}, message};
-  const std::string text =
-      tagged(Consensus{group_, status_.id, member_.journal().epoch(), paxos::encode(letter)});
+  const std::string text = tagged(Consensus{group_, status_.id, member_.journal().epoch(),
+                                            paxos::encode({box_.self}, message)});
   const bool is_vote = std::holds_alternative<paxos::P1a>(message) ||
                        std::holds_alternative<paxos::P1b>(message) ||
                        std::holds_alternative<paxos::P2b>(message);
   for (const BoxNumber box : receivers)
     is_vote&& logged_ ? box_.post_durably(box, text) : box_.post(box, text);
+}
+
+void Replica::record_vote(BoxNumber from, const paxos::P2b& vote) {
+  if (vote.promised != vote.ballot) return;
+  Votes& votes = votes_[from];
+  if (votes.ballot != vote.ballot || votes.end != vote.slot) votes = {vote.ballot, vote.slot};
+  votes.end = vote.slot + 1;
+}
+
+/// Nullopt unless the box is known to have the command. A ballot proposes one command for a slot,
+/// so this replica's own acceptance shows which one the box has voted for.
+std::optional<Chosen> Replica::reference_for(BoxNumber box, const paxos::Decision& decision) const {
+  const auto votes = votes_.find(box);
+  if (votes == votes_.end()) return std::nullopt;
+  const auto& [ballot, first, end] = votes->second;
+  if (decision.slot < first || decision.slot >= end) return std::nullopt;
+  const paxos::Command* const proposed = member_.acceptor().find(ballot, decision.slot);
+  if (!proposed || *proposed != decision.command) return std::nullopt;
+  return Chosen{group_, member_.journal().epoch(), ballot, decision.slot,
+                base::text_hash(decision.command)};
 }
 
 /// Whether both replicas vote in this epoch.
@@ -222,7 +247,19 @@ void Replica::receive(BoxNumber from, const Consensus& message) {
           [&](const auto&) { return shares_epoch(from, message.sender, message.epoch); },
       },
       letter->message);
+  if (const auto* vote = std::get_if<paxos::P2b>(&letter->message); vote && counts)
+    record_vote(from, *vote);
   if (counts) member_.receive(*letter, *this);
+  update_term();
+}
+
+/// A replica that has lost or replaced the command fetches the slot, like any that it has missed.
+void Replica::receive(BoxNumber from, const Chosen& chosen) {
+  if (!applier_ || chosen.epoch != applier_->position().epoch || store_.is_backlogged()) return;
+  const paxos::Command* const command = member_.acceptor().find(chosen.ballot, chosen.slot);
+  if (!command || base::text_hash(*command) != chosen.hash) return;
+  count_state("decision learned without its command");
+  member_.receive({{from}, paxos::Decision{chosen.slot, *command}}, *this);
   update_term();
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -33,6 +34,7 @@ class Replica final : private paxos::Outside {
   void retire();
 
   void receive(BoxNumber from, const Consensus& message);
+  void receive(BoxNumber from, const Chosen& chosen);
   void receive(BoxNumber from, const Confirm& message);
   void receive(BoxNumber from, const Fetch& fetch);
   void receive(BoxNumber from, const Chunk& chunk);
@@ -66,6 +68,13 @@ class Replica final : private paxos::Outside {
     std::vector<std::string> journal;
   };
 
+  /// The latest run of consecutive slots that a voter has accepted from this replica.
+  struct Votes {
+    paxos::Ballot ballot{};
+    paxos::Slot first = 0;
+    paxos::Slot end = 0;
+  };
+
   /// What elections, routing or the controller wait for. Other changes wait for the next tick.
   struct UrgentStatus {
     paxos::Slot epoch = 0;
@@ -91,6 +100,8 @@ class Replica final : private paxos::Outside {
   void apply(paxos::Slot /*slot*/, const paxos::Command& /*command*/) override { apply_decided(); }
   void count_state(std::string_view name) override { box_.count_state(name); }
 
+  void record_vote(BoxNumber from, const paxos::P2b& vote);
+  std::optional<Chosen> reference_for(BoxNumber box, const paxos::Decision& decision) const;
   bool is_held_back() const;
   void replay(const std::vector<std::string_view>& journal);
   void load(base::Rope snapshot);
@@ -137,6 +148,7 @@ class Replica final : private paxos::Outside {
   std::uint64_t campaign_mark_ = 0;        // its latest ballot is durable from this mark on
   std::uint64_t first_snapshot_mark_ = 0;  // it reports no state until that is durable
   std::set<std::pair<BoxNumber, std::uint64_t>> greeted_;  // connected voters, and their epoch
+  std::map<BoxNumber, Votes> votes_;                       // of this epoch
   bool is_exiting_ = false;
   base::Time resign_at_ = base::kNever;  // then, even with uncommitted batches
   bool has_begun_last_snapshot_ = false;
