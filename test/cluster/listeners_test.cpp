@@ -59,11 +59,30 @@ class ListeningBox final : public Context, private agent::Platform {
 TEST(Listeners, ARequestWaitsForTheFirstReportAndReachesAPeerThatHasJustConnected) {
   ListeningBox box;
   box.listeners.flush();
+  box.peers.flush();
   EXPECT_TRUE(box.sent.empty());
   box.up[box.self].box = "a";
   box.listeners.flush();
+  box.peers.flush();
   const std::vector<std::string> expected{tagged(box.up[box.self]),
                                           tagged(Listen{ListeningBox::kShard, 1})};
+  EXPECT_EQ(box.sent, expected);
+}
+
+TEST(Peers, TheMessagesOfATurnLeavePeerByPeerAndEndWithTheirSession) {
+  ListeningBox box;
+  box.peers.up(3);
+  box.peers.up(4);
+  box.peers.publish({.box = "a"});
+  box.peers.flush();
+  box.sent.clear();
+  for (const std::string group : {"first", "second"})
+    for (const BoxNumber peer : {BoxNumber{3}, BoxNumber{2}, BoxNumber{4}})
+      box.peers.post(peer, group + " to " + std::to_string(peer));
+  box.peers.down(4);
+  box.peers.up(4);
+  box.peers.flush();
+  const std::vector<std::string> expected{"first to 2", "second to 2", "first to 3", "second to 3"};
   EXPECT_EQ(box.sent, expected);
 }
 

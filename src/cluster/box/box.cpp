@@ -52,10 +52,12 @@ void Box::step(const agent::Event& event, agent::Effects& effects) {
                    needs_review_ = true;
                  },
                  [&](const agent::Timer& e) {
-                   if (e.id == kWake)
+                   if (e.id == kWake) {
                      wake_at_ = base::kNever;
-                   else
+                   } else {
                      end_turn();
+                     peers_.flush();
+                   }
                  },
                  [&](const agent::Line& e) {
                    if (e.client == agent::kTerminal)
@@ -110,9 +112,22 @@ void Box::warn_of_file() {
 
 void Box::post(BoxNumber to, std::string message) {
   if (to == self)
-    local_.push_back(std::move(message));
+    local_.emplace_back(std::move(message));
   else
-    peers_.post(to, message);
+    peers_.post(to, std::move(message));
+}
+
+void Box::post_results(BoxNumber to, Message results) {
+  if (to == self)
+    local_.emplace_back(std::move(results));
+  else
+    Context::post_results(to, std::move(results));
+}
+
+void Box::perform(agent::Effect effect) {
+  // The node ignores what is sent after a crash.
+  if (std::holds_alternative<agent::CrashNode>(effect)) peers_.flush();
+  agent::perform(std::move(effect), *effects_);
 }
 
 void Box::post_durably(BoxNumber to, std::string message) {
@@ -183,6 +198,15 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
                  },
              },
              message);
+}
+
+void Box::receive_local() {
+  for (; !local_.empty(); local_.pop_front()) {
+    if (const auto* text = std::get_if<std::string>(&local_.front()))
+      receive(self, *text);
+    else
+      receive_for_group(self, std::get<Message>(std::move(local_.front())), {});
+  }
 }
 
 void Box::adopt(Layout next) {
@@ -264,7 +288,7 @@ bool Box::work(const StoreStamp& stamp) {
   };
   for (; can_release(); held_.pop_front()) post(held_.front().to, std::move(held_.front().message));
   router_.flush();
-  for (; !local_.empty(); local_.pop_front()) receive(self, local_.front());
+  receive_local();
   if (const Replica* replica = replicas_.find(latest.controller()))
     if (const Layout* decided = replica->layout(); decided && decided->version > latest.version)
       adopt(*decided);

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "cluster/box/disk_monitor.hpp"
@@ -50,12 +51,14 @@ class Box final : public Supervisor, private Context {
 
   void post(BoxNumber to, std::string message) override;
   void post_durably(BoxNumber to, std::string message) override;
-  void perform(agent::Effect effect) override { agent::perform(std::move(effect), *effects_); }
+  void post_results(BoxNumber to, Message results) override;
+  void perform(agent::Effect effect) override;
   void count_state(std::string_view name) override { effects_->count_state(name); }
 
   void start(const agent::Start& start);
   void receive(BoxNumber from, std::string_view text);
   void receive_for_group(BoxNumber from, Message message, std::string_view text);
+  void receive_local();
   void adopt(Layout next);
   void update_pledge();
   void warn_of_file();
@@ -81,7 +84,7 @@ class Box final : public Supervisor, private Context {
   Router router_{*this};
   DiskMonitor disk_;
   std::optional<Generations> generations_;
-  std::deque<std::string> local_;  // messages to this box
+  std::deque<std::variant<std::string, Message>> local_;  // messages to this box
   std::deque<Held> held_;
   std::deque<std::string> typed_;  // entries for the interactive agent
   // Decided by this box alone, because there is no controller: at founding, or to rebuild it.

@@ -79,7 +79,7 @@ std::optional<std::string> Peers::join(BoxNumber peer, const Fragment& fragment)
   return fragment.last ? std::optional(std::exchange(joined, {})) : std::nullopt;
 }
 
-void Peers::post(BoxNumber peer, std::string_view message) {
+void Peers::post(BoxNumber peer, std::string message) {
   const auto session = sessions_.find(peer);
   if (session == sessions_.end() || session->second.incompatible) return;
   if (!session->second.greeted) {
@@ -88,10 +88,16 @@ void Peers::post(BoxNumber peer, std::string_view message) {
     session->second.greeted = true;
     post(peer, tagged(box_.up.at(box_.self)));
   }
-  if (message.size() <= kFragmentBytes) return send_(peer, message);
+  std::vector<std::string>& unsent = session->second.unsent;
+  if (message.size() <= kFragmentBytes) return unsent.push_back(std::move(message));
   for (std::size_t at = 0; at < message.size(); at += kFragmentBytes)
-    send_(peer, tagged(Fragment{at + kFragmentBytes >= message.size(),
-                                message.substr(at, kFragmentBytes)}));
+    unsent.push_back(tagged(Fragment{at + kFragmentBytes >= message.size(),
+                                     std::string_view(message).substr(at, kFragmentBytes)}));
+}
+
+void Peers::flush() {
+  for (auto& [peer, session] : sessions_)
+    for (const std::string& message : std::exchange(session.unsent, {})) send_(peer, message);
 }
 
 void Peers::complete(BoxNumber peer, Report& report) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "cluster/replica/context.hpp"
 
@@ -34,7 +35,10 @@ class Peers {
   void review();
 
   /// Dropped unless the session has begun with a report.
-  void post(BoxNumber peer, std::string_view message);
+  void post(BoxNumber peer, std::string message);
+  /// Sends what has been posted, peer by peer. The links begin a new batch whenever the receiver
+  /// changes, so the messages of all groups to one peer travel together and wake it once.
+  void flush();
   /// Sends this box's report to the peers that do not have it.
   void publish(const Report& own);
   /// Sends the layout to the peers that have an older one.
@@ -49,6 +53,7 @@ class Peers {
     bool greeted = false;
     Version layout_sent = 0;
     std::string fragments{};
+    std::vector<std::string> unsent{};
     bool incompatible = false;  ///< then it is sent nothing more
   };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <span>
 
 #include "cluster/layout/codec.hpp"
 #include "core/base/check.hpp"
@@ -76,12 +77,14 @@ void ReadQueue::answer(const Waiting& batch) {
   ReadResults done{reads.group, reads.batch};
   std::size_t bytes = 0;
   const base::Duration cost_max = box_.turn_cost + kStepsCostMax;
+  done.results.reserve(reads.calls.size());
   for (const Request& call : reads.calls) {
+    applier_.instance().prefetch(std::span(reads.calls).subspan(done.results.size()));
     bytes += done.results.emplace_back(call.number, read(batch.from, call)).second.text.size();
     if (bytes > kReadResultBytes || box_.turn_cost >= cost_max || !applier_.warm()) break;
   }
   for (auto& [number, result] : done.results) box_.park_if_large(batch.from, result);
-  box_.post(batch.from, tagged(done));
+  box_.post_results(batch.from, std::move(done));
 }
 
 Result ReadQueue::read(BoxNumber from, const Request& call) {

@@ -170,7 +170,8 @@ void Term::release() {
   for (auto& [session, results] : outputs.results) {
     results.group = group_;
     for (auto& [number, result] : results.results) box_.park_if_large(results.box, result);
-    box_.post(results.box, tagged(results));
+    const BoxNumber caller = results.box;
+    box_.post_results(caller, std::move(results));
   }
   transmitter_.send(outputs.packets);
   for (agent::Effect& effect : outputs.local) {
