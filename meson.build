@@ -26,6 +26,10 @@ if cpp.get_id() == 'clang'
   add_project_arguments('-Wno-sign-conversion', '-Wno-overlength-strings', language: 'cpp')
 endif
 
+if get_option('b_sanitize') != 'none'
+  add_project_arguments('-DOVID_SANITIZED', language: 'cpp')
+endif
+
 # Leaves out what a program does not call: every page of memory counts once for each node.
 add_project_arguments('-ffunction-sections', '-fdata-sections', language: 'cpp')
 add_project_link_arguments('-Wl,--gc-sections', language: 'cpp')

@@ -53,12 +53,12 @@ class CheckedCalls final : public cluster::Calls {
     return client;
   }
 
-  void call(base::ClientId client, std::string request) override {
+  void call(base::ClientId client, std::string_view request) override {
     Connection& connection = *by_client_.at(client.value);
     connection.requests.emplace_back(request, run_.world().now());
-    run_.groups.called(connection.agent, request);
+    run_.groups.called(connection.agent, std::string(request));
     ++box_.open_calls;
-    calls_.call(client, std::move(request));
+    calls_.call(client, request);
   }
 
   base::ClientId listen(std::string agent, OnNotice on_notice) override {

@@ -21,8 +21,8 @@ class SmallStore final : public cluster::Calls {
     clients_.push_back(std::move(on_result));
     return {clients_.size()};
   }
-  void call(base::ClientId client, std::string request) override {
-    requests_.emplace_back(client, std::move(request));
+  void call(base::ClientId client, std::string_view request) override {
+    requests_.emplace_back(client, request);
   }
   base::ClientId listen(std::string, OnNotice) override { return {}; }
   void disconnect(base::ClientId) override {}

@@ -18,8 +18,8 @@ class HeldCalls final : public cluster::Calls {
     clients_.emplace(client, std::move(on_result));
     return client;
   }
-  void call(base::ClientId client, std::string request) override {
-    open.emplace_back(client, std::move(request));
+  void call(base::ClientId client, std::string_view request) override {
+    open.emplace_back(client, request);
   }
   base::ClientId listen(std::string, OnNotice on_notice) override {
     notify = std::move(on_notice);

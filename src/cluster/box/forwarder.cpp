@@ -10,16 +10,23 @@ namespace {
 constexpr std::size_t kCallBatchBytes = std::size_t{64} << 10;
 constexpr std::size_t kCallFlightBytes = std::size_t{1} << 20;
 constexpr std::size_t kCallOverheadBytes = 32;
-/// Fewer calls than this wait for the batch in flight, as in Nagle's algorithm: a commit costs far
-/// more than a call. The wait is bounded, so that a long path adds no round trip.
-constexpr std::uint64_t kSmallBatchCalls = 128;
+/// Calls wait for those in flight, as in Nagle's algorithm, because a commit costs far more than a
+/// call. They go once they are as many, within these bounds, or after a delay, so that a long path
+/// adds no round trip.
+constexpr std::uint64_t kGatheredCallsMin = 16;
+constexpr std::uint64_t kGatheredCallsMax = 128;
 constexpr base::Duration kBatchDelayMax = std::chrono::milliseconds(10);
 constexpr base::Duration kProbeInterval = 2 * kTick;
 
 }  // namespace
 
-Forwarder::Forwarder(Context& box, GroupId group, OnResult on_result)
-    : box_(box), group_(group), on_result_(std::move(on_result)) {
+Forwarder::Forwarder(Context& box, GroupId group, OnResult on_result,
+                     std::pmr::memory_resource& memory)
+    : box_(box),
+      group_(group),
+      on_result_(std::move(on_result)),
+      writes_(&memory),
+      reads_(&memory) {
   review();
 }
 
@@ -33,12 +40,20 @@ std::uint64_t Forwarder::add(Ticket ticket, std::string_view text, agent::SlotRa
 
 bool Forwarder::withdraw(std::uint64_t number) {
   reads_.erase(number);
-  const auto call = writes_.extract(number);
-  return call && call.mapped().transmitted;
+  const auto call = writes_.find(number);
+  if (call == writes_.end()) return false;
+  const bool was_transmitted = call->second.transmitted;
+  writes_.erase(call);
+  return was_transmitted;
 }
 
 void Forwarder::finish(OpenCalls& calls, std::uint64_t number, Result result) {
-  if (const auto call = calls.extract(number)) on_result_(call.mapped().ticket, std::move(result));
+  const bool is_oldest = !calls.empty() && calls.begin()->first == number;
+  const auto call = is_oldest ? calls.begin() : calls.find(number);
+  if (call == calls.end()) return;
+  const Ticket ticket = call->second.ticket;
+  calls.erase(call);
+  on_result_(ticket, std::move(result));
 }
 
 void Forwarder::close() {
@@ -114,7 +129,8 @@ void Forwarder::flush_writes() {
     in_flight_.pop_front();
   auto next = writes_.upper_bound(sent_);
   if (next == writes_.end() && !probes_) return;
-  if (!probes_ && !in_flight_.empty() && last_number_ - sent_ < kSmallBatchCalls &&
+  const std::uint64_t enough = std::clamp(sent_ - executed_, kGatheredCallsMin, kGatheredCallsMax);
+  if (!probes_ && !in_flight_.empty() && last_number_ - sent_ < enough &&
       box_.now() < sent_at_ + kBatchDelayMax) {
     deadline_ = sent_at_ + kBatchDelayMax;
     return;

@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory_resource>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -22,7 +23,7 @@ class Forwarder {
   using Ticket = std::pair<base::ClientId, std::uint64_t>;
   using OnResult = std::function<void(Ticket, Result)>;
 
-  Forwarder(Context& box, GroupId group, OnResult on_result);
+  Forwarder(Context& box, GroupId group, OnResult on_result, std::pmr::memory_resource& memory);
 
   /// Returns the call's number. Borrows the text until the result, or withdraw().
   std::uint64_t add(Ticket ticket, std::string_view text, agent::SlotRange slots, bool read_only);
@@ -53,7 +54,7 @@ class Forwarder {
     agent::SlotRange slots;
     bool transmitted = false;
   };
-  using OpenCalls = std::map<std::uint64_t, Open>;
+  using OpenCalls = std::pmr::map<std::uint64_t, Open>;
 
   void start_over();
   void enter_session(std::uint64_t session, bool is_own);

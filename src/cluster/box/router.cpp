@@ -14,6 +14,11 @@ namespace ovid::cluster {
 namespace {
 
 constexpr base::Duration kProgressTimeout = std::chrono::milliseconds(2300);
+#ifdef OVID_SANITIZED
+constexpr bool kIsSanitized = true;
+#else
+constexpr bool kIsSanitized = false;
+#endif
 
 std::string unknown_agent(const Layout& layout, const std::string& agent) {
   std::vector<std::string> names;
@@ -65,20 +70,30 @@ std::string agent_with_moving_slots(const Context& box) {
 
 base::ClientId Router::connect(std::string agent, OnResult on_result, base::Duration timeout) {
   const base::ClientId id{++last_client_};
-  clients_.emplace(
-      id, Client{std::move(agent), std::make_shared<OnResult>(std::move(on_result)), timeout});
+  clients_.emplace(id, Client{std::move(agent), std::make_shared<OnResult>(std::move(on_result)),
+                              timeout, std::pmr::deque<Call>(memory_for(sizeof(Call)))});
   return id;
 }
 
-void Router::call(base::ClientId client, std::string request) {
-  Call& call = clients_.at(client).calls.emplace_back(Call{std::move(request), box_.now()});
-  if (box_.settings.trace)
-    trace(client, clients_.at(client), clients_.at(client).calls.size() - 1, nullptr);
+/// The pool takes linear time for larger blocks, and would hide dangling views from the sanitizer.
+std::pmr::memory_resource* Router::memory_for(std::size_t bytes) {
+  return bytes < kPooledBytesMax && !kIsSanitized ? &pool_ : std::pmr::new_delete_resource();
+}
+
+void Router::mark_changed(base::ClientId id, Client& client) {
+  if (!std::exchange(client.is_changed, true)) changed_.push_back(id);
+}
+
+void Router::call(base::ClientId id, std::string_view request) {
+  Client& client = clients_.at(id);
+  Call& call = client.calls.emplace_back(
+      Call{std::pmr::string(request, memory_for(request.size())), box_.now()});
+  if (box_.settings.trace) trace(id, client, client.calls.size() - 1, nullptr);
   if (call.request.size() > agent::kContentsBytesMax)
     call.result = {Outcome::NotExecuted,
                    fmt::format("the request exceeds {} bytes", agent::kContentsBytesMax)};
   if (closed_) call.result = {Outcome::NotExecuted, shutdown_text(box_)};
-  changed_.insert(client);
+  mark_changed(id, client);
 }
 
 base::ClientId Router::listen(std::string agent, OnNotice on_notice) {
@@ -104,7 +119,7 @@ void Router::trace(base::ClientId id, const Client& client, std::size_t position
                                                                : CallEvent::Refuse;
   observe::AgentEvent event{
       kind, client.agent, fmt::format("client{}@{}", id.value, box_.settings.box),
-      result ? result->text : client.calls[position].request,
+      result ? result->text : std::string(client.calls[position].request),
       base::text_hash(fmt::format("{} {}", id.value, client.first + position), box_.incarnation)};
   box_.settings.trace->take({&event, 1}, false);
 }
@@ -127,8 +142,8 @@ void Router::review() {
   if (std::exchange(reviewed_, box_.latest.version) == box_.latest.version) return;
   std::erase_if(forwarders_,
                 [&](const auto& each) { return !box_.latest.groups.contains(each.first); });
-  for (const auto& [id, client] : clients_)
-    if (!client.calls.empty()) changed_.insert(id);
+  for (auto& [id, client] : clients_)
+    if (!client.calls.empty()) mark_changed(id, client);
 }
 
 base::Time Router::deadline() const {
@@ -169,6 +184,7 @@ void Router::flush() {
   listeners_.flush();
   for (const base::ClientId id : std::exchange(changed_, {})) {
     auto found = clients_.find(id);
+    if (found != clients_.end()) found->second.is_changed = false;
     // The callback may disconnect any client.
     for (; found != clients_.end() && !found->second.calls.empty() &&
            found->second.calls.front().result;
@@ -206,7 +222,7 @@ void Router::dispatch(base::ClientId id, Client& client) {
              {Outcome::NotExecuted, std::string("cannot split the request: ") + error.what()});
     }
     if (call.result)
-      changed_.insert(id);
+      mark_changed(id, client);
     else if (call.exclusive)
       return;
   }
@@ -218,7 +234,7 @@ Assignment Router::next_part(const std::string& agent, const Call& call) const {
   const Layout& layout = box_.latest;
   const agent::Split split = call.scope->split;
   if (split == agent::Split::Never) return layout.owner(agent, call.scope->slots);
-  const SlotSet left = without({call.scope->slots}, call.done);
+  const SlotSet left = without({call.scope->slots}, call.parts->done);
   if (!layout.move || layout.groups.at(layout.move->from).agent != agent)
     return layout.owner(agent, left.front());
   const SlotSet served = without(left, {layout.move->slots});
@@ -240,6 +256,7 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
   Call& call = client.calls[ticket.second - client.first];
   if (!call.scope) call.scope = scope_of(&kind, call.request);
   const agent::Scope& scope = *call.scope;
+  if (scope.split != agent::Split::Never && !call.parts) call.parts = std::make_unique<Parts>();
   const Assignment owner = next_part(client.agent, call);
   if (owner.slots != scope.slots && scope.split == agent::Split::Never) {
     finish(call, {Outcome::CrossShard, "the request spans several shards of " + client.agent});
@@ -258,17 +275,20 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
   if (owner.moving || call.redirected >= box_.latest.version || (!call.as_read && client.reads > 0))
     return false;
 
-  call.part.reset();
-  if (owner.slots != scope.slots) call.part = kind.traits.narrow(call.request, owner.slots);
+  const bool is_part = owner.slots != scope.slots;
+  if (is_part) call.parts->current = kind.traits.narrow(call.request, owner.slots);
   call.slots = owner.slots;
-  call.exclusive = call.part || (call.slots.end - call.slots.first > 1 &&
-                                 is_losing_slots(box_.latest, owner.group));
+  call.exclusive = is_part || (call.slots.end - call.slots.first > 1 &&
+                               is_losing_slots(box_.latest, owner.group));
   const auto on_result = [this](Forwarder::Ticket done, Result result) {
     complete(done, std::move(result));
   };
-  Forwarder& via = forwarders_.try_emplace(owner.group, box_, owner.group, on_result).first->second;
+  Forwarder& via =
+      forwarders_.try_emplace(owner.group, box_, owner.group, on_result, *memory_for(0))
+          .first->second;
   call.group = owner.group;
-  call.number = via.add(ticket, call.part ? *call.part : call.request, call.slots, call.as_read);
+  call.number = via.add(ticket, is_part ? std::string_view(call.parts->current) : call.request,
+                        call.slots, call.as_read);
   base::check(client.reads + client.writes == 0 || client.routed == box_.latest.version,
               "the open calls of a client share one layout");
   ++(call.as_read ? client.reads : client.writes);
@@ -280,7 +300,7 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
 void Router::complete(Forwarder::Ticket ticket, Result result) {
   Client& client = clients_.at(ticket.first);
   Call& call = client.calls[ticket.second - client.first];
-  changed_.insert(ticket.first);
+  mark_changed(ticket.first, client);
   const GroupId group = std::exchange(call.group, 0);
   if (group != 0) --(call.as_read ? client.reads : client.writes);
   base::check(!call.result && client.reads >= 0 && client.writes >= 0, "a call ends once");
@@ -297,15 +317,17 @@ void Router::complete(Forwarder::Ticket ticket, Result result) {
     return box_.post(first.box, tagged(first));
   }
   if (result.outcome == Outcome::Replied) client.progress_at = box_.now();
-  if (result.outcome != Outcome::Replied || !call.part || call.scope->split != agent::Split::All)
+  if (result.outcome != Outcome::Replied || call.slots == call.scope->slots ||
+      call.scope->split != agent::Split::All)
     return finish(call, std::move(result));
-  call.replies[call.slots.first] = std::move(result.text);
-  call.done = with(call.done, call.slots);
+  Parts& parts = *call.parts;
+  parts.replies[call.slots.first] = std::move(result.text);
+  parts.done = with(parts.done, call.slots);
   const Kind* kind = kind_of(client);
-  if (!covers(call.done, call.scope->slots)) return;
+  if (!covers(parts.done, call.scope->slots)) return;
   if (!kind) return finish(call, {Outcome::Unknown, unknown_agent(box_.latest, client.agent)});
   std::vector<std::string> replies;
-  for (auto& [first, reply] : call.replies) replies.push_back(std::move(reply));
+  for (auto& [first, reply] : parts.replies) replies.push_back(std::move(reply));
   try {
     finish(call, {Outcome::Replied, kind->traits.merge(call.request, replies)});
   } catch (const std::exception& error) {
@@ -347,7 +369,7 @@ void Router::end_download(std::uint64_t id, bool is_complete) {
 
 void Router::finish(Call& call, Result result) {
   const bool reads = call.scope && call.scope->read_only;
-  if (result.outcome == Outcome::NotExecuted && !call.replies.empty())
+  if (result.outcome == Outcome::NotExecuted && call.parts && !call.parts->replies.empty())
     result.outcome = Outcome::Unknown;
   if (result.outcome == Outcome::Unknown && reads) result.outcome = Outcome::NotExecuted;
   call.result = std::move(result);

@@ -3,13 +3,15 @@
 // Routes the calls of a box's clients to shards. A call goes to another shard only after the first
 // has committed its refusal, so it executes at most once although sessions do not move with slots.
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
+#include <memory_resource>
 #include <optional>
-#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/box/forwarder.hpp"
@@ -22,7 +24,7 @@ class Router final : public Calls {
   explicit Router(Context& box) : box_(box) {}
 
   base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) override;
-  void call(base::ClientId client, std::string request) override;
+  void call(base::ClientId client, std::string_view request) override;
   base::ClientId listen(std::string agent, OnNotice on_notice) override;
   void disconnect(base::ClientId client) override;
 
@@ -45,8 +47,16 @@ class Router final : public Calls {
   void close();
 
  private:
+  static constexpr std::size_t kPooledBytesMax = 1024;
+
+  /// Of a call that spans shards, which get their parts one after the other.
+  struct Parts {
+    std::string current{};
+    SlotSet done{};
+    std::map<std::uint16_t, std::string> replies{};  // by first slot
+  };
   struct Call {
-    std::string request;
+    std::pmr::string request;
     base::Time started;
     base::Time moving_at{};  // when it last waited while a move was making progress
     std::optional<agent::Scope> scope{};
@@ -58,19 +68,17 @@ class Router final : public Calls {
     std::uint64_t number = 0;
     bool as_read = false;
     agent::SlotRange slots{};
-    bool exclusive = false;  // later calls wait for its result
-    bool pulling = false;    // its reply, which is parked
-    // If it spans shards, which get their parts one after the other:
-    std::optional<std::string> part{};
-    SlotSet done{};
-    std::map<std::uint16_t, std::string> replies{};  // by first slot
+    bool exclusive = false;          // later calls wait for its result
+    bool pulling = false;            // its reply, which is parked
+    std::unique_ptr<Parts> parts{};  // unless its scope has Split::Never
   };
   struct Client {
     std::string agent;
     std::shared_ptr<OnResult> on_result;
     base::Duration timeout;
-    std::deque<Call> calls{};
+    std::pmr::deque<Call> calls;
     std::uint64_t first = 0;  // the position of calls.front()
+    bool is_changed = false;  // listed in changed_
     int reads = 0;            // that forwarders have; either reads or writes
     int writes = 0;
     Version routed = 0;  // of all those
@@ -88,6 +96,8 @@ class Router final : public Calls {
 
   /// The call at this position begins, or has this result.
   void trace(base::ClientId id, const Client& client, std::size_t position, const Result* result);
+  std::pmr::memory_resource* memory_for(std::size_t bytes);
+  void mark_changed(base::ClientId id, Client& client);
   const Kind* kind_of(const Client& client) const;
   void dispatch(base::ClientId id, Client& client);
   Assignment next_part(const std::string& agent, const Call& call) const;
@@ -100,8 +110,11 @@ class Router final : public Calls {
   void expire(Forwarder::Ticket ticket, Client& client, bool is_moving);
 
   Context& box_;
+  // For open calls. They come and go by the hundred, and malloc would scatter them over the gaps in
+  // the agents' state, at the cost of several cache misses each.
+  std::pmr::unsynchronized_pool_resource pool_{{.largest_required_pool_block = kPooledBytesMax}};
   std::map<base::ClientId, Client> clients_;
-  std::set<base::ClientId> changed_;
+  std::vector<base::ClientId> changed_;
   std::map<GroupId, Forwarder> forwarders_;
   std::map<std::uint64_t, Download> downloads_;  // by the id of the parked reply
   Listeners listeners_{box_};

@@ -63,7 +63,7 @@ class Calls {
   virtual base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) = 0;
   /// Executes at most once, and after the client's earlier calls on the same slots. Requests and
   /// replies have at most agent::kContentsBytesMax bytes, but see agent::kLargeReplyBytesMax.
-  virtual void call(base::ClientId client, std::string request) = 0;
+  virtual void call(base::ClientId client, std::string_view request) = 0;
   /// Until disconnect(), delivers each notice at most once, and those of a shard in order.
   virtual base::ClientId listen(std::string agent, OnNotice on_notice) = 0;
   /// No further results are delivered. Open calls may or may not take effect.

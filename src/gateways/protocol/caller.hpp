@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "cluster/layout/calls.hpp"
@@ -33,14 +34,14 @@ class Caller {
 
   bool has_room() const { return open_.size() < window_ && open_bytes_ < kWindowBytes; }
 
-  void call(std::string request) {
+  void call(std::string_view request) {
     if (!client_)
       client_ = calls_.connect(
           agent_, [this](cluster::Result result) { complete(std::move(result)); },
           cluster::Calls::kReplyTimeout);
     open_.push_back(request.size());
     open_bytes_ += request.size();
-    calls_.call(*client_, std::move(request));
+    calls_.call(*client_, request);
   }
 
  private:

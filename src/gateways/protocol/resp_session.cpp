@@ -207,7 +207,7 @@ void RespSession::call(std::string_view commands, OpenCall open, const Watched* 
   if (open.purpose != Purpose::Reply && open.purpose != Purpose::Part) pace_ = Pace::Exclusive;
   open_.push_back(std::move(open));
   std::string request = agents::encode_envelope(envelope);
-  caller_.call(request.empty() ? std::string(commands) : std::move(request.append(commands)));
+  caller_.call(request.empty() ? commands : request.append(commands));
 }
 
 void RespSession::complete(cluster::Result result) {

@@ -108,7 +108,7 @@ void Subscriptions::flush(base::Time now) {
   if (changed_.empty()) awaiting_call_ = std::exchange(awaiting_, {});
   sent_at_ = now;
   has_open_call_ = true;
-  caller_.call(std::move(request.append(resp::kExec)));
+  caller_.call(request.append(resp::kExec));
 }
 
 void Subscriptions::complete(const cluster::Result& result) {

@@ -110,7 +110,7 @@ void ZmqSessions::run() {
     }
     while (session.can_start()) {
       Request request = session.waiting.pop_front();
-      if (!request.result) session.caller.call(std::move(request.body));
+      if (!request.result) session.caller.call(std::exchange(request.body, {}));
       session.started.push_back(std::move(request));
     }
     session.collect_results();
