@@ -1,8 +1,10 @@
 """campaign_test.py PROGRAM NAME SEEDS: runs a campaign of campaigns.ini.
 
 It passes if all invariants hold, requests are answered, and the named rare states are reached.
+SEEDS is a number, or `long` for $OVID_LONG_SEEDS, by default 10000.
 """
 import configparser
+import os
 import pathlib
 import re
 import subprocess
@@ -22,6 +24,8 @@ def shortcomings(summary, seeds, states):
 
 
 def main(program, name, seeds):
+    if seeds == "long":
+        seeds = os.environ.get("OVID_LONG_SEEDS", "10000")
     campaigns = configparser.ConfigParser()
     campaigns.read(HERE / "campaigns.ini")
     campaign = campaigns[name]

@@ -19,7 +19,7 @@ foreach line : import('fs').read('campaigns.ini').split('\n')
     name = line.strip('[]')
     args = ['-B', files('campaign_test.py'), simulators.get(name.split()[0], ovid), name]
     test('campaign ' + name, python, args: [args, '40'], suite: 'sim', timeout: 600)
-    test('campaign @0@ long'.format(name), python, args: [args, '10000'], kwargs: long_test)
+    test('campaign @0@ long'.format(name), python, args: [args, 'long'], kwargs: long_test)
   endif
 endforeach
 
