@@ -185,6 +185,22 @@ inline void a_follower_gets_each_command_once() {
           std::to_string(grid['a'].sent_bytes) + " bytes were sent");
 }
 
+/// The second batch has effects that the leader has computed after those of the first.
+inline void a_batch_is_void_without_the_one_before_it() {
+  ProbeGrid grid;
+  grid.call('a', "total");
+  grid.call('b', "total");
+  grid.edit = [](char, std::string& text) {
+    if (text.find("first") != std::string::npos) text = "lost";
+  };
+  grid.begin('a', "count first");
+  const auto second = grid.begin('b', "count second");
+  grid.run(300);
+  require(!second->has_value(), "the first batch was not lost");
+  grid.kill("a");
+  same(grid.await(second), "1");
+}
+
 /// Box b accepts another command in the same ballot, as if its leader had run on an older disk.
 inline void a_decision_for_another_command_is_fetched() {
   ProbeGrid grid(kStore);

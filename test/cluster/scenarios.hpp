@@ -18,6 +18,7 @@ inline const std::map<std::string, void (*)()> kAll{
     {"a_lost_majority_stops_until_a_restore", a_lost_majority_stops_until_a_restore},
     {"a_follower_gets_each_command_once", a_follower_gets_each_command_once},
     {"a_decision_for_another_command_is_fetched", a_decision_for_another_command_is_fetched},
+    {"a_batch_is_void_without_the_one_before_it", a_batch_is_void_without_the_one_before_it},
     {"the_first_write_is_reported_at_once", the_first_write_is_reported_at_once},
     {"every_disk_can_be_replaced_in_turn", every_disk_can_be_replaced_in_turn},
     {"an_older_copy_of_a_disk_is_refused", an_older_copy_of_a_disk_is_refused},
