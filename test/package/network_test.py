@@ -68,15 +68,16 @@ def test_the_unreliable_network_repeats_and_reorders_and_replicas_agree(tmp_path
     assert states_in(done.stdout) >= {"late", "repeated", "reordered", "crossed a restart"}
 
 
-# With random loss on every channel, some seeds end in a local minimum.
-@pytest.mark.parametrize("network, calls_max", [("ordered", 5), ("unreliable", 40)])
-def test_a_stale_read_shrinks_and_replays(tmp_path, network, calls_max):
+# With random loss on every channel, some seeds end in a local minimum, with more calls or pauses.
+@pytest.mark.parametrize("network, calls_max, seconds_max",
+                         [("ordered", 5, 3), ("unreliable", 40, 7)])
+def test_a_stale_read_shrinks_and_replays(tmp_path, network, calls_max, seconds_max):
     checks = {"invariants": [ovid.at_end(protocols.linearizable)], "network": network}
     ovid.simulate(members(tmp_path, "Register"), seeds=4, seconds=10, **checks)
     failure = failure_of(members(tmp_path, "Register", bug=True), seconds=10, **checks)
     calls = re.findall(r"t=([\d.]+) call ", str(failure))
     assert 3 <= len(calls) <= int(re.search(r"calls needed, (\d+):", str(failure))[1]) <= calls_max
-    assert float(calls[-1]) < 3
+    assert float(calls[-1]) < seconds_max
     assert len(failure.replay.partition("s.toml")[2]) < 160
     replay = subprocess.run(failure.replay, shell=True, text=True, capture_output=True,
                             timeout=TIMEOUT)
