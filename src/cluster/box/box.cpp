@@ -117,7 +117,7 @@ void Box::post(BoxNumber to, std::string message) {
     peers_.post(to, std::move(message));
 }
 
-void Box::post_results(BoxNumber to, Message results) {
+void Box::post_results(BoxNumber to, Message&& results) {
   if (to == self)
     local_.emplace_back(std::move(results));
   else

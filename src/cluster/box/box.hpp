@@ -51,7 +51,7 @@ class Box final : public Supervisor, private Context {
 
   void post(BoxNumber to, std::string message) override;
   void post_durably(BoxNumber to, std::string message) override;
-  void post_results(BoxNumber to, Message results) override;
+  void post_results(BoxNumber to, Message&& results) override;
   void perform(agent::Effect effect) override;
   void count_state(std::string_view name) override { effects_->count_state(name); }
 

@@ -73,7 +73,7 @@ class Context : public base::RandomSource {
   /// The same, once everything written so far is durable.
   virtual void post_durably(BoxNumber to, std::string message) = 0;
   /// Like post(), for Results and ReadResults. This box gets them without their being encoded.
-  virtual void post_results(BoxNumber to, Message results) { post(to, encode(results)); }
+  virtual void post_results(BoxNumber to, Message&& results) { post(to, encode(results)); }
   /// A note, text for the terminal, or the end of the box.
   virtual void perform(agent::Effect effect) = 0;
   virtual void count_state(std::string_view name) = 0;
