@@ -1,14 +1,16 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 
 #include "voter.hpp"
+#include <ovid/agent/liveness.hpp>
 #include <ovid/app/program.hpp>
 
 /// Observes the heartbeats that the voters of a simulated run send.
-class OneLeaderPerTerm final : public ovid::agent::Promises {
+class OneLeaderPerTerm final : public ovid::agent::Promises, public ovid::agent::Liveness {
  public:
   void turn_of(std::uint16_t agent) override { agent_ = agent; }
   void event(const ovid::agent::Event&) override {}
@@ -19,9 +21,11 @@ class OneLeaderPerTerm final : public ovid::agent::Promises {
       broken("two leaders have sent " + send->contents);
   }
   void stepped() override {}
-  void finish() override {
-    if (senders_.empty()) broken("no leader was elected");
+  std::optional<std::string> eventually() override {
+    if (senders_.empty()) return "no leader was elected";
+    return std::nullopt;
   }
+  std::string liveness_names() const override { return "a leader is elected"; }
   std::string invariant_names() const override { return "one leader per term"; }
 
  private:
