@@ -42,9 +42,12 @@ std::optional<std::string> Disk::open() {
   const std::vector<store::File> files = folder_.files();
   if (!store::has_store(files)) return std::nullopt;
   for (const store::File& file : files) files_.emplace_back(file.name, file.bytes);
+  // After cut_log() or exchange_with_copy(), no byte is known to be intact.
+  const bool may_be_refused = damaged_ || last_transaction_at_ == 0;
   if (std::exchange(damaged_, false)) damage(files_);
   auto opened = store::open(identity_, views_of(files_), kSettings, random_.next());
   if (auto* const refusal = std::get_if<store::Refusal>(&opened)) {
+    base::check(may_be_refused, "a store that nothing has damaged opens after any crash");
     forget_process();
     return std::move(refusal->why);
   }
