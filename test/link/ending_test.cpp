@@ -51,6 +51,25 @@ TEST_F(Ending, AKilledPeerIsSeenDeadWithinMilliseconds) {
   EXPECT_EQ(grid_[0].told, Told{"down 1 refused"});
 }
 
+TEST_F(Ending, APeerKilledAsItsSessionBeginsIsSeenDeadWithinMilliseconds) {
+  grid_.kill(1);
+  grid_.run(5s);  // the pauses between attempts grow
+  grid_[0].told.clear();
+  grid_.start(1);
+  grid_.hang(0);
+  const auto has_begun_by_greetings = [&] {
+    for (const Message& message : grid_.intercept(1, 0))
+      if (message.envelope.greeting) grid_.put(0, message);
+    grid_.turn(0);
+    return grid_.up(0, 1);
+  };
+  ASSERT_TRUE(grid_.run_until(has_begun_by_greetings));
+  grid_.go_on(0);
+  grid_.kill(1);
+  grid_.run(3ms);
+  EXPECT_EQ(grid_[0].told, (Told{"up 1", "down 1 refused"}));
+}
+
 TEST_F(Ending, ARestartIsADownAndThenAnUpBeforeTheFirstMessage) {
   grid_.links(1).broadcast("last words");
   grid_.run(2ms);

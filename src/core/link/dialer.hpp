@@ -45,7 +45,7 @@ class Dialer {
   void lost(base::Time now, const Config& config);
 
   /// How long to wait before the next attempt: at least `min`. Each pause is twice as long as the
-  /// one before, up to Config::retry_max. After a session that worked, the first one is `min`.
+  /// one before, up to Config::retry_max. After a session has begun, the first one is `min`.
   base::Duration next_pause(base::Duration min, const Config& config);
   /// How long a made connection may stay without an answer: Config::mute and its doublings, but at
   /// least twice as long as an attempt to connect needs on this path. An answer needs two round
@@ -53,6 +53,8 @@ class Dialer {
   base::Duration answer_time(const Config& config) const;
   /// A made connection is given up because the peer has not answered.
   void renewed();
+  /// A session has begun. If the peer crashes now, a long pause would keep it shown as up.
+  void session_began() { pause_ = {}; }
   /// A message of a session has arrived: pauses and limits are short again.
   void proved(base::Time now);
   /// A round trip of a session was measured.

@@ -170,6 +170,7 @@ void Link::begin_session(base::Time now, const wire::Envelope& envelope) {
                    shared_.config);
   detector_.arrived(now, envelope, shared_.own_node());
   detector_.session_began(now, shared_.own_node());
+  dialer_.session_began();
   shared_.timers.cancel({Kind::Hello, peer_});
   shared_.timers.cancel({Kind::Connect, peer_});
   shared_.timers.set({Kind::Silence, peer_}, now + shared_.config.silence);
