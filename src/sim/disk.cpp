@@ -42,8 +42,7 @@ std::optional<std::string> Disk::open() {
   const std::vector<store::File> files = folder_.files();
   if (!store::has_store(files)) return std::nullopt;
   for (const store::File& file : files) files_.emplace_back(file.name, file.bytes);
-  // After cut_log() or exchange_with_copy(), no byte is known to be intact.
-  const bool may_be_refused = damaged_ || last_transaction_at_ == 0;
+  const bool may_be_refused = damaged_ || tampered_;
   if (std::exchange(damaged_, false)) damage(files_);
   auto opened = store::open(identity_, views_of(files_), kSettings, random_.next());
   if (auto* const refusal = std::get_if<store::Refusal>(&opened)) {
@@ -56,6 +55,7 @@ std::optional<std::string> Disk::open() {
     forget_process();
     return failure;
   }
+  tampered_ = false;
   last_transaction_at_ = kEverywhere;  // the log knows what was there when it was opened
   last_file_.clear();
   recovered_ = std::move(contents);
@@ -89,6 +89,7 @@ void Disk::cut_log() {
   base::check(can_cut_log(), "the log has a tail");
   folder_.sync_all();  // no later power failure takes the mark back
   folder_.truncate(std::exchange(last_file_, {}), random_.below(last_transaction_at_ + 1));
+  tampered_ = true;
   last_transaction_at_ = 0;
 }
 
@@ -104,6 +105,7 @@ std::optional<std::string> Disk::checkpoint_of(agent::AgentId agent, bool of_cop
 
 void Disk::exchange_with_copy() {
   folder_.exchange_files(copy_);
+  tampered_ = true;
   last_transaction_at_ = 0;
   last_file_.clear();
 }
@@ -113,6 +115,7 @@ store::GroupCommit& Disk::commit() {
   if (!commit_) {
     auto opened = store::open(identity_, {}, kSettings, random_.next());
     auto& fresh = std::get<store::Opened>(opened);
+    tampered_ = false;
     making_ = std::move(fresh.plan);
     commit_.emplace(std::move(fresh.log));
   }

@@ -113,6 +113,7 @@ class Disk final : public node::Store {
   Folder folder_{512};
   Folder copy_{512};
   bool damaged_ = false;
+  bool tampered_ = false;  // the log was cut or exchanged since the store last opened
   int commits_ = 0;
   /// Damage of the last transaction alone looks like the torn end of a crash, and is allowed to
   /// lose it. So only what comes before it is ever damaged: this is where it begins in the last
