@@ -40,11 +40,8 @@ std::uint64_t Forwarder::add(Ticket ticket, std::string_view text, agent::SlotRa
 
 bool Forwarder::withdraw(std::uint64_t number) {
   reads_.erase(number);
-  const auto call = writes_.find(number);
-  if (call == writes_.end()) return false;
-  const bool was_transmitted = call->second.transmitted;
-  writes_.erase(call);
-  return was_transmitted;
+  const auto call = writes_.extract(number);
+  return call && call.mapped().transmitted;
 }
 
 void Forwarder::finish(OpenCalls& calls, std::uint64_t number, Result result) {
