@@ -276,6 +276,22 @@ inline void a_call_that_waits_for_blocked_disks_names_them() {
   contains(grid.call('b', "put k w"), "the disk of box c is blocked");
 }
 
+/// Box b is distant, and the leader restarts too often to connect to it.
+inline void a_restarted_replica_yields_to_connected_voters() {
+  ProbeGrid grid(kStore);
+  grid['b'].delay = std::chrono::milliseconds(100);
+  grid.apart = {{'a', 'b'}};
+  same(grid.call('b', "put k v"), "ok");
+  grid.kill("a");
+  const auto put = grid.begin('b', "put k w");
+  for (int restart = 0; restart < 3; ++restart) {
+    grid.start("a");
+    grid.run(1000);
+    grid.kill("a");
+  }
+  same(grid.await(put), "ok");
+}
+
 inline void a_lost_request_fails_its_transfer_while_others_progress() {
   cluster::TransferBudget budget;
   const auto lost = budget.open(1, {.move = 1, .transfer = 1});

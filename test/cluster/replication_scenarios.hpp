@@ -201,6 +201,38 @@ inline void a_batch_is_void_without_the_one_before_it() {
   same(grid.await(second), "1");
 }
 
+/// Box b fills the slot of a lost batch with a no-op. Box a, reelected, proposes the batch again.
+inline void a_reelected_leader_builds_on_its_old_proposals() {
+  ProbeGrid grid(kStore);
+  grid.call('a', "put k v");
+  grid.call('b', "put k v");
+  grid.edit = [](char, std::string& text) {
+    if (text.find("first") != std::string::npos) text = "lost";
+  };
+  const auto first = grid.begin('a', "put k first");
+  grid.run(20);
+  grid.begin('b', "put other second");
+  grid.run(300);
+  grid.edit = [&](char, std::string& text) {
+    if (grid.status('b').leads) text = "lost";
+  };
+  grid.mute('a');
+  grid.until([&] { return grid.status('b').leads; });
+  // Box a reconnects to c before it notices that b is gone, so it never resigns.
+  grid['b'].muted = true;
+  grid['a'].muted = false;
+  grid.edit = {};
+  grid['c'].step(agent::PeerDown{{1}});
+  grid['a'].step(agent::PeerDown{{2}});
+  grid['a'].step(agent::PeerUp{{2}});
+  grid['c'].step(agent::PeerUp{{0}});
+  grid.run(50);
+  grid.kill("b");
+  same(grid.await(first), "ok");
+  same(grid.call('c', "put k third"), "ok");
+  require(grid.status('a').leads, "box a was not reelected");
+}
+
 /// Box b accepts another command in the same ballot, as if its leader had run on an older disk.
 inline void a_decision_for_another_command_is_fetched() {
   ProbeGrid grid(kStore);

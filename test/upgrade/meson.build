@@ -20,12 +20,6 @@ test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade
   depends: [ovid, ovid_next], suite: 'system', timeout: 600)
 test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
   suite: 'sim', timeout: 900)
-# In these seeds, a term ends while its ballot stays active and has proposals under way.
-foreach seed : ['4100', '7153']
-  test('upgrade seed ' + seed, ovid_next, workdir: meson.project_source_root(), suite: 'sim',
-    args: ['sim', 'examples/store.toml', '--apply', 'test/cluster/store_split.toml',
-      '--seconds', '14', '--seeds', seed], timeout: 120)
-endforeach
 
 # The build directory holds the headers of the next release, which this program must not see.
 formats = executable('formats', 'formats.cpp', override_options: test_options,

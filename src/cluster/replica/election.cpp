@@ -11,6 +11,10 @@ namespace ovid::cluster {
 namespace {
 
 constexpr base::Duration kElectionTimeout = std::chrono::seconds(1);
+/// How long a restarted box may take to connect to a distant voter.
+constexpr base::Duration kConnectTimeMax = std::chrono::seconds(2);
+/// Of a candidate that can lead at once.
+constexpr std::uint32_t kLowestReadyPriority = 2;
 constexpr int kBackoffDoublingsMax = 3;
 /// A replica that lags more would make an election slow.
 constexpr paxos::Slot kCandidateLagMax = 64;
@@ -21,7 +25,7 @@ std::uint32_t Election::priority_of(const Candidate& candidate) const {
   const std::vector<BoxNumber>& boxes = box_.latest.groups.at(group_).boxes;
   const auto rank = static_cast<std::uint32_t>(boxes.end() - std::ranges::find(boxes, box_.self));
   return (candidate.campaigning ? 128U : 0U) + (candidate.warm ? 64U : 0U) +
-         (candidate.led_last ? 32U : 0U) + rank + 2;
+         (candidate.led_last ? 32U : 0U) + rank + kLowestReadyPriority;
 }
 
 /// The leaders of shards return to their planned boxes, which spreads the load.
@@ -82,6 +86,9 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
   const bool eligible = candidate.fit && !stands_back && own.votes(box_.self) &&
                         2 * (peers.size() + 1) > own.voters.size();
   own.priority = !eligible ? 0 : lags || box_.stopping ? 1 : priority_of(candidate);
+  // A box that keeps restarting would otherwise win every election and never serve a distant voter.
+  if (peers.size() + 1 < own.voters.size() && box_.now() < started_at_ + kConnectTimeMax)
+    own.priority = std::min(own.priority, kLowestReadyPriority);
   // A stopping leader goes on until a better voter deposes it, if the group can do without it.
   has_leader |= leader_stops && (own.priority <= 1 || !has_staying_majority(own));
 

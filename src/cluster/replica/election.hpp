@@ -21,7 +21,7 @@ class Election {
     bool fit = true;    ///< it needs no snapshot, and its disk keeps up
   };
 
-  Election(Context& box, GroupId group) : box_(box), group_(group) {}
+  Election(Context& box, GroupId group) : box_(box), group_(group), started_at_(box.now()) {}
 
   /// Also sets `priority` and `follows`.
   Action review(ReplicaStatus& own, const Candidate& candidate);
@@ -37,6 +37,7 @@ class Election {
 
   Context& box_;
   GroupId group_;
+  base::Time started_at_;
   paxos::Ballot ballot_;
   base::Time earliest_{};             // of the next campaign
   base::Time latest_ = base::kNever;  // when it stops waiting for a better candidate

@@ -329,7 +329,7 @@ void Replica::learn(const base::Rope& commands) {
 void Replica::update_term() {
   if (member_.leader().phase() != LeaderPhase::Active) return end_term();
   if (term_ || applier_->position().next < member_.leader().recovered_end()) return;
-  // An earlier term of this ballot may have proposals under way, which would void the new one's.
+  // A reelected leader first proposes what its last term left, which would void new batches.
   if (applier_->position().next < member_.leader().next()) return;
   if (applier_->position().next > member_.leader().next()) return member_.resign();
   gate_.try_start(*applier_, true);
