@@ -56,6 +56,21 @@ class ListeningBox final : public Context, private agent::Platform {
   std::uint64_t durable() const override { return 0; }
 };
 
+TEST(Listeners, ARequestIsRepeatedWhenTheLeaderAdoptsALayout) {
+  ListeningBox box;
+  box.up[box.self].box = "a";
+  box.follow(1, ListeningBox::kShard);
+  box.up[ListeningBox::kLeader].version = 2;
+  box.follow(1, ListeningBox::kShard);
+  box.follow(1, ListeningBox::kShard);
+  box.peers.flush();
+  const std::vector<std::string> expected{tagged(box.up[box.self]),
+                                          tagged(Listen{ListeningBox::kShard, 1}),
+                                          tagged(Listen{ListeningBox::kShard, 2})};
+  EXPECT_EQ(box.sent, expected);
+  EXPECT_EQ(box.gaps, 0);
+}
+
 TEST(Listeners, ARequestWaitsForTheFirstReportAndReachesAPeerThatHasJustConnected) {
   ListeningBox box;
   box.listeners.flush();

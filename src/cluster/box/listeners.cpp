@@ -60,6 +60,9 @@ void Listeners::review() {
     const auto leader = leadership_of(box_.up, group);
     if (leader || stream.leader) stream.led_at = box_.now();
     if (std::exchange(stream.leader, leader) != leader) stream.request = 0;
+    // The leader has dropped the request if its previous layout did not list this box.
+    const Version version = leader ? box_.up.at(leader->box).version : 0;
+    if (std::exchange(stream.leader_version, version) != version) stream.request = 0;
     Followed& followed = agents_.at(stream.agent);
     if (group == followed.first_shard && box_.now() > stream.led_at + kLeaderlessMax) {
       followed.has_gap = true;

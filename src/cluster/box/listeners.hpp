@@ -36,8 +36,9 @@ class Listeners {
     std::string agent;
     std::optional<std::uint64_t> next{};  // nullopt: from wherever the leader is
     std::optional<Leadership> leader{};
-    base::Time led_at{};        // when it was last known to have a leader
-    std::uint64_t request = 0;  // the open one, at `leader`; 0: none
+    Version leader_version = 0;  // of its layout
+    base::Time led_at{};         // when it was last known to have a leader
+    std::uint64_t request = 0;   // the open one, at `leader`; 0: none
   };
   struct Followed {
     GroupId first_shard = 0;  // the owner of slot 0
