@@ -13,8 +13,15 @@ from typing import List, Optional, Sequence
 from findings import REPOSITORY, Finding, files, name, report
 
 
+def library_flags(module: str) -> List[str]:
+    return subprocess.run(["pkg-config", "--cflags", module], stdout=subprocess.PIPE, text=True,
+                          check=False).stdout.split()
+
+
 def check(root: pathlib.Path, compiler: Sequence[str] = ("c++",), private: bool = False
           ) -> List[Finding]:
+    flags = ["-Isrc", *library_flags("lua5.1"), *library_flags("python3")] if private else []
+
     def finding(path: pathlib.Path) -> Optional[Finding]:
         header = name(root, path)
         public = header.startswith("include/")
@@ -23,7 +30,7 @@ def check(root: pathlib.Path, compiler: Sequence[str] = ("c++",), private: bool 
         if not public and not private:
             return None
         done = subprocess.run(
-            [*compiler, "-std=c++20", "-fsyntax-only", "-Iinclude", *([] if public else ["-Isrc"]),
+            [*compiler, "-std=c++20", "-fsyntax-only", "-Iinclude", *([] if public else flags),
              "-x", "c++", "-"], input=f'#include "{header}"\n', cwd=root, errors="replace",
             stderr=subprocess.PIPE, check=False)
         if done.returncode == 0:
