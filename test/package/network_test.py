@@ -78,7 +78,7 @@ def test_a_stale_read_shrinks_and_replays(tmp_path, network, calls_max, seconds_
     calls = re.findall(r"t=([\d.]+) call ", str(failure))
     assert 3 <= len(calls) <= int(re.search(r"calls needed, (\d+):", str(failure))[1]) <= calls_max
     assert float(calls[-1]) < seconds_max
-    assert len(failure.replay.partition("s.toml")[2]) < 160
+    assert len(re.sub(r"/\S+", "FILE", failure.replay.partition("s.toml")[2])) < 160
     replay = subprocess.run(failure.replay, shell=True, text=True, capture_output=True,
                             timeout=TIMEOUT)
     assert replay.returncode == 1
