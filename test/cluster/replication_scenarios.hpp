@@ -396,7 +396,7 @@ inline void a_candidate_that_catches_up_campaigns_again() {
   grid.run(500);
   grid.tuning.retained_bytes = 0;
   grid.start("a");
-  grid.run(500);
+  grid.run(2500);  // until it no longer yields as a restarted replica
   grid['a'].muted = true;
   grid.call('b', "put k v");
   grid.run(100);
