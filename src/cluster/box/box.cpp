@@ -143,6 +143,8 @@ void Box::receive(BoxNumber from, std::string_view text) {
   if (from != self && !peers_.is_compatible(from, *message)) return;
   if (const auto* chunk = std::get_if<Chunk>(&*message)) {
     transfers.receive(from, *chunk, now());
+    // The chunk is dropped below, so its transfer must fail even if the peer is up again soon.
+    if (from != self && !up.contains(from)) transfers.disconnect(from);
     if (settings.observer) settings.observer->received(from, *chunk);
   }
   if (const auto* fetch = std::get_if<Fetch>(&*message)) {
