@@ -39,6 +39,7 @@ class ListeningBox final : public Context, private agent::Platform {
 
   std::vector<std::string> sent;
   int gaps = 0;
+  base::Time time{};
   Peers peers{*this, [this](BoxNumber, std::string_view text) { sent.emplace_back(text); }};
   Listeners listeners{*this};
 
@@ -48,7 +49,7 @@ class ListeningBox final : public Context, private agent::Platform {
   void perform(agent::Effect) override { FAIL(); }
   void count_state(std::string_view) override {}
 
-  base::Time now() const override { return {}; }
+  base::Time now() const override { return time; }
   agent::Recovery recover(agent::StreamId) override { return {}; }
   void write(agent::StreamId, std::string_view) override { FAIL(); }
   void replace(agent::StreamId, std::string_view) override { FAIL(); }
@@ -56,17 +57,22 @@ class ListeningBox final : public Context, private agent::Platform {
   std::uint64_t durable() const override { return 0; }
 };
 
-TEST(Listeners, ARequestIsRepeatedWhenTheLeaderAdoptsALayout) {
+TEST(Listeners, ARequestIsRepeatedOnceWithItsIdAfterTheLeaderHasAdoptedLayouts) {
   ListeningBox box;
   box.up[box.self].box = "a";
   box.follow(1, ListeningBox::kShard);
-  box.up[ListeningBox::kLeader].version = 2;
-  box.follow(1, ListeningBox::kShard);
-  box.follow(1, ListeningBox::kShard);
+  for (Version version = 2; version < 5; ++version) {
+    box.up[ListeningBox::kLeader].version = version;
+    box.follow(1, ListeningBox::kShard);
+  }
+  for (int i = 0; i < 3; ++i) {
+    box.time += std::chrono::seconds(2);
+    box.follow(1, ListeningBox::kShard);
+  }
   box.peers.flush();
   const std::vector<std::string> expected{tagged(box.up[box.self]),
                                           tagged(Listen{ListeningBox::kShard, 1}),
-                                          tagged(Listen{ListeningBox::kShard, 2})};
+                                          tagged(Listen{ListeningBox::kShard, 1})};
   EXPECT_EQ(box.sent, expected);
   EXPECT_EQ(box.gaps, 0);
 }

@@ -8,6 +8,7 @@ namespace {
 
 /// A box that sees no leader for this long may be cut off from a group that goes on without it.
 constexpr base::Duration kLeaderlessMax = std::chrono::seconds(10);
+constexpr base::Duration kRepeatDelay = std::chrono::seconds(1);
 
 bool has_deleted_group_after(const Layout& layout, GroupId known) {
   for (GroupId group = known + 1; group <= layout.last_group; ++group)
@@ -60,9 +61,7 @@ void Listeners::review() {
     const auto leader = leadership_of(box_.up, group);
     if (leader || stream.leader) stream.led_at = box_.now();
     if (std::exchange(stream.leader, leader) != leader) stream.request = 0;
-    // The leader has dropped the request if its previous layout did not list this box.
-    const Version version = leader ? box_.up.at(leader->box).version : 0;
-    if (std::exchange(stream.leader_version, version) != version) stream.request = 0;
+    if (leader) stream.leader_version = box_.up.at(leader->box).version;
     Followed& followed = agents_.at(stream.agent);
     if (group == followed.first_shard && box_.now() > stream.led_at + kLeaderlessMax) {
       followed.has_gap = true;
@@ -75,8 +74,14 @@ void Listeners::flush() {
   // Until the box has published its first report, its messages are dropped.
   if (!box_.up.contains(box_.self) || !std::exchange(has_work_, false)) return;
   for (auto& [group, stream] : streams_) {
-    if (!stream.leader || stream.request != 0) continue;
-    stream.request = box_.incarnation + ++requests_;
+    // The leader has dropped the request if one of its layouts did not list this box.
+    const bool may_be_lost = stream.leader_version != stream.asked_version &&
+                             box_.now() > stream.asked_at + kRepeatDelay;
+    if (!stream.leader || (stream.request != 0 && !may_be_lost)) continue;
+    // A repeated request keeps its id, because the reply may be under way.
+    if (stream.request == 0) stream.request = box_.incarnation + ++requests_;
+    stream.asked_version = stream.leader_version;
+    stream.asked_at = box_.now();
     box_.post(stream.leader->box, tagged(Listen{group, stream.request, stream.next}));
   }
   for (auto& [agent, followed] : agents_)

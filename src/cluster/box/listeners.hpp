@@ -39,6 +39,8 @@ class Listeners {
     Version leader_version = 0;  // of its layout
     base::Time led_at{};         // when it was last known to have a leader
     std::uint64_t request = 0;   // the open one, at `leader`; 0: none
+    Version asked_version = 0;   // leader_version when it was last sent
+    base::Time asked_at{};
   };
   struct Followed {
     GroupId first_shard = 0;  // the owner of slot 0
