@@ -34,13 +34,14 @@ if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, kvs_files,
     cpp_args: fuzz_args, include_directories: includes, dependencies: [fmt, scripting],
     build_by_default: false)
-  # The simulated network is compiled without coverage instrumentation: the fuzzer explores the
-  # links, not the network around them.
-  fuzz_network = static_library('fuzz_network', sim_network_files,
+  # The simulated network and disk are compiled without coverage instrumentation: the fuzzers
+  # explore the links and the store, not their surroundings.
+  fuzz_sim = static_library('fuzz_sim', sim_network_files,
+    meson.project_source_root() / 'src/sim/folder.cpp',
     include_directories: includes, dependencies: fmt, build_by_default: false)
   foreach target, sources : fuzz_targets
     executable('fuzz_' + target, sources, cpp_args: fuzz_args, link_args: '-fsanitize=fuzzer',
-      link_with: [fuzz_network, fuzz_redis, fuzz_core], include_directories: includes,
+      link_with: [fuzz_sim, fuzz_redis, fuzz_core], include_directories: includes,
       dependencies: [fmt, nlohmann_json], build_by_default: false)
   endforeach
 endif
