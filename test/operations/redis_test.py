@@ -181,7 +181,8 @@ class OtherGrids(unittest.TestCase):
             service.start_all()
             for _ in range(999):  # they failed with the first, instead of waiting for their turn
                 self.assertRegex(str(client.receive()), "^CLUSTERDOWN")
-            self.assertEqual(client("GET", "k"), "v")
+            # For another 0.2 s, commands count as part of the pipeline that has failed.
+            wait_until(lambda: client.pipeline([["GET", "k"]]) == ["v"], "a reply")
 
     def test_a_dead_shard_fails_only_its_own_commands(self):
         with Service(store_service(shards=3, replicas=1)) as service:

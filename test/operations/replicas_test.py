@@ -75,8 +75,11 @@ class Replicas(unittest.TestCase):
             for box, agent in [(ONE, "301"), (TWO, "302")]:
                 shutil.copytree(cluster.directory / "ovid-data" / box,
                                 cluster.directory / agent / f"{box}.retired")
-                cluster.run("data", agent, "--move", f"{box}.retired/kvs_replica-{agent}",
-                            "--to", f"{ONE}/kvs_replica-300").check_returncode()
+                move = cluster.run("data", agent, "--move", f"{box}.retired/kvs_replica-{agent}",
+                                   "--to", f"{ONE}/kvs_replica-300")
+                if "holds no data" in move.stderr:  # it was stopped before it had applied the write
+                    continue
+                move.check_returncode()
                 values.append(cluster.run("grid", CONFIGURATION, "--", "--data", agent,
                                           stdin="get k\n").stdout)
             self.assertIn("v\n", values)  # at least the replica that replied has applied it
