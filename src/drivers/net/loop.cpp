@@ -25,9 +25,6 @@ constexpr int kClientPiecesPerTurn = 32;
 constexpr std::chrono::milliseconds kFarewellMax{5};
 /// A full connection to a client is tried again after this time.
 constexpr base::Duration kReplyRetry = 1ms;
-/// libzmq hands over a client's input 8 KiB at a time. A turn for each piece would send batches as
-/// small, so a loop that has caught up with bulk input lets it gather for this long.
-constexpr base::Duration kBulkInputPause = 1ms;
 
 /// Who a peer is in its present session.
 std::optional<KnownPeer> present(const node::Node& node, const link::Config& links,
@@ -146,8 +143,6 @@ bool Loop::wait(int call_descriptor) {
   }
   base::Duration longest = std::max(base::Duration{}, deadline - now());
   if (replies_left_) longest = std::min(longest, kReplyRetry);
-  const bool gathers = door_.expects_more();
-  if (gathers) longest = std::min(longest, kBulkInputPause);
   if (feed_ && feed_->has_more()) longest = {};
   const bool holds = terminal_ && terminal_->holds_lines();
   if (inbound_left_ || (looks && lines_left_) || (reads && (door_.has_readable() || holds)))
@@ -161,7 +156,7 @@ bool Loop::wait(int call_descriptor) {
   const std::size_t inbound = watch(inbound_descriptor_);
   // While too much is unacknowledged, clients' lines are not taken: a slow peer slows the source.
   // New clients are noticed all the same, until too much input is held.
-  const std::size_t door = watch(looks && !gathers ? door_descriptor_ : -1);
+  const std::size_t door = watch(looks ? door_descriptor_ : -1);
   const std::size_t terminal = watch(reads && terminal_ ? terminal_->descriptor() : -1);
   const std::size_t feed = watch(feed_ ? feed_->descriptor() : -1);
   if (store_) watch(store_->descriptor());
@@ -172,7 +167,7 @@ bool Loop::wait(int call_descriptor) {
   for (Registered& each : sources_) each.readable = readable(index++);
   connections_changed_ = readable(connections);
   inbound_left_ |= readable(inbound);
-  lines_left_ |= gathers || readable(door);
+  lines_left_ |= readable(door);
   typed_ = holds || readable(terminal);
   feed_ready_ = readable(feed);
   return readable(call);

@@ -18,10 +18,8 @@ using observe::CloseReason;
 
 /// Pieces (of up to 256 KiB) per connection between this door and TCP.
 constexpr int kRepliesMax = 8;
-/// libzmq's own batch.
-constexpr std::size_t kReceivedPieceBytesMax = 8192;
-/// Received pieces per connection before TCP pushes back: enough for the loop's kBulkInputPause.
-constexpr int kPiecesMax = 256;
+/// Received pieces (of up to 8 KiB, libzmq's own batch) per connection before TCP pushes back.
+constexpr int kPiecesMax = 64;
 /// A client that does not read its answers and sends so much in the meantime is disconnected.
 constexpr std::size_t kHeldBytesMax = 2 * wire::kLineBytesMax;
 /// So many bytes of held lines are processed before the loop looks at its other sockets.
@@ -54,12 +52,10 @@ bool MasterDoor::receive_some(const OnLine& on_line, int budget, bool wanted) {
   zmq::message_t id;
   zmq::message_t piece;
   wanted_ = wanted;
-  expects_more_ = false;
   for (; budget > 0 && (wanted_ || !holds_much()); --budget) {
     read_in_turn_ = 0;
     if (!receive(socket_, id)) return false;
     if (!id.more() || !receive(socket_, piece)) continue;
-    expects_more_ = piece.size() >= kReceivedPieceBytesMax;
     const std::string key(view_of(id));
     const auto known = connections_.find(key);
     if (piece.size() > 0) {

@@ -64,8 +64,6 @@ class MasterDoor {
   /// Receives at most `budget` pieces and calls on_line for every line that is now complete, until
   /// it returns false; if not `wanted`, for none. Other input is held. True if more may be there.
   bool receive_some(const OnLine& on_line, int budget, bool wanted);
-  /// Whether the last piece that receive_some() got was full, so that more is probably under way.
-  bool expects_more() const { return expects_more_; }
   /// So much is held that no more should be received while no lines are wanted. Until then new
   /// clients are noticed, and disconnected if they are too many; afterwards they are not noticed.
   bool holds_much() const;
@@ -143,8 +141,7 @@ class MasterDoor {
   std::size_t read_in_turn_ = 0;      // bytes of held lines
   base::ClientId asks_{};             // whose lines are being read; {} is nobody
   bool sent_ = false;                 // since the last sending_took_news()
-  bool expects_more_ = false;
-  bool wanted_ = true;  // what on_line returned last
+  bool wanted_ = true;                // what on_line returned last
   std::uint64_t long_lines_ = 0;
   std::uint64_t replies_not_read_ = 0;
   std::uint64_t foreign_ = 0;
