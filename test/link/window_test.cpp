@@ -179,6 +179,20 @@ TEST(Window, FollowsAPathThatBecomesFaster) {
   EXPECT_GT(play.use(), 0.95);
 }
 
+TEST(Window, FollowsAPathThatBecomesLongerThanTheLimitOfForeignWaits) {
+  for (const Duration before : {Duration(3ms), Duration(3s)})
+    for (const Duration round_trip : {Duration(160ms), Duration(180ms), Duration(200ms)}) {
+      SCOPED_TRACE(::testing::Message() << base::in_ms(round_trip) << " ms");
+      Play play({10e6, 1ms}, Window(kForeignWaitMax));
+      play.run(before);
+      play.change({10e6, round_trip});
+      play.run(20s);
+      play.run(20s);
+      EXPECT_GT(play.use(), 0.8);
+      EXPECT_LT(play.longest_queue(), 200ms);
+    }
+}
+
 TEST(Window, DoesNotVanishWhenProcessorsAreBusy) {
   for (const Path& busy : {Path{80e6, 200us, 150ms, 150ms}, Path{80e6, 200us, 100ms, 200ms},
                            Path{80e6, 200us, 0ms, 200ms}}) {

@@ -99,7 +99,9 @@ void Window::grow(base::Duration round_trip) {
       1 + static_cast<double>(wire::kRecordBytesMax) / static_cast<double>(used_);
   const double room = ratio(shortest_ + kQueue, round_trip);
   const double factor = std::min(kGrowthMax, room);
-  const bool fits = round_trip < shortest_ + shortest_ / kFullPart || one_more <= room;
+  // At its limit, the shortest round trip may be less than the path's, which understates the room.
+  const bool fits = round_trip < shortest_ + shortest_ / kFullPart || one_more <= room ||
+                    shortest_ == shortest_max();
   scale(fits ? std::max(one_more, factor) : factor);
 }
 
@@ -116,11 +118,11 @@ bool Window::judge(const Test& test, base::Duration round_trip) {
   const base::Duration expected{
       static_cast<base::Duration::rep>(static_cast<double>(test.round_trip.count()) * smaller)};
   const base::Duration half = (test.round_trip - expected) / 2;
-  const bool stayed = round_trip > expected + half && round_trip <= shortest_max();
+  const bool stayed = round_trip > expected + half && round_trip - kQueueMax <= shortest_max();
   const bool was_over = round_trip < expected - half && round_trip < shortest_ + kQueue;
   if (!stayed) shortest_ = std::min(shortest_, round_trip);
   if (!stayed && !was_over) return false;
-  if (stayed) shortest_ = std::max(shortest_, round_trip);
+  if (stayed) shortest_ = std::max(shortest_, std::min(round_trip, shortest_max()));
   bytes_ = test.bytes;
   return true;
 }
