@@ -113,8 +113,10 @@ void Forwarder::tick() {
 void Forwarder::flush() {
   deadline_ = base::kNever;
   if (!leader_) return;
+  wants_session_ &= !is_open_;
   // A write that a stopping box may never answer would end with an unknown outcome.
-  if (!writes_.empty() && (leader_->box == box_.self || !is_stopping(box_.up, leader_->box)))
+  if ((!writes_.empty() || wants_session_) &&
+      (leader_->box == box_.self || !is_stopping(box_.up, leader_->box)))
     flush_writes();
   if (!reads_.empty() && (read_batch_ == 0 || reads_.begin()->first > last_read_)) flush_reads();
 }

@@ -27,6 +27,8 @@ class Forwarder {
 
   /// Returns the call's number. Borrows the text until the result, or withdraw().
   std::uint64_t add(Ticket ticket, std::string_view text, agent::SlotRange slots, bool read_only);
+  /// Ahead of the first write, which would otherwise do it.
+  void open_session() { wants_session_ = true; }
   /// Whether the call may take effect all the same.
   bool withdraw(std::uint64_t number);
   bool is_executed(std::uint64_t number) const {
@@ -72,6 +74,7 @@ class Forwarder {
   OpenCalls writes_;
   std::uint64_t session_ = 0;  // the latest one that the group has had for this box
   bool is_open_ = false;       // it belongs to this incarnation
+  bool wants_session_ = false;
   std::uint64_t attempt_ = 1;
   std::uint64_t sent_ = 0;                                       // the last call of this attempt
   std::uint64_t executed_ = 0;                                   // never decreases within a session

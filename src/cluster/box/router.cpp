@@ -129,6 +129,13 @@ Forwarder* Router::forwarder(GroupId group) {
   return found == forwarders_.end() ? nullptr : &found->second;
 }
 
+Forwarder& Router::ensure_forwarder(GroupId group) {
+  const auto on_result = [this](Forwarder::Ticket done, Result result) {
+    complete(done, std::move(result));
+  };
+  return forwarders_.try_emplace(group, box_, group, on_result, *memory_for(0)).first->second;
+}
+
 const Kind* Router::kind_of(const Client& client) const {
   const auto spec = box_.latest.spec.agents.find(client.agent);
   return spec == box_.latest.spec.agents.end() ? nullptr
@@ -272,6 +279,10 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
   }
   // A read behind open writes goes through the log, and a write waits for open reads.
   call.as_read = scope.read_only && !call.needs_log && client.writes == 0;
+  // Opening a session takes a commit, which need not wait for the move.
+  if (const auto& move = box_.latest.move;
+      owner.moving && !call.as_read && move && move->from == owner.group)
+    ensure_forwarder(move->to).open_session();
   if (owner.moving || call.redirected >= box_.latest.version || (!call.as_read && client.reads > 0))
     return false;
 
@@ -280,12 +291,7 @@ bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
   call.slots = owner.slots;
   call.exclusive = is_part || (call.slots.end - call.slots.first > 1 &&
                                is_losing_slots(box_.latest, owner.group));
-  const auto on_result = [this](Forwarder::Ticket done, Result result) {
-    complete(done, std::move(result));
-  };
-  Forwarder& via =
-      forwarders_.try_emplace(owner.group, box_, owner.group, on_result, *memory_for(0))
-          .first->second;
+  Forwarder& via = ensure_forwarder(owner.group);
   call.group = owner.group;
   call.number = via.add(ticket, is_part ? std::string_view(call.parts->current) : call.request,
                         call.slots, call.as_read);

@@ -98,6 +98,7 @@ class Router final : public Calls {
   void trace(base::ClientId id, const Client& client, std::size_t position, const Result* result);
   std::pmr::memory_resource* memory_for(std::size_t bytes);
   void mark_changed(base::ClientId id, Client& client);
+  Forwarder& ensure_forwarder(GroupId group);
   const Kind* kind_of(const Client& client) const;
   void dispatch(base::ClientId id, Client& client);
   Assignment next_part(const std::string& agent, const Call& call) const;
