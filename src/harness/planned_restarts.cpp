@@ -99,7 +99,7 @@ class PlannedRestarts final : public Plugin {
       for (const auto& [group, plan] : layout.groups) {
         for (const cluster::BoxNumber voter : plan.boxes) {
           const cluster::ReplicaStatus* status = status_of(reports, voter, group);
-          if (!status || status->priority <= 1) steady_version_.reset();
+          if (!status || !status->is_ready()) steady_version_.reset();
         }
         if (plan.boxes.size() >= 3 && leader_of(reports, group) == box_.number) led_.insert(group);
       }

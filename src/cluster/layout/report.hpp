@@ -39,6 +39,9 @@ struct CodeStatus {
   bool operator==(const CodeStatus&) const = default;
 };
 
+/// Of a candidate that can lead at once. One that lags or is stopping has priority 1.
+inline constexpr std::uint32_t kLowestReadyPriority = 2;
+
 struct ReplicaStatus {
   ReplicaId id = 0;
   /// The first log slot of the present membership. 0: the replica has no durable state yet.
@@ -62,6 +65,7 @@ struct ReplicaStatus {
   bool connected = false;        ///< each session with another group has begun, or has timed out
   CodeStatus code{};
 
+  bool is_ready() const { return priority >= kLowestReadyPriority; }
   static auto fields(auto& self) {
     return std::tie(self.id, self.epoch, self.voters, self.settled, self.retained, self.applied,
                     self.ballot, self.leads, self.follows, self.priority, self.configured,

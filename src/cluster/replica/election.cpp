@@ -13,8 +13,6 @@ namespace {
 constexpr base::Duration kElectionTimeout = std::chrono::seconds(1);
 /// How long a restarted box may take to connect to a distant voter.
 constexpr base::Duration kConnectTimeMax = std::chrono::seconds(2);
-/// Of a candidate that can lead at once.
-constexpr std::uint32_t kLowestReadyPriority = 2;
 constexpr int kBackoffDoublingsMax = 3;
 /// A replica that lags more would make an election slow.
 constexpr paxos::Slot kCandidateLagMax = 64;
@@ -60,7 +58,7 @@ bool Election::awaits_successor(const ReplicaStatus& own) const {
   for (const auto& [box, id] : own.voters) {
     const ReplicaStatus* peer = status_of(box_.up, box, group_);
     if (box == box_.self || !peer || peer->id != id || is_stopping(box_.up, box)) continue;
-    has_candidate |= peer->priority > 1;
+    has_candidate |= peer->is_ready();
   }
   return has_candidate && has_staying_majority(own) &&
          leader_of(box_.up, group_).value_or(box_.self) == box_.self;
@@ -80,7 +78,7 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
     (is_stopping(box_.up, box) ? leader_stops : own.follows) |= peer->leads;
     has_leader |= own.follows || peer->follows;
     lags |= peer->applied > own.applied + kCandidateLagMax;
-    if (peer->priority > 1 && box_.up.at(box).disk < box_.up.at(box_.self).disk) ++healthier;
+    if (peer->is_ready() && box_.up.at(box).disk < box_.up.at(box_.self).disk) ++healthier;
   }
   const bool stands_back = yields_to_disks(own, healthier);
   const bool eligible = candidate.fit && !stands_back && own.votes(box_.self) &&
@@ -90,7 +88,7 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
   if (peers.size() + 1 < own.voters.size() && box_.now() < started_at_ + kConnectTimeMax)
     own.priority = std::min(own.priority, kLowestReadyPriority);
   // A stopping leader goes on until a better voter deposes it, if the group can do without it.
-  has_leader |= leader_stops && (own.priority <= 1 || !has_staying_majority(own));
+  has_leader |= leader_stops && (!own.is_ready() || !has_staying_majority(own));
 
   eligible_since_ = eligible ? std::min(eligible_since_, box_.now()) : base::kNever;
   const bool new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;

@@ -102,7 +102,7 @@ bool VersionGate::has_successor(const Applier& applier) const {
 
 bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
   const auto has_other_code = [code = applier.code()](const ReplicaStatus& peer) {
-    return peer.code.version == code.version && peer.code.hash != code.hash && peer.priority > 1;
+    return peer.code.version == code.version && peer.code.hash != code.hash && peer.is_ready();
   };
   if (leads && applier.plan().logging == Logging::Effects && !applier.follows_other_code() &&
       applier.machine().state().problem.starts_with(kCannotStart) &&
