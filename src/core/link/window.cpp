@@ -93,7 +93,7 @@ void Window::adjust(base::Duration round_trip) {
     grow(too_short ? shortest_ + kQueue : round_trip);
 }
 
-/// By a record at least, if the path was not full or has room for it.
+/// By a record at least, unless the path is known to be too full for it.
 void Window::grow(base::Duration round_trip) {
   const double one_more =
       1 + static_cast<double>(wire::kRecordBytesMax) / static_cast<double>(used_);
@@ -101,7 +101,7 @@ void Window::grow(base::Duration round_trip) {
   const double factor = std::min(kGrowthMax, room);
   // At its limit, the shortest round trip may be less than the path's, which understates the room.
   const bool fits = round_trip < shortest_ + shortest_ / kFullPart || one_more <= room ||
-                    shortest_ == shortest_max();
+                    shortest_ >= shortest_max();
   scale(fits ? std::max(one_more, factor) : factor);
 }
 
@@ -118,6 +118,7 @@ bool Window::judge(const Test& test, base::Duration round_trip) {
   const base::Duration expected{
       static_cast<base::Duration::rep>(static_cast<double>(test.round_trip.count()) * smaller)};
   const base::Duration half = (test.round_trip - expected) / 2;
+  // With the shortest round trip at its limit, adjust() still tolerates a queue of kQueueMax.
   const bool stayed = round_trip > expected + half && round_trip - kQueueMax <= shortest_max();
   const bool was_over = round_trip < expected - half && round_trip < shortest_ + kQueue;
   if (!stayed) shortest_ = std::min(shortest_, round_trip);
