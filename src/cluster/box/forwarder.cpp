@@ -71,6 +71,7 @@ void Forwarder::enter_session(std::uint64_t session, bool is_own) {
   while (!writes_.empty() && writes_.begin()->second.transmitted)
     finish(writes_, writes_.begin()->first,
            {Outcome::Unknown, "the session with the agent has ended"});
+  if (is_own && wants_session_) box_.count_state("session opened during a move");
   session_ = session;
   is_open_ = is_own;
   executed_ = 0;
@@ -113,7 +114,7 @@ void Forwarder::tick() {
 void Forwarder::flush() {
   deadline_ = base::kNever;
   if (!leader_) return;
-  wants_session_ &= !is_open_;
+  wants_session_ &= !is_open_ && box_.latest.move.has_value();
   // A write that a stopping box may never answer would end with an unknown outcome.
   if ((!writes_.empty() || wants_session_) &&
       (leader_->box == box_.self || !is_stopping(box_.up, leader_->box)))

@@ -27,7 +27,7 @@ class Forwarder {
 
   /// Returns the call's number. Borrows the text until the result, or withdraw().
   std::uint64_t add(Ticket ticket, std::string_view text, agent::SlotRange slots, bool read_only);
-  /// Ahead of the first write, which would otherwise do it.
+  /// Makes flush() open the session without a write, as long as slots are moving.
   void open_session() { wants_session_ = true; }
   /// Whether the call may take effect all the same.
   bool withdraw(std::uint64_t number);
