@@ -53,6 +53,15 @@ class Startup(ServiceCase):
             service.configure(store_service("b"))
             self.assert_fails(service, "belongs to.*store/a", "run", "b")
 
+    def test_a_box_that_binds_elsewhere_starts_although_a_proxy_holds_its_address(self):
+        for bind in ("127.0.0.1:5201", "127.0.0.2"):
+            boxes = {"a": {"address": "127.0.0.1:5200", "bind": bind}}
+            with self.subTest(bind), Service({**store_service("a"), "boxes": boxes}) as service, \
+                    socket.create_server(("127.0.0.1", 5200)):
+                service.start("a")
+                wait_for_log(service, "a", "started")
+                self.assertEqual(service.redis("a")("SET", "colour", "blue"), "OK")
+
     def test_a_taken_gateway_port_stops_a_new_box_but_not_a_member(self):
         with self.store("a") as service:
             service.stop("a")

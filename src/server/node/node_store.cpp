@@ -22,7 +22,9 @@ constexpr std::chrono::milliseconds kGlanceEvery = 10ms;
 
 /// The first port of the node that is taken.
 std::string taken_port(const NodeOptions& options) {
-  const net::Address mesh = net::address_of(options.mesh, options.mesh.self);
+  const net::Address advertised = net::address_of(options.mesh, options.mesh.self);
+  net::Address mesh = options.mesh.bind.value_or(advertised);
+  if (mesh.port == 0) mesh.port = advertised.port;
   if (net::is_port_taken(mesh))
     return fmt::format("mesh port {} on {} is taken", mesh.port, mesh.host);
   if (options.door.port != 0 && net::is_port_taken({options.door.host, options.door.port}))
