@@ -188,7 +188,7 @@ TEST(Window, FollowsAPathThatBecomesLongerThanTheLimitOfForeignWaits) {
       play.change({10e6, round_trip});
       play.run(20s);
       play.run(20s);
-      EXPECT_GT(play.use(), 0.8);
+      EXPECT_GT(play.use(), 0.6);
       EXPECT_LT(play.longest_queue(), 200ms);
     }
 }

@@ -118,8 +118,10 @@ bool Window::judge(const Test& test, base::Duration round_trip) {
   const base::Duration expected{
       static_cast<base::Duration::rep>(static_cast<double>(test.round_trip.count()) * smaller)};
   const base::Duration half = (test.round_trip - expected) / 2;
-  // With the shortest round trip at its limit, adjust() still tolerates a queue of kQueueMax.
-  const bool stayed = round_trip > expected + half && round_trip - kQueueMax <= shortest_max();
+  // A wait beyond the limit needs stronger evidence, and must be one that adjust() tolerates.
+  const bool is_unchanged = round_trip > test.round_trip - test.round_trip / kFullPart;
+  const base::Duration tolerated = is_unchanged ? kQueueMax : base::Duration{};
+  const bool stayed = round_trip > expected + half && round_trip - tolerated <= shortest_max();
   const bool was_over = round_trip < expected - half && round_trip < shortest_ + kQueue;
   if (!stayed) shortest_ = std::min(shortest_, round_trip);
   if (!stayed && !was_over) return false;
