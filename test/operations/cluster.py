@@ -135,8 +135,10 @@ class Cluster(contextlib.ExitStack):
 
     def stop(self, *names, how=signal.SIGTERM):
         for name in names:
+            # Sent later, SIGCONT could cancel the SIGSTOP that LeakSanitizer waits for at exit.
+            if how != signal.SIGKILL:
+                self.processes[name].send_signal(signal.SIGCONT)
             self.processes[name].send_signal(how)
-            self.processes[name].send_signal(signal.SIGCONT)
         for name in names:
             self.processes[name].communicate(timeout=TIMEOUT)
             del self.processes[name], self.terminals[name]

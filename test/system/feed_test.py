@@ -272,15 +272,21 @@ class FeedTest(grid.SystemTest):
             self.assertTrue(nodes.all_see(range(2)))
 
     def test_top_fills_a_terminal_until_it_is_told_to_quit(self) -> None:
+        def selects(top, key, node):
+            # The help covers everything, so that what comes after it is shown as a whole.
+            self.assertTrue(top.answers(key + b"?", b"close this help"), top.shown)
+            begin = len(top.shown)
+            self.assertTrue(top.answers(b"?", b", incarnation"), top.shown)
+            return b"node %d, incarnation" % node in top.shown[begin:]
+
         nodes = self.whole_grid(2)
         for size in SIZES:
             top = self.terminal(nodes, size, "top")
             self.assertTrue(top.shows(b"incarnation"))
             for key, selected in ((b"j", 1), (b"k", 0), (b"\x1bOB", 1), (b"\x1bOA", 0)):
                 top.resize(30, 100 + selected)
-                # The help covers everything, so that what comes after it is shown as a whole.
-                self.assertTrue(top.answers(key + b"?", b"close this help"), top.shown)
-                self.assertTrue(top.answers(b"?", b"node %d, incarnation" % selected), top.shown)
+                # Repeated, because the node may not be listed yet.
+                self.assertTrue(grid.eventually(lambda: selects(top, key, selected)), top.shown)
             self.assertTrue(top.answers(b"s", b"UP"), top.shown)
             self.assertTrue(top.answers(b"/x", b"/x"), top.shown)
             top.type(b"\n")

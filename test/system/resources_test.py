@@ -132,6 +132,7 @@ class Resources(grid.SystemTest):
 
     # The cause of a silence
 
+    @unittest.skipIf(grid.SANITIZED, "UBSan reports a valid vptr as invalid if it gets no pipe")
     def test_a_node_without_descriptors_logs_that_before_it_ends_a_session(self) -> None:
         g = self.narrow_grid(2, *grid.SHORT_TIMEOUT)
         g.alive(0)
