@@ -283,10 +283,13 @@ class FeedTest(grid.SystemTest):
         for size in SIZES:
             top = self.terminal(nodes, size, "top")
             self.assertTrue(top.shows(b"incarnation"))
+            top.resize(30, 100)
+            # Waits until both nodes are listed.
+            self.assertTrue(grid.eventually(lambda: selects(top, b"j", 1)), top.shown)
+            self.assertTrue(grid.eventually(lambda: selects(top, b"k", 0)), top.shown)
             for key, selected in ((b"j", 1), (b"k", 0), (b"\x1bOB", 1), (b"\x1bOA", 0)):
                 top.resize(30, 100 + selected)
-                # Repeated, because the node may not be listed yet.
-                self.assertTrue(grid.eventually(lambda: selects(top, key, selected)), top.shown)
+                self.assertTrue(selects(top, key, selected), top.shown)
             self.assertTrue(top.answers(b"s", b"UP"), top.shown)
             self.assertTrue(top.answers(b"/x", b"/x"), top.shown)
             top.type(b"\n")
