@@ -131,8 +131,7 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
     service.emplace(ServiceBox::Parts{options, process.known, *supervisor, loop, context, stream,
                                       process.log, *readiness});
   stream.tell(observe::NodeStarted{static_cast<int>(box.grid.boxes.size()),
-                                   net::address_of(options.mesh, options.mesh.self).port,
-                                   options.door.port});
+                                   net::listen_address(options.mesh).port, options.door.port});
   for (const std::string& remark : options.remarks) stream.tell(observe::OptionRemark{remark});
   if (chat) chat->begin(options);
   const auto feed = open_feed(context, options.mesh.self, options.feed, chronicle, stream);

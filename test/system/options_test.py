@@ -40,6 +40,15 @@ class Options(grid.SystemTest):
             self.assertEqual(node.events("node_started")[0]["mesh_port"], port)
             node.kill()
 
+    def test_the_log_names_the_port_that_is_bound(self) -> None:
+        ports = grid.Ports()
+        self.addCleanup(ports.close)
+        node = self.node("node", "0", "1", str(ports.master(0)), "--base-port", str(ports.mesh(0)),
+                         "--bind", f"127.0.0.1:{ports.mesh(1)}")
+        self.assertTrue(grid.eventually(node.events))
+        self.assertEqual(node.events("node_started")[0]["mesh_port"], ports.mesh(1))
+        self.assertTrue(connects("127.0.0.1", ports.mesh(1)))
+
     def test_a_wrong_variable_is_named(self) -> None:
         for name, value in (("OVID_BASE_PORT", "0x1000"), ("OVID_GRID", "a b"),
                             ("OVID_DIALECT", "2020"), ("OVID_EPHEMERAL_OK", "perhaps")):

@@ -41,4 +41,12 @@ inline Address address_of(const MeshConfig& config, base::NodeId id) {
                                              : Address{config.host, config.base_port + id.value};
 }
 
+/// Where this node is configured to listen. The host may be a name.
+inline Address listen_address(const MeshConfig& config) {
+  const Address advertised = address_of(config, config.self);
+  Address address = config.bind.value_or(advertised);
+  if (address.port == 0) address.port = advertised.port;
+  return address;
+}
+
 }  // namespace ovid::net

@@ -88,9 +88,7 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
 
 /// Only a node with a key falls back to all interfaces.
 Address MeshListener::choose_address(const MeshConfig& config) {
-  const Address own = address_of(config, config.self);
-  Address wanted = config.bind.value_or(own);
-  if (wanted.port == 0) wanted.port = own.port;
+  Address wanted = listen_address(config);
   if (is_numeric_host(wanted.host)) return wanted;
   const bool may_widen = config.key && !config.bind && !is_loopback_host(wanted.host);
   const std::vector<std::string> hosts =

@@ -22,9 +22,7 @@ constexpr std::chrono::milliseconds kGlanceEvery = 10ms;
 
 /// The first port of the node that is taken.
 std::string taken_port(const NodeOptions& options) {
-  const net::Address advertised = net::address_of(options.mesh, options.mesh.self);
-  net::Address mesh = options.mesh.bind.value_or(advertised);
-  if (mesh.port == 0) mesh.port = advertised.port;
+  const net::Address mesh = net::listen_address(options.mesh);
   if (net::is_port_taken(mesh))
     return fmt::format("mesh port {} on {} is taken", mesh.port, mesh.host);
   if (options.door.port != 0 && net::is_port_taken({options.door.host, options.door.port}))

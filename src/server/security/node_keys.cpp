@@ -44,7 +44,7 @@ std::string find_key_directory(const std::string& chosen, const std::string& fil
 
 NodeOptions with_node_keys(NodeOptions options) {
   net::MeshConfig& mesh = options.mesh;
-  const net::Address listener = mesh.bind.value_or(net::address_of(mesh, mesh.self));
+  const net::Address listener = net::listen_address(mesh);
   const bool exposed = !net::is_loopback_host(listener.host);
   if (const config::Configuration& grid = options.box.grid; grid.is_service()) {
     if (exposed && !uses_keys(grid) && grid.security != "none")
