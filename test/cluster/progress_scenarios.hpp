@@ -155,6 +155,33 @@ inline void catching_up_fetches_each_slot_once() {
   require_cheap_repair(grid, false);
 }
 
+/// The source of a transfer is not listed when its last chunk arrives, and is listed again before
+/// the end of that turn.
+inline void a_transfer_restarts_if_its_last_chunk_is_dropped() {
+  ProbeGrid grid(kStore);
+  grid.kill("c");
+  for (int i = 0; i < 200; ++i) grid.call('a', "put k " + std::to_string(i));
+  char source = 0;
+  bool is_dropped = false;
+  grid.edit = [&](char to, std::string& text) {
+    const auto message = cluster::decode<cluster::Message>(text);
+    require(message.has_value(), "a malformed message");
+    if (std::holds_alternative<cluster::Fetch>(*message)) source = to;
+    const auto* chunk = std::get_if<cluster::Chunk>(&*message);
+    if (!chunk || chunk->remaining > 0 || std::exchange(is_dropped, true)) return;
+    const auto number = static_cast<cluster::BoxNumber>(source - 'a');
+    const cluster::Report listed = grid[source].supervisor->reports().at(number);
+    cluster::Report unlisted = listed;
+    unlisted.box = "z";
+    for (const std::string& each : {cluster::tagged(unlisted), text})
+      grid[to].step(agent::Message{base::NodeId{number}, each});
+    text = cluster::tagged(listed);
+  };
+  grid.start("c");
+  grid.until([&] { return is_dropped; });
+  grid.until([&] { return grid.status('c').applied == grid.status('a').applied; });
+}
+
 inline void give_deaths(ProbeGrid& grid, std::uint64_t attributes, std::uint64_t deaths) {
   const cluster::GroupId group = grid.group('a');
   grid.kill("abc");

@@ -114,6 +114,8 @@ inline const std::map<std::string, void (*)()> kAll{
     {"the_repair_of_many_shards_shares_a_narrow_link",
      the_repair_of_many_shards_shares_a_narrow_link},
     {"catching_up_fetches_each_slot_once", catching_up_fetches_each_slot_once},
+    {"a_transfer_restarts_if_its_last_chunk_is_dropped",
+     a_transfer_restarts_if_its_last_chunk_is_dropped},
     {"an_agent_that_kills_its_box_is_held_back_until_it_is_changed",
      an_agent_that_kills_its_box_is_held_back_until_it_is_changed},
     {"a_held_back_replica_keeps_its_log_and_retries",
