@@ -102,7 +102,8 @@ ALWAYS: List[Trial] = [
 # Too much for each time, or not quite certain: a packet of thousands is lost so often in a row that
 # it takes more than 3 s.
 MORE: List[Trial] = [
-    *(Trial(lossy(rtt_ms, loss), KILOBYTES, SECONDS) for rtt_ms in (1, 100) for loss in (1, 5)),
+    *(Trial(lossy(rtt_ms, 1), KILOBYTES, SECONDS) for rtt_ms in (1, 100)),
+    *(Trial(lossy(rtt_ms, 5), KILOBYTES, SECONDS, ends_max=1) for rtt_ms in (1, 100)),
     Trial(lossy(1, 5), SELDOM, SECONDS),
     Trial(lossy(100, 1), SELDOM, SECONDS),
     *(Trial(lossy(300, 5), load, SECONDS, ends_max=1) for load in (SELDOM, KILOBYTES)),
