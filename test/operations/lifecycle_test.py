@@ -62,6 +62,13 @@ class Startup(ServiceCase):
                 wait_for_log(service, "a", "started")
                 self.assertEqual(service.redis("a")("SET", "colour", "blue"), "OK")
 
+    def test_a_box_that_binds_a_name_waits_only_for_the_address_of_that_name(self):
+        boxes = {"a": {"address": "127.0.0.2:5200"}}
+        with Service({**store_service("a"), "boxes": boxes}) as service, \
+                socket.create_server(("127.0.0.2", 5200)):
+            service.spawn("a", "run", service.file, "a", "--bind", "localhost")
+            wait_for_log(service, "a", "started")
+
     def test_a_taken_gateway_port_stops_a_new_box_but_not_a_member(self):
         with self.store("a") as service:
             service.stop("a")

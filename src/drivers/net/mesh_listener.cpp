@@ -55,13 +55,38 @@ Role role_of(const Membership& membership, std::string_view key) {
 
 }  // namespace
 
+/// Only a node with a key falls back to all interfaces.
+Address resolve_listen_address(const MeshConfig& config,
+                               const std::function<void(const std::string&)>& warn) {
+  Address wanted = listen_address(config);
+  if (is_numeric_host(wanted.host)) return wanted;
+  const bool may_widen = config.key && !config.bind && !is_loopback_host(wanted.host);
+  const std::vector<std::string> hosts =
+      resolve(wanted.host, may_widen ? kOwnNameTimeout : kRequiredNameTimeout).addresses;
+  for (const bool loopback : {false, true})
+    for (const std::string& host : hosts)
+      if (is_loopback_host(host) == loopback && can_listen_on(host) &&
+          !(may_widen && host == kDebianOwnAddress))
+        return {host, wanted.port};
+  const std::string problem =
+      hosts.empty()
+          ? "cannot resolve host " + wanted.host
+          : fmt::format("{} resolves to {}, which is {}", wanted.host, hosts.front(),
+                        is_loopback_host(hosts.front()) ? "a loopback address"
+                                                        : "not an address of this machine");
+  if (!may_widen) throw UnusableHost(problem + "; use --bind to choose the address to listen on");
+  if (warn) warn(problem + "; listening on all interfaces (use --bind to choose one)");
+  return {can_listen_on("::") ? "::" : "0.0.0.0", wanted.port};
+}
+
 MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
                            observe::Stream& stream, SocketTeller& teller)
     : stream_(stream),
       teller_(teller),
       drops_(stream),
       authenticator_(context, config.key, stream),
-      address_(choose_address(config)),
+      address_(resolve_listen_address(
+          config, [this](const std::string& text) { authenticator_.warn(text); })),
       router_(context, zmq::socket_type::router),
       monitor_(context, router_, "mesh.router",
                teller.listens() ? ZMQ_EVENT_ALL : kHandshakeFailureEvents) {
@@ -84,29 +109,6 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
   router_.set(zmq::sockopt::use_fd, descriptor);
   bind_or_throw(router_, address_, "mesh");
   read_monitor();
-}
-
-/// Only a node with a key falls back to all interfaces.
-Address MeshListener::choose_address(const MeshConfig& config) {
-  Address wanted = listen_address(config);
-  if (is_numeric_host(wanted.host)) return wanted;
-  const bool may_widen = config.key && !config.bind && !is_loopback_host(wanted.host);
-  const std::vector<std::string> hosts =
-      resolve(wanted.host, may_widen ? kOwnNameTimeout : kRequiredNameTimeout).addresses;
-  for (const bool loopback : {false, true})
-    for (const std::string& host : hosts)
-      if (is_loopback_host(host) == loopback && can_listen_on(host) &&
-          !(may_widen && host == kDebianOwnAddress))
-        return {host, wanted.port};
-  const std::string problem =
-      hosts.empty()
-          ? "cannot resolve host " + wanted.host
-          : fmt::format("{} resolves to {}, which is {}", wanted.host, hosts.front(),
-                        is_loopback_host(hosts.front()) ? "a loopback address"
-                                                        : "not an address of this machine");
-  if (!may_widen) throw UnusableHost(problem + "; use --bind to choose the address to listen on");
-  authenticator_.warn(problem + "; listening on all interfaces (use --bind to choose one)");
-  return {can_listen_on("::") ? "::" : "0.0.0.0", wanted.port};
 }
 
 void MeshListener::set_membership(Membership membership) {

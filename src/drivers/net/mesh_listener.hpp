@@ -26,6 +26,11 @@ struct UnusableHost : base::CannotStart {
   using CannotStart::CannotStart;
 };
 
+/// The numeric address on which a MeshListener listens. May wait for a name lookup. Throws
+/// UnusableHost.
+Address resolve_listen_address(const MeshConfig& config,
+                               const std::function<void(const std::string&)>& warn = {});
+
 using RequestHandler = std::function<void(OperatorRequest)>;
 
 /// Owned by the mesh. All references are borrowed.
@@ -62,7 +67,6 @@ class MeshListener {
   void respond(const ReplyTo& to, std::optional<std::string_view> body);
 
  private:
-  Address choose_address(const MeshConfig& config);
   std::size_t receive_records(link::Receiver& to, zmq::message_t& envelope);
   std::size_t receive_request(ReplyTo reply_to, zmq::message_t& header);
   bool is_authentic(zmq::message_t& envelope);

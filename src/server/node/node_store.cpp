@@ -9,6 +9,7 @@
 
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/connection.hpp"
+#include "drivers/net/mesh_listener.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/options/box_options.hpp"
 
@@ -21,8 +22,7 @@ constexpr std::chrono::milliseconds kWaitMax = 5s;
 constexpr std::chrono::milliseconds kGlanceEvery = 10ms;
 
 /// The first port of the node that is taken.
-std::string taken_port(const NodeOptions& options) {
-  const net::Address mesh = net::listen_address(options.mesh);
+std::string taken_port(const net::Address& mesh, const NodeOptions& options) {
   if (net::is_port_taken(mesh))
     return fmt::format("mesh port {} on {} is taken", mesh.port, mesh.host);
   if (options.door.port != 0 && net::is_port_taken({options.door.host, options.door.port}))
@@ -93,7 +93,8 @@ bool NodeStore::lock() {
 bool NodeStore::reserve() {
   if (!needed_) return true;
   if (access(path_.c_str(), F_OK) == 0 && !lock()) return false;  // creating it would sync
-  return predecessor_.gives_way([this] { return taken_port(options_); });
+  const net::Address mesh = net::resolve_listen_address(options_.mesh);
+  return predecessor_.gives_way([&] { return taken_port(mesh, options_); });
 }
 
 bool NodeStore::open(base::RandomSource& random, const disk::DurableLog::Inspect& inspect) try {
