@@ -71,7 +71,7 @@ void Forwarder::enter_session(std::uint64_t session, bool is_own) {
   while (!writes_.empty() && writes_.begin()->second.transmitted)
     finish(writes_, writes_.begin()->first,
            {Outcome::Unknown, "the session with the agent has ended"});
-  if (is_own && wants_session_) box_.count_state("session opened during a move");
+  if (is_own && wants_session_ && writes_.empty()) box_.count_state("session opened during a move");
   session_ = session;
   is_open_ = is_own;
   executed_ = 0;

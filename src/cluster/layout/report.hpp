@@ -39,7 +39,8 @@ struct CodeStatus {
   bool operator==(const CodeStatus&) const = default;
 };
 
-/// Of a candidate that can lead at once. One that lags or is stopping has priority 1.
+/// The lowest priority of a candidate that can lead at once. One that lags or is stopping has
+/// priority 1.
 inline constexpr std::uint32_t kLowestReadyPriority = 2;
 
 struct ReplicaStatus {
