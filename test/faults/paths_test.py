@@ -99,8 +99,7 @@ ALWAYS: List[Trial] = [
     Trial(lossy(1, 1), SELDOM, SECONDS),
     Trial(lossy(100, 5), SELDOM, SECONDS),
 ]
-# Too much for each time, or not quite certain: a packet of thousands is lost so often in a row that
-# it takes more than 3 s.
+# Too slow for every run. At 5 % loss, the retransmissions of one packet occasionally exceed 3 s.
 MORE: List[Trial] = [
     *(Trial(lossy(rtt_ms, 1), KILOBYTES, SECONDS) for rtt_ms in (1, 100)),
     *(Trial(lossy(rtt_ms, 5), KILOBYTES, SECONDS, ends_max=1) for rtt_ms in (1, 100)),
