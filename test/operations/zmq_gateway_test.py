@@ -1,4 +1,5 @@
 """The ZeroMQ gateway under pyzmq, with the examples of docs/reference/gateways.md."""
+import contextlib
 import os
 import re
 import signal
@@ -43,10 +44,17 @@ def abandoned_connection(routing_id, request):
     return connection
 
 
+def try_send(socket, request):
+    """A socket whose handshake has failed does not reconnect, and would block."""
+    with contextlib.suppress(zmq.Again):
+        socket.send(request, zmq.NOBLOCK)
+
+
 class ZmqGateway(unittest.TestCase):
     def connect(self, kind, **options):
         socket = self.enterContext(zmq.Context.instance().socket(kind))
-        for name, value in {"linger": 0, "rcvtimeo": TIMEOUT * 1000, **options}.items():
+        defaults = {"linger": 0, "rcvtimeo": TIMEOUT * 1000, "sndtimeo": TIMEOUT * 1000}
+        for name, value in {**defaults, **options}.items():
             setattr(socket, name, value)
         socket.connect("tcp://127.0.0.1:7001")
         return socket
@@ -167,13 +175,12 @@ class ZmqGateway(unittest.TestCase):
                                    curve_serverkey=server)
 
             def refused():
-                if revoked.poll(0, zmq.POLLOUT):
-                    revoked.send(b"get k")
+                try_send(revoked, b"get k")
                 return public.decode() in service.log("a")
 
             wait_until(refused, "the refusal of the removed key")
             stranger = self.connect(zmq.DEALER)
-            stranger.send(b"put k v")
+            try_send(stranger, b"put k v")
             self.assertFalse(stranger.poll(500))
             self.assertEqual(service.call("kv", "get k"), "No such entry")
 
@@ -200,11 +207,11 @@ class ZmqGateway(unittest.TestCase):
             service.check("apply", service.file, "--yes")
 
             def refused():
-                member.send(b"get colour")
+                try_send(member, b"get colour")
                 return listed[0].decode() in service.log("a")
 
             wait_until(refused, "the refusal of the removed key")
-            member.send(b"delete colour")
+            try_send(member, b"delete colour")
             self.assertEqual(service.call("kv", "get colour"), "blue")
 
 
