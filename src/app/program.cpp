@@ -110,7 +110,8 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   // Outlives the sockets: they close at once, while the disk finishes what it has begun.
   NodeStore store(agents, options, {process.signals, stream},
                   [&](const std::string& what) { process.warn(what); });
-  if (!store.reserve()) return true;
+  options.mesh.resolved = net::resolve_listen_address(options.mesh);
+  if (!store.reserve(options.mesh.resolved->address)) return true;
   std::optional<Readiness> readiness;
   if (supervisor) {  // its node id is in the store
     readiness.emplace();

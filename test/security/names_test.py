@@ -1,4 +1,5 @@
 """Host names that are missing, change, have several addresses, or hang in the resolver."""
+import select
 import socket
 import unittest
 
@@ -43,6 +44,17 @@ class Names(Case):
         self.dns.recv(512)  # this lookup outlasts every timeout of the test
         self.meet(self.node(1), first)
         self.grid.stop("0")
+
+    def test_a_node_with_a_store_looks_up_its_own_name_once(self):
+        self.private_hosts(silent_dns=True)
+        self.grid.check("keys", "--nodes", "2", "--dir", "keys")
+        self.node(1, "--host", "b.test", *TO_FIRST, "--key", "keys", "--agent", "paxos",
+                  "--data", "data")
+        self.logs("1", "cannot resolve host b.test; listening on all interfaces")
+        lookups = set()  # each has its own socket
+        while select.select([self.dns], [], [], 0)[0]:
+            lookups.add(self.dns.recvfrom(512)[1])
+        self.assertEqual(len(lookups), 1)
 
     def test_a_json_box_may_be_spelled_by_name_and_by_address(self):
         self.private_hosts().write_text("127.0.0.2 b.test\n")

@@ -11,6 +11,11 @@
 
 namespace ovid::net {
 
+struct ResolvedAddress {
+  Address address;        ///< numeric
+  std::string warning{};  ///< set if the name was of no use, so that this is a wildcard
+};
+
 struct MeshConfig {
   base::NodeId self;
   int nodes = 1;
@@ -28,6 +33,8 @@ struct MeshConfig {
   std::chrono::milliseconds handshake_max{5000};
   std::optional<Address>
       bind{};  ///< where the node listens, if not at its address; port 0: the same
+  /// The result of resolve_listen_address(). Without it, the listener calls that itself.
+  std::optional<ResolvedAddress> resolved{};
   std::optional<KeyPair> key{};  ///< with one, every connection is authenticated and encrypted
   /// There are no peers until Loop::set_membership names them; `nodes` bounds their ids.
   bool dynamic = false;

@@ -56,10 +56,9 @@ Role role_of(const Membership& membership, std::string_view key) {
 }  // namespace
 
 /// Only a node with a key falls back to all interfaces.
-Address resolve_listen_address(const MeshConfig& config,
-                               const std::function<void(const std::string&)>& warn) {
-  Address wanted = listen_address(config);
-  if (is_numeric_host(wanted.host)) return wanted;
+ResolvedAddress resolve_listen_address(const MeshConfig& config) {
+  const Address wanted = listen_address(config);
+  if (is_numeric_host(wanted.host)) return {wanted};
   const bool may_widen = config.key && !config.bind && !is_loopback_host(wanted.host);
   const std::vector<std::string> hosts =
       resolve(wanted.host, may_widen ? kOwnNameTimeout : kRequiredNameTimeout).addresses;
@@ -67,7 +66,7 @@ Address resolve_listen_address(const MeshConfig& config,
     for (const std::string& host : hosts)
       if (is_loopback_host(host) == loopback && can_listen_on(host) &&
           !(may_widen && host == kDebianOwnAddress))
-        return {host, wanted.port};
+        return {{host, wanted.port}};
   const std::string problem =
       hosts.empty()
           ? "cannot resolve host " + wanted.host
@@ -75,8 +74,8 @@ Address resolve_listen_address(const MeshConfig& config,
                         is_loopback_host(hosts.front()) ? "a loopback address"
                                                         : "not an address of this machine");
   if (!may_widen) throw UnusableHost(problem + "; use --bind to choose the address to listen on");
-  if (warn) warn(problem + "; listening on all interfaces (use --bind to choose one)");
-  return {can_listen_on("::") ? "::" : "0.0.0.0", wanted.port};
+  return {{can_listen_on("::") ? "::" : "0.0.0.0", wanted.port},
+          problem + "; listening on all interfaces (use --bind to choose one)"};
 }
 
 MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
@@ -85,11 +84,13 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
       teller_(teller),
       drops_(stream),
       authenticator_(context, config.key, stream),
-      address_(resolve_listen_address(
-          config, [this](const std::string& text) { authenticator_.warn(text); })),
       router_(context, zmq::socket_type::router),
       monitor_(context, router_, "mesh.router",
                teller.listens() ? ZMQ_EVENT_ALL : kHandshakeFailureEvents) {
+  const auto [address, warning] =
+      config.resolved ? *config.resolved : resolve_listen_address(config);
+  address_ = address;
+  if (!warning.empty()) authenticator_.warn(warning);
   router_.set(zmq::sockopt::linger, 0);
   router_.set(zmq::sockopt::rcvhwm, kReceiveQueueMax);
   // A socket learns only now and then how much of its queue has been sent.

@@ -28,8 +28,7 @@ struct UnusableHost : base::CannotStart {
 
 /// The numeric address on which a MeshListener listens. May wait for a name lookup. Throws
 /// UnusableHost.
-Address resolve_listen_address(const MeshConfig& config,
-                               const std::function<void(const std::string&)>& warn = {});
+ResolvedAddress resolve_listen_address(const MeshConfig& config);
 
 using RequestHandler = std::function<void(OperatorRequest)>;
 
@@ -77,7 +76,7 @@ class MeshListener {
   SocketTeller& teller_;
   observe::Drops drops_;
   Authenticator authenticator_;
-  const Address address_;
+  Address address_;
   zmq::socket_t router_;
   Monitor monitor_;
   Membership membership_;

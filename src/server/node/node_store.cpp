@@ -9,7 +9,7 @@
 
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/connection.hpp"
-#include "drivers/net/mesh_listener.hpp"
+#include "drivers/net/now.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/options/box_options.hpp"
 
@@ -44,6 +44,7 @@ void require_own_store(const std::string& path, const store::Identity& owner) {
 
 bool Predecessor::gives_way(const std::function<std::string()>& obstacle) {
   for (bool told = false;; told = true) {
+    const base::Time began = net::now();
     const std::string what = obstacle();
     if (what.empty()) return true;
     if (waited_ >= kWaitMax) throw base::CannotStart(what);
@@ -54,7 +55,7 @@ bool Predecessor::gives_way(const std::function<std::string()>& obstacle) {
     pollfd signal{signals_.descriptor(), POLLIN, 0};
     if (poll(&signal, 1, static_cast<int>(kGlanceEvery.count())) > 0 && signals_.end_node(stream_))
       return false;
-    waited_ += kGlanceEvery;
+    waited_ += net::now() - began;
   }
 }
 
@@ -90,10 +91,9 @@ bool NodeStore::lock() {
   });
 }
 
-bool NodeStore::reserve() {
+bool NodeStore::reserve(const net::Address& mesh) {
   if (!needed_) return true;
   if (access(path_.c_str(), F_OK) == 0 && !lock()) return false;  // creating it would sync
-  const net::Address mesh = net::resolve_listen_address(options_.mesh);
   return predecessor_.gives_way([&] { return taken_port(mesh, options_); });
 }
 

@@ -33,7 +33,7 @@ class Predecessor {
  private:
   Signals& signals_;
   observe::Stream& stream_;
-  std::chrono::milliseconds waited_{};
+  base::Duration waited_{};
 };
 
 /// Opened in two steps, between which the node binds its ports: opening syncs several times, and
@@ -45,7 +45,7 @@ class NodeStore {
             Predecessor predecessor, std::function<void(const std::string&)> warn);
 
   /// Waits until the previous process has released the directory and the ports. Does not sync.
-  [[nodiscard]] bool reserve();
+  [[nodiscard]] bool reserve(const net::Address& mesh);
   /// Recovers the store, or creates it. Does nothing if it is open.
   [[nodiscard]] bool open(base::RandomSource& random,
                           const disk::DurableLog::Inspect& inspect = {});
