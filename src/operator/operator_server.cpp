@@ -96,7 +96,7 @@ rpc::Probe::Reply OperatorServer::probe(const rpc::Probe& request) const {
 std::string OperatorServer::execute(const rpc::Status&, const Sender&) {
   const Condition box = host_.condition();
   return rpc::success<rpc::Status>(
-      {supervisor_.layout(), supervisor_.reports(), box.problems, box.warnings});
+      {supervisor_.layout(), supervisor_.refreshed_reports(), box.problems, box.warnings});
 }
 
 std::string OperatorServer::execute(const rpc::Call& call, const Sender& sender) {

@@ -112,6 +112,19 @@ TEST_F(OperatorChannel, ALateRequestOfAnEarlierAttemptTakesNoChunk) {
   EXPECT_GT(base::size_of(assembler.images().front().values), 100U);
 }
 
+TEST_F(OperatorChannel, StatusCountsEveryAcknowledgedWriteAsLagOfAReplicaWithoutIt) {
+  const char follower = leader == 'a' ? 'b' : 'a';
+  const cluster::GroupId group = grid.group(follower);
+  grid.call(leader, "put key first");
+  grid.run(400);
+  const cluster::ReplicaStatus behind = grid.status(follower);
+  grid[follower].muted = true;
+  for (std::uint64_t writes = 1; writes <= 5; ++writes) {
+    ASSERT_EQ(grid.call(leader, "put key next"), "ok");
+    EXPECT_GE(lag_of(ask(rpc::Status{}).reply.value().reports, group, behind), writes);
+  }
+}
+
 TEST_F(OperatorChannel, ACallEndsOnceItsCallerIsSilent) {
   const auto kept = send(rpc::Call{"x", "put a 1", 3'600'000}, "pings");
   const auto abandoned = send(rpc::Call{"x", "put b 1", 3'600'000}, "gone");

@@ -83,6 +83,40 @@ inline void a_shutdown_hands_over_and_answers() {
   for (const auto& call : calls) same(grid.await(call), "ok");
 }
 
+/// The follower has fetched the entry, so no vote has put it on its disk.
+inline void a_shutdown_stores_what_the_box_has_applied() {
+  for (const int sync_rounds : {1, 10}) {
+    ProbeGrid grid(kStore);
+    grid.kill("c");
+    same(grid.call('a', "put k v"), "ok");
+    const cluster::GroupId group = grid.group('a');
+    const auto applied = [&](char box) {
+      const cluster::Reports reports = grid[box].supervisor->refreshed_reports();
+      const auto* status = status_of(reports, static_cast<cluster::BoxNumber>(box - 'a'), group);
+      return status ? status->applied : 0;
+    };
+    const std::uint64_t end = applied('a');
+    grid.start("c");
+    grid.until([&] { return applied('c') >= end; });
+    grid['c'].sync_rounds = sync_rounds;
+    grid.stop('c');
+    grid.kill("ab");
+    grid.start("c");
+    grid.run(500);
+    require(applied('c') >= end, "the box has forgotten an entry that it had applied");
+  }
+}
+
+inline void a_shutdown_warns_if_the_disk_hangs() {
+  ProbeGrid grid(kStore);
+  grid['c'].disk_hangs = true;
+  same(grid.call('a', "put k v"), "ok");
+  grid['c'].supervisor->shut_down({});
+  grid.run(800);
+  require(grid['c'].supervisor->may_exit(), "it has waited too long");
+  contains(grid['c'].log, "may lack its latest log entries");
+}
+
 inline void a_shutdown_waits_for_no_silent_peer() {
   ShardedStoreGrid grid(1);
   same(grid.call('a', "put k v"), "ok");

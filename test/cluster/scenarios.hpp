@@ -56,6 +56,8 @@ inline const std::map<std::string, void (*)()> kAll{
     {"reads_keep_their_order_if_one_needs_the_time", reads_keep_their_order_if_one_needs_the_time},
     {"a_move_and_a_backup_carry_the_remaining_time", a_move_and_a_backup_carry_the_remaining_time},
     {"a_shutdown_hands_over_and_answers", a_shutdown_hands_over_and_answers},
+    {"a_shutdown_stores_what_the_box_has_applied", a_shutdown_stores_what_the_box_has_applied},
+    {"a_shutdown_warns_if_the_disk_hangs", a_shutdown_warns_if_the_disk_hangs},
     {"a_shutdown_waits_for_no_silent_peer", a_shutdown_waits_for_no_silent_peer},
     {"a_leader_without_a_successor_answers_before_it_exits",
      a_leader_without_a_successor_answers_before_it_exits},

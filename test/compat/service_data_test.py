@@ -2,7 +2,6 @@
 import lzma
 import pathlib
 import shutil
-import time
 import unittest
 
 from fixtures import configurations, harness
@@ -25,7 +24,6 @@ def stop_once_caught_up(service):
                    for group in service.status()["groups"] for replica in group["replicas"])
 
     wait_until(caught_up, "every replica to catch up")
-    time.sleep(0.5)  # a follower writes what it has caught up on at its next tick, within 0.2 s
     service.stop(*service.processes)
 
 

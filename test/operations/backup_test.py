@@ -80,8 +80,9 @@ class Restore(ServiceCase):
 
     def test_a_survivor_restores_a_group_that_lost_two_disks(self):
         with self.store() as service:
-            wait_until(lambda: not any(each["lag"] for each in groups_of(service)[0]["replicas"]),
-                       "all replicas to have the write")
+            logs = list(service.data("c").glob("*.log"))
+            wait_until(lambda: any(b"blue" in log.read_bytes() for log in logs),
+                       "the survivor to store the write")
             service.wipe("a", "b")
             service.start("a", "b")
             wait_until(lambda: all(each["lost"] for each in service.status()["groups"]), "the loss")

@@ -263,13 +263,23 @@ void Box::shut_down(std::function<bool()> has_requests) {
 }
 
 void Box::continue_shutdown() {
+  if (!shutdown_mark_) {
+    for (auto& [group, replica] : replicas_.all()) replica.write_decisions();
+    shutdown_mark_ = platform->written();
+  }
   if (drain_until_ != base::kNever) {
-    const bool is_drained =
-        !router_.has_calls() && parked.empty() && !(has_requests_ && has_requests_()) &&
-        std::ranges::all_of(replicas_.all(),
-                            [](const auto& each) { return each.second.is_handed_over(); });
+    const bool is_synced = platform->durable() >= *shutdown_mark_;
+    const bool is_drained = is_synced && !router_.has_calls() && parked.empty() &&
+                            !(has_requests_ && has_requests_()) &&
+                            std::ranges::all_of(replicas_.all(), [](const auto& each) {
+                              return each.second.is_handed_over();
+                            });
     if (!is_drained && now() < drain_until_) return;
     if (!is_drained) count_state("shutdown timed out");
+    if (!is_synced)
+      perform(agent::Note{base::Severity::Warning,
+                          "the disk is too slow for the shutdown, so this box's directory may "
+                          "lack its latest log entries"});
     drain_until_ = base::kNever;
     router_.close();
   }
@@ -397,6 +407,14 @@ void Box::feed_terminal() {
       replica.term()->propose(std::move(typed_.front()));
     return;
   }
+}
+
+Reports Box::refreshed_reports() {
+  Reports all = up;
+  if (const auto own = all.find(self); own != all.end())
+    for (auto& [group, status] : own->second.replicas)
+      if (Replica* replica = replicas_.find(group)) status = replica->report();
+  return all;
 }
 
 std::map<GroupId, GroupMetrics> Box::metrics() const {

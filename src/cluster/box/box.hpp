@@ -31,6 +31,7 @@ class Box final : public Supervisor, private Context {
   Calls& calls() override { return router_; }
   const Layout& layout() const override { return latest; }
   const Reports& reports() const override { return up; }
+  Reports refreshed_reports() override;
   std::map<GroupId, GroupMetrics> metrics() const override;
   Term* term(GroupId group) override { return replicas_.term(group); }
   void shut_down(std::function<bool()> has_requests) override;
@@ -100,7 +101,8 @@ class Box final : public Supervisor, private Context {
   base::Time tick_at_{};
   base::Time wake_at_ = base::kNever;
   std::function<bool()> has_requests_;
-  base::Time drain_until_ = base::kNever;  // set during the first phase of a shutdown
+  base::Time drain_until_ = base::kNever;       // set during the first phase of a shutdown
+  std::optional<std::uint64_t> shutdown_mark_;  // covers what was applied when the shutdown began
   bool may_exit_ = false;
 };
 

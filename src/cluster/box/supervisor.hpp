@@ -32,15 +32,18 @@ class Supervisor : public agent::Agent {
   virtual Calls& calls() = 0;
   /// Until the box has joined a grid, it has only the `spec` of the local file.
   virtual const Layout& layout() const = 0;
-  /// With this box's own, once it has started. Counters of other boxes are up to 200 ms old.
+  /// With this box's own, once it has started. Their counters are up to 200 ms old.
   virtual const Reports& reports() const = 0;
+  /// A copy in which this box's own counters are current.
+  virtual Reports refreshed_reports() = 0;
   virtual std::map<GroupId, GroupMetrics> metrics() const = 0;
   /// For the simulator. Null unless the group's leader is here.
   virtual Term* term(GroupId group) = 0;
 
-  /// Begins a planned exit. Other boxes take over what this one leads, and open calls get their
-  /// results; those that have none after kShutdownTimeout fail. Callers should accept no more
-  /// requests. `has_requests` may be empty, and tells whether they still hold some.
+  /// Begins a planned exit. Other boxes take over what this one leads, the log slots that it has
+  /// applied become durable, and open calls get their results. After kShutdownTimeout it stops
+  /// waiting, and the remaining calls fail. Callers should accept no more requests. `has_requests`
+  /// may be empty, and tells whether they still hold some.
   virtual void shut_down(std::function<bool()> has_requests) = 0;
   /// The shutdown is complete, and every call has its result.
   virtual bool may_exit() const = 0;

@@ -126,7 +126,7 @@ void Replica::truncate() {
 }
 
 void Replica::begin_snapshot() {
-  member_.journal().write(*this);
+  write_decisions();
   store_.rotate(member_.journal().records_from(applier_->position().next));
   store_.begin_snapshot(applier_->snapshot());
   count_state("log replaced by a snapshot");
@@ -509,7 +509,7 @@ void Replica::tick() {
   if (term_) term_->tick();
   if (!applier_ || std::exchange(beat_at_, applier_->position().next) == applier_->position().next)
     return;
-  term_ ? member_.ring(paxos::Alarm::Lead, *this) : member_.journal().write(*this);
+  term_ ? member_.ring(paxos::Alarm::Lead, *this) : write_decisions();
 }
 
 bool Replica::turn() {

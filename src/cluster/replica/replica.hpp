@@ -50,6 +50,8 @@ class Replica final : private paxos::Outside {
   bool is_handed_over() const {
     return !election_.awaits_successor(status_) && (!term_ || term_->is_idle());
   }
+  /// Decisions need no sync for safety, so they usually wait for the next vote or tick.
+  void write_decisions() { member_.journal().write(*this); }
   /// The last phase of a shutdown. Called in every turn; the box exits once all return true.
   bool prepare_exit();
 
