@@ -114,7 +114,11 @@ inline void a_shutdown_warns_if_the_disk_hangs() {
   grid['c'].supervisor->shut_down({});
   grid.run(800);
   require(grid['c'].supervisor->may_exit(), "it has waited too long");
-  contains(grid['c'].log, "may lack its latest log entries");
+  const std::string warning = "may lack its latest log entries";
+  contains(grid['c'].log, warning);
+  grid['b'].supervisor->shut_down({});
+  grid.until([&] { return grid['b'].supervisor->may_exit(); });
+  require(grid['b'].log.find(warning) == std::string::npos, "a box with a healthy disk warns");
 }
 
 inline void a_shutdown_waits_for_no_silent_peer() {

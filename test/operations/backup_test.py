@@ -80,8 +80,8 @@ class Restore(ServiceCase):
 
     def test_a_survivor_restores_a_group_that_lost_two_disks(self):
         with self.store() as service:
-            logs = list(service.data("c").glob("*.log"))
-            wait_until(lambda: any(b"blue" in log.read_bytes() for log in logs),
+            wait_until(lambda: any(b"blue" in log.read_bytes()
+                                   for log in service.data("c").glob("*.log")),
                        "the survivor to store the write")
             service.wipe("a", "b")
             service.start("a", "b")
