@@ -43,6 +43,9 @@ subdir('explore')
 subdir('gateways')
 subdir('gateways/protocol')
 subdir('harness')
+subdir('harness/checkers')
+subdir('harness/clients')
+subdir('harness/faults')
 subdir('kinds')
 subdir('kinds/agents')
 subdir('kinds/examples')
@@ -209,16 +212,18 @@ service = static_library('ovid_service', server_service_files,
   override_options: cold, cpp_args: version_args, dependencies: net_dep)
 operate = static_library('ovid_operate', app_commands_operate_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json])
-harness = static_library('ovid_harness', harness_files,
+harness = static_library('ovid_harness',
+  harness_files, harness_checkers_files, harness_clients_files, harness_faults_files,
   override_options: cold, dependencies: core_dep)
 explore = static_library('ovid_explore', explore_files, dependencies: core_dep)
 # The web server of `ovid explore --serve`.
 httplib = dependency('cpp-httplib', include_type: 'system', required: false)
-stepper_page = custom_target(input: 'stepper/page/stepper.html', output: 'stepper_page.cpp',
-  depend_files: ['analysis/view/page/sequence.js', 'stepper/page/stepper.css',
-    'stepper/page/stepper.js'],
-  command: [join_page, 'stepper/server.hpp', 'ovid::stepper::kPage'])
-stepper = static_library('ovid_stepper', stepper_page, 'stepper/server.cpp',
+stepper_page = custom_target(input: 'explore/stepper/page/stepper.html',
+  output: 'stepper_page.cpp',
+  depend_files: ['analysis/view/page/sequence.js', 'explore/stepper/page/stepper.css',
+    'explore/stepper/page/stepper.js'],
+  command: [join_page, 'explore/stepper/server.hpp', 'ovid::stepper::kPage'])
+stepper = static_library('ovid_stepper', stepper_page, 'explore/stepper/server.cpp',
   cpp_args: httplib.found() ? '-DOVID_HAS_HTTPLIB' : [],
   override_options: cold, dependencies: [view_dep, httplib, nlohmann_json, threads])
 explore_command = static_library('ovid_explore_command', app_commands_explore_files,

@@ -11,9 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "explore/rules.hpp"
-
 #include "core/observe/agent_event.hpp"
+#include "explore/rules.hpp"
 
 namespace ovid::explore {
 

@@ -13,9 +13,8 @@
 #include <tuple>
 #include <vector>
 
-#include "explore/language.hpp"
-
 #include "cluster/layout/settings.hpp"
+#include "explore/language.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "sim/campaign.hpp"
 

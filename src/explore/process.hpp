@@ -11,9 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "explore/model.hpp"
-
 #include "cluster/machine/instance.hpp"
+#include "explore/model.hpp"
 #include "ovid/agent/describe.hpp"
 
 namespace ovid::explore {

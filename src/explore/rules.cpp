@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
-#include "harness/agent_network.hpp"
+#include "harness/faults/agent_network.hpp"
 
 namespace ovid::explore {
 namespace {

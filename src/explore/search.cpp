@@ -11,11 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "explore/state_set.hpp"
-#include "explore/walk.hpp"
-
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
+#include "explore/state_set.hpp"
+#include "explore/walk.hpp"
 
 namespace ovid::explore {
 namespace {

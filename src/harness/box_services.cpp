@@ -6,9 +6,8 @@
 #include <variant>
 #include <vector>
 
-#include "operator/discovery.hpp"
-
 #include "harness/mesh_gate.hpp"
+#include "operator/discovery.hpp"
 
 namespace ovid::harness {
 namespace {

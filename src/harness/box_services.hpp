@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "harness/operator_network.hpp"
+#include "harness/clients/operator_network.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {

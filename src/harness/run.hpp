@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/scripted.hpp"
+#include "harness/clients/scripted.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "sim/campaign.hpp"
 

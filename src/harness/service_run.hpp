@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "cluster/box/supervisor.hpp"
-#include "harness/cost_checker.hpp"
-#include "harness/group_checker.hpp"
+#include "harness/checkers/cost_checker.hpp"
+#include "harness/checkers/group_checker.hpp"
 #include "harness/plugin.hpp"
 #include "harness/run.hpp"
 #include "harness/scenario.hpp"

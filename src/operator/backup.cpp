@@ -6,12 +6,12 @@
 #include <set>
 #include <utility>
 
-#include "operator/changes.hpp"
-#include "operator/image_chunks.hpp"
-#include "operator/sizes.hpp"
 #include <fmt/format.h>
 
 #include "core/base/cannot_start.hpp"
+#include "operator/changes.hpp"
+#include "operator/image_chunks.hpp"
+#include "operator/sizes.hpp"
 
 namespace ovid::app {
 namespace {

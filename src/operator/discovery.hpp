@@ -13,10 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "operator/requests.hpp"
-
 #include "cluster/box/supervisor.hpp"
 #include "core/base/random.hpp"
+#include "operator/requests.hpp"
 
 namespace ovid::app {
 

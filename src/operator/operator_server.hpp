@@ -9,11 +9,10 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/box/supervisor.hpp"
 #include "operator/health.hpp"
 #include "operator/image_chunks.hpp"
 #include "operator/requests.hpp"
-
-#include "cluster/box/supervisor.hpp"
 
 namespace ovid::app {
 

@@ -6,11 +6,10 @@
 #include <optional>
 #include <utility>
 
+#include "core/base/cannot_start.hpp"
 #include "operator/changes.hpp"
 #include "operator/image_chunks.hpp"
 #include "operator/sizes.hpp"
-
-#include "core/base/cannot_start.hpp"
 
 namespace ovid::app {
 namespace {

@@ -13,11 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "operator/health.hpp"
-#include "operator/requests.hpp"
-
 #include "core/base/cannot_start.hpp"
 #include "core/base/random.hpp"
+#include "operator/health.hpp"
+#include "operator/requests.hpp"
 
 namespace ovid::app {
 

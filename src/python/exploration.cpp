@@ -3,8 +3,9 @@
 #include <utility>
 #include <vector>
 
-#include "explore/process.hpp"
 #include "python/hosted_agent.hpp"
+
+#include "explore/process.hpp"
 
 namespace ovid::python {
 namespace {

@@ -8,8 +8,9 @@
 #include <span>
 #include <string>
 
-#include "explore/language.hpp"
 #include "python/reference.hpp"
+
+#include "explore/language.hpp"
 
 namespace ovid::python {
 

@@ -1,9 +1,10 @@
 // The transfers and the server of the operator channel.
 
-#include "operator/backup.hpp"
-#include "operator/operator_server.hpp"
 #include "probe.hpp"
 #include <gtest/gtest.h>
+
+#include "operator/backup.hpp"
+#include "operator/operator_server.hpp"
 
 namespace ovid::app {
 namespace {

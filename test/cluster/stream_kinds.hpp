@@ -15,7 +15,7 @@
 
 #include "core/base/fields.hpp"
 #include "core/base/words.hpp"
-#include "harness/group_checker.hpp"
+#include "harness/checkers/group_checker.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::test::stream {

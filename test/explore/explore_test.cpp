@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "explore/search.hpp"
-#include "explore/shrink.hpp"
 #include "two_phase.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include "explore/search.hpp"
+#include "explore/shrink.hpp"
 #include "harness/campaign.hpp"
 #include "server/options/configuration_file.hpp"
 

@@ -1,4 +1,4 @@
-#include "harness/redis_history.hpp"
+#include "harness/checkers/redis_history.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "harness/scripted.hpp"
+#include "harness/clients/scripted.hpp"
 
 #include <chrono>
 #include <string>

@@ -63,7 +63,8 @@ _COMMANDS = {
     **{f"app/commands/{name}": _BELOW_COMMANDS for name in (
         "chat", "config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new", "operate")},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
-    "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "explore", "stepper"},
+    "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "explore",
+                             "explore/stepper"},
     "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "harness"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
@@ -81,7 +82,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     **_SERVER,
     "harness": {*_LIBRARIES, *_SIM},
     "explore": {*_LIBRARIES, *_SIM, "harness"},
-    "stepper": {"analysis/view", "core/agent", "core/observe"},
+    "explore/stepper": {"analysis/view", "core/agent", "core/observe"},
     **_COMMANDS,
     "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS},
     "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "explore"},

@@ -14,8 +14,6 @@
 #include <utility>
 #include <vector>
 
-#include "operator/image_chunks.hpp"
-#include "operator/requests.hpp"
 #include <cxxabi.h>
 #include <fmt/format.h>
 
@@ -29,6 +27,8 @@
 #include "kvs/command.hpp"
 #include "kvs/key_value_store.hpp"
 #include "kvs/redis_commands.hpp"
+#include "operator/image_chunks.hpp"
+#include "operator/requests.hpp"
 #include "ovid/agent/effect.hpp"
 #include "paxos/message.hpp"
 

@@ -10,9 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "operator/session.hpp"
-
 #include "drivers/net/operator_client.hpp"
+#include "operator/session.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::app {

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "operator/discovery.hpp"
-
 #include "server/service/grid_client.hpp"
 
 namespace ovid::app {

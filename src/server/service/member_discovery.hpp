@@ -7,10 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "operator/requests.hpp"
-
 #include "drivers/net/loop.hpp"
 #include "drivers/net/operator_client.hpp"
+#include "operator/requests.hpp"
 
 namespace ovid::app {
 

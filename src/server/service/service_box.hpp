@@ -11,12 +11,11 @@
 #include <string>
 #include <vector>
 
-#include "operator/discovery.hpp"
-#include "operator/operator_server.hpp"
-
 #include "core/base/cannot_start.hpp"
 #include "core/store/contents.hpp"
 #include "gateways/gateways.hpp"
+#include "operator/discovery.hpp"
+#include "operator/operator_server.hpp"
 #include "server/options/node_options.hpp"
 #include "server/service/gateway_settings.hpp"
 #include "server/service/member_discovery.hpp"

@@ -11,8 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "explore/search.hpp"
-#include "explore/shrink.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
@@ -25,6 +23,8 @@
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
+#include "explore/search.hpp"
+#include "explore/shrink.hpp"
 #include "os/files.hpp"
 #include "server/options/configuration_file.hpp"
 

@@ -5,9 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "explore/walk.hpp"
-
 #include "app/commands/explore/explore_command.hpp"
+#include "explore/walk.hpp"
 
 namespace ovid::app {
 

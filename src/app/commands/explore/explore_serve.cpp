@@ -12,14 +12,14 @@
 #include <variant>
 #include <vector>
 
-#include "explore/shrink.hpp"
-#include "stepper/server.hpp"
 #include <fmt/format.h>
 
 #include "app/commands/explore/explore_report.hpp"
 #include "app/commands/explore/workers.hpp"
 #include "cli/results.hpp"
 #include "core/base/counted.hpp"
+#include "explore/shrink.hpp"
+#include "explore/stepper/server.hpp"
 
 namespace ovid::app {
 namespace {

@@ -1,10 +1,9 @@
 #pragma once
 
-// `ovid explore --serve`: the explorer behind the page of src/stepper.
-
-#include "explore/schedule.hpp"
+// `ovid explore --serve`: the explorer behind the page of src/explore/stepper.
 
 #include "app/commands/explore/explore_command.hpp"
+#include "explore/schedule.hpp"
 
 namespace ovid::app {
 

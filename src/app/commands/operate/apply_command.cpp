@@ -7,7 +7,6 @@
 #include <thread>
 #include <utility>
 
-#include "operator/changes.hpp"
 #include <fmt/format.h>
 
 #include "app/commands/operate/file_differences.hpp"
@@ -20,6 +19,7 @@
 #include "drivers/net/now.hpp"
 #include "kinds/service_spec.hpp"
 #include "kvs/key_value_store.hpp"
+#include "operator/changes.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
 #include "server/service/grid_client.hpp"

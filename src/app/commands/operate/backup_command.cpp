@@ -3,7 +3,6 @@
 #include <ctime>
 #include <functional>
 
-#include "operator/backup.hpp"
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
@@ -12,6 +11,7 @@
 #include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "operator/backup.hpp"
 #include "server/service/grid_client.hpp"
 
 namespace ovid::app {

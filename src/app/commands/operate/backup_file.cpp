@@ -7,7 +7,6 @@
 #include <fstream>
 #include <utility>
 
-#include "operator/image_chunks.hpp"
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
@@ -18,6 +17,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/store/codec.hpp"
 #include "drivers/disk/folder.hpp"
+#include "operator/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

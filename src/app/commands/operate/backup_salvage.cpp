@@ -8,12 +8,12 @@
 #include <string_view>
 #include <utility>
 
-#include "operator/image_chunks.hpp"
 #include <fmt/format.h>
 
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/level.hpp"
 #include "drivers/disk/folder.hpp"
+#include "operator/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

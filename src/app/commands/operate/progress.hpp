@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "operator/sizes.hpp"
-
 #include "ovid/base/time.hpp"
 
 namespace ovid::app {

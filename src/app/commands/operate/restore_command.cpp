@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "operator/restore.hpp"
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
@@ -12,6 +11,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "kinds/service_spec.hpp"
+#include "operator/restore.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/service/grid_client.hpp"
 

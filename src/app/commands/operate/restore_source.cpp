@@ -9,7 +9,6 @@
 #include <tuple>
 #include <utility>
 
-#include "operator/health.hpp"
 #include <fmt/format.h>
 
 #include "app/commands/operate/backup_salvage.hpp"
@@ -23,6 +22,7 @@
 #include "drivers/disk/durable_log.hpp"
 #include "drivers/disk/loaded_store.hpp"
 #include "kinds/service_spec.hpp"
+#include "operator/health.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/options/configuration_file.hpp"
 

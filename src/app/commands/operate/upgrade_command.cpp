@@ -2,12 +2,12 @@
 
 #include <cstdio>
 
-#include "operator/changes.hpp"
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
+#include "operator/changes.hpp"
 #include "server/service/grid_client.hpp"
 
 namespace ovid::app {

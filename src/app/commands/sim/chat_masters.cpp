@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "harness/clients/scripted.hpp"
 #include "harness/judged.hpp"
-#include "harness/scripted.hpp"
 #include "labs/paxos/chat_history.hpp"
 #include "labs/paxos/lab_node.hpp"
 #include "sim/network/seeded_random.hpp"

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "harness/clients/scripted.hpp"
 #include "harness/judged.hpp"
-#include "harness/scripted.hpp"
 #include "labs/three_phase_commit/agreement.hpp"
 #include "labs/three_phase_commit/process.hpp"
 #include "sim/network/seeded_random.hpp"

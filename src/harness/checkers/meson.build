@@ -1,0 +1,9 @@
+harness_checkers_files = files(
+  'backup_checker.cpp',
+  'cost_checker.cpp',
+  'group_checker.cpp',
+  'message_checker.cpp',
+  'progress_checker.cpp',
+  'redis_history.cpp',
+  'redis_model.cpp',
+)

@@ -1,0 +1,237 @@
+#include "harness/clients/caller.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "config/topology.hpp"
+#include "core/base/shown.hpp"
+#include "gateways/protocol/zmq_sessions.hpp"
+#include "harness/clients/checked_calls.hpp"
+#include "kinds/service_spec.hpp"
+#include "kvs/store_operation.hpp"
+
+namespace ovid::harness {
+namespace {
+
+constexpr base::Duration kSlotLatenessMax = std::chrono::milliseconds(500);
+
+bool has_callers(const Run& run, config::PhysicalId agent) {
+  return app::has_callers(run.grid, agent, run.kind_of(agent));
+}
+
+}  // namespace
+
+bool is_checked_store(const Run& run, config::PhysicalId agent) {
+  return run.kind_of(agent).type.protocol == config::kStoreProtocol && has_callers(run, agent);
+}
+
+class Callers::Caller final : public Client {
+ public:
+  /// `planned` is null for a store, which is called at the ticks of the box.
+  Caller(Callers& all, SimulatedBox& box, config::PhysicalId id, Planned* planned)
+      : all_(all),
+        run_(all.run_),
+        box_(box),
+        own_context_(planned ? std::nullopt : std::optional(run_.new_context(id))),
+        context_(planned ? *planned->context : *own_context_),
+        agent_(run_.grid.agents.at(id).name),
+        is_store_(is_checked_store(run_, id)),
+        planned_(planned),
+        workload_(planned ? planned->workload : own_workload_),
+        calls_(run_, box, [this] { read_replies(); }),
+        gateway_(calls_, agent_, [this](const std::string& warning) { run_.fail(warning); }) {
+    const app::AgentKind& kind = run_.kind_of(id);
+    if (!workload_)
+      workload_ = kind.calls ? kind.calls(context_) : app::TerminalWorkload{context_.unique};
+  }
+  Caller(const Caller&) = delete;
+  ~Caller() override { calls_.detach(); }
+
+  void tick() override {
+    if (!is_free() || (planned_ && !run_.world().idle())) return;
+    gateway_.run();  // ends the session
+    failed_ = false;
+    began_ = all_.moment;
+    if (run_.world().idle()) {
+      for (std::string& read : std::exchange(all_.final_reads_[agent_], {}))
+        workload_->final_lines.push_back(std::move(read));
+      for (const std::string& request : workload_->final_lines) call(request);
+      workload_->next = nullptr;
+    } else if (is_store_ && context_.random(6) == 0) {
+      pipeline();
+    } else if (const auto request = workload_->next ? workload_->next() : std::nullopt) {
+      call(*request);
+    }
+    gateway_.run();
+    read_replies();  // refusals
+  }
+
+  bool intercept(const agent::Event& event, agent::Effects& /*effects*/) override {
+    const auto* timer = std::get_if<agent::Timer>(&event);
+    if (planned_ && timer && timer->id == agent::kTurnEnd) follow_plan();
+    return false;
+  }
+
+  std::optional<std::string> pending() const override {
+    if (workload_->final_lines.empty() || !box_.serves(agent_)) return std::nullopt;
+    return fmt::format("{} does not answer \"{}\"", agent_,
+                       base::shown(workload_->final_lines.front()));
+  }
+
+ private:
+  struct Open {
+    std::string request;
+    std::string expected;                    // if no earlier call of the pipeline has failed
+    std::optional<std::size_t> operation{};  // in the history
+  };
+
+  bool is_free() const { return open_.empty() && box_.serves(agent_); }
+
+  /// Wakes the box also for the slots that a reduction leaves out, so that its timing stays.
+  void follow_plan() {
+    if (!workload_->next || run_.world().idle()) return;
+    const base::Duration now = run_.world().now().time_since_epoch();
+    for (std::size_t& next = planned_->passed; next < planned_->slots.size(); ++next) {
+      const CallSlot& slot = planned_->slots[next];
+      if (slot.at > now) return run_.world().wake_at({box_.number}, base::Time(slot.at));
+      if (now <= slot.at + kSlotLatenessMax && is_free()) use_slot(slot.number, now);
+    }
+  }
+
+  void use_slot(std::size_t slot, base::Duration now) {
+    sim::CallId id{slot, planned_->requests};
+    if (const auto& kept = run_.scenario.reduction.calls) {
+      const auto found = std::ranges::lower_bound(*kept, slot, {}, &sim::CallId::slot);
+      if (found == kept->end() || found->slot != slot) return;
+      id = *found;
+    }
+    std::optional<std::string> request;
+    for (; planned_->requests <= id.request; ++planned_->requests)
+      if (!(request = workload_->next())) return;
+    if (!request) return;
+    run_.coverage.usage.calls.push_back(
+        {id, now, fmt::format("call {}: {}", agent_, base::shown(*request))});
+    gateway_.run();  // ends the session
+    call(*request);
+    gateway_.run();
+    read_replies();
+  }
+
+  void report_unanswered(const std::string& request) {
+    if (run_.world().has_had_fault() || !run_.coverage.usage.message_faults.empty() ||
+        run_.scenario.specs.size() > 1)
+      return;
+    if (run_.scenario.requires_replies)
+      return run_.fail(fmt::format("{} left \"{}\" unanswered, although there was no fault", agent_,
+                                   base::shown(request)));
+    run_.coverage.warnings[agent_ +
+                           " left calls unanswered for 3 s, although there was no fault; "
+                           "--require-replies makes that a failure"] = 1;
+  }
+
+  /// Checks a client's order on a key, and spreads data over all slots.
+  void pipeline() {
+    const std::string key = context_.unique();
+    call("get " + key, agents::text_for_people("none"));
+    call("put " + key + " first");
+    call("put " + key + " second");
+    call("get " + key, "second");
+    all_.final_reads_[agent_].push_back("get " + key);
+  }
+
+  void call(const std::string& request, std::string expected = {}) {
+    open_.push_back({request, std::move(expected)});
+    if (auto operation =
+            is_store_ ? operation_of(agents::read_typed_request(request)) : std::nullopt) {
+      operation->key += " of " + agent_;
+      operation->client = box_.number;
+      operation->invoked = ++all_.moment;
+      open_.back().operation = all_.history.invoke(*std::move(operation));
+    }
+    gateway_.receive("dealer", {request});
+  }
+
+  void read_replies() {
+    using Gateway = gateways::ZmqSessions;
+    gateway_.flush([this](const std::string& /*client*/, const Gateway::Frames& reply) {
+      const auto outcome = reply.size() == 1       ? cluster::Outcome::Replied
+                           : reply[1] == "unknown" ? cluster::Outcome::Unknown
+                                                   : cluster::Outcome::NotExecuted;
+      complete({outcome, std::string(reply.back())});
+      return Gateway::Sent::Yes;
+    });
+    if (gateway_.can_run()) gateway_.run();
+  }
+
+  void complete(const cluster::Result& result) {
+    const Open done = std::move(open_.front());
+    open_.pop_front();
+    const bool replied = result.outcome == cluster::Outcome::Replied;
+    const bool succeeded = replied && !result.text.starts_with("the store is full");
+    if (done.operation && succeeded) {
+      const bool found = result.text != agents::text_for_people("none");
+      all_.history.complete(*done.operation, ++all_.moment,
+                            found ? history::Value(result.text) : std::nullopt,
+                            result.text == agents::text_for_people("ok"));
+    } else if (done.operation && result.outcome != cluster::Outcome::Unknown) {
+      all_.history.fail(*done.operation);
+    }
+    failed_ |= !succeeded || all_.restored_at > began_;
+    if (!failed_ && !done.expected.empty() && result.text != done.expected)
+      run_.fail(fmt::format("{} reordered pipelined calls: \"{}\" returned \"{}\"", agent_,
+                            done.request, result.text));
+    if (replied) ++run_.coverage.operations;
+    if (planned_ && result.outcome == cluster::Outcome::Unknown) report_unanswered(done.request);
+    if (!workload_->next && (replied || !workload_->awaits_replies))
+      std::erase(workload_->final_lines, done.request);
+  }
+
+  Callers& all_;
+  ServiceRun& run_;
+  SimulatedBox& box_;
+  const std::optional<app::WorkloadContext> own_context_;
+  const app::WorkloadContext& context_;
+  const std::string agent_;
+  const bool is_store_;
+  Planned* const planned_;
+  std::optional<app::TerminalWorkload> own_workload_;
+  std::optional<app::TerminalWorkload>& workload_;
+  CheckedCalls calls_;
+  gateways::ZmqSessions gateway_;
+  std::deque<Open> open_;
+  bool failed_ = false;     // since the last tick
+  std::int64_t began_ = 0;  // the moment of that tick
+};
+
+Callers::Callers(ServiceRun& run) : run_(run) {
+  for (const auto& [id, plan] : run.grid.agents)
+    if (has_callers(run, id) && !is_checked_store(run, id))
+      for (const auto& [name, box] : run.scenario.boxes)
+        planned_[{box, id}].context.emplace(run.new_context(id));
+  auto slots = plan_calls(run.scenario, planned_.size(), run.seed);
+  std::size_t next = 0;
+  for (auto& [key, caller] : planned_) caller.slots = std::move(slots[next++]);
+}
+
+void Callers::started(SimulatedBox& box) {
+  for (const auto& [id, plan] : run_.grid.agents) {
+    if (!has_callers(run_, id)) continue;
+    Planned* const planned = is_checked_store(run_, id) ? nullptr : &planned_.at({box.number, id});
+    box.add(std::make_unique<Caller>(*this, box, id, planned));
+  }
+}
+
+std::string Callers::describe() const {
+  return run_.scenario.requires_replies ? "checked: without faults, every call is answered\n" : "";
+}
+
+void Callers::finish() {
+  if (auto what = history.violation()) run_.fail(*std::move(what));
+}
+
+}  // namespace ovid::harness

@@ -1,0 +1,10 @@
+harness_clients_files = files(
+  'call_plan.cpp',
+  'caller.cpp',
+  'operator.cpp',
+  'operator_network.cpp',
+  'redis_clients.cpp',
+  'redis_waiters.cpp',
+  'redis_workload.cpp',
+  'scripted.cpp',
+)

@@ -1,0 +1,10 @@
+harness_faults_files = files(
+  'agent_network.cpp',
+  'agent_releases.cpp',
+  'change_stress.cpp',
+  'disk_losses.cpp',
+  'message_faults.cpp',
+  'planned_restarts.cpp',
+  'upgrades.cpp',
+  'wrong_clocks.cpp',
+)
