@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/planner.hpp"

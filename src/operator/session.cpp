@@ -5,6 +5,7 @@
 #include <memory>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"

@@ -2,6 +2,7 @@
 
 #include "held_calls.hpp"
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 namespace ovid::gateways {

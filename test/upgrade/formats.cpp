@@ -16,6 +16,7 @@
 
 #include <cxxabi.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "app/commands/operate/backup_file.hpp"
 #include "cluster/box/box_store.hpp"

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/fence.hpp"

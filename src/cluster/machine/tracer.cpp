@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cluster/machine/machine.hpp"
 #include "core/base/text_hash.hpp"

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "config/box_reader.hpp"
 #include "config/service/matrix.hpp"

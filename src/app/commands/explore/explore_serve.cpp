@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "app/commands/explore/explore_report.hpp"
 #include "app/commands/explore/workers.hpp"

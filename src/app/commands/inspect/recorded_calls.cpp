@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "analysis/history/recorder.hpp"
 #include "core/base/cannot_start.hpp"

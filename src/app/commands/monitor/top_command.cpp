@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "analysis/feed/overview.hpp"
 #include "app/commands/monitor/feed_news.hpp"

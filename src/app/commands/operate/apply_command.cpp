@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "app/commands/operate/file_differences.hpp"
 #include "app/commands/operate/progress.hpp"
