@@ -73,7 +73,7 @@ cli11 = dependency('CLI11', include_type: 'system')
 
 # Each library is one translation unit made of whole directories. Most of the compile time goes
 # into instantiating the same templates, once per unit, so the units are few and large. A program
-# with planted bugs (test/planted) replaces a whole library, and uses the `*_sources` lists for it.
+# with planted bugs (test/support/planted) replaces a whole library, and uses the `*_sources` lists for it.
 
 # For code that is not on the path of a message.
 cold = get_option('optimization') == '2' ? ['optimization=1'] : []

@@ -7,7 +7,7 @@ import pathlib
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "operations"))
+sys.path.append(str(HERE.parent / "system/service"))
 harness = importlib.import_module("cluster")
 configurations = importlib.import_module("configurations")
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "../store/machine.hpp"
+#include "../unit/core/store/machine.hpp"
 #include "input.hpp"
 
 namespace ovid::fuzz {

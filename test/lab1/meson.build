@@ -1,4 +1,4 @@
-# The nodes of this build through a `process` that lies beside it; test/python has tests of
+# The nodes of this build through a `process` that lies beside it; test/system/lab_tools has tests of
 # python/threephase/process.
 configure_file(input: 'process.in', output: 'process', configuration: {'ovid': ovid.full_path()})
 # Two scripts that start with b cover total failure; those with t try each order of recovery.

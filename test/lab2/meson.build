@@ -1,4 +1,4 @@
-# The nodes of this build through a `process` that lies beside it; test/python has tests of
+# The nodes of this build through a `process` that lies beside it; test/system/lab_tools has tests of
 # python/paxos/process.
 configure_file(input: 'process.in', output: 'process', configuration: {'ovid': ovid.full_path()})
 test('grading paxos', python,

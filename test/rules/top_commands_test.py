@@ -90,7 +90,7 @@ class CheckTest(CommandsTest):
                                 self.stage("sanitizers", "--suite unit --suite fuzz", "build-asan")])
 
     def readme_ends_with(self, script: str) -> None:
-        path = self.checkout / "test/bare/run"
+        path = self.checkout / "test/system/bare/run"
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"#!/bin/sh\n{script}\n")
         path.chmod(0o755)

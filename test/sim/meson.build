@@ -56,5 +56,8 @@ if get_option('b_sanitize') == 'none'
   # Replicas with a leader: a store whose clients must see it as one, and requests in a log.
   test('agreement', python, args: ['-B', files('agreement_test.py'), ovid], suite: 'sim', timeout: 300)
   test('agreement long', python, args: ['-B', files('agreement_test.py'), ovid], kwargs: long_test)
-  subdir('mutants')
+  subdir('core')
 endif
+subdir('paxos')
+subdir('three_phase_commit')
+subdir('cluster')

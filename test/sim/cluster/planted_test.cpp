@@ -1,0 +1,74 @@
+// Each bug of planted.txt must be found by its scenario: a campaign of campaigns.ini, or a scripted
+// run of scenarios.hpp. Run it from the top of the repository.
+
+#include "../../support/planted/planted.hpp"
+
+#include <fstream>
+#include <map>
+#include <sstream>
+#include <stdexcept>
+
+#include "../../support/planted/bugs.hpp"
+#include "../../unit/cluster/scenarios.hpp"
+#include "../../unit/cluster/version_kinds.hpp"
+#include "stream_kinds.hpp"
+
+#include "app/commands/sim/sim_command.hpp"
+
+namespace {
+
+ovid::sim::CampaignOptions campaign_of(const std::string& arguments) {
+  ovid::app::RawSim raw;
+  raw.kinds = ovid::app::kinds_of_ovid();
+  for (const auto& kind : ovid::test::stream::kinds()) raw.kinds.push_back(kind);
+  ovid::test::versions::add_kinds(raw.kinds);
+  const std::map<std::string, std::string*> options{{"--apply", &raw.apply},
+                                                    {"--faults", &raw.faults}};
+  std::istringstream words(arguments);
+  words >> raw.file;
+  for (std::string option; words >> option;) {
+    if (option == "--progress")
+      raw.progress = true;
+    else if (option == "--seconds")
+      words >> raw.seconds;
+    else if (option == "--fault-count")
+      words >> raw.fault_count;
+    else
+      words >> *options.at(option);
+  }
+  return std::get<ovid::app::SimOptions>(sim_options_of(raw)).campaign;
+}
+
+std::map<std::string, ovid::sim::CampaignOptions> read_campaigns() {
+  std::map<std::string, ovid::sim::CampaignOptions> campaigns;
+  std::ifstream file("test/sim/cluster/campaigns.ini");
+  std::string name;
+  for (std::string line; std::getline(file, line);) {
+    if (line.starts_with('[')) name = line.substr(1, line.size() - 2);
+    const bool has_own_program = name == "tickets" || name == "election" || name == "next release";
+    if (line.starts_with("run = ") && !has_own_program)
+      campaigns[name] = campaign_of(line.substr(6));
+  }
+  campaigns[""] = campaigns.at("store");
+  campaigns["changes"] = campaigns.at("store changes");
+  return campaigns;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  using namespace ovid;
+  const auto campaigns = read_campaigns();
+  for (const test::PlantedBug& bug : test::kPlanted)
+    if (!campaigns.contains(bug.scenario) && !test::scenarios::kAll.contains(bug.scenario))
+      throw std::runtime_error(bug.name + ": unknown scenario " + bug.scenario);
+  const auto simulated = [&](std::uint64_t) { return campaigns.at(test::active_bug().scenario); };
+  const auto run = [&](std::uint64_t seed) -> std::optional<std::string> {
+    const auto scripted = test::scenarios::kAll.find(test::active_bug().scenario);
+    if (scripted == test::scenarios::kAll.end())
+      return sim::run_seed(simulated(seed), seed).violation;
+    if (seed == 1) scripted->second();
+    return std::nullopt;
+  };
+  return test::search_planted(argc, argv, {.seeds = 500, .run = run, .simulated = simulated});
+}

@@ -1,0 +1,12 @@
+// `ovid` with the kinds of stream_kinds.hpp and version_kinds.hpp.
+
+#include "../../unit/cluster/version_kinds.hpp"
+#include "stream_kinds.hpp"
+
+#include "ovid/app/program.hpp"
+
+int main(int argc, char** argv) {
+  ovid::app::AgentKinds kinds = ovid::test::stream::kinds();
+  ovid::test::versions::add_kinds(kinds);
+  return ovid::app::program(argc, argv, kinds);
+}

@@ -1,0 +1,3 @@
+subdir('planted')
+test('system isolate', python, args: ['-B', files('isolate_test.py'), '-v'],
+  env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)

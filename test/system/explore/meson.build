@@ -1,0 +1,11 @@
+# For the state counts, and for measure.py, which is why it is optimized.
+two_phase = executable('two_phase', 'two_phase_main.cpp',
+  link_args: test_linker, dependencies: app_dep)
+if python_package.length() > 0
+  explore_test = [package_runner, files('command_test.py')]
+  test('package explore', package_python, args: explore_test, env: package_env,
+    depends: [python_package, two_phase], suite: 'system', timeout: 300)
+  test('package explore long', package_python, args: [explore_test, '-k', 'published'],
+    env: package_env + {'OVID_LONG': '1'}, depends: [python_package, two_phase], suite: 'long',
+    timeout: 1800)
+endif

@@ -1,0 +1,90 @@
+"""share/ovid.rules.yml, evaluated by `promtool test rules` on one sample per minute."""
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+RULES = pathlib.Path(__file__).resolve().parents[3] / "share" / "ovid.rules.yml"
+ONE_CRASH, CRASH_LOOP, OUTAGE = "0x4 1x5", "0+1x10", "0x4 60+60x5"
+
+
+def series(name, values, **labels):
+    labels = {"job": "ovid", "instance": "a", **labels}
+    pairs = ",".join(f'{key}="{value}"' for key, value in labels.items())
+    return {"series": f"{name}{{{pairs}}}", "values": values}
+
+
+def grid(uptime="0+60x10", ended="0x10", outage="0x10", instance="a", large=False):
+    """What six nodes report about the seventh."""
+    peer, reason = ({}, {}) if large else ({"peer": 6}, {"reason": "refused"})
+    found = [series("up", "1x10", instance=instance)]
+    for node in range(6):
+        own = {"node": node, "instance": instance}
+        found += [series("ovid_uptime_seconds", uptime, **own),
+                  series("ovid_outage_seconds", outage, **own, **peer),
+                  series("ovid_ended_sessions_total", ended, **own, **peer, **reason)]
+    return found
+
+
+class AlertsTest(unittest.TestCase):
+    def assert_firing(self, samples, *alerts, peer=None):
+        """Exactly these alerts fire after ten minutes, once each."""
+        label = "" if peer is None else f',peer="{peer}"'
+        check = {"expr": 'count by (alertname, peer) (ALERTS{alertstate="firing"})',
+                 "eval_time": "10m",
+                 "exp_samples": [{"labels": f'{{alertname="{name}"{label}}}', "value": 1}
+                                 for name in alerts]}
+        with tempfile.TemporaryDirectory() as directory:
+            shutil.copy(RULES, directory)
+            pathlib.Path(directory, "test.yml").write_text(json.dumps({
+                "rule_files": [RULES.name],
+                "tests": [{"interval": "1m", "input_series": samples,
+                           "promql_expr_test": [check]}]}))
+            done = subprocess.run(["promtool", "test", "rules", "test.yml"], cwd=directory,
+                                  capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_a_healthy_grid_and_a_single_restart_are_quiet(self):
+        self.assert_firing(grid())
+        self.assert_firing(grid(ended=ONE_CRASH))
+
+    def test_one_crash_among_seven_is_only_a_node_down(self):
+        self.assert_firing(grid(ended=ONE_CRASH, outage=OUTAGE), "NodeDown", peer=6)
+        self.assert_firing(grid(ended=ONE_CRASH, outage=OUTAGE, large=True), "NodeDown")
+
+    def test_a_crash_loop_is_reported(self):
+        self.assert_firing(grid(ended=CRASH_LOOP), "SessionsEnd", peer=6)
+        self.assert_firing(grid(ended=CRASH_LOOP, large=True), "SessionsEnd")
+
+    def test_a_dead_grid_is_reported_even_beside_a_healthy_one(self):
+        dead = grid("0+60x7 stale", "0x7 stale", "0x7 stale")
+        self.assert_firing(dead, "AllNodesDown")
+        self.assert_firing(dead + grid(instance="b"), "AllNodesDown")
+
+    def test_a_group_is_reported_if_no_replica_has_a_leader(self):
+        isolated = grid() + [series("ovid_has_leader", "1x4 0x5", node="a", group="kv")]
+        self.assert_firing(isolated, "NoLeader")
+        self.assert_firing(isolated + [series("ovid_has_leader", "1x10", node="b", group="kv")])
+
+    def test_a_slow_or_blocked_disk_is_reported(self):
+        for values, alerts in (("0x10", ()), ("0x4 1x5", ("DiskSlow",)),
+                               ("0x4 2x5", ("DiskBlocked",))):
+            disks = [series("ovid_disk_state", values, node="a", group=group) for group in "xy"]
+            self.assert_firing(grid() + disks, *alerts)
+
+    def test_a_frozen_grid_is_reported(self):
+        self.assert_firing(grid(uptime="0+60x4 240x5"), "AllNodesDown")
+
+    def test_a_dead_or_unconfigured_exporter_is_reported(self):
+        self.assert_firing([series("up", "1x4 0x5")], "ExporterDown")
+        self.assert_firing([series("up", "1x10", job="other")], "ExporterDown")
+
+
+if __name__ == "__main__":
+    if not shutil.which("promtool"):
+        print("skipped: promtool is not installed (Debian 12 package: prometheus)")
+        sys.exit(77)
+    unittest.main()

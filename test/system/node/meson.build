@@ -1,0 +1,15 @@
+# suite system: real processes, driven as users drive them.
+foreach name : ['boxes', 'chat', 'configuration', 'data', 'doctor', 'feed', 'hostile_clients',
+    'hostile_mesh', 'limits', 'linearizable', 'log', 'metrics', 'options', 'paxos', 'promises', 'recording',
+    'resources', 'signals', 'start_and_end']
+  test('system ' + name.replace('_', ' '), python, args: ['-B', files(name + '_test.py'), '-v'],
+    env: system_env, depends: ovid, suite: 'system', timeout: 300)
+endforeach
+
+# The long forms use the default failure timeout, so they run alone.
+foreach name : ['feed', 'hostile_clients', 'hostile_mesh', 'log', 'promises', 'resources',
+    'start_and_end']
+  test('system ' + name.replace('_', ' ') + ' long', python,
+    args: ['-B', files(name + '_test.py'), '-v'], env: system_env + {'OVID_LONG': '1'},
+    depends: ovid, suite: 'long', timeout: 600, is_parallel: false)
+endforeach

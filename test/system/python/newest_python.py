@@ -1,0 +1,56 @@
+"""Runs the package's tests on the Python that test/system/deployment/prepare has downloaded.
+
+usage: newest_python.py BUILD_DIRECTORY [ARGUMENT OF PYTEST...]
+
+Only the extension module is compiled again; it is linked with the libraries of the build."""
+import os
+import pathlib
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+
+
+def lines_of(*command):
+    return subprocess.check_output(command, text=True).splitlines()
+
+
+def build_package(build, python, package):
+    """Repeats ninja's last two commands for the module, with other headers and other outputs."""
+    [module] = (build / "src/python/ovid").glob("_native.*.so")
+    shutil.copytree(module.parent, package, ignore=shutil.ignore_patterns("_native.*.so*"))
+    commands = [shlex.split(line) for line in lines_of(
+        "ninja", "-C", build, "-t", "commands", module.relative_to(build))]
+    link = commands[-1]
+    [unit] = [word for word in link if word.endswith(".o")]
+    [compiler] = [words for words in commands[:-1] if unit in words]
+    headers = lines_of(python, "-c", "import pybind11, sysconfig\n"
+                       "print(pybind11.get_include()); print(sysconfig.get_path('include'))")
+    first_flag = next(index for index, word in enumerate(compiler) if word.startswith("-"))
+    compiler[first_flag:first_flag] = [f"-isystem{each}" for each in headers]
+    outputs = {unit: package / "unit.o", unit + ".d": package / "unit.d",
+               str(module.relative_to(build)): package / "_native.so"}
+    for words in (compiler + ["-O0", "-Wno-error"], link):
+        subprocess.run([outputs.get(word, word) for word in words], cwd=build, check=True)
+
+
+def main(build, *arguments):
+    build = pathlib.Path(build).resolve()
+    python = build / "deployment/python/bin/python"
+    if not python.exists():
+        print("skipped: test/system/deployment/prepare has not created python; it needs micromamba")
+        return 77
+    print(*lines_of(python, "--version"), flush=True)
+    with tempfile.TemporaryDirectory() as directory:
+        build_package(build, python, pathlib.Path(directory, "ovid"))
+        # pip_test.py would compile everything.
+        return subprocess.run(
+            [python, "-B", HERE / "run.py", f"--ignore={HERE}/pip_test.py", *(arguments or [HERE])],
+            env={**os.environ, "OVID_BUILD": str(build), "PYTHONPATH": directory}).returncode
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

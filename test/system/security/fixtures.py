@@ -1,0 +1,89 @@
+"""Shared by the security tests. $PYTHONPATH must include test/system/service."""
+import ctypes
+import json
+import socket
+import subprocess
+import unittest
+
+from cluster import wait_until
+from configurations import store_service
+from service import Service
+
+try:
+    import zmq
+    import zmq.auth
+except ImportError:
+    zmq = None
+
+needs_pyzmq = unittest.skipUnless(zmq, "needs pyzmq")
+CLONE_NEWNS = 0x20000
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.grid = Service(store_service("ab"))
+        self.addCleanup(self.grid.close)
+
+    def fails(self, message, *arguments, status=1):
+        result = self.grid.run(*arguments)
+        self.assertIn(message, result.stdout + result.stderr)
+        self.assertEqual(result.returncode, status, result)
+
+    def keys(self, *options):
+        return self.grid.check("keys", self.grid.file, *options)
+
+    def node(self, number, *options):
+        """Starts one of two chatroom nodes, and returns its master connection."""
+        port = 10000 + number
+        self.grid.spawn(str(number), "node", str(number), "2", str(port), *options)
+        return self.grid.connect(port)
+
+    def meet(self, *masters):
+        for master in masters:
+            wait_until(lambda: master.ask("alive") == "alive 0,1", "the nodes to meet")
+
+    def logs(self, name, text):
+        wait_until(lambda: text in self.grid.log(name), f"{name} to log '{text}'")
+
+    def findings(self, *arguments):
+        result = self.grid.run("doctor", "--json", *arguments)
+        kinds = [each["kind"] for each in json.loads(result.stdout)["findings"] if each["wrong"]]
+        self.assertEqual(result.returncode, 1 if kinds else 0)
+        return kinds
+
+    def zmq_socket(self, kind):
+        context = zmq.Context()
+        self.addCleanup(context.destroy, 0)
+        return context.socket(kind)
+
+    def dealer(self, port, secret=None, server=None):
+        dealer = self.zmq_socket(zmq.DEALER)
+        self.addCleanup(dealer.close, 0)
+        dealer.rcvtimeo = 60_000
+        if secret:
+            dealer.curve_publickey, dealer.curve_secretkey = self.certificate(secret)
+            dealer.curve_serverkey = self.certificate(server)[0]
+        dealer.connect(f"tcp://127.0.0.1:{port}")
+        return dealer
+
+    def certificate(self, stem):
+        return zmq.auth.load_certificate(self.grid.directory / f"{stem}.key_secret")
+
+    def private_hosts(self, silent_dns=False):
+        """Returns the file that is /etc/hosts from now on, in a private mount namespace."""
+        if ctypes.CDLL(None).unshare(CLONE_NEWNS) or subprocess.run(
+                ["mount", "--make-rprivate", "/"], capture_output=True).returncode:
+            self.skipTest("cannot create a mount namespace")
+        files = {"hosts": "", "host.conf": "multi on\n",
+                 "nsswitch.conf": f"hosts: files {'dns' if silent_dns else ''}\n",
+                 "resolv.conf": "nameserver 127.0.0.1\noptions timeout:30 attempts:5\n"}
+        for name, text in files.items():
+            path = self.grid.directory / name
+            path.write_text(text)
+            if subprocess.run(["mount", "-n", "--bind", path, f"/etc/{name}"]).returncode:
+                self.skipTest(f"cannot replace /etc/{name}")
+            self.addCleanup(subprocess.run, ["umount", "-nl", f"/etc/{name}"], check=True)
+        self.dns = self.grid.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        self.dns.bind(("127.0.0.1", 53))
+        self.dns.settimeout(60)
+        return self.grid.directory / "hosts"

@@ -1,0 +1,156 @@
+"""Real `ovid` processes that share a temporary working directory. $OVID names the program."""
+import contextlib
+import json
+import os
+import pathlib
+import select
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+OVID = os.path.abspath(os.environ.get("OVID", ROOT / "build" / "ovid"))
+TIMEOUT = 60  # seconds; only a failing test waits this long
+CONFIGURATION = "grid.json"
+OPERATOR = "operator"  # the machine of every process that has none of its own
+
+
+def isolate():
+    """Enters a new network namespace, where every port is free, or skips the test program."""
+    sys.path.append(str(ROOT / "python"))
+    from lab import namespace
+    try:
+        namespace.enter()
+    except OSError as error:
+        print(f"skipped: cannot create a network namespace: {error}")
+        sys.exit(77)
+
+
+def wait_until(condition, what):
+    """Returns the first true result of `condition`."""
+    deadline = time.monotonic() + TIMEOUT
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"timed out waiting for {what}")
+        time.sleep(0.05)
+    return result
+
+
+class Lines:
+    """A line protocol on two borrowed file objects."""
+
+    def __init__(self, requests, replies):
+        self.requests, self.replies = requests, replies
+        self.received = b""
+
+    def fileno(self):
+        return self.replies.fileno()
+
+    def send(self, line):
+        self.requests.write(line.encode() + b"\n")
+        self.requests.flush()
+
+    def receive(self, timeout=TIMEOUT):
+        """Raises TimeoutError or EOFError if there is no complete line."""
+        while b"\n" not in self.received:
+            if not select.select([self], [], [], timeout)[0]:
+                raise TimeoutError("no reply")
+            if not (data := os.read(self.fileno(), 1 << 16)):
+                raise EOFError("the process has exited")
+            self.received += data
+        line, self.received = self.received.split(b"\n", 1)
+        return line.decode()
+
+    def ask(self, line):
+        self.send(line)
+        return self.receive()
+
+
+class Cluster(contextlib.ExitStack):
+    """Closing it kills the processes and removes the directory. An exception prints their logs."""
+
+    file = CONFIGURATION
+
+    def __init__(self, agents=None, machines=None):
+        """`machines` maps a box to its network namespace (faults/namespaces.py)."""
+        super().__init__()
+        self.directory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
+        self.environment = {**os.environ, "XDG_RUNTIME_DIR": str(self.directory)}
+        self.machines = machines or {}
+        self.processes = {}
+        self.terminals = {}
+        self.push(self._shut_down)
+        if agents:
+            self.configure(agents)
+
+    def configure(self, agents, file=CONFIGURATION):
+        (self.directory / file).write_text(json.dumps(agents, indent=1))
+
+    def machine(self, name):
+        return self.machines.get(name, self.machines.get(OPERATOR))
+
+    def on_machine(self, name):
+        return self.machine(name).entered() if self.machine(name) else contextlib.nullcontext()
+
+    def command(self, name, arguments):
+        return [*getattr(self.machine(name), "prefix", ()), OVID, *arguments]
+
+    def run(self, *arguments, stdin=""):
+        """Runs an `ovid` command to completion."""
+        with self.on_machine(OPERATOR):
+            return subprocess.run(self.command(OPERATOR, arguments), input=stdin, text=True,
+                                  capture_output=True, cwd=self.directory, env=self.environment,
+                                  timeout=2 * TIMEOUT)
+
+    def popen(self, name, *arguments, **options):
+        with self.on_machine(name):
+            return subprocess.Popen(self.command(name, arguments), stdin=subprocess.PIPE,
+                                    stdout=subprocess.PIPE, cwd=self.directory,
+                                    env=self.environment, **options)
+
+    def spawn(self, name, *arguments):
+        """Starts an `ovid` command and returns its terminal."""
+        assert name not in self.processes
+        with open(self.directory / f"{name}.stderr", "ab") as log:
+            process = self.popen(name, *arguments, stderr=log)
+        self.processes[name] = process
+        self.terminals[name] = Lines(process.stdin, process.stdout)
+        return self.terminals[name]
+
+    def start(self, *boxes):
+        for box in boxes:
+            self.spawn(box, "run", self.file, box)
+
+    def ask(self, box, line):
+        return self.terminals[box].ask(line)
+
+    def connect(self, port):
+        """Connects to a master port as soon as it is open."""
+        master = self.enter_context(socket.socket())
+        wait_until(lambda: master.connect_ex(("127.0.0.1", port)) == 0, f"port {port}")
+        return Lines(self.enter_context(master.makefile("wb")), master)
+
+    def stop(self, *names, how=signal.SIGTERM):
+        for name in names:
+            # Sent later, SIGCONT could cancel the SIGSTOP that LeakSanitizer waits for at exit.
+            if how != signal.SIGKILL:
+                self.processes[name].send_signal(signal.SIGCONT)
+            self.processes[name].send_signal(how)
+        for name in names:
+            self.processes[name].communicate(timeout=TIMEOUT)
+            del self.processes[name], self.terminals[name]
+
+    def kill(self, *names):
+        self.stop(*names, how=signal.SIGKILL)
+
+    def log(self, name):
+        return (self.directory / f"{name}.stderr").read_text(errors="replace")
+
+    def _shut_down(self, error_type, *_):
+        self.kill(*self.processes)
+        for log in sorted(self.directory.glob("*.stderr")) if error_type else ():
+            for line in self.log(log.stem).splitlines()[-8:]:
+                print(f"{log.stem} | {line[:300]}", file=sys.stderr)

@@ -1,0 +1,192 @@
+"""Seeded random commands get the same replies from the gateway and from redis-server."""
+import contextlib
+import os
+import pathlib
+import random
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+
+import collection_commands
+import redis_sessions
+import script_commands
+import string_commands
+from cluster import isolate, wait_until
+from configurations import store_service
+from resp import Redis
+from service import Service
+
+# Its table of commands is generated from the store's; a unit test keeps it current.
+MANUAL = pathlib.Path(__file__).parents[3] / "docs/reference/redis.md"
+# Each has random_command(rng) and comparable(command, reply).
+GENERATORS = [string_commands, collection_commands]
+SEEDS = range(200 if os.environ.get("OVID_LONG") else 4)
+
+
+def in_script(command, comparable):
+    """Keys of two slots give the script access to all."""
+    return (["eval", "return redis.pcall(unpack(ARGV))", 2, "a", "b", *command],
+            lambda _, reply: comparable(command, reply))
+
+
+def random_requests(seed):
+    """Lists of (command, comparable): a single command, or a whole transaction."""
+    rng = random.Random(seed)
+
+    def draw():
+        generator = rng.choice(GENERATORS)
+        return generator.random_command(rng), generator.comparable
+
+    def plain(*command):
+        return list(command), None
+
+    for _ in range(2500):
+        first, chance = draw(), rng.random()
+        if chance < 0.01:
+            yield [plain("select", rng.choice([0, 0, 1, 15]))]
+        elif chance < 0.06:
+            yield [plain("watch", rng.choice(string_commands.WORDS["k"]))]
+        elif chance < 0.15 or first[0][0].startswith("b"):  # nothing blocks in a transaction
+            yield [plain("multi"), first, *(draw() for _ in range(rng.randrange(3))),
+                   plain(rng.choice(["exec"] * 9 + ["discard"]))]
+        elif chance < 0.2:
+            yield [in_script(*first)]
+        else:
+            yield [first]
+
+
+def raw_reply(client):
+    """The bytes of a simple reply, or [header, element, ...], in either version of the protocol."""
+    line = client.replies.readline()
+    if line[:1] in (b"$", b"=") and int(line[1:]) >= 0:
+        return line + client.replies.read(int(line[1:]) + 2)
+    per_entry = {b"*": 1, b"~": 1, b">": 1, b"%": 2}.get(line[:1])
+    if per_entry and int(line[1:]) >= 0:
+        return [line, *(raw_reply(client) for _ in range(per_entry * int(line[1:])))]
+    return line
+
+
+def comparable_replies(client, request):
+    *replies, last = (raw_reply(client) for _ in request)
+    if replies and isinstance(last, list):
+        return replies, last[0], [comparable(command, reply) for (command, comparable), reply
+                                  in zip(request[1:], last[1:])]
+    command, comparable = request[-1]
+    return replies, comparable(command, last) if comparable else last
+
+
+def scan(client, *options):
+    cursor, keys = client("SCAN", 0, *options)
+    while cursor != "0":
+        cursor, page = client("SCAN", cursor, *options)
+        keys += page
+    return set(keys)
+
+
+def connect_to_reference():
+    with contextlib.suppress(ConnectionRefusedError):
+        return Redis("127.0.0.1", 6400)
+
+
+class Differential(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.service = cls.enterClassContext(Service(store_service()))
+        server = cls.enterClassContext(subprocess.Popen(
+            ["redis-server", "--bind", "127.0.0.1", "--port", "6400", "--save", ""],
+            cwd=cls.service.directory, stdout=subprocess.DEVNULL))
+        cls.addClassCleanup(server.kill)
+        cls.service.start_all()
+
+    def connect(self, box="a", version=2):
+        clients = (self.service.redis(box),
+                   self.enterContext(wait_until(connect_to_reference, "redis-server")))
+        for client in clients:
+            client.send(["HELLO", version], ["FLUSHALL"])
+            raw_reply(client)
+            self.assertEqual(raw_reply(client), b"+OK\r\n")
+        return clients
+
+    def compare(self, clients, commands):
+        for client in clients:
+            client.send(*commands)
+        for command in commands:
+            self.assertEqual(*map(raw_reply, clients), command)
+
+    def test_random_commands(self):
+        for seed in SEEDS:
+            clients = self.connect("abc"[seed % 3], 2 + seed % 2)
+            requests = list(random_requests(seed))
+            with self.subTest(seed=seed):
+                for client in clients:
+                    client.send(*(command for request in requests for command, _ in request))
+                for request in requests:
+                    self.assertEqual(*(comparable_replies(client, request) for client in clients),
+                                     [command for command, _ in request])
+
+    def test_random_patterns(self):
+        rng = random.Random(1)
+        clients = self.connect()
+        self.compare(clients, [["SET", key, 1] for key in string_commands.KEYS])
+        for i in range(1000):
+            pattern = "".join(rng.choices("aab***?[[]^-\\", k=rng.randrange(7)))
+            self.assertEqual(*(set(client("KEYS", pattern)) for client in clients), pattern)
+            if i % 20 == 0:
+                options = ["MATCH", pattern, "COUNT", rng.randrange(1, 9)]
+                self.assertEqual(*(scan(client, *options) for client in clients), options)
+
+    def compare_session(self, session, version):
+        """Returns the names of the commands that have succeeded."""
+        clients = self.connect(version=version)
+        succeeded = set()
+        for name, *arguments in session:
+            for client in clients:
+                client.send([name.lstrip("~"), *arguments])
+            replies = [raw_reply(client) for client in clients]
+            self.assertEqual(*(each[0] if name[0] == "~" else each for each in replies),
+                             [name, *arguments])
+            if replies[0][:1] != b"-" and replies[0] != b"+QUEUED\r\n":
+                succeeded.add(name.lstrip("~"))
+        return succeeded
+
+    def test_every_command_succeeds_as_in_redis_in_both_versions(self):
+        table = MANUAL.read_text().split("| group | commands |")[1].split("\n\n")[0]
+        for version in (2, 3):
+            untested = set(re.findall(r"`(\w+)`", table.lower()))
+            self.assertIn("get", untested)
+            for session in redis_sessions.sessions():
+                with self.subTest(version=version, session=session[0]):
+                    untested -= self.compare_session(session, version)
+            self.assertEqual(untested, set(), "add them to redis_sessions.txt")
+
+    def test_random_scripts(self):
+        for seed in SEEDS:
+            rng = random.Random(seed)
+            clients = self.connect("abc"[seed % 3], 2 + seed % 2)
+            commands = [script_commands.random_command(rng) for _ in range(500)]
+            with self.subTest(seed=seed):
+                for client in clients:
+                    client.send(["script", "flush"], *commands)
+                    raw_reply(client)
+                for command in commands:
+                    self.assertEqual(*(script_commands.comparable(command, raw_reply(client))
+                                       for client in clients), command)
+
+    def test_inline_commands_and_protocol_errors(self):
+        for stream in (b"\r\n*0\r\n*-1\r\n  echo\t\"a\\x41\\n\\\"\"\necho 'b\\'\\n'\r\necho ''\n",
+                       b'echo "a\r\n', b'echo "a"b\r\n', b"*x\r\n", b"*1\r\n:1\r\n",
+                       b"*1\r\n$-1\r\n", b"*1\r\n$999999999999\r\n", b"*99999999999\r\n"):
+            clients = self.connect()
+            for client in clients:
+                client.socket.sendall(stream + b"quit\r\n")
+            self.assertEqual(*(client.replies.read() for client in clients), stream)
+
+
+if __name__ == "__main__":
+    if not shutil.which("redis-server"):
+        print("skipped: redis-server is not installed")
+        sys.exit(77)
+    isolate()
+    unittest.main()

@@ -1,0 +1,28 @@
+# The pretended next release. Only `cluster` and `kvs` are compiled again, so the headers that it
+# changes must not declare anything whose layout another library depends on.
+next_headers = files(
+  '../../../src/cluster/machine/entry.hpp',
+  '../../../src/cluster/machine/machine.hpp',
+  '../../../src/cluster/replica/applier.hpp',
+)
+next_sources = custom_target('next_sources', input: 'next_release.txt',
+  output: ['next_cluster.cpp', 'next_kvs.cpp'], depend_files: plant,
+  command: [python, '-B', plant, '@INPUT@', '@OUTPUT0@', next_headers, cluster_sources,
+    '--', '@OUTPUT1@', kvs_files])
+ovid_next = executable('ovid_next', 'next_main.cpp', next_sources,
+  cpp_args: ['-w', '-include', meson.current_source_dir() / 'old_release.hpp'],
+  override_options: cold + ['unity=off'], link_args: test_linker,
+  dependencies: [app_dep, scripting, xxhash])
+
+upgrade_env = {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path(),
+  'PYTHONPATH': meson.project_source_root() / 'test/system/service'}
+test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade_env,
+  depends: [ovid, ovid_next], suite: 'system', timeout: 600)
+test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
+  suite: 'sim', timeout: 900)
+
+# The build directory holds the headers of the next release, which this program must not see.
+formats = executable('formats', 'formats.cpp', override_options: test_options,
+  implicit_include_directories: false,
+  link_args: test_linker, link_with: [cluster, kvs, paxos], dependencies: core_dep)
+test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: 'unit')

@@ -1,0 +1,6 @@
+unit_analysis += files(
+  'checker_test.cpp',
+  'drawing_test.cpp',
+  'jepsen_test.cpp',
+  'reading_test.cpp',
+)

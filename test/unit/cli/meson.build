@@ -1,0 +1,4 @@
+unit_app += files(
+  'arguments_test.cpp',
+  'surroundings_test.cpp',
+)

@@ -1,0 +1,4 @@
+unit_services += files(
+  'json_test.cpp',
+  'reader_test.cpp',
+)

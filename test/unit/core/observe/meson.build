@@ -1,0 +1,5 @@
+unit_analysis += files(
+  'chronicle_test.cpp',
+  'event_test.cpp',
+  'stream_test.cpp',
+)

@@ -1,0 +1,4 @@
+unit_analysis += files(
+  'codec_test.cpp',
+  'reader_test.cpp',
+)

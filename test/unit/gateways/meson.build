@@ -1,0 +1,4 @@
+unit_services += files(
+  'resp_session_test.cpp',
+  'zmq_sessions_test.cpp',
+)

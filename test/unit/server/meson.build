@@ -1,0 +1,5 @@
+unit_app += files(
+  'log_line_test.cpp',
+  'log_writer_test.cpp',
+  'node_options_test.cpp',
+)
