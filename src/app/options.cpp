@@ -14,6 +14,7 @@
 
 #include "app/commands/labs/paxos_compare.hpp"
 #include "app/commands/labs/paxos_config.hpp"
+#include "app/features_command.hpp"
 #include "cli/arguments.hpp"
 #include "cli/help.hpp"
 
@@ -218,6 +219,10 @@ std::vector<Command> inspection_commands() {
               {"DIR [options]", "inspect, verify or compact a data directory",
                "--verify --dump --compact", "ovid-data --verify"},
               declare_data, data_options_of),
+      command<std::monostate>(
+          "features", {"[options]", "list the optional features of this build", "", "| grep curve"},
+          [](CLI::App&, std::monostate&) {},
+          [](std::monostate) { return as_typed(Answer{feature_table()}); }),
   };
 }
 

@@ -176,6 +176,10 @@ void configure(httplib::Server& server, const std::string& token) {
 
 }  // namespace
 
+bool can_serve() {
+  return true;
+}
+
 void serve(Model& model, const ServeOptions& options) {
   const std::string token = make_secret();
   Jobs jobs;
@@ -213,6 +217,10 @@ void serve(Model& model, const ServeOptions& options) {
 #else
 
 namespace ovid::stepper {
+
+bool can_serve() {
+  return false;
+}
 
 void serve(Model& /*model*/, const ServeOptions& /*options*/) {
   throw base::CannotStart("--serve needs a build with cpp-httplib (libcpp-httplib-dev)");

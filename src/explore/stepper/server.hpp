@@ -21,8 +21,10 @@ struct ServeOptions {
   std::function<bool()> should_stop{};
 };
 
-/// Calls the model on this thread. Throws base::CannotStart if the port is taken, or if Ovid was
-/// built without cpp-httplib.
+/// False if Ovid was built without cpp-httplib.
+bool can_serve();
+/// Calls the model on this thread. Throws base::CannotStart if the port is taken, or unless
+/// can_serve().
 void serve(Model& model, const ServeOptions& options);
 
 extern const std::string_view kPage;

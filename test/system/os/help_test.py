@@ -1,4 +1,4 @@
-"""--help, --help-all, what is generated from them, and `ovid bench`."""
+"""--help, --help-all, what is generated from them, `ovid features` and `ovid bench`."""
 import json
 import pathlib
 import re
@@ -52,6 +52,30 @@ class Help(sandbox.Case):
             page = (self.directory / f"man1/ovid-{command}.1").read_text().replace("\\-", "-")
             for option in options_in(self.ovid(command, "--help-all")):
                 self.assertIn(option, page)
+
+    def features(self):
+        rows = [re.fullmatch(r"(\S+) +(yes|no) +\S.*", line).groups()
+                for line in self.ovid("features").splitlines()]
+        return {name: answer == "yes" for name, answer in rows}
+
+    def test_features_are_those_of_the_manual_and_stay_out_of_the_version(self):
+        page = (sandbox.ROOT / "docs/reference/commands.md").read_text()
+        documented = re.findall(r"(?m)^\| `([\w-]+)` \|", page.split("## ovid features")[1])
+        self.assertEqual(list(self.features()), documented)
+        self.assertRegex(self.ovid("--version"), r"\Aovid \d+\.\d+\.\d+\n\Z")
+        self.assertIn("curve", self.ovid("features", "curve", status=2))
+
+    def test_features_tell_which_commands_work(self):
+        has = self.features()
+        self.ovid(*"sim --seeds 1 --nodes 2 --seconds 1 --faults none --record run.ovr".split())
+        self.ovid("draw", "run.ovr", "-o", "run.html", status=0 if has["compression"] else 1)
+        self.ovid("keys", "--nodes", 1, "--dir", "keys", status=0 if has["curve"] else 1)
+        metrics = self.start("metrics", "--nodes", 1)
+        self.wait_until(lambda: "http://" in metrics.log.read_text() or metrics.poll(), metrics)
+        self.assertEqual("http://" in metrics.log.read_text(), has["metrics"])
+        stepper = self.start("explore", sandbox.ROOT / "examples/lease.toml", "--serve")
+        self.wait_until(lambda: "http://" in stepper.log.read_text() or stepper.poll(), stepper)
+        self.assertEqual("http://" in stepper.log.read_text(), has["stepper"])
 
     def test_bench_accepts_the_command_line_of_the_first_release(self):
         output = self.ovid(*"bench start --nodes 1 --nodes 2 --bytes 8,9 --deliveries 1000".split(),

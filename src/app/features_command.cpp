@@ -1,0 +1,62 @@
+#include "app/features_command.hpp"
+
+#include <fmt/format.h>
+#include <zmq.h>
+
+#include "explore/stepper/server.hpp"
+
+namespace ovid::app {
+namespace {
+
+#ifdef OVID_HAS_LIBEDIT
+constexpr bool kHasLibedit = true;
+#else
+constexpr bool kHasLibedit = false;
+#endif
+
+#ifdef OVID_HAS_NCURSES
+constexpr bool kHasNcurses = true;
+#else
+constexpr bool kHasNcurses = false;
+#endif
+
+#ifdef OVID_HAS_PROMETHEUS
+constexpr bool kHasPrometheus = true;
+#else
+constexpr bool kHasPrometheus = false;
+#endif
+
+#ifdef OVID_HAS_ZLIB
+constexpr bool kHasZlib = true;
+#else
+constexpr bool kHasZlib = false;
+#endif
+
+struct Feature {
+  const char* name;
+  bool is_available;
+  const char* provides;
+  const char* needs;
+};
+
+}  // namespace
+
+std::string feature_table() {
+  std::string table;
+  for (const auto& [name, is_available, provides, needs] : {
+           Feature{"scripts", true, "Lua scripts in the store", "Lua 5.1 and cjson"},
+           Feature{"line-editing", kHasLibedit, "line editing in ovid chat", "libedit"},
+           Feature{"top", kHasNcurses, "the live screen of ovid top", "ncurses"},
+           Feature{"metrics", kHasPrometheus, "the exporter, ovid metrics", "prometheus-cpp"},
+           Feature{"stepper", stepper::can_serve(), "the web server of ovid explore --serve",
+                   "cpp-httplib"},
+           Feature{"compression", kHasZlib, "the HTML pages of ovid draw", "zlib"},
+           Feature{"curve", zmq_has("curve") != 0, "authentication and encryption",
+                   "a libzmq with CURVE"},
+       })
+    table += is_available ? fmt::format("{:<13} yes  {}\n", name, provides)
+                          : fmt::format("{:<13} no   needs {}\n", name, needs);
+  return table;
+}
+
+}  // namespace ovid::app
