@@ -1,8 +1,8 @@
 #include "app/features_command.hpp"
 
 #include <fmt/format.h>
-#include <zmq.h>
 
+#include "drivers/net/curve.hpp"
 #include "explore/stepper/server.hpp"
 
 namespace ovid::app {
@@ -51,7 +51,7 @@ std::string feature_table() {
            Feature{"stepper", stepper::can_serve(), "the web server of ovid explore --serve",
                    "cpp-httplib"},
            Feature{"compression", kHasZlib, "the HTML pages of ovid draw", "zlib"},
-           Feature{"curve", zmq_has("curve") != 0, "authentication and encryption",
+           Feature{"curve", net::has_curve(), "authentication and encryption",
                    "a libzmq with CURVE"},
        })
     table += is_available ? fmt::format("{:<13} yes  {}\n", name, provides)

@@ -22,7 +22,7 @@ constexpr std::chrono::minutes kWarningPeriod{10};
 using KeyText = std::array<char, kKeyCharacters + 1>;
 
 void require_curve() {
-  if (zmq_has("curve") == 0) throw base::CannotStart("this libzmq was built without CURVE");
+  if (!has_curve()) throw base::CannotStart("this libzmq was built without CURVE");
 }
 
 std::string z85_of(std::string_view key) {
@@ -33,6 +33,10 @@ std::string z85_of(std::string_view key) {
 }
 
 }  // namespace
+
+bool has_curve() {
+  return zmq_has("curve") != 0;
+}
 
 KeyPair generate_key_pair() {
   require_curve();

@@ -17,7 +17,9 @@ namespace ovid::net {
 /// What CURVE adds to a frame; ZMQ_MAXMSGSIZE must allow for it.
 inline constexpr int kCurveOverheadBytes = 33;
 
-/// Throws CannotStart if libzmq was built without CURVE.
+/// False if libzmq was built without CURVE.
+bool has_curve();
+/// Throws CannotStart unless has_curve().
 KeyPair generate_key_pair();
 /// Nullopt if the text is not a key. Throws like generate_key_pair().
 std::optional<KeyPair> key_pair_of(const std::string& secret_key);

@@ -70,12 +70,13 @@ class Help(sandbox.Case):
         self.ovid(*"sim --seeds 1 --nodes 2 --seconds 1 --faults none --record run.ovr".split())
         self.ovid("draw", "run.ovr", "-o", "run.html", status=0 if has["compression"] else 1)
         self.ovid("keys", "--nodes", 1, "--dir", "keys", status=0 if has["curve"] else 1)
-        metrics = self.start("metrics", "--nodes", 1)
-        self.wait_until(lambda: "http://" in metrics.log.read_text() or metrics.poll(), metrics)
-        self.assertEqual("http://" in metrics.log.read_text(), has["metrics"])
-        stepper = self.start("explore", sandbox.ROOT / "examples/lease.toml", "--serve")
-        self.wait_until(lambda: "http://" in stepper.log.read_text() or stepper.poll(), stepper)
-        self.assertEqual("http://" in stepper.log.read_text(), has["stepper"])
+        servers = {"metrics": ["metrics", "--nodes", 1],
+                   "stepper": ["explore", sandbox.ROOT / "examples/lease.toml", "--serve"]}
+        for feature, command in servers.items():
+            if has[feature]:
+                self.wait_for_log(self.start(*command), "http://")
+            else:
+                self.ovid(*command, status=1)
 
     def test_bench_accepts_the_command_line_of_the_first_release(self):
         output = self.ovid(*"bench start --nodes 1 --nodes 2 --bytes 8,9 --deliveries 1000".split(),
