@@ -60,12 +60,12 @@ int main(int argc, char** argv) {
   using namespace ovid;
   const auto campaigns = read_campaigns();
   for (const test::PlantedBug& bug : test::kPlanted)
-    if (!campaigns.contains(bug.scenario) && !test::scenarios::kAll.contains(bug.scenario))
+    if (!campaigns.contains(bug.scenario) && !test::scenarios::all().contains(bug.scenario))
       throw std::runtime_error(bug.name + ": unknown scenario " + bug.scenario);
   const auto simulated = [&](std::uint64_t) { return campaigns.at(test::active_bug().scenario); };
   const auto run = [&](std::uint64_t seed) -> std::optional<std::string> {
-    const auto scripted = test::scenarios::kAll.find(test::active_bug().scenario);
-    if (scripted == test::scenarios::kAll.end())
+    const auto scripted = test::scenarios::all().find(test::active_bug().scenario);
+    if (scripted == test::scenarios::all().end())
       return sim::run_seed(simulated(seed), seed).violation;
     if (seed == 1) scripted->second();
     return std::nullopt;

@@ -3,12 +3,13 @@
 // Scenarios for changes to a running grid.
 
 #include "probe.hpp"
+#include "scenario.hpp"
 
 #include "cluster/layout/controller.hpp"
 
 namespace ovid::test::scenarios {
 
-inline void a_newcomer_votes_only_with_durable_data() {
+OVID_SCENARIO(a_newcomer_votes_only_with_durable_data) {
   ProbeGrid grid(kStore);
   grid.call('a', "put k v");
   grid.place("abcd", 1);
@@ -27,7 +28,7 @@ inline void a_newcomer_votes_only_with_durable_data() {
   same(grid.call('a', "get k"), "v");
 }
 
-inline void harmful_changes_are_refused() {
+OVID_SCENARIO(harmful_changes_are_refused) {
   ProbeGrid grid(kStore);
   grid.kill("c");
   grid.place("de", 1);
@@ -39,7 +40,7 @@ inline void harmful_changes_are_refused() {
   contains(error_of([&] { grid.apply(); }), "--delete-data");
 }
 
-inline void a_dead_box_is_replaced_and_leaders_spread() {
+OVID_SCENARIO(a_dead_box_is_replaced_and_leaders_spread) {
   ProbeGrid grid(kStore);
   for (const std::string key : {"a", "b", "c"}) grid.call('a', "put " + key + " v");
   grid.kill("c");
@@ -57,7 +58,7 @@ inline void a_dead_box_is_replaced_and_leaders_spread() {
   require(leaders.size() == 3, "shards share a leader");
 }
 
-inline void agents_lost_during_a_change_can_be_restored() {
+OVID_SCENARIO(agents_lost_during_a_change_can_be_restored) {
   ProbeGrid grid("probe", true);
   grid.place("abd", 3);
   grid.start("d");
@@ -103,7 +104,7 @@ inline void place_on_c(ProbeGrid& grid) {
   grid.settle();
 }
 
-inline void a_restore_waits_until_the_old_group_has_stopped() {
+OVID_SCENARIO(a_restore_waits_until_the_old_group_has_stopped) {
   ProbeGrid grid;
   place_on_c(grid);
   const cluster::GroupId old = grid.group('a');
@@ -118,7 +119,7 @@ inline void a_restore_waits_until_the_old_group_has_stopped() {
   contains(progress_of(grid.layout(), grid['a'].supervisor->reports()), "to stop serving; start");
 }
 
-inline void an_unreachable_agent_is_not_deleted() {
+OVID_SCENARIO(an_unreachable_agent_is_not_deleted) {
   ProbeGrid grid;
   place_on_c(grid);
   grid.mute('c');
@@ -137,7 +138,7 @@ inline void an_unreachable_agent_is_not_deleted() {
   same(grid.call('c', "put k v"), "ok");
 }
 
-inline void a_first_write_aborts_a_restore_that_may_delete_nothing() {
+OVID_SCENARIO(a_first_write_aborts_a_restore_that_may_delete_nothing) {
   ProbeGrid grid;
   const TestGrid::Pending write = grid.begin('b', "count");
   grid.run(30);  // it is in the log, but no report shows it yet
@@ -150,7 +151,7 @@ inline void a_first_write_aborts_a_restore_that_may_delete_nothing() {
   same(grid.call('a', "total"), "1");
 }
 
-inline void a_box_without_a_new_type_delays_only_the_change() {
+OVID_SCENARIO(a_box_without_a_new_type_delays_only_the_change) {
   ProbeGrid grid(kStore);
   grid.kill("b");
   grid.kinds = app::kind_finder({app::kind_of_ovid("kvs")});
@@ -163,7 +164,7 @@ inline void a_box_without_a_new_type_delays_only_the_change() {
   require(grid.layout('b').change.has_value(), "the change has not waited");
 }
 
-inline void a_late_founder_replays_the_whole_log() {
+OVID_SCENARIO(a_late_founder_replays_the_whole_log) {
   DefaultStoreGrid grid;
   for (const std::string key : {"a", "b", "c"}) grid.call('a', "put " + key + " v");
   grid.place("abc", 3, 2);
@@ -179,7 +180,7 @@ inline void a_late_founder_replays_the_whole_log() {
   same(grid.call('c', "list"), "a b c");
 }
 
-inline void a_timer_changes_no_key_that_has_been_copied() {
+OVID_SCENARIO(a_timer_changes_no_key_that_has_been_copied) {
   ProbeGrid grid("sharded probe");
   grid.call('a', "start");
   grid.place("abc", 3, 2);
@@ -191,7 +192,7 @@ inline void a_timer_changes_no_key_that_has_been_copied() {
   contains(log.substr(log.rfind("counted")), "counted " + grid.call('a', "get") + ";");
 }
 
-inline void a_failing_move_is_reported() {
+OVID_SCENARIO(a_failing_move_is_reported) {
   for (const std::string hook : {"export_slots", "import_piece", "drop_slots"}) {
     ProbeGrid grid("sharded probe");
     const auto problems = [&] {
@@ -213,7 +214,7 @@ inline void a_failing_move_is_reported() {
   }
 }
 
-inline void routes_can_be_removed_and_added() {
+OVID_SCENARIO(routes_can_be_removed_and_added) {
   ProbeGrid grid("probe", true);
   const auto routes = std::exchange(grid.spec.agents["x"].routes, {});
   grid.apply();

@@ -3,6 +3,7 @@
 // Scenarios in which a healthy majority has to keep serving.
 
 #include "probe.hpp"
+#include "scenario.hpp"
 
 #include "cluster/layout/codec.hpp"
 #include "cluster/replica/transfer_budget.hpp"
@@ -43,7 +44,7 @@ struct ShardedStoreGrid : ProbeGrid {
   }
 };
 
-inline void a_slow_disk_neither_leads_nor_deposes_leaders() {
+OVID_SCENARIO(a_slow_disk_neither_leads_nor_deposes_leaders) {
   ShardedStoreGrid grid;
   require(grid.leads('a'), "box a leads no shard");
   grid['a'].sync_rounds = 300;
@@ -57,7 +58,7 @@ inline void a_slow_disk_neither_leads_nor_deposes_leaders() {
   grid.until([&] { return grid.leads('a'); });
 }
 
-inline void a_campaign_deposes_nobody_before_it_is_durable() {
+OVID_SCENARIO(a_campaign_deposes_nobody_before_it_is_durable) {
   ShardedStoreGrid grid;
   grid.kill("a");
   grid.run(1000);
@@ -70,7 +71,7 @@ inline void a_campaign_deposes_nobody_before_it_is_durable() {
               "a group has no leader");
 }
 
-inline void a_shutdown_hands_over_and_answers() {
+OVID_SCENARIO(a_shutdown_hands_over_and_answers) {
   ShardedStoreGrid grid;
   std::vector<TestGrid::Pending> calls;
   for (int key = 0; key < 20; ++key)
@@ -84,7 +85,7 @@ inline void a_shutdown_hands_over_and_answers() {
 }
 
 /// The follower has fetched the entry, so no vote has put it on its disk.
-inline void a_shutdown_stores_what_the_box_has_applied() {
+OVID_SCENARIO(a_shutdown_stores_what_the_box_has_applied) {
   for (const int sync_rounds : {1, 10}) {
     ProbeGrid grid(kStore);
     grid.kill("c");
@@ -107,7 +108,7 @@ inline void a_shutdown_stores_what_the_box_has_applied() {
   }
 }
 
-inline void a_shutdown_warns_if_the_disk_hangs() {
+OVID_SCENARIO(a_shutdown_warns_if_the_disk_hangs) {
   ProbeGrid grid(kStore);
   grid['c'].disk_hangs = true;
   same(grid.call('a', "put k v"), "ok");
@@ -121,7 +122,7 @@ inline void a_shutdown_warns_if_the_disk_hangs() {
   require(grid['b'].log.find(warning) == std::string::npos, "a box with a healthy disk warns");
 }
 
-inline void a_shutdown_waits_for_no_silent_peer() {
+OVID_SCENARIO(a_shutdown_waits_for_no_silent_peer) {
   ShardedStoreGrid grid(1);
   same(grid.call('a', "put k v"), "ok");
   grid['b'].muted = grid['c'].muted = true;
@@ -151,12 +152,12 @@ inline void require_answers_before_exit(std::uint16_t replicas) {
   contains(grid.await(late), "not executed");
 }
 
-inline void a_leader_without_a_successor_answers_before_it_exits() {
+OVID_SCENARIO(a_leader_without_a_successor_answers_before_it_exits) {
   require_answers_before_exit(1);
   require_answers_before_exit(2);
 }
 
-inline void equally_slow_disks_still_serve() {
+OVID_SCENARIO(equally_slow_disks_still_serve) {
   ShardedStoreGrid grid;
   for (const char box : {'a', 'b', 'c'}) grid[box].sync_rounds = 90;
   for (int key = 0; key < 20; ++key) grid.put(key, "v", 2400);
@@ -183,19 +184,19 @@ inline void require_cheap_repair(ShardedStoreGrid& grid, bool wipes) {
   require(bytes < kKeys * kValueBytes * 13 / 10, std::to_string(bytes) + " bytes were sent");
 }
 
-inline void the_repair_of_many_shards_shares_a_narrow_link() {
+OVID_SCENARIO(the_repair_of_many_shards_shares_a_narrow_link) {
   ShardedStoreGrid grid(24);
   require_cheap_repair(grid, true);
 }
 
-inline void catching_up_fetches_each_slot_once() {
+OVID_SCENARIO(catching_up_fetches_each_slot_once) {
   ShardedStoreGrid grid(1);
   require_cheap_repair(grid, false);
 }
 
 /// The source of a transfer is not listed when its last chunk arrives, and is listed again before
 /// the end of that turn.
-inline void a_transfer_restarts_if_its_last_chunk_is_dropped() {
+OVID_SCENARIO(a_transfer_restarts_if_its_last_chunk_is_dropped) {
   ProbeGrid grid(kStore);
   grid.kill("c");
   for (int i = 0; i < 200; ++i) grid.call('a', "put k " + std::to_string(i));
@@ -235,7 +236,7 @@ inline void give_deaths(ProbeGrid& grid, std::uint64_t attributes, std::uint64_t
   grid.run(1500);
 }
 
-inline void an_agent_that_kills_its_box_is_held_back_until_it_is_changed() {
+OVID_SCENARIO(an_agent_that_kills_its_box_is_held_back_until_it_is_changed) {
   ProbeGrid grid;
   const std::uint64_t attributes = base::text_hash(cluster::encode(config::Attributes()));
   grid.call('a', "count");
@@ -252,7 +253,7 @@ inline void an_agent_that_kills_its_box_is_held_back_until_it_is_changed() {
 }
 
 /// The fatal attributes are never committed, so every new leader first starts with the old ones.
-inline void starting_with_earlier_attributes_clears_no_suspect() {
+OVID_SCENARIO(starting_with_earlier_attributes_clears_no_suspect) {
   const auto record = std::make_shared<cluster::DeathRecord>();
   const auto is_held = [&] {
     cluster::Quarantine process;
@@ -268,7 +269,7 @@ inline void starting_with_earlier_attributes_clears_no_suspect() {
   require(is_held(), "it is not held back");
 }
 
-inline void starting_clears_no_suspect_that_dies_later() {
+OVID_SCENARIO(starting_clears_no_suspect_that_dies_later) {
   ProbeGrid grid;
   const cluster::Quarantine::Suspect fatal_timer{
       grid.group('a'), base::text_hash(cluster::encode(config::Attributes())), 1,
@@ -316,7 +317,7 @@ inline void require_spread_burst(ProbeGrid& grid, const std::string& request, in
   for (const auto& each : pending) same(grid.await(each), reply(++count));
 }
 
-inline void slow_steps_are_spread_over_turns() {
+OVID_SCENARIO(slow_steps_are_spread_over_turns) {
   ProbeGrid grid("probe", false, "");
   grid.kinds = app::kind_finder(
       {{{"probe"}, [&grid](const auto&) { return std::make_unique<SlowCounter>(grid); }}});
@@ -325,7 +326,7 @@ inline void slow_steps_are_spread_over_turns() {
   require_spread_burst(grid, "count", 30, [](int count) { return std::to_string(count); });
 }
 
-inline void costly_scripts_are_spread_over_turns() {
+OVID_SCENARIO(costly_scripts_are_spread_over_turns) {
   ProbeGrid grid(kStore);
   const std::string script = "for i = 1, 3000000 do end return redis.call('incr', 'n')";
   const std::string request =
@@ -334,7 +335,7 @@ inline void costly_scripts_are_spread_over_turns() {
                        [](int count) { return ":" + std::to_string(count) + "\r\n"; });
 }
 
-inline void a_call_that_waits_for_blocked_disks_names_them() {
+OVID_SCENARIO(a_call_that_waits_for_blocked_disks_names_them) {
   ProbeGrid grid(kStore);
   grid['a'].disk_hangs = grid['c'].disk_hangs = true;
   grid.call('b', "put k v");
@@ -342,7 +343,7 @@ inline void a_call_that_waits_for_blocked_disks_names_them() {
 }
 
 /// Box b is distant, and the leader restarts too often to connect to it.
-inline void a_restarted_replica_yields_to_connected_voters() {
+OVID_SCENARIO(a_restarted_replica_yields_to_connected_voters) {
   ProbeGrid grid(kStore);
   grid['b'].delay = std::chrono::milliseconds(100);
   grid.apart = {{'a', 'b'}};
@@ -357,7 +358,7 @@ inline void a_restarted_replica_yields_to_connected_voters() {
   same(grid.await(put), "ok");
 }
 
-inline void a_lost_request_fails_its_transfer_while_others_progress() {
+OVID_SCENARIO(a_lost_request_fails_its_transfer_while_others_progress) {
   cluster::TransferBudget budget;
   const auto lost = budget.open(1, {.move = 1, .transfer = 1});
   base::Time now;
@@ -371,7 +372,7 @@ inline void a_lost_request_fails_its_transfer_while_others_progress() {
   require(!budget.is_open(lost), "the transfer still waits");
 }
 
-inline void a_held_back_replica_keeps_its_log_and_retries() {
+OVID_SCENARIO(a_held_back_replica_keeps_its_log_and_retries) {
   ProbeGrid grid(kStore);
   grid.call('a', "put k v");
   grid.wipe("a");  // so that its id is not that of a founder

@@ -3,12 +3,13 @@
 // Scenarios for the rules of docs/concepts/replication.md.
 
 #include "probe.hpp"
+#include "scenario.hpp"
 
 #include "cluster/box/salvage.hpp"
 
 namespace ovid::test::scenarios {
 
-inline void founding_needs_every_box() {
+OVID_SCENARIO(founding_needs_every_box) {
   ProbeGrid grid("probe", false, "ab");
   contains(grid['a'].log, "waiting for box c");
   contains(grid.call('a', "count"), "not executed: box a has not joined");
@@ -20,7 +21,7 @@ inline void founding_needs_every_box() {
   contains(grid.call('a', "count"), "not executed");
 }
 
-inline void an_edited_file_opens_no_empty_agent() {
+OVID_SCENARIO(an_edited_file_opens_no_empty_agent) {
   ProbeGrid grid;
   grid.call('a', "count");
   grid.kill("abc");
@@ -30,7 +31,7 @@ inline void an_edited_file_opens_no_empty_agent() {
   contains(grid['b'].log, "ovid apply");
 }
 
-inline void a_lost_majority_stops_until_a_restore() {
+OVID_SCENARIO(a_lost_majority_stops_until_a_restore) {
   ProbeGrid grid(kStore);
   grid.call('a', "put k v");
   grid.run(500);
@@ -55,7 +56,7 @@ inline void a_lost_majority_stops_until_a_restore() {
   same(grid.call('b', "get k"), "v");
 }
 
-inline void the_first_write_is_reported_at_once() {
+OVID_SCENARIO(the_first_write_is_reported_at_once) {
   ProbeGrid grid(kStore);
   grid.run(120);  // to just after a periodic report
   grid.call('b', "put k v");
@@ -63,7 +64,7 @@ inline void the_first_write_is_reported_at_once() {
           "a restore would take the agent for unused");
 }
 
-inline void every_disk_can_be_replaced_in_turn() {
+OVID_SCENARIO(every_disk_can_be_replaced_in_turn) {
   ProbeGrid grid(kStore);
   grid.call('a', "put k v");
   for (const char* box : {"a", "b", "c"}) {
@@ -74,7 +75,7 @@ inline void every_disk_can_be_replaced_in_turn() {
   same(grid.call('c', "get k"), "v");
 }
 
-inline void an_older_copy_of_a_disk_is_refused() {
+OVID_SCENARIO(an_older_copy_of_a_disk_is_refused) {
   ProbeGrid grid;
   const TestBox::Disk copy = grid['c'].disk;
   grid.call('a', "count");
@@ -85,7 +86,7 @@ inline void an_older_copy_of_a_disk_is_refused() {
   contains(error_of([&] { grid.run(1000); }), "older copy");
 }
 
-inline void restarts_do_not_outgrow_the_evidence_of_a_copy() {
+OVID_SCENARIO(restarts_do_not_outgrow_the_evidence_of_a_copy) {
   ProbeGrid grid;
   const TestBox::Disk copy = grid['c'].disk;
   grid.call('a', "count");
@@ -101,7 +102,7 @@ inline void restarts_do_not_outgrow_the_evidence_of_a_copy() {
   contains(error_of([&] { grid.run(100); }), "box c is an older copy");
 }
 
-inline void restarts_without_a_witness_are_no_rollback() {
+OVID_SCENARIO(restarts_without_a_witness_are_no_rollback) {
   ProbeGrid grid;
   grid.kill("a");
   for (int i = 0; i < 20; ++i) {
@@ -114,7 +115,7 @@ inline void restarts_without_a_witness_are_no_rollback() {
   same(grid.call('c', "count"), "1");
 }
 
-inline void a_clone_is_refused_by_a_box_that_never_met_its_twin() {
+OVID_SCENARIO(a_clone_is_refused_by_a_box_that_never_met_its_twin) {
   ProbeGrid grid;
   grid.run(2000);
   grid.kill("c");
@@ -129,7 +130,7 @@ inline void a_clone_is_refused_by_a_box_that_never_met_its_twin() {
   contains(error_of([&] { grid.run(100); }), "box a has seen");
 }
 
-inline void an_idle_grid_writes_nothing() {
+OVID_SCENARIO(an_idle_grid_writes_nothing) {
   ProbeGrid grid;
   grid.call('a', "count");
   grid.run(4000);
@@ -138,7 +139,7 @@ inline void an_idle_grid_writes_nothing() {
   require(grid['a'].syncs + grid['b'].syncs == syncs, "the generations keep advancing");
 }
 
-inline void a_write_needs_one_sync_on_a_majority() {
+OVID_SCENARIO(a_write_needs_one_sync_on_a_majority) {
   ProbeGrid grid;
   grid.call('a', "total");
   const std::uint64_t before = grid['a'].syncs;
@@ -148,7 +149,7 @@ inline void a_write_needs_one_sync_on_a_majority() {
   contains(grid.call('a', "count"), "unknown");
 }
 
-inline void a_hung_disk_neither_stops_the_group_nor_fills_memory() {
+OVID_SCENARIO(a_hung_disk_neither_stops_the_group_nor_fills_memory) {
   DefaultStoreGrid grid;
   grid.run(1000);
   grid['a'].disk_hangs = true;
@@ -158,7 +159,7 @@ inline void a_hung_disk_neither_stops_the_group_nor_fills_memory() {
   require(bytes < 40'000'000, "writes pile up");
 }
 
-inline void slow_votes_cause_no_flood_of_retransmissions() {
+OVID_SCENARIO(slow_votes_cause_no_flood_of_retransmissions) {
   ProbeGrid grid(kStore);
   grid.call('a', "put k v");
   grid['b'].disk_hangs = grid['c'].disk_hangs = true;
@@ -168,7 +169,7 @@ inline void slow_votes_cause_no_flood_of_retransmissions() {
   require(grid['a'].sent_bytes < 30'000, std::to_string(grid['a'].sent_bytes) + " bytes were sent");
 }
 
-inline void a_follower_gets_each_command_once() {
+OVID_SCENARIO(a_follower_gets_each_command_once) {
   constexpr std::size_t kWrites = 30;
   constexpr std::size_t kValueBytes = 20'000;
   ProbeGrid grid(kStore, false, "");
@@ -186,7 +187,7 @@ inline void a_follower_gets_each_command_once() {
 }
 
 /// The second batch has effects that the leader has computed after those of the first.
-inline void a_batch_is_void_without_the_one_before_it() {
+OVID_SCENARIO(a_batch_is_void_without_the_one_before_it) {
   ProbeGrid grid;
   grid.call('a', "total");
   grid.call('b', "total");
@@ -202,7 +203,7 @@ inline void a_batch_is_void_without_the_one_before_it() {
 }
 
 /// Box b fills the slot of a lost batch with a no-op. Box a, reelected, proposes the batch again.
-inline void a_reelected_leader_builds_on_its_old_proposals() {
+OVID_SCENARIO(a_reelected_leader_builds_on_its_old_proposals) {
   ProbeGrid grid(kStore);
   grid.call('a', "put k v");
   grid.call('b', "put k v");
@@ -234,7 +235,7 @@ inline void a_reelected_leader_builds_on_its_old_proposals() {
 }
 
 /// Box b accepts another command in the same ballot, as if its leader had run on an older disk.
-inline void a_decision_for_another_command_is_fetched() {
+OVID_SCENARIO(a_decision_for_another_command_is_fetched) {
   ProbeGrid grid(kStore);
   grid.call('a', "put k v");
   grid.run(500);  // until all voters are asked again
@@ -255,7 +256,7 @@ inline void a_decision_for_another_command_is_fetched() {
   require(grid.status('b').leads, "another box has answered");
 }
 
-inline void snapshots_bound_the_log_and_restart_nobody() {
+OVID_SCENARIO(snapshots_bound_the_log_and_restart_nobody) {
   ProbeGrid grid;
   grid.kill("c");
   for (int i = 1; i < 200; ++i) grid.call('b', "count");
@@ -266,7 +267,7 @@ inline void snapshots_bound_the_log_and_restart_nobody() {
   same(grid.call('c', "count"), "20101");
 }
 
-inline void a_crash_during_a_snapshot_loses_nothing() {
+OVID_SCENARIO(a_crash_during_a_snapshot_loses_nothing) {
   ProbeGrid grid(kStore, false, "");
   grid.place("a", 1);
   grid.tuning = {.chunk_bytes = 256, .snapshot_bytes = 256};
@@ -279,7 +280,7 @@ inline void a_crash_during_a_snapshot_loses_nothing() {
   }
 }
 
-inline void a_failover_keeps_volatile_state_timers_and_calls() {
+OVID_SCENARIO(a_failover_keeps_volatile_state_timers_and_calls) {
   ProbeGrid grid;
   grid.call('c', "count timer");
   const auto open = grid.begin('c', "hold");
@@ -291,7 +292,7 @@ inline void a_failover_keeps_volatile_state_timers_and_calls() {
   same(grid.call('c', "seen"), "timer;");
 }
 
-inline void an_agent_without_volatile_state_is_not_restarted() {
+OVID_SCENARIO(an_agent_without_volatile_state_is_not_restarted) {
   ProbeGrid grid("durable probe");
   grid.call('a', "timer");
   grid.kill("abc");
@@ -300,7 +301,7 @@ inline void an_agent_without_volatile_state_is_not_restarted() {
   same(grid.call('a', "seen"), "timer;");
 }
 
-inline void a_failed_step_is_discarded_by_a_restart() {
+OVID_SCENARIO(a_failed_step_is_discarded_by_a_restart) {
   ProbeGrid grid("probe", true);
   same(grid.call('a', "seen", "y"), "reach 1;");
   for (const std::string failure : {"throw", "breach", "crash"}) {
@@ -320,7 +321,7 @@ inline void a_failed_step_is_discarded_by_a_restart() {
   same(grid.call('a', "seen", "y"), "hello;reach 0;reach 1;");
 }
 
-inline void a_failing_start_stops_only_that_agent() {
+OVID_SCENARIO(a_failing_start_stops_only_that_agent) {
   ProbeGrid grid("probe", true);
   grid.call('a', "poison crash when sent");
   contains(grid.call('a', "count"), "not executed: x cannot start");
@@ -328,14 +329,14 @@ inline void a_failing_start_stops_only_that_agent() {
   same(grid.call('a', "seen", "y"), "reach 1;reach 0;");
 }
 
-inline void an_overflow_ends_the_channel() {
+OVID_SCENARIO(an_overflow_ends_the_channel) {
   ProbeGrid grid("snapshotting", true);
   grid.call('a', "flood");
   grid.run(1000);
   same(grid.call('a', "seen"), "reach 1;reach 0;reach 1;");
 }
 
-inline void a_late_reply_reaches_no_other_caller() {
+OVID_SCENARIO(a_late_reply_reaches_no_other_caller) {
   ProbeGrid grid;
   contains(grid.call('c', "hold"), "unknown: x got the request");
   grid.kill("c");
@@ -343,7 +344,7 @@ inline void a_late_reply_reaches_no_other_caller() {
   same(grid.call('c', "release"), "0");
 }
 
-inline void running_out_of_ports_is_a_passing_error() {
+OVID_SCENARIO(running_out_of_ports_is_a_passing_error) {
   ProbeGrid grid("snapshotting");
   for (int i = 0; i < 32768; ++i) grid.begin('a', "hold");
   contains(grid.call('a', "total"), "too many unanswered calls");
@@ -352,7 +353,7 @@ inline void running_out_of_ports_is_a_passing_error() {
   same(grid.call('a', "total"), "0");
 }
 
-inline void nondeterminism_is_named_and_contained() {
+OVID_SCENARIO(nondeterminism_is_named_and_contained) {
   for (const char* type : {"probe", "snapshotting"}) {
     ProbeGrid grid(type);
     grid.call('a', "skew");
@@ -366,7 +367,7 @@ inline void nondeterminism_is_named_and_contained() {
   }
 }
 
-inline void reads_need_a_majority_but_no_disk() {
+OVID_SCENARIO(reads_need_a_majority_but_no_disk) {
   ProbeGrid grid(kStore);
   grid.call('a', "put k old");
   grid.mute('a');
@@ -376,7 +377,7 @@ inline void reads_need_a_majority_but_no_disk() {
   same(grid.call('c', "get k"), "new");
 }
 
-inline void calls_survive_the_restart_of_an_agent_without_a_log() {
+OVID_SCENARIO(calls_survive_the_restart_of_an_agent_without_a_log) {
   ProbeGrid grid("probe", false, "");
   grid.spec.agents["x"] = {.type = "probe", .boxes = {"a"}, .logging = cluster::Logging::None};
   grid.start("abc");
@@ -389,7 +390,7 @@ inline void calls_survive_the_restart_of_an_agent_without_a_log() {
   same(grid.call('b', "total"), "0");
 }
 
-inline void a_candidate_that_catches_up_campaigns_again() {
+OVID_SCENARIO(a_candidate_that_catches_up_campaigns_again) {
   DefaultStoreGrid grid;
   grid.run(1000);
   grid.kill("a");
@@ -409,7 +410,7 @@ inline void a_candidate_that_catches_up_campaigns_again() {
   require(grid.status('a').leads || grid.status('c').leads, "the campaign is stuck");
 }
 
-inline void calls_wait_for_the_routes_of_a_restarted_agent() {
+OVID_SCENARIO(calls_wait_for_the_routes_of_a_restarted_agent) {
   ProbeGrid grid("probe", true);
   grid.call('a', "throw");
   grid.call('a', "tell");
@@ -422,7 +423,7 @@ inline void calls_wait_for_the_routes_of_a_restarted_agent() {
   contains(grid.call('a', "seen", "y"), "hello;");
 }
 
-inline void a_long_pipeline_times_out_only_once() {
+OVID_SCENARIO(a_long_pipeline_times_out_only_once) {
   ProbeGrid grid(kStore);
   grid.kill("bc");
   cluster::Calls& calls = grid['a'].supervisor->calls();

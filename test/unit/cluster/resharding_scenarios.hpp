@@ -3,6 +3,7 @@
 // Scenarios for what moves with a key, and for what a move may cost.
 
 #include "probe.hpp"
+#include "scenario.hpp"
 
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/controller.hpp"
@@ -138,7 +139,7 @@ struct KeyedGrid : ProbeGrid {
 
 namespace scenarios {
 
-inline void a_retired_shard_delivers_its_messages() {
+OVID_SCENARIO(a_retired_shard_delivers_its_messages) {
   KeyedGrid grid(2);
   const std::string sent = grid.build_backlog();
   grid.reshard(1);
@@ -147,7 +148,7 @@ inline void a_retired_shard_delivers_its_messages() {
   same(grid.received(), sent);
 }
 
-inline void an_abort_keeps_the_messages_of_an_emptied_shard() {
+OVID_SCENARIO(an_abort_keeps_the_messages_of_an_emptied_shard) {
   KeyedGrid grid(2);
   grid.reshard(1);
   grid.until([&] { return grid.owner(14000) == grid.owner(0); });  // the last move but one
@@ -160,7 +161,7 @@ inline void an_abort_keeps_the_messages_of_an_emptied_shard() {
   require(grid.layout().spec.agents.at("x").shards == 1, "the emptied shard is left");
 }
 
-inline void a_removed_agent_delivers_its_messages() {
+OVID_SCENARIO(a_removed_agent_delivers_its_messages) {
   KeyedGrid grid(1);
   const std::string sent = grid.build_backlog();
   grid.spec.agents.erase("x");
@@ -171,7 +172,7 @@ inline void a_removed_agent_delivers_its_messages() {
   same(grid.received(), sent);
 }
 
-inline void an_agent_without_a_log_delivers_before_it_moves() {
+OVID_SCENARIO(an_agent_without_a_log_delivers_before_it_moves) {
   KeyedGrid grid(1, cluster::Logging::None);
   const std::string sent = grid.build_backlog();
   grid.spec.agents["x"].boxes = {"b"};
@@ -179,7 +180,7 @@ inline void an_agent_without_a_log_delivers_before_it_moves() {
   same(grid.received(), sent);
 }
 
-inline void a_slow_sender_loses_nothing_to_a_retired_shard() {
+OVID_SCENARIO(a_slow_sender_loses_nothing_to_a_retired_shard) {
   KeyedGrid grid(2);
   grid.spec.agents["x"].routes.clear();
   grid.spec.agents["z"] = {.type = "keyed", .routes = {{1, {{"x", 1}}}}, .boxes = {"d"}};
@@ -194,7 +195,7 @@ inline void a_slow_sender_loses_nothing_to_a_retired_shard() {
   same(grid.call('a', "16383 size"), "1");
 }
 
-inline void a_split_keeps_the_order_of_a_keys_messages() {
+OVID_SCENARIO(a_split_keeps_the_order_of_a_keys_messages) {
   KeyedGrid grid(1);
   const std::string sent = grid.build_backlog();
   grid.reshard(2);
@@ -204,7 +205,7 @@ inline void a_split_keeps_the_order_of_a_keys_messages() {
   same(grid.received(), sent + "z;");
 }
 
-inline void a_new_shard_gets_slots_once_its_routes_are_up() {
+OVID_SCENARIO(a_new_shard_gets_slots_once_its_routes_are_up) {
   KeyedGrid grid(1);
   grid['d'].disk_hangs = true;
   grid.reshard(2);
@@ -213,7 +214,7 @@ inline void a_new_shard_gets_slots_once_its_routes_are_up() {
   same(grid.received(), "m;");
 }
 
-inline void each_restore_lends_other_ports() {
+OVID_SCENARIO(each_restore_lends_other_ports) {
   KeyedGrid grid(1);
   const cluster::Image image = grid.backup(1);
   const auto port_after_restore = [&] {
@@ -229,7 +230,7 @@ inline void each_restore_lends_other_ports() {
   require(port_after_restore() != first, "another agent may still hold that port");
 }
 
-inline void a_port_moves_with_its_key() {
+OVID_SCENARIO(a_port_moves_with_its_key) {
   KeyedGrid grid(2);
   grid.begin('a', "8192 wait");
   grid.run(200);
@@ -242,7 +243,7 @@ inline void a_port_moves_with_its_key() {
   require(grid.backup(0).ports.empty(), "the answer has not freed the port");
 }
 
-inline void a_restore_keeps_the_ports_of_open_calls() {
+OVID_SCENARIO(a_restore_keeps_the_ports_of_open_calls) {
   KeyedGrid grid(1);
   grid.begin('a', "1 wait");
   grid.run(200);
@@ -259,7 +260,7 @@ inline void a_restore_keeps_the_ports_of_open_calls() {
   same(grid.await(other), "second");
 }
 
-inline void a_large_slot_moves_in_pieces_across_a_failover() {
+OVID_SCENARIO(a_large_slot_moves_in_pieces_across_a_failover) {
   KeyedGrid grid(1);
   for (int i = 0; i < 200; ++i) grid.begin('a', "8192 add");
   same(grid.call('a', "8192 size"), "200");
@@ -275,7 +276,7 @@ inline void a_large_slot_moves_in_pieces_across_a_failover() {
   same(grid.call('d', "8192 size"), "200");
 }
 
-inline void a_cut_link_does_not_stop_a_move() {
+OVID_SCENARIO(a_cut_link_does_not_stop_a_move) {
   KeyedGrid grid(3);
   grid.call('a', "16383 add");
   require(grid.leader(grid.owner(8192)) == 'b' && grid.leader(grid.owner(16383)) == 'c',
@@ -286,7 +287,7 @@ inline void a_cut_link_does_not_stop_a_move() {
   same(grid.call('a', "16383 size"), "1");
 }
 
-inline void large_effects_are_spread_over_batches() {
+OVID_SCENARIO(large_effects_are_spread_over_batches) {
   KeyedGrid grid(1);
   const char leader = grid.leader(grid.owner(0));
   std::vector<TestGrid::Pending> calls;
@@ -296,7 +297,7 @@ inline void large_effects_are_spread_over_batches() {
   for (const TestGrid::Pending& call : calls) same(grid.await(call), "0");
 }
 
-inline void a_resharding_leaves_other_groups_alone() {
+OVID_SCENARIO(a_resharding_leaves_other_groups_alone) {
   KeyedGrid grid(1);
   grid.spec.agents["z"] = {.type = "probe", .boxes = {"d"}};
   grid.apply();
@@ -312,7 +313,7 @@ inline void a_resharding_leaves_other_groups_alone() {
   same(grid.call('a', "count", "z"), "1");
 }
 
-inline void a_call_outlasts_a_slow_move() {
+OVID_SCENARIO(a_call_outlasts_a_slow_move) {
   ProbeGrid grid(kStore);
   const std::string value(40'000, 'v');
   for (int key = 0; key < 6; ++key)  // their slot moves
@@ -329,7 +330,7 @@ inline void a_call_outlasts_a_slow_move() {
   require(grid.now() - sent > std::chrono::milliseconds(2600), "the move was not slow");
 }
 
-inline void a_far_box_is_served_during_a_resharding() {
+OVID_SCENARIO(a_far_box_is_served_during_a_resharding) {
   ProbeGrid grid(kStore, false, "");
   grid.tuning.move_bytes = 0;  // one slot at a time
   grid.spec.boxes["d"] = 3;

@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "probe.hpp"
+#include "scenario.hpp"
 
 #include "cluster/machine/group_clock.hpp"
 
@@ -96,7 +97,7 @@ class LeaseGrid : public ProbeGrid {
   base::Time taken_{};
 };
 
-inline void time_passes_across_failovers_and_restarts() {
+OVID_SCENARIO(time_passes_across_failovers_and_restarts) {
   for (const auto logging : {cluster::Logging::Effects, cluster::Logging::Inputs}) {
     LeaseGrid grid(logging);
     grid.run(3000);
@@ -117,7 +118,7 @@ inline void time_passes_across_failovers_and_restarts() {
   }
 }
 
-inline void a_restart_that_waits_for_the_clocks_happens_once() {
+OVID_SCENARIO(a_restart_that_waits_for_the_clocks_happens_once) {
   LeaseGrid grid(cluster::Logging::Effects, true);
   grid.kill("abc");
   grid.start("abc");
@@ -127,7 +128,7 @@ inline void a_restart_that_waits_for_the_clocks_happens_once() {
   require(log.find("started;") == log.rfind("started;"), log);
 }
 
-inline void one_wrong_clock_ends_no_lease() {
+OVID_SCENARIO(one_wrong_clock_ends_no_lease) {
   for (const char wrong : {'a', 'b', 'c'}) {
     LeaseGrid grid;
     grid.take();
@@ -145,7 +146,7 @@ inline void one_wrong_clock_ends_no_lease() {
 }
 
 /// Only the clock of voter 1 is wrong. Voter 0 misses a round that counts too little.
-inline void a_voter_that_missed_a_round_keeps_no_uncounted_time() {
+OVID_SCENARIO(a_voter_that_missed_a_round_keeps_no_uncounted_time) {
   using std::chrono::seconds;
   const cluster::Voters voters{{0, 1}, {1, 1}, {2, 1}};
   for (const bool has_anchor : {false, true}) {
@@ -163,7 +164,7 @@ inline void a_voter_that_missed_a_round_keeps_no_uncounted_time() {
   }
 }
 
-inline void a_clock_that_regains_lost_time_ends_no_lease() {
+OVID_SCENARIO(a_clock_that_regains_lost_time_ends_no_lease) {
   for (const char wrong : {'a', 'b', 'c'}) {
     LeaseGrid grid;
     grid['c'].delay = std::chrono::milliseconds(20);
@@ -182,7 +183,7 @@ inline void a_clock_that_regains_lost_time_ends_no_lease() {
   }
 }
 
-inline void a_busy_group_loses_no_time_to_jitter() {
+OVID_SCENARIO(a_busy_group_loses_no_time_to_jitter) {
   LeaseGrid grid;
   grid.take();
   for (int i = 0; i < 60; ++i) {
@@ -193,7 +194,7 @@ inline void a_busy_group_loses_no_time_to_jitter() {
   grid.check_lease(500);
 }
 
-inline void one_slow_clock_is_outvoted() {
+OVID_SCENARIO(one_slow_clock_is_outvoted) {
   for (const char slow : {'a', 'b'}) {
     LeaseGrid grid;
     grid['c'].delay = std::chrono::milliseconds(10);  // so that b replies first
@@ -208,7 +209,7 @@ inline void one_slow_clock_is_outvoted() {
   }
 }
 
-inline void a_key_that_expired_during_an_outage_is_not_served() {
+OVID_SCENARIO(a_key_that_expired_during_an_outage_is_not_served) {
   ProbeGrid grid(kStore);
   same(grid.call('a', "*5\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n$2\r\nEX\r\n$1\r\n5\r\n"),
        "+OK\r\n");
@@ -219,7 +220,7 @@ inline void a_key_that_expired_during_an_outage_is_not_served() {
   same(grid.call('b', "*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"), "$-1\r\n");
 }
 
-inline void time_passes_while_a_majority_fails_in_turn() {
+OVID_SCENARIO(time_passes_while_a_majority_fails_in_turn) {
   LeaseGrid grid;
   grid.take();
   grid.run(1000);
@@ -233,7 +234,7 @@ inline void time_passes_while_a_majority_fails_in_turn() {
   grid.check_lease(800);
 }
 
-inline void a_distant_leader_reads_the_clocks_only_for_likely_uses() {
+OVID_SCENARIO(a_distant_leader_reads_the_clocks_only_for_likely_uses) {
   LeaseGrid grid;
   grid['a'].delay = std::chrono::milliseconds(80);
   const auto latency = [&](int calls) {
@@ -250,7 +251,7 @@ inline void a_distant_leader_reads_the_clocks_only_for_likely_uses() {
   require(latency(0) < 1.5 * 180, "a call waits for a round although the time is not in use");
 }
 
-inline void a_correction_of_unix_time_ends_no_lease() {
+OVID_SCENARIO(a_correction_of_unix_time_ends_no_lease) {
   LeaseGrid grid;
   grid.take();
   for (const char box : {'a', 'b', 'c'}) grid.clock_errors[box].wall = std::chrono::hours(1);
@@ -266,7 +267,7 @@ inline void a_correction_of_unix_time_ends_no_lease() {
   grid.check_lease(400);
 }
 
-inline void a_busy_distant_group_notices_a_correction_of_unix_time() {
+OVID_SCENARIO(a_busy_distant_group_notices_a_correction_of_unix_time) {
   LeaseGrid grid;
   grid['a'].delay = grid['b'].delay = std::chrono::milliseconds(60);
   const auto keep_busy = [&](int ms) {
@@ -285,7 +286,7 @@ inline void a_busy_distant_group_notices_a_correction_of_unix_time() {
   grid.check_lease(2000);
 }
 
-inline void a_correction_is_noticed_while_unix_time_stands_still() {
+OVID_SCENARIO(a_correction_is_noticed_while_unix_time_stands_still) {
   LeaseGrid grid;
   grid.take();
   const auto set_walls = [&](int hours) {
@@ -301,7 +302,7 @@ inline void a_correction_is_noticed_while_unix_time_stands_still() {
   grid.check_lease(600);
 }
 
-inline void a_clock_that_lost_time_long_ago_is_outvoted() {
+OVID_SCENARIO(a_clock_that_lost_time_long_ago_is_outvoted) {
   LeaseGrid grid;
   grid['c'].delay = std::chrono::milliseconds(10);  // so that b replies first
   for (int i = 0; i < 30; ++i) grid.take();
@@ -311,7 +312,7 @@ inline void a_clock_that_lost_time_long_ago_is_outvoted() {
   grid.check_lease(1000);
 }
 
-inline void a_lease_does_not_begin_in_the_past() {
+OVID_SCENARIO(a_lease_does_not_begin_in_the_past) {
   LeaseGrid grid(cluster::Logging::Inputs);
   grid.run(5000);  // the first use of the time finds it stale
   grid.take();
@@ -325,7 +326,7 @@ inline void a_lease_does_not_begin_in_the_past() {
   }
 }
 
-inline void an_idle_group_that_uses_time_writes_nothing() {
+OVID_SCENARIO(an_idle_group_that_uses_time_writes_nothing) {
   LeaseGrid grid;
   grid.take();
   grid.clock_errors['c'].wall = std::chrono::hours(1);
@@ -340,7 +341,7 @@ inline void an_idle_group_that_uses_time_writes_nothing() {
   require(grid.status('a').applied > applied, "a read used the time without the log");
 }
 
-inline void reads_keep_their_order_if_one_needs_the_time() {
+OVID_SCENARIO(reads_keep_their_order_if_one_needs_the_time) {
   LeaseGrid grid;
   std::vector<std::string> results;
   cluster::Calls& calls = grid['b'].supervisor->calls();
@@ -354,7 +355,7 @@ inline void reads_keep_their_order_if_one_needs_the_time() {
   require(std::stoll(results[1]) > 0, "no Unix time");
 }
 
-inline void a_move_and_a_backup_carry_the_remaining_time() {
+OVID_SCENARIO(a_move_and_a_backup_carry_the_remaining_time) {
   LeaseGrid grid;
   grid.take();
   grid.clock_errors = {{'a', {.wall = std::chrono::hours(1)}},

@@ -3,6 +3,7 @@
 // New code for an agent while its grid runs.
 
 #include "probe.hpp"
+#include "scenario.hpp"
 #include "version_kinds.hpp"
 
 #include "cluster/layout/agent_versions.hpp"
@@ -59,7 +60,7 @@ struct VersionGrid : ProbeGrid {
 
 inline constexpr std::array kVersionedTypes{"checkpointing", "snapshotting"};
 
-inline void a_majority_switches_the_version_and_old_code_only_votes() {
+OVID_SCENARIO(a_majority_switches_the_version_and_old_code_only_votes) {
   for (const char* type : kVersionedTypes) {
     VersionGrid grid(type, "abc", 2);
     grid.install("a", {2, 2});
@@ -85,7 +86,7 @@ inline void a_majority_switches_the_version_and_old_code_only_votes() {
   }
 }
 
-inline void a_version_that_cannot_start_leaves_the_old_one_running() {
+OVID_SCENARIO(a_version_that_cannot_start_leaves_the_old_one_running) {
   for (const char* type : kVersionedTypes) {
     VersionGrid grid(type, "abc");
     grid.install("ab", {2, 2, false});
@@ -103,7 +104,7 @@ inline void a_version_that_cannot_start_leaves_the_old_one_running() {
   }
 }
 
-inline void a_single_replica_switches_after_a_planned_exit() {
+OVID_SCENARIO(a_single_replica_switches_after_a_planned_exit) {
   for (const char* type : kVersionedTypes) {
     VersionGrid grid(type, "a");
     grid.install("a", {2, 2});
@@ -112,7 +113,7 @@ inline void a_single_replica_switches_after_a_planned_exit() {
   }
 }
 
-inline void inputs_wait_for_the_version_that_executed_them() {
+OVID_SCENARIO(inputs_wait_for_the_version_that_executed_them) {
   for (const std::string_view boxes : {"a", "abc"}) {
     VersionGrid grid("snapshotting", boxes);
     grid.kill(boxes);
@@ -126,7 +127,7 @@ inline void inputs_wait_for_the_version_that_executed_them() {
   }
 }
 
-inline void a_switch_waits_until_a_majority_has_the_snapshot() {
+OVID_SCENARIO(a_switch_waits_until_a_majority_has_the_snapshot) {
   VersionGrid grid("snapshotting", "abc");
   grid.install("b", {2, 2});
   grid.stop('c');
@@ -143,7 +144,7 @@ inline void a_switch_waits_until_a_majority_has_the_snapshot() {
   same(grid.call('a', "k"), "3");
 }
 
-inline void a_replica_that_only_votes_keeps_its_log_short() {
+OVID_SCENARIO(a_replica_that_only_votes_keeps_its_log_short) {
   VersionGrid grid("snapshotting", "abc");
   grid.install("c", {2, 2});
   for (int i = 0; i < 100; ++i) grid.call('a', "k " + std::string(1000, 'x'));
@@ -151,7 +152,7 @@ inline void a_replica_that_only_votes_keeps_its_log_short() {
   require(grid['c'].disk_bytes() < 40'000, "its store holds all inputs");
 }
 
-inline void changed_code_is_a_warning_until_it_agrees() {
+OVID_SCENARIO(changed_code_is_a_warning_until_it_agrees) {
   for (const char* type : kVersionedTypes) {
     VersionGrid grid(type, "abc");
     int count = 1;
@@ -170,7 +171,7 @@ inline void changed_code_is_a_warning_until_it_agrees() {
   }
 }
 
-inline void changed_code_that_cannot_start_gives_way_to_other_code() {
+OVID_SCENARIO(changed_code_that_cannot_start_gives_way_to_other_code) {
   VersionGrid grid("checkpointing", "abc");
   grid.install("abc", {2, 2});
   grid.kill("abc");
@@ -183,7 +184,7 @@ inline void changed_code_that_cannot_start_gives_way_to_other_code() {
   same(grid.call('a', "k"), "2");
 }
 
-inline void a_planned_exit_leaves_no_inputs_behind_under_load() {
+OVID_SCENARIO(a_planned_exit_leaves_no_inputs_behind_under_load) {
   VersionGrid grid("snapshotting", "ab");
   grid.install("b", {2, 2});
   grid['a'].supervisor->shut_down({});
@@ -196,7 +197,7 @@ inline void a_planned_exit_leaves_no_inputs_behind_under_load() {
   same(grid.call('a', "version"), "2");
 }
 
-inline void an_old_backup_is_the_way_back() {
+OVID_SCENARIO(an_old_backup_is_the_way_back) {
   for (const char* type : kVersionedTypes) {
     VersionGrid grid(type, "abc");
     const auto restore = grid.backup();
@@ -210,7 +211,7 @@ inline void an_old_backup_is_the_way_back() {
   }
 }
 
-inline void one_box_does_not_switch_a_restored_group() {
+OVID_SCENARIO(one_box_does_not_switch_a_restored_group) {
   VersionGrid grid("checkpointing", "abc");
   const auto restore = grid.backup();
   grid.install("a", {2, 2});
@@ -221,7 +222,7 @@ inline void one_box_does_not_switch_a_restored_group() {
   contains(error_of([&] { grid.operate(restore); }), "complete or undo the rollout first");
 }
 
-inline void older_code_refuses_a_backup() {
+OVID_SCENARIO(older_code_refuses_a_backup) {
   VersionGrid grid("checkpointing", "a");
   grid.install("a", {2, 2});
   const auto restore = grid.backup();
@@ -236,7 +237,7 @@ inline void older_code_refuses_a_backup() {
   same(other.call('a', "k"), "2");
 }
 
-inline void replicas_do_not_move_to_other_code_alone() {
+OVID_SCENARIO(replicas_do_not_move_to_other_code_alone) {
   VersionGrid grid("snapshotting", "a");
   grid.install("a", {2, 2});
   grid.place("ab", 1);
@@ -252,7 +253,7 @@ inline void replicas_do_not_move_to_other_code_alone() {
   same(grid.call('b', "k"), "3");
 }
 
-inline void slots_move_only_between_shards_of_one_version() {
+OVID_SCENARIO(slots_move_only_between_shards_of_one_version) {
   VersionGrid grid("checkpointing", "a");
   grid.install("a", {2, 2});
   grid.place("ab", 1, 2);
