@@ -38,7 +38,7 @@ test('results', python, args: ['-B', files('results_test.py'), ovid],
   env: {'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1'},
   suite: 'sim', timeout: 120)
 
-# Every command in docs/operating/troubleshooting.md is run, and its output is compared with the
+# Every command in docs/labs/troubleshooting.md is run, and its output is compared with the
 # page.
 test('page', python, args: ['-B', files('page_test.py'), ovid, '-v'], suite: 'sim',
   timeout: 300, priority: 1)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""docs/operating/troubleshooting.md, "Troubleshooting": page_test.py <ovid>
+"""docs/labs/troubleshooting.md: page_test.py <ovid>
 
 Every command of the page is run. All texts that its row shows in back quotes must be in its output,
 in the same order. Commands that need ports run in a network namespace of their own, where the ports
@@ -41,7 +41,7 @@ class Row(NamedTuple):
 
 
 def page() -> str:
-    return (REPOSITORY / "docs/operating/troubleshooting.md").read_text(encoding="utf-8")
+    return (REPOSITORY / "docs/labs/troubleshooting.md").read_text(encoding="utf-8")
 
 
 def rows() -> List[Row]:
