@@ -162,11 +162,6 @@ three_phase_commit_sources = [labs_three_phase_commit_files]
 three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commit_sources,
   dependencies: core_dep)
 
-scripting = [
-  dependency('lua5.1', include_type: 'system'),
-  dependency('lua5.1-cjson', include_type: 'system'),
-  dependency('libmd', include_type: 'system'),  # SHA-1
-]
 kvs = static_library('ovid_kvs', kvs_files, dependencies: [core_dep, scripting, xxhash])
 
 kinds = static_library('ovid_kinds', kinds_files, kinds_agents_files, kinds_examples_files,

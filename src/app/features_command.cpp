@@ -4,6 +4,7 @@
 
 #include "drivers/net/curve.hpp"
 #include "explore/stepper/server.hpp"
+#include "kvs/script.hpp"
 
 namespace ovid::app {
 namespace {
@@ -42,9 +43,11 @@ struct Feature {
 }  // namespace
 
 std::string feature_table() {
+  const std::optional<std::string>& obstacle = agents::script_obstacle();
+  const std::string lua = "Lua 5.1 and cjson; " + obstacle.value_or("");
   std::string table;
   for (const auto& [name, is_available, provides, needs] : {
-           Feature{"scripts", true, "Lua scripts in the store", "Lua 5.1 and cjson"},
+           Feature{"scripts", !obstacle, "Lua scripts in the store", lua.c_str()},
            Feature{"line-editing", kHasLibedit, "line editing in ovid chat", "libedit"},
            Feature{"top", kHasNcurses, "the live screen of ovid top", "ncurses"},
            Feature{"metrics", kHasPrometheus, "the exporter, ovid metrics", "prometheus-cpp"},

@@ -13,13 +13,6 @@ kvs_files = files(
   'key_value_store.cpp',
   'keyspace.cpp',
   'list_commands.cpp',
-  'lua/arena.cpp',
-  'lua/internals.cpp',
-  'lua/interpreter.cpp',
-  'lua/libraries.cpp',
-  'lua/meter.cpp',
-  'lua/pattern_cost.cpp',
-  'lua/replies.cpp',
   'pubsub.cpp',
   'readable_resp.cpp',
   'redis_commands.cpp',
@@ -29,8 +22,29 @@ kvs_files = files(
   'sequence.cpp',
   'set_algebra.cpp',
   'set_commands.cpp',
+  'sha1.cpp',
   'sorted_set_commands.cpp',
   'store_request.cpp',
   'string_commands.cpp',
   'transaction.cpp',
 )
+
+# Every target that compiles kvs_files depends on `scripting`.
+scripts_option = get_option('scripts').require(cpp.sizeof('void*') == 8,
+  error_message: 'scripts need a 64-bit system')
+lua = dependency('lua5.1', include_type: 'system', required: scripts_option)
+cjson = dependency('lua5.1-cjson', include_type: 'system', required: scripts_option)
+has_scripts = lua.found() and cjson.found()
+scripting = declare_dependency()
+if has_scripts
+  scripting = declare_dependency(compile_args: '-DOVID_HAS_LUA', dependencies: [lua, cjson])
+  kvs_files += files(
+    'lua/arena.cpp',
+    'lua/internals.cpp',
+    'lua/interpreter.cpp',
+    'lua/libraries.cpp',
+    'lua/meter.cpp',
+    'lua/pattern_cost.cpp',
+    'lua/replies.cpp',
+  )
+endif

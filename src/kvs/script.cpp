@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "core/agent/scripting.hpp"
 #include "kvs/command.hpp"
 #include "kvs/lua/interpreter.hpp"
 
@@ -12,6 +13,7 @@ namespace ovid::agents {
 namespace redis {
 namespace {
 
+#ifdef OVID_HAS_LUA
 class ScriptHost final : public lua::Host {
  public:
   ScriptHost(Transaction& txn, agent::SlotRange slots, bool may_write)
@@ -66,16 +68,14 @@ class ScriptHost final : public lua::Host {
   const bool may_write_;
 };
 
-template <bool kMayWrite>
-void eval(const Arguments& args, Transaction& txn) {
-  if (const auto error = key_count_error(args)) return txn.reply(*error);
+void run_script(const Arguments& args, bool may_write, Transaction& txn) {
   const auto count = static_cast<std::size_t>(resp::parse_integer(args[2]).value_or(0));
   const auto keys = std::span(args).subspan(3, count);
   const lua::Script script{args[1], keys, std::span(args).subspan(3 + keys.size()), txn.resp3()};
   std::optional<agent::SlotRange> slots;
   for (const std::string_view key : keys) include_key(slots, key);
   ScriptHost host(txn, slots.value_or(agent::SlotRange{0, 0}),
-                  kMayWrite && !lua::declares_no_writes(script.body));
+                  may_write && !lua::declares_no_writes(script.body));
   const Database selected = txn.database();
   const lua::Outcome outcome = lua::run(script, host);
   txn.select(selected);
@@ -86,6 +86,20 @@ void eval(const Arguments& args, Transaction& txn) {
     txn.fail(resp::error("ERR the script exceeds the work limit; it had no effect"));
   else if (!txn.failed())
     txn.fail(outcome.reply);
+}
+#endif
+
+template <bool kMayWrite>
+void eval(const Arguments& args, Transaction& txn) {
+  if (const auto error = key_count_error(args)) return txn.reply(*error);
+  if (const auto& obstacle = script_obstacle())
+    throw agent::ScriptsUnavailable(fmt::format(
+        "the store has to run a script, but {}; use a build for which `ovid features` shows "
+        "`scripts yes`",
+        *obstacle));
+#ifdef OVID_HAS_LUA
+  run_script(args, kMayWrite, txn);
+#endif
 }
 
 }  // namespace
@@ -113,8 +127,28 @@ std::optional<std::string> key_count_error(const resp::Arguments& args) {
   return std::nullopt;
 }
 
-std::optional<std::string> script_syntax_error(std::string_view body) {
-  return lua::syntax_error(body);
+#ifdef OVID_HAS_LUA
+const std::optional<std::string>& script_obstacle() {
+  static const auto kObstacle = []() -> std::optional<std::string> {
+    const auto difference = lua::nonconformity();
+    if (!difference) return std::nullopt;
+    return fmt::format("this program's Lua does not conform ({})", *difference);
+  }();
+  return kObstacle;
 }
+
+std::optional<std::string> script_syntax_error(std::string_view body) {
+  return script_obstacle() ? std::nullopt : lua::syntax_error(body);
+}
+#else
+const std::optional<std::string>& script_obstacle() {
+  static const std::optional<std::string> kObstacle = "this program was built without Lua";
+  return kObstacle;
+}
+
+std::optional<std::string> script_syntax_error(std::string_view /*body*/) {
+  return std::nullopt;
+}
+#endif
 
 }  // namespace ovid::agents

@@ -11,7 +11,11 @@
 
 namespace ovid::agents {
 
-/// The encoded error reply for a script that does not compile.
+/// Why this process cannot run scripts; nullopt if it can. The first call tests its Lua.
+const std::optional<std::string>& script_obstacle();
+
+/// The encoded error reply for a script that does not compile. A process that cannot run scripts
+/// finds no error.
 std::optional<std::string> script_syntax_error(std::string_view body);
 /// The error reply unless EVAL or EVALSHA has as many keys as it announces.
 std::optional<std::string> key_count_error(const resp::Arguments& args);

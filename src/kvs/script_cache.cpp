@@ -1,9 +1,6 @@
 #include "kvs/script_cache.hpp"
 
-#include <array>
-#include <cstdint>
-
-#include <sha1.h>
+#include "kvs/sha1.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -11,11 +8,6 @@ namespace {
 constexpr std::size_t kScriptOverheadBytes = 256;
 
 }  // namespace
-
-std::string sha1_hex(std::string_view bytes) {
-  std::array<char, SHA1_DIGEST_STRING_LENGTH> digest{};
-  return SHA1Data(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size(), digest.data());
-}
 
 std::string ScriptCache::add(std::string_view body) {
   std::string sha = sha1_hex(body);

@@ -12,9 +12,6 @@
 
 namespace ovid::agents {
 
-/// In lowercase hexadecimal.
-std::string sha1_hex(std::string_view bytes);
-
 class ScriptCache {
  public:
   /// Beyond this, the oldest scripts are evicted.

@@ -119,8 +119,8 @@ _IMPURE_NAMES = re.compile(
 
 # Keeps a trap for each thread, so that a failed check ends one seed of a parallel campaign.
 _CHECKS = "src/core/base/check.hpp"
-# These use C libraries, and keep an interpreter for each thread, but stay deterministic.
-_SCRIPTING = ("src/kvs/lua/", "src/kvs/script_cache.cpp")
+# Uses C libraries, and keeps an interpreter for each thread, but stays deterministic.
+_SCRIPTING = "src/kvs/lua/"
 
 # Where these may be included; everywhere else they are out of place.
 _ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "drivers/net",
@@ -151,7 +151,7 @@ def check(root: pathlib.Path) -> List[Finding]:
         for line, target, angled in cpp_text.includes(source):
             if not (angled and name.startswith(_SCRIPTING)):
                 found += (Finding(name, line, what) for what in _wrong(layer, target, angled))
-        if layer in _PURE and not name.startswith((_CHECKS, *_SCRIPTING)):
+        if layer in _PURE and not name.startswith((_CHECKS, _SCRIPTING)):
             code = cpp_text.code(source)
             found += (Finding(name, cpp_text.line_of(code, hit.start()),
                               f"`{hit.group().rstrip('(:{; ')}` in {layer}, which is below the "

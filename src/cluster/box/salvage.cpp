@@ -15,6 +15,7 @@
 #include "cluster/box/offline_box.hpp"
 #include "cluster/layout/codec.hpp"
 #include "cluster/replica/salvaged_log.hpp"
+#include "core/agent/scripting.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -249,6 +250,8 @@ class AgentSalvager {
           fill_slots(*merged.applier, *other.applier, false);
         else
           merged = std::move(other);
+      } catch (const agent::ScriptsUnavailable&) {
+        throw;
       } catch (const std::runtime_error&) {  // the agent cannot start from what is left
       }
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/agent/cost_meter.hpp"
+#include "core/agent/scripting.hpp"
 #include "core/base/match.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/node/contract.hpp"
@@ -175,6 +176,8 @@ Step Instance::run(const Input& input, agent::StepTime time) {
   } catch (const std::bad_alloc&) {
     if (logging_ == Logging::Inputs) throw;
     effects.fail("ran out of memory");
+  } catch (const agent::ScriptsUnavailable&) {
+    throw;
   } catch (const std::exception& error) {
     effects.fail(std::string("threw: ") + error.what());
   } catch (...) {

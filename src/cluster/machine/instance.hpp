@@ -96,7 +96,7 @@ class Instance {
   /// For this agent and later ones; see agent::SlotOwner.
   void set_served_slots(const SlotSet& slots);
   /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
-  /// failure. `time` is what Effects::step_time() returns.
+  /// failure. So does agent::ScriptsUnavailable. `time` is what Effects::step_time() returns.
   Step run(const Input& input, agent::StepTime time = {});
   /// Announces that these calls are next.
   void prefetch(std::span<const Request> calls) const;

@@ -9,6 +9,7 @@
 #include "gateways/protocol/server_info.hpp"
 #include "kvs/redis_commands.hpp"
 #include "kvs/script.hpp"
+#include "kvs/sha1.hpp"
 
 namespace ovid::gateways {
 namespace {

@@ -27,6 +27,11 @@ constexpr std::ptrdiff_t kNodeNextOffset = 32;
 constexpr int kDeadKeyType = 11;
 constexpr std::ptrdiff_t kStringHashOffset = 12;
 constexpr std::ptrdiff_t kStringLengthOffset = 16;
+constexpr std::size_t kTableBytes = 64;
+constexpr std::ptrdiff_t kNodeCountLog2Offset = 11;
+constexpr std::ptrdiff_t kCurrentFrameOffset = 40;
+constexpr std::ptrdiff_t kFrameBytes = 40;  // its base, function, top, next instruction, ...
+constexpr std::ptrdiff_t kNextInstructionOffset = 24;
 
 /// The slots are numbered in the order of next(): the array part, then the hash part.
 class TableLayout {
@@ -35,13 +40,27 @@ class TableLayout {
       : array_(field_at<const char*>(table, 24)),
         nodes_(field_at<const char*>(table, 32)),
         array_size_(field_at<std::uint32_t>(table, 56)),
-        node_count_(std::size_t{1} << field_at<std::uint8_t>(table, 11)) {}
+        node_count_(std::size_t{1} << field_at<std::uint8_t>(table, kNodeCountLog2Offset)) {}
 
   std::size_t size() const { return array_size_ + node_count_; }
   bool is_empty(std::size_t slot) const {
     return field_at<int>(slot < array_size_ ? array_ + slot * kValueBytes
                                             : nodes_ + (slot - array_size_) * kNodeBytes,
                          kTypeOffset) == LUA_TNIL;
+  }
+
+  /// Whether all slots are used, and they and the links between them lie inside the arena.
+  bool is_full_within(const Arena& arena) const {
+    if (!arena.contains(array_, array_size_ * kValueBytes) ||
+        !arena.contains(nodes_, node_count_ * kNodeBytes))
+      return false;
+    for (std::size_t node = 0; node < node_count_; ++node)
+      if (const auto* next = field_at<const char*>(nodes_ + node * kNodeBytes, kNodeNextOffset);
+          next != nullptr && !arena.contains(next, kNodeBytes))
+        return false;
+    for (std::size_t slot = 0; slot < size(); ++slot)
+      if (is_empty(slot)) return false;
+    return true;
   }
 
   /// Of the key at `index`. Adds the nodes that the search visits to `visited`.
@@ -82,7 +101,57 @@ class TableLayout {
   const std::size_t node_count_;
 };
 
+constexpr std::string_view kLayoutSample = R"lua(
+local check = ...
+local function forward(...) return (check(...)) end
+return forward({1, 2, 3, key = true, [9] = true}, "key")
+)lua";
+
+/// The table and the key of kLayoutSample are at the indexes 1 and 2.
+bool has_known_values(lua_State* state, const Arena& arena) {
+  const void* const address = lua_topointer(state, 1);
+  const std::string_view key(lua_tostring(state, 2) - kStringHeaderBytes,
+                             kStringHeaderBytes + sizeof "key");
+  if (!arena.contains(key.data(), key.size()) || !is_string(key) ||
+      !arena.contains(address, kTableBytes) ||
+      field_at<std::uint8_t>(address, kNodeCountLog2Offset) != 1)
+    return false;
+  const TableLayout table(address);
+  std::size_t visited = 0;
+  return table.size() == 5 && table.is_full_within(arena) &&
+         table.slot_of(state, 2, visited).has_value();
+}
+
+bool has_known_frames(lua_State* state, const Arena& arena) {
+  const auto* const frame = field_at<const char*>(state, kCurrentFrameOffset);
+  if (!arena.contains(frame, kFrameBytes) || !arena.contains(frame - kFrameBytes, kFrameBytes))
+    return false;
+  const auto* const next = field_at<const char*>(frame - kFrameBytes, kNextInstructionOffset);
+  return arena.contains(next, 4) && arena.contains(next - 8, 8) && forwarded_arguments(state) == 2;
+}
+
+int check_layout_sample(lua_State* state) {
+  void* memory = nullptr;
+  lua_getallocf(state, &memory);
+  const Arena& arena = *static_cast<const Arena*>(memory);
+  lua_pushboolean(state, has_known_values(state, arena) && has_known_frames(state, arena) ? 1 : 0);
+  return 1;
+}
+
 }  // namespace
+
+bool has_known_layout() {
+  Arena arena;  // owns the state
+  const auto allocate = [](void* memory, void* block, std::size_t old_size, std::size_t size) {
+    return static_cast<Arena*>(memory)->resize(block, old_size, size);
+  };
+  lua_State* const state = lua_newstate(allocate, &arena);
+  if (state == nullptr ||
+      luaL_loadbuffer(state, kLayoutSample.data(), kLayoutSample.size(), "=layout") != 0)
+    return false;
+  lua_pushcfunction(state, check_layout_sample);
+  return lua_pcall(state, 1, 1, 0) == 0 && lua_toboolean(state, -1) != 0;
+}
 
 std::size_t slot_count(lua_State* state, int index) {
   return lua_istable(state, index) ? TableLayout(lua_topointer(state, index)).size() : 0;
@@ -103,8 +172,6 @@ std::size_t slots_until_next(lua_State* state) {
 }
 
 std::size_t forwarded_arguments(lua_State* state) {
-  constexpr std::ptrdiff_t kCurrentFrameOffset = 40;
-  constexpr std::ptrdiff_t kFrameBytes = 40;  // its base, function, top, next instruction, ...
   constexpr std::uint32_t kOpcodeMask = 63;
   constexpr std::uint32_t kCall = 28;
   constexpr std::uint32_t kTailCall = 29;
@@ -116,7 +183,7 @@ std::size_t forwarded_arguments(lua_State* state) {
                                 kValueBytes -
                             1;
   if (count == 0) return 0;
-  const char* const next = field_at<const char*>(caller, 24);
+  const char* const next = field_at<const char*>(caller, kNextInstructionOffset);
   const std::uint32_t current = field_at<std::uint32_t>(next, -4) & kOpcodeMask;
   if (current != kCall && current != kTailCall) return 0;
   return (field_at<std::uint32_t>(next, -8) & kOpcodeMask) == kVararg ? count : 0;

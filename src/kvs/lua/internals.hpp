@@ -12,6 +12,10 @@
 
 namespace ovid::lua {
 
+/// Whether sample objects are laid out as the other functions assume. It follows no pointer that it
+/// has not checked, so it is safe with any Lua. Throws std::bad_alloc.
+bool has_known_layout();
+
 /// The slots of the table at `index`, with or without a key; 0 for another value.
 std::size_t slot_count(lua_State* state, int index);
 /// How many slots next() inspects, with its table and key at the indexes 1 and 2.

@@ -4,10 +4,11 @@
 
 #include <fmt/format.h>
 
+#include "kvs/lua/internals.hpp"
 #include "kvs/lua/libraries.hpp"
 #include "kvs/lua/meter.hpp"
 #include "kvs/lua/replies.hpp"
-#include "kvs/script_cache.hpp"
+#include "kvs/sha1.hpp"
 
 // Lua's errors use longjmp, so they are raised only where no variable has a destructor.
 
@@ -238,20 +239,74 @@ std::string execute(lua_State* state, const Script& script) {
                   agents::sha1_hex(script.body), lua_tointeger(state, -1)));
 }
 
+struct NoStore final : Host {
+  std::optional<std::string> call(const resp::Arguments& /*command*/, bool /*resp3*/) override {
+    return {};
+  }
+  bool charge(std::size_t work) override { return (spent += work) < std::size_t{1} << 28; }
+  std::uint64_t random() override { return 0; }
+
+  std::size_t spent = 0;
+};
+
+/// Shows what a build of Lua or cjson can change: addresses and the order of keys, the collector,
+/// buffer sizes, limits, optional features, and the wording of errors. Its result and its work are
+/// those of levels 2 and 3. It avoids what depends on the locale or on libm.
+constexpr std::string_view kConformanceScript = R"lua(
+local seen = {}
+local function see(...)
+  for i = 1, select("#", ...) do seen[#seen + 1] = tostring((select(i, ...))) end
+end
+local mixed = {10, 20, 30, [true] = 1, [-7] = 2, [2 ^ 40] = 3, [see] = 4, [seen] = 5}
+for i = 1, 20 do mixed[("key"):rep(i)] = i end
+for i = 1, 20, 3 do mixed[("key"):rep(i)] = nil end
+for _, value in pairs(mixed) do see(value) end
+for _, library in ipairs({_G, string, table, math, coroutine, cjson}) do
+  for name in pairs(library) do see(name) end
+end
+see(cjson._VERSION, cjson.encode({1 / 3, 2 ^ 53, "a/\0", {}, {x = cjson.null}}))
+see(cjson.encode(cjson.decode('[1e2, 0.25, "\\u00e9", {"a": [true]}]')))
+see(pcall(cjson.decode, "{"))
+see(pcall(cjson.encode, {1 / 0}))
+see(pcall(function() return seen.none.field end))
+see(pcall(string.find, "a", ("(a?)"):rep(33)))
+see(loadstring("return " .. ("("):rep(300)))
+see(loadstring("return [[ [[ ]]"))
+see((function(...) return arg and arg.n end)(1, 2))
+see(2 ^ 63, -7 % 3, tonumber("0x10"), string.format("%5d %x %q", 2 ^ 40, 255, "\r"))
+see(coroutine.wrap(function(...) coroutine.yield(select("#", ...)) end)(unpack(mixed, 1, 3)))
+see(#("ab"):rep(10000):gsub("b", "cd", 100), collectgarbage("count"), {})
+return redis.sha1hex(table.concat(seen, " "))
+)lua";
+constexpr std::string_view kConformingReply = "$40\r\nddef9e7d4d6ebc527ab89937017f3284f6fa1b99\r\n";
+constexpr std::size_t kConformingWork = 301'987;
+
 }  // namespace
+
+std::optional<std::string> nonconformity() try {
+  if (!has_known_layout()) return "its objects have an unknown memory layout";
+  Interpreter sample;
+  NoStore host;
+  const auto run_sample = [&](std::string_view body) {
+    return sample.use(host, [&](lua_State* state) { return execute(state, {body}); });
+  };
+  if (run_sample(kConformanceScript).reply != kConformingReply)
+    return "a test script has a different result";
+  if (host.spent != kConformingWork)
+    return fmt::format("a test script takes {} units of work instead of {}", host.spent,
+                       kConformingWork);
+  if (!run_sample("pcall(load)").aborted) return "a script can catch the end of its budget";
+  return std::nullopt;
+} catch (const Abort&) {
+  return "its libraries cannot be loaded";
+}
 
 Outcome run(const Script& script, Host& host) {
   return interpreter().use(host, [&](lua_State* state) { return execute(state, script); });
 }
 
 std::optional<std::string> syntax_error(std::string_view body) {
-  struct NoStore final : Host {
-    std::optional<std::string> call(const resp::Arguments&, bool) override { return {}; }
-    bool charge(std::size_t work) override { return (spent += work) < std::size_t{1} << 28; }
-    std::uint64_t random() override { return 0; }
-
-    std::size_t spent = 0;
-  } host;
+  NoStore host;
   Outcome outcome = interpreter().use(host, [&](lua_State* state) { return compile(state, body); });
   if (outcome.reply.empty()) return std::nullopt;
   return std::move(outcome.reply);

@@ -37,6 +37,10 @@ struct Outcome {
   bool aborted = false;  ///< the script was ended from outside, and its writes must be undone
 };
 
+/// Runs fixed scripts, and says how this process's Lua differs from the one that logged scripts
+/// require. If it does, run() and syntax_error() must not be called. Throws std::bad_alloc.
+std::optional<std::string> nonconformity();
+
 Outcome run(const Script& script, Host& host);
 
 /// The error reply for a script that does not compile. Gives up, without one, at the work limit.

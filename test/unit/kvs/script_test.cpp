@@ -12,6 +12,7 @@
 
 #include "kvs/redis_commands.hpp"
 #include "kvs/script_cache.hpp"
+#include "kvs/sha1.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -20,6 +21,10 @@ using namespace std::string_literals;
 
 class ScriptTest : public testing::Test {
  protected:
+  void SetUp() override {
+    if (script_obstacle()) GTEST_SKIP() << *script_obstacle();
+  }
+
   std::string run(const std::vector<std::string>& command) {
     std::string message = resp::header('*', command.size());
     for (const std::string& word : command) resp::append_bulk(message, word);
@@ -202,6 +207,16 @@ TEST_F(ScriptTest, WithShardsAKeyOfAnotherSlotFailsTheWholeScript) {
   settings.owns_all_slots = true;
   EXPECT_EQ(eval(script), resp::kNull);
   EXPECT_EQ(run({"dbsize"}), ":2\r\n");
+}
+
+TEST(Sha1, MatchesKnownDigestsOnBothSidesOfEachPaddingBoundary) {
+  EXPECT_EQ(sha1_hex("abc"), "a9993e364706816aba3e25717850c26c9cd0d89d");
+  std::string bytes;
+  std::string digests;
+  for (int size = 0; size < 200; bytes += static_cast<char>(255 - size++))
+    digests += sha1_hex(bytes);
+  EXPECT_EQ(sha1_hex(digests),
+            "088cca841220409c369d05f288f3b580499add45");  // from Python's hashlib
 }
 
 TEST(ScriptCache, FindsScriptsByTheirSha1AndEvictsTheOldest) {
