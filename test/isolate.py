@@ -8,6 +8,9 @@ The command gets its own TMPDIR and XDG_RUNTIME_DIR, which are removed afterward
 network, PID and mount namespaces: all ports are free, and no process or mount outlives the test.
 An unprivileged user gets these through a user namespace and keeps the same uid.
 
+The command starts with no signal ignored or blocked. A stop signal that the caller ignores, as
+nohup does, is not passed on.
+
 Where network namespaces are unavailable, a lock serializes the tests, except those that have
 TEST_USES_PORTS=0 in their environment. Waiting for the lock counts toward Meson's timeout, so
 --jobs prints 1 there.
@@ -18,7 +21,6 @@ import contextlib
 import ctypes
 import errno
 import os
-import pathlib
 import resource
 import signal
 import socket
@@ -29,17 +31,16 @@ import time
 from typing import Callable, Iterator, List
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "python"))
 
+from support import LIBC, ignore_signal, private_mounts  # noqa: E402
 from lab import namespace  # noqa: E402
 
 JOBS_PER_CPU = 3  # most tests wait for timers most of the time
 TMPDIR_LENGTH_MAX = 24  # the path of a Unix socket is limited to 107 bytes
 STOP_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM)
-CLONE_NEWNS, CLONE_NEWPID = 0x20000, 0x20000000
-MS_NOSUID_NODEV_NOEXEC, MS_REC, MS_PRIVATE = 0xe, 0x4000, 0x40000
+CLONE_NEWPID = 0x20000000
+MS_NOSUID_NODEV_NOEXEC = 0xe
 PR_SET_PDEATHSIG = 1
-LIBC = ctypes.CDLL(None)
 
 
 @contextlib.contextmanager
@@ -77,7 +78,7 @@ def wait_for(pid: int, stop: Callable[[int], None]) -> int:
             stop(number)
 
     for number in STOP_SIGNALS:
-        if signal.getsignal(number) != signal.SIG_IGN:
+        if signal.getsignal(number) is not ignore_signal:
             signal.signal(number, on_signal)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
     while True:
@@ -103,8 +104,7 @@ def as_init(function: Callable[[], int]) -> int:
     """Calls `function` as process 1 of a new PID namespace with its own /proc. Returns its
     result, or 1 if the namespace cannot be set up. The caller cannot fork afterwards."""
     def init() -> int:
-        failed = (LIBC.unshare(CLONE_NEWNS)
-                  or LIBC.mount(None, b"/", None, ctypes.c_ulong(MS_REC | MS_PRIVATE), None)
+        failed = (not private_mounts()
                   or LIBC.mount(b"proc", b"/proc", b"proc",
                                 ctypes.c_ulong(MS_NOSUID_NODEV_NOEXEC), None))
         return 1 if failed else function()

@@ -2,14 +2,11 @@
 
 A fixture is an archive of a working directory. Its expected.json maps read requests to the replies
 that follow from the writes that the release acknowledged."""
-import importlib
 import pathlib
-import sys
+
+from support import configurations, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "system/service"))
-harness = importlib.import_module("cluster")
-configurations = importlib.import_module("configurations")
 
 CLIENT, *REPLICAS, SECOND_CLIENT = configurations.loopback(5)
 
@@ -30,8 +27,8 @@ def start_echo(cluster):
 
 
 def settle(masters):
-    harness.wait_until(lambda: all(ask_lab(each, "settled") == "settled 0,1,2" for each in masters),
-                       "the nodes to settle")
+    wait_until(lambda: all(ask_lab(each, "settled") == "settled 0,1,2" for each in masters),
+               "the nodes to settle")
 
 
 def ask_lab(master, request):

@@ -4,12 +4,14 @@ import json
 import tarfile
 import unittest
 
-from fixtures import CLIENT, HERE, REPLICAS, ask_lab, harness, start_echo, start_lab
+from fixtures import CLIENT, HERE, REPLICAS, ask_lab, start_echo, start_lab
+from support import isolate
+from support.cluster import CONFIGURATION, Cluster
 
 
 @contextlib.contextmanager
 def unpacked(name):
-    with harness.Cluster() as cluster:
+    with Cluster() as cluster:
         with tarfile.open(next(HERE.glob(f"*/{name}.tar.xz"))) as archive:
             archive.extractall(cluster.directory)
         yield cluster, json.loads((cluster.directory / "expected.json").read_text())
@@ -18,7 +20,7 @@ def unpacked(name):
 class FixturesTest(unittest.TestCase):
     def check_store(self, name):
         with unpacked(name) as (cluster, expected):
-            agents = json.loads((cluster.directory / harness.CONFIGURATION).read_text())
+            agents = json.loads((cluster.directory / CONFIGURATION).read_text())
             servers = agents["200"]["routes"]["2"]
             for value in ("upgraded", "restarted"):
                 cluster.start(*REPLICAS[:len(servers)])
@@ -91,5 +93,5 @@ class FixturesTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     unittest.main()

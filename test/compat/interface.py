@@ -11,7 +11,9 @@ import re
 import subprocess
 import sys
 
-from fixtures import harness
+import support
+from support import TIMEOUT, isolate, wait_until
+from support.cluster import Cluster
 
 
 def help_of(*command):
@@ -23,9 +25,9 @@ def help_of(*command):
 
 
 def options():
-    names = re.findall(r"^  ([a-z-]+)  ", help_of(harness.OVID), re.MULTILINE)
-    commands = {name: [harness.OVID, name] for name in names if not name.startswith("-")}
-    for name, command in {**commands, "ovid-bench": [harness.OVID + "-bench"]}.items():
+    names = re.findall(r"^  ([a-z-]+)  ", help_of(support.OVID), re.MULTILINE)
+    commands = {name: [support.OVID, name] for name in names if not name.startswith("-")}
+    for name, command in {**commands, "ovid-bench": [support.OVID + "-bench"]}.items():
         for flags, choices in re.findall(r"^  ((?:-\w, ?)?--[\w-]+)(?: ([\w-]+\|[\w|-]+))?",
                                          help_of(*command), re.MULTILINE):
             for flag in re.split(", ?", flags):
@@ -57,11 +59,11 @@ def start_nodes(cluster):
     for node in range(2):
         cluster.spawn(str(node), "node", str(node), "3", str(10000 + node), "--log-format", "json")
     master = cluster.connect(10000)
-    harness.wait_until(lambda: master.ask("alive") == "alive 0,1", "the nodes to connect")
+    wait_until(lambda: master.ask("alive") == "alive 0,1", "the nodes to connect")
 
 
 def json_fields():
-    with harness.Cluster() as cluster:
+    with Cluster() as cluster:
         start_nodes(cluster)
         yield from fields("doctor", json.loads(cluster.run("doctor", "--json").stdout))
         watched = cluster.run("watch", "0", "--json", "--kind", "figures_of_link", "--count", "1")
@@ -71,7 +73,7 @@ def json_fields():
 
 
 def scrape():
-    connection = http.client.HTTPConnection("127.0.0.1", 9600, timeout=harness.TIMEOUT)
+    connection = http.client.HTTPConnection("127.0.0.1", 9600, timeout=TIMEOUT)
     with contextlib.closing(connection):
         connection.request("GET", "/metrics")
         return connection.getresponse().read().decode()
@@ -79,14 +81,14 @@ def scrape():
 
 def metrics():
     """Nothing if the program was built without them."""
-    with harness.Cluster() as cluster:
+    with Cluster() as cluster:
         start_nodes(cluster)
         cluster.spawn("metrics", "metrics", "--nodes", "3")
-        if "built without" in harness.wait_until(lambda: cluster.log("metrics"), "the exporter"):
+        if "built without" in wait_until(lambda: cluster.log("metrics"), "the exporter"):
             return
-        harness.wait_until(lambda: 'ovid_outage_seconds{node="0"' in scrape(), "the first report")
+        wait_until(lambda: 'ovid_outage_seconds{node="0"' in scrape(), "the first report")
         cluster.kill("1")
-        harness.wait_until(lambda: "ovid_detection_seconds_count" in scrape(), "a detected failure")
+        wait_until(lambda: "ovid_detection_seconds_count" in scrape(), "a detected failure")
         page = scrape()
     yield from ("metric " + each for each in re.findall(r"# TYPE (ovid_.*)", page))
     for name, labels in re.findall(r"^(ovid_\w+)\{(.*)\}", page, re.MULTILINE):
@@ -94,6 +96,6 @@ def metrics():
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     facts = {*options(), *events(pathlib.Path(sys.argv[1])), *json_fields(), *metrics()}
     print("\n".join(sorted(facts)))

@@ -7,7 +7,9 @@ import shutil
 import unittest
 
 import interface
-from fixtures import HERE, harness
+from fixtures import HERE
+from support import ROOT, isolate
+from support.cluster import Cluster
 
 
 def frozen(name):
@@ -16,7 +18,7 @@ def frozen(name):
 
 
 def with_examples():
-    cluster = harness.Cluster()
+    cluster = Cluster()
     for examples in HERE.glob("*/examples"):
         shutil.copytree(examples, cluster.directory / examples.parent.name)
     return cluster
@@ -32,7 +34,7 @@ class InterfaceTest(unittest.TestCase):
         self.assert_kept("option", interface.options())
 
     def test_events_keep_their_fields(self):
-        self.assert_kept("event", interface.events(harness.ROOT))
+        self.assert_kept("event", interface.events(ROOT))
 
     def test_json_fields_keep_their_names_and_types(self):
         self.assert_kept("json", interface.json_fields())
@@ -64,5 +66,5 @@ class InterfaceTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     unittest.main()

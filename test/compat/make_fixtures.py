@@ -8,8 +8,9 @@ import sys
 import tarfile
 import time
 
-from fixtures import (CLIENT, REPLICAS, SECOND_CLIENT, ask_lab, configurations, harness, settle,
-                      start_lab)
+from fixtures import CLIENT, REPLICAS, SECOND_CLIENT, ask_lab, settle, start_lab
+from support import configurations, isolate, wait_until
+from support.cluster import CONFIGURATION, Cluster
 
 DIFFERS = "Not changed: the value is another one"
 FULL = "the store is full: it holds 33554432 bytes"
@@ -115,8 +116,8 @@ def stuck(cluster):
     kvs.put("large", "y" * 1_040_000)
     expected = kvs.finish()
     cluster.start(*REPLICAS)
-    harness.wait_until(lambda: sum(each.poll() == 1 for each in cluster.processes.values()) >= 2,
-                       "a majority to exit")
+    wait_until(lambda: sum(each.poll() == 1 for each in cluster.processes.values()) >= 2,
+               "a majority to exit")
     return expected
 
 
@@ -173,18 +174,18 @@ def anonymous(member):
 
 
 def make(name, write, **options):
-    with harness.Cluster() as cluster:
+    with Cluster() as cluster:
         expected = write(cluster, **options)
         cluster.stop(*cluster.processes)
         (cluster.directory / "expected.json").write_text(json.dumps(expected, indent=1))
         with tarfile.open(pathlib.Path(sys.argv[1], name + ".tar.xz"), "w:xz", preset=1) as archive:
-            for entry in ("expected.json", harness.CONFIGURATION, "ovid-data", "run"):
+            for entry in ("expected.json", CONFIGURATION, "ovid-data", "run"):
                 if (cluster.directory / entry).exists():
                     archive.add(cluster.directory / entry, entry, filter=anonymous)
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     if pathlib.Path(sys.argv[1]).name == "259cc9a":
         make("roster-and-version-2", roster_and_version_2)
         sys.exit()

@@ -11,11 +11,12 @@ import tarfile
 import tempfile
 import time
 
-from fixtures import configurations, harness
 from make_fixtures import anonymous
-from resp import ReplyError
-from service import Service
 from services import RELEASE, program_settings, status_fields, use_python_package
+import support
+from support import configurations, isolate, wait_until
+from support.resp import ReplyError
+from support.service import Service
 
 CAPACITY = 20_000  # bytes per shard
 # These reach the log through the gateway. Keys with {t} share a shard.
@@ -86,8 +87,8 @@ def refused(service):
     if "c" in service.processes:
         time.sleep(1)
         service.kill("c")
-        harness.wait_until(lambda: all(group["leader"] in ("a", "b")
-                                       for group in service.status()["groups"]), "new leaders")
+        wait_until(lambda: all(group["leader"] in ("a", "b")
+                               for group in service.status()["groups"]), "new leaders")
     refuse_commands(service, redis, entries)
     overflow(service, redis, entries)
     redis("DEL", "{t}room")
@@ -152,7 +153,7 @@ def make(name, write, settings):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     store, small = configurations.store_service, {"capacity": CAPACITY}
     (RELEASE / "status.txt").write_text("\n".join(sorted(status_fields())) + "\n")
     make("refused-single", refused, store("a", attrs=small))
@@ -163,7 +164,7 @@ if __name__ == "__main__":
     keyed["gateways"]["api"] = {"protocol": "zmq", "to": "kv",
                                 "listen": {"a": "127.0.0.1:7001", "b": "127.0.0.1:7002"}}
     make("keys", keys, keyed)
-    harness.OVID = os.path.abspath(sys.argv[1])
+    support.OVID = os.path.abspath(sys.argv[1])
     make("program-cpp", program, program_settings("cpp"))
     with tempfile.TemporaryDirectory() as directory:
         use_python_package(directory)

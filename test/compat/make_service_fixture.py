@@ -6,10 +6,10 @@ import pathlib
 import sys
 import tarfile
 
-from fixtures import configurations, harness
 from make_fixtures import anonymous
-from service import Service
-from service_case import apply
+from support import configurations, isolate
+from support.service import Service
+from support.service_case import apply
 
 
 def settings(shards):
@@ -55,5 +55,5 @@ def make(directory):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     make(pathlib.Path(sys.argv[1]))

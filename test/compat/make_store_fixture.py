@@ -6,13 +6,15 @@ import pathlib
 import sys
 import tarfile
 
-from fixtures import harness, start_echo
+from fixtures import start_echo
 from make_fixtures import anonymous
+from support import isolate
+from support.cluster import Cluster
 
 
 def make(directory):
     directory.mkdir(exist_ok=True)
-    with harness.Cluster() as cluster:
+    with Cluster() as cluster:
         for life in range(2):
             master = start_echo(cluster)
             for number in range(1, 6):
@@ -25,5 +27,5 @@ def make(directory):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     make(pathlib.Path(sys.argv[1]))

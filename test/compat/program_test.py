@@ -6,7 +6,9 @@ import pathlib
 import re
 import unittest
 
-from fixtures import CLIENT, HERE, REPLICAS, harness
+from fixtures import CLIENT, HERE, REPLICAS
+from support import isolate
+from support.cluster import CONFIGURATION, Cluster
 
 
 def configuration(**attributes):
@@ -18,21 +20,21 @@ def configuration(**attributes):
 
 class ProgramTest(unittest.TestCase):
     def test_its_agent_runs_and_recovers(self):
-        with harness.Cluster(configuration()) as cluster:
+        with Cluster(configuration()) as cluster:
             for totals in ("5\n10\n", "15\n20\n"):
-                result = cluster.run("grid", harness.CONFIGURATION, stdin="add\nadd\n")
+                result = cluster.run("grid", CONFIGURATION, stdin="add\nadd\n")
                 self.assertEqual((result.returncode, result.stdout), (0, totals), result)
 
     def test_the_simulator_checks_its_invariant(self):
         for increment, status in ((1, 0), (0, 1)):
-            with harness.Cluster(configuration(increment=increment)) as cluster:
-                result = cluster.run("sim", harness.CONFIGURATION, "--seeds", "1..3",
+            with Cluster(configuration(increment=increment)) as cluster:
+                result = cluster.run("sim", CONFIGURATION, "--seeds", "1..3",
                                      "--seconds", "10", "--record", "run.ovr")
                 self.assertEqual(result.returncode, status, result)
                 self.assertEqual("zero from adder 2" in result.stdout, status == 1, result)
 
     def test_it_has_the_agents_of_ovid_node_without_listing_them(self):
-        with harness.Cluster() as cluster:
+        with Cluster() as cluster:
             cluster.spawn("node", "node", "0", "1", "10000", "--agent", "echo", "--data", "data")
             self.assertEqual(cluster.connect(10000).ask("a"), "1 a")
 
@@ -45,5 +47,5 @@ class ProgramTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     unittest.main()

@@ -4,11 +4,10 @@ import pathlib
 import shutil
 import unittest
 
-from fixtures import configurations, harness
-from cluster import wait_until
-from resp import ReplyError
-from service import Service
 from services import RELEASE, status_fields, unpacked
+from support import TIMEOUT, configurations, isolate, wait_until
+from support.resp import ReplyError
+from support.service import Service
 
 try:
     import zmq
@@ -125,7 +124,7 @@ class Keys(unittest.TestCase):
             service.check("apply", service.file, "--yes")
             keys = service.directory / "store.keys"
             with context.socket(zmq.REQ) as client:
-                client.linger, client.rcvtimeo = 0, 1000 * harness.TIMEOUT
+                client.linger, client.rcvtimeo = 0, 1000 * TIMEOUT
                 client.curve_publickey, client.curve_secretkey = zmq.auth.load_certificate(
                     keys / "client-api.key_secret")
                 client.curve_serverkey = zmq.auth.load_certificate(keys / "box-b.key")[0]
@@ -150,5 +149,5 @@ class Monitoring(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     unittest.main()

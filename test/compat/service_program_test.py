@@ -8,9 +8,9 @@ import sys
 import tempfile
 import unittest
 
-from fixtures import harness
-from service import Service
 from services import RELEASE, program_settings, unpacked, use_python_package
+from support import isolate
+from support.service import Service
 
 
 def check_data(case, service, expected):
@@ -74,5 +74,5 @@ class Python(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     unittest.main()

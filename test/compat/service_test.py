@@ -3,8 +3,9 @@ import json
 import tarfile
 import unittest
 
-from fixtures import HERE, REPLICAS, configurations, harness
-from service import Service
+from fixtures import HERE, REPLICAS
+from support import configurations, isolate
+from support.service import Service
 
 
 def unpack(path, service):
@@ -47,5 +48,5 @@ class ServiceFixtures(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    harness.isolate()
+    isolate()
     unittest.main()

@@ -5,9 +5,11 @@ import pathlib
 import sys
 import tarfile
 
-from fixtures import HERE, configurations, harness
+from fixtures import HERE
 from interface import fields
-from service import Service
+import support
+from support import configurations
+from support.service import Service
 
 RELEASE = HERE / "4413bac"
 
@@ -47,8 +49,8 @@ def program_settings(language, **attributes):
 
 
 def use_python_package(directory):
-    """Makes the harness run the `ovid` command of the package on $PYTHONPATH."""
+    """Makes the tests run the `ovid` command of the package on $PYTHONPATH."""
     command = pathlib.Path(directory, "ovid")
     command.write_text(f'#!/bin/sh\nexec "{sys.executable}" -B -m ovid "$@"\n')
     command.chmod(0o755)
-    harness.OVID = str(command)
+    support.OVID = str(command)

@@ -1,6 +1,7 @@
 """test/isolate.py, the wrapper around every test."""
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import tempfile
@@ -14,9 +15,9 @@ sys.exit(isolate.main(sys.argv[1:]))"""]
 
 
 class Isolate(unittest.TestCase):
-    def start(self, script, wrapper=ISOLATE):
+    def start(self, script, wrapper=ISOLATE, **options):
         process = subprocess.Popen([*wrapper, "sh", "-c", script], stdout=subprocess.PIPE,
-                                   text=True, cwd=TESTS)
+                                   text=True, cwd=TESTS, **options)
         self.addCleanup(process.wait)
         self.addCleanup(process.stdout.close)
         self.addCleanup(process.terminate)
@@ -46,6 +47,26 @@ class Isolate(unittest.TestCase):
         process.terminate()
         self.assertNotEqual(process.wait(60), 0)
         self.assertFalse(os.path.exists(directory))
+
+    def test_ignored_and_blocked_signals_are_not_inherited(self):
+        def disable_signals():
+            for number in signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP}:
+                signal.signal(number, signal.SIG_IGN)
+            signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+
+        # Not through a shell, which resets some of them itself.
+        masks = subprocess.check_output([*ISOLATE, "grep", "^Sig[BI]", "/proc/self/status"],
+                                        preexec_fn=disable_signals, text=True, timeout=60)
+        usable = sum(1 << number - 1 for number in signal.valid_signals())
+        self.assertEqual([int(mask, 16) & usable for mask in masks.split()[1::2]], [0, 0])
+
+    def test_under_nohup_a_hangup_does_not_reach_the_test(self):
+        process = self.start("echo started; read line; sleep 0.2; echo $line", ["nohup", *ISOLATE],
+                             stdin=subprocess.PIPE)
+        self.assertEqual(process.stdout.readline(), "started\n")
+        process.send_signal(signal.SIGHUP)
+        self.assertEqual(process.communicate("alive\n", timeout=60)[0], "alive\n")
+        self.assertEqual(process.returncode, 0)
 
     def test_no_process_outlives_the_test(self):
         self.require_namespace("pid")

@@ -12,9 +12,9 @@ import time
 import unittest
 from unittest import mock
 
-OVID = os.path.abspath(os.environ.get("OVID", "build/ovid"))
+from support import LONG, OVID
+
 OVID_BENCH = os.path.abspath(os.environ.get("OVID_BENCH", "build/ovid-bench"))
-LONG = os.environ.get("OVID_LONG") == "1"
 SMALL = ("--deliveries", "3000", "--rounds", "2", "--trials", "2", "--pairs", "2", "--bytes", "40")
 
 # A node that reports that all nodes see each other, and ends at the first broadcast.

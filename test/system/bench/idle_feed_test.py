@@ -3,12 +3,11 @@
 arrives. Callgrind counts them in the simulator, where every run is the same.
    idle_feed_test.py <idle_feed>"""
 import re
-import shutil
 import subprocess
 import sys
 from typing import Tuple
 
-SKIPPED = 77  # Meson's status for a skipped test
+from support import require_programs
 
 
 def counted(program: str, feed: str) -> Tuple[int, int]:
@@ -23,9 +22,7 @@ def counted(program: str, feed: str) -> Tuple[int, int]:
 
 
 def main() -> int:
-    if not shutil.which("valgrind"):
-        print("skipped: valgrind is not installed")
-        return SKIPPED
+    require_programs("valgrind")
     without, texts = counted(sys.argv[1], "without")
     with_feed, same_texts = counted(sys.argv[1], "with")
     price = with_feed / without - 1

@@ -2,15 +2,15 @@
 """The script that draws the results of `ovid-bench --json`, tested with invented measurements."""
 import json
 import pathlib
-import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 from typing import Any, Dict
 
+from support import require_programs
+
 PLOT = pathlib.Path(__file__).resolve().parent / "plot"
-SKIPPED = 77  # Meson's status for a skipped test
 
 
 def row(figure: str, of: str, nodes: int, size: int, unit: str, median: float) -> Dict[str, Any]:
@@ -111,7 +111,5 @@ class PlotTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not shutil.which("gnuplot"):
-        print("skipped: there is no gnuplot (Debian: gnuplot-nox)")
-        sys.exit(SKIPPED)
+    require_programs("gnuplot")
     unittest.main()

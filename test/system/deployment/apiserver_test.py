@@ -4,11 +4,11 @@ import json
 import subprocess
 import unittest
 
-from cluster import isolate, wait_until
-from configurations import store_service
 from guide import BOXES, STORE, prepared
 from manifests import PASSWORDS, files_of
-from service import Service
+from support import isolate, wait_until
+from support.configurations import store_service
+from support.service import Service
 
 
 class ApiServer(unittest.TestCase):

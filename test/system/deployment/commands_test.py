@@ -9,12 +9,13 @@ import signal
 import socket
 import unittest
 
-from cluster import OPERATOR, ROOT, TIMEOUT, isolate, wait_until
-from configurations import store_service
 from guide import BOXES, STORE
-from hosts import Hosts, require_hosts
 from manifests import files_of, needs_yaml, objects_in
-from service import SERVICE, Service
+from support import ROOT, TIMEOUT, isolate, wait_until
+from support.cluster import OPERATOR
+from support.configurations import store_service
+from support.hosts import Hosts, require_hosts
+from support.service import SERVICE, Service
 
 
 class Commands(unittest.TestCase):

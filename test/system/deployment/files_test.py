@@ -7,11 +7,11 @@ import subprocess
 import tomllib
 import unittest
 
-from cluster import OVID, ROOT, TIMEOUT, wait_until
-from configurations import store_service
 from guide import BOXES, STORE
 from manifests import PASSWORDS, files_of, needs_yaml, objects_in
-from service import SERVICE, Service
+from support import OVID, ROOT, TIMEOUT, wait_until
+from support.configurations import store_service
+from support.service import SERVICE, Service
 
 needs_systemd_analyze = unittest.skipUnless(
     shutil.which("systemd-analyze") and (os.path.isdir("/run/systemd") or os.geteuid() == 0),

@@ -2,9 +2,8 @@
 import os
 import pathlib
 import re
-import sys
 
-from cluster import OVID, ROOT
+from support import OVID, ROOT, skip
 
 COMMANDS = re.search(r"(?s)```sh\n(.*?)```", (ROOT / "docs/operating/deployment.md").read_text())[1]
 STORE = re.search(r"(?s)<<'END'\n(.*)END\n", COMMANDS)[1]
@@ -15,6 +14,5 @@ BUILD = pathlib.Path(OVID).parent
 def prepared(name):
     """Skips the test program if the download is missing."""
     if not os.path.exists(path := BUILD / "deployment" / name):
-        print(f"skipped: test/system/deployment/prepare has not created {name}")
-        sys.exit(77)
+        skip(f"test/system/deployment/prepare has not created {name}")
     return path

@@ -4,8 +4,8 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import ROOT
 from guide import BUILD
+from support import ROOT
 
 
 @unittest.skipUnless(all(map(shutil.which, ("dh", "help2man", "lintian"))),

@@ -2,11 +2,9 @@
 import base64
 import unittest
 
-try:
-    import yaml
-except ImportError:
-    yaml = None
+from support import optional_import
 
+yaml = optional_import("yaml")
 needs_yaml = unittest.skipUnless(yaml, "python3-yaml is not installed")
 
 

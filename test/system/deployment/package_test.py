@@ -7,9 +7,10 @@ import signal
 import subprocess
 import unittest
 
-from cluster import OPERATOR, ROOT, Cluster, isolate, wait_until
 from guide import BOXES, BUILD, COMMANDS, STORE, prepared
-from hosts import ETC, Hosts, require_hosts, with_mounts
+from support import ROOT, isolate, wait_until
+from support.cluster import OPERATOR, Cluster
+from support.hosts import ETC, Hosts, require_hosts, with_mounts
 
 
 def script(path, text):

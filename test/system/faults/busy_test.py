@@ -1,11 +1,11 @@
 """Sixteen nodes on a machine whose processors are busy: no node may be reported as down."""
 import os
-import subprocess
 import sys
 import unittest
 
-import grid
 from faults import FaultsTest, either
+from support import PATIENCE, grid
+from support.processes import Process
 
 N = 16
 LOOPS_PER_CORE = 2
@@ -26,7 +26,7 @@ class Busy(FaultsTest):
         seconds = either(10, 60)
         loops = [self.busy_loop(seconds) for _ in range(LOOPS_PER_CORE * (os.cpu_count() or 1))]
         for loop in loops:
-            self.assertEqual(loop.wait(seconds + grid.PATIENCE), 0)
+            self.assertEqual(loop.wait(seconds + PATIENCE), 0)
         self.assertEqual(self.downs(), [])
         self.end_of_talk()
         self.settle()
@@ -34,12 +34,9 @@ class Busy(FaultsTest):
         self.assertEqual(self.downs(), [])
         self.tell(f"{len(loops)} busy loops for {seconds} s, no suspicion")
 
-    def busy_loop(self, seconds: float) -> "subprocess.Popen[bytes]":
+    def busy_loop(self, seconds: float) -> Process:
         """A program that ends without being asked to."""
-        loop = subprocess.Popen([sys.executable, "-c", SPIN, str(seconds)])
-        self.addCleanup(loop.wait)
-        self.addCleanup(loop.kill)
-        return loop
+        return self.own(Process([sys.executable, "-c", SPIN, seconds]))
 
 
 if __name__ == "__main__":

@@ -6,10 +6,10 @@ import time
 import unittest
 from typing import Callable, Dict, List, Set, Tuple
 
-import grid
 from faults import FaultsTest, either
 from node_log import Session
 from wires import RelayedGrid
+from support import eventually, grid
 
 Pair = Tuple[int, int]
 N = 5
@@ -64,7 +64,7 @@ class Connections(FaultsTest):
         for pair, times in cuts.items():
             self.assert_reconnected(pair, times)
         # Enough records to notice the loss of one in a thousand.
-        self.assertTrue(grid.eventually(lambda: self.now(0).talker.history.confirmed > 1100))
+        self.assertTrue(eventually(lambda: self.now(0).talker.history.confirmed > 1100))
         self.tell(f"{sum(cuts.values())} cuts")
         self.assertTrue(any(node.events("connection_lost") for node in self.g.nodes.values()))
         self.assertEqual(self.downs(), [])
@@ -72,7 +72,7 @@ class Connections(FaultsTest):
         self.assertEqual(self.downs(), [])
 
     def assert_reconnected(self, pair: Pair, times: int) -> None:
-        self.assertTrue(grid.eventually(lambda: times <= len(
+        self.assertTrue(eventually(lambda: times <= len(
             self.g.nodes[pair[0]].events("connection_made", peer=pair[1], in_session=True))),
             self.state())
 
@@ -85,7 +85,7 @@ class Connections(FaultsTest):
             sessions = self.present(here, there)
             began = time.time()
             self.g.do(here, there, verb)
-            self.assertTrue(grid.eventually(lambda: self.have_ended(sessions)), self.state())
+            self.assertTrue(eventually(lambda: self.have_ended(sessions)), self.state())
             worst_down = max([worst_down, *(session.ended - began for session in sessions)])
             self.assertLess(worst_down, NOTICED_MAX + grid.MARGIN, self.state())
             self.let_them_talk(self.random.choice((0.1, 0.5, 1.5)))
@@ -104,7 +104,7 @@ class Connections(FaultsTest):
             struck |= {(here, there), (there, here)}
             sessions = self.present(here, there)
             self.g.do(here, there, "stall")
-            self.assertTrue(grid.eventually(lambda: self.have_ended(sessions)), self.state())
+            self.assertTrue(eventually(lambda: self.have_ended(sessions)), self.state())
             # The old connection stays stalled, and the node makes a new one.
             self.assertTrue(self.g.all_see(range(N)), self.state())
             self.let_them_talk(0.1)
@@ -177,10 +177,10 @@ class FarPeer(grid.SystemTest):
         client = g.client(0)
         for sent in range(1, 21):  # without a message that was fast, none is late
             g.broadcast(1, b"%d" % sent)
-            self.assertTrue(grid.eventually(lambda least=sent: client.count() >= least))
+            self.assertTrue(eventually(lambda least=sent: client.count() >= least))
         for pair in ((0, 1), (1, 0)):
             g.do(*pair, "delay", 200)
-        self.assertTrue(grid.eventually(lambda: g.nodes[0].events("silence_limit", peer=1)))
+        self.assertTrue(eventually(lambda: g.nodes[0].events("silence_limit", peer=1)))
 
 
 if __name__ == "__main__":

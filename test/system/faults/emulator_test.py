@@ -8,10 +8,9 @@ import time
 import unittest
 from typing import List, NamedTuple, Set
 
-import emulated
-import grid
-from emulated import EmulatedNetwork, Path
 from machines import run_tests
+from support import PATIENCE, emulated, eventually
+from support.emulated import EmulatedNetwork, Path
 
 HEADERS = 28  # bytes of IPv4 and UDP
 PORT = 7000
@@ -56,7 +55,7 @@ class Receiver:
 
     def end(self, at_least: int = 0) -> List[Got]:
         """Everything that was received. Nothing may be sent any more."""
-        grid.eventually(lambda: len(self.got) >= at_least)
+        eventually(lambda: len(self.got) >= at_least)
         self._sent_all.set()
         self._thread.join()
         self._socket.close()
@@ -213,7 +212,7 @@ class EmulatorTest(unittest.TestCase):
         with network.machines[0].entered():
             listener = socket.create_server((network.address(0), PORT))
         with network.machines[1].entered():
-            near = socket.create_connection((network.address(0), PORT), grid.PATIENCE)
+            near = socket.create_connection((network.address(0), PORT), PATIENCE)
         far, _ = listener.accept()
         with listener, near, far:
             self.assertEqual(near.getsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, 16)
@@ -236,7 +235,7 @@ class EmulatorTest(unittest.TestCase):
 
         pusher = threading.Thread(target=push)
         pusher.start()
-        far.settimeout(grid.PATIENCE)
+        far.settimeout(PATIENCE)
         began, total = time.monotonic(), 0
         buffer = bytearray(1 << 18)
         while True:

@@ -7,11 +7,10 @@ import time
 from typing import Dict, Iterable, List, Set, Tuple, Type, TypeVar
 
 import account
-import grid
 from node_log import Follower, Session
 from talk import Talker
+from support import LONG, PATIENCE, eventually, grid
 
-LONG = os.environ.get("OVID_LONG") == "1"
 COMPLAINTS_MAX = 20  # maximum number of complaints that are shown
 T = TypeVar("T")
 
@@ -77,7 +76,7 @@ class FaultsTest(grid.SystemTest):
         """For each pair, the first node's session with the second, once it has been logged."""
         def sessions() -> List[Session]:
             return [self.now(here).log.open_with(there) for here, there in pairs]
-        self.assertTrue(grid.eventually(lambda: all(sessions())), self.state())
+        self.assertTrue(eventually(lambda: all(sessions())), self.state())
         return sessions()
 
     def downs(self) -> List[str]:
@@ -93,12 +92,12 @@ class FaultsTest(grid.SystemTest):
                 talker.end()
                 self.assertEqual(talker.failure, "", f"talker at node {talker.node}")
 
-    def settle(self, patience: float = grid.PATIENCE, pause: float = 0.001) -> None:
+    def settle(self, patience: float = PATIENCE, pause: float = 0.001) -> None:
         """Waits until all nodes see all nodes, both sides of each pair know the same session, and
         every record is acknowledged."""
         nodes = sorted(self.lives)
         self.assertTrue(self.g.all_see(nodes), self.state())
-        self.assertTrue(grid.eventually(lambda: all(
+        self.assertTrue(eventually(lambda: all(
             self.settled(node, nodes) for node in nodes), patience, pause), self.state())
 
     def settled(self, node: int, nodes: Iterable[int]) -> bool:

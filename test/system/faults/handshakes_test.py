@@ -8,10 +8,10 @@ import struct
 import unittest
 from typing import Iterable, List
 
-import grid
-import zmtp
 from faults import either
-from undisturbed import UndisturbedTest
+from support import PATIENCE, eventually, grid, zmtp
+from support.ports import HOST
+from support.undisturbed import UndisturbedTest
 
 CLOSED_MAX = 5.0 + grid.MARGIN  # seconds until the node closes a connection without a handshake
 SENT_MAX = 1 << 16  # how many bytes of an endless frame are really sent
@@ -37,13 +37,13 @@ class Handshakes(UndisturbedTest):
         print(f"{self._testMethodName}: seed {seed}", flush=True)
         self.random = random.Random(seed)
         # Now all connections of the test exist.
-        self.assertTrue(grid.eventually(lambda: self.watch.answers > 100))
+        self.assertTrue(eventually(lambda: self.watch.answers > 100))
         self.descriptors_before = [self.descriptors(node) for node in self.nodes]
 
     def tearDown(self) -> None:
         for node in self.nodes:
             self.assertTrue(
-                grid.eventually(lambda: self.descriptors(node) <= self.descriptors_before[node]),
+                eventually(lambda: self.descriptors(node) <= self.descriptors_before[node]),
                 f"node {node} has {self.descriptors(node)} descriptors open, "
                 f"{self.descriptors_before[node]} before")
         super().tearDown()
@@ -52,7 +52,7 @@ class Handshakes(UndisturbedTest):
         return len(os.listdir(f"/proc/{self.g.nodes[node].pid}/fd"))
 
     def open(self, node: int) -> socket.socket:
-        raw = socket.create_connection((grid.HOST, self.g.ports.mesh(node)), grid.PATIENCE)
+        raw = socket.create_connection((HOST, self.g.ports.mesh(node)), PATIENCE)
         self.addCleanup(raw.close)
         return raw
 
@@ -205,7 +205,7 @@ class Handshakes(UndisturbedTest):
         print(f"{self._testMethodName}: {count} connections", flush=True)
 
     def open_and_forget(self, node: int) -> socket.socket:
-        return socket.create_connection((grid.HOST, self.g.ports.mesh(node)), grid.PATIENCE)
+        return socket.create_connection((HOST, self.g.ports.mesh(node)), PATIENCE)
 
 
 if __name__ == "__main__":

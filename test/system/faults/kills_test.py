@@ -3,8 +3,8 @@ import time
 import unittest
 from typing import Dict, List, Set
 
-import grid
 from faults import FaultsTest, either
+from support import eventually
 
 N = 5
 PAUSE_MAX = 0.2  # maximum time between the kill and the restart
@@ -50,7 +50,7 @@ class Kills(FaultsTest):
         """Runs at least for this time, and until every node has broadcast in its present
         incarnation."""
         time.sleep(seconds)
-        self.assertTrue(grid.eventually(lambda: all(
+        self.assertTrue(eventually(lambda: all(
             lives[-1].talker.history.confirmed for lives in self.lives.values())))
 
     def restart(self, node: int) -> None:
@@ -62,7 +62,7 @@ class Kills(FaultsTest):
     def wait_until_heard(self, victims: List[int]) -> float:
         """The maximum time for which a restarted node and another one had no session."""
         ups: Dict[int, Dict[int, float]] = {victim: {} for victim in victims}
-        self.assertTrue(grid.eventually(lambda: all(
+        self.assertTrue(eventually(lambda: all(
             self.heard_by(victim, ups[victim]) == set(range(N)) - {victim}
             for victim in victims)), self.state())
         waits = [when - max(self.lives[victim][-1].began, self.lives[other][-1].began)

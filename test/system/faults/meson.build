@@ -4,7 +4,6 @@
 faults_env = {
   'OVID': ovid.full_path(),
   'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1',
-  'PYTHONPATH': meson.current_source_dir() / '../node',
 }
 
 # Part of the network, not of what is tested: always as fast as it can be.

@@ -5,7 +5,7 @@ import os
 from dataclasses import dataclass
 from typing import IO, Dict, Iterable, List, Optional, Tuple
 
-from grid import Event, events_of
+from support.grid import Event, events_of
 
 
 @dataclass

@@ -6,9 +6,8 @@ import os
 import signal
 from typing import Optional
 
-import grid
-import namespaces
 from machines import run_tests
+from support import eventually, grid, namespaces
 
 RANGE = "/proc/sys/net/ipv4/ip_local_port_range"
 RESERVED = "/proc/sys/net/ipv4/ip_local_reserved_ports"
@@ -71,7 +70,7 @@ class Oneself(grid.SystemTest):
         g.start(0)
         self.assertEqual(g.alive(0), [0])
         g.only_port()
-        self.assertTrue(grid.eventually(
+        self.assertTrue(eventually(
             lambda: g.nodes[0].events("connected_to_itself", count=100)), g.nodes[0].log())
         g.many_ports()
         g.start(1)
@@ -85,11 +84,11 @@ class Oneself(grid.SystemTest):
         self.assertTrue(g.all_see(range(2)))
         g.nodes[1].signal(signal.SIGSTOP)
         g.broadcast(0, b"never read")
-        self.assertTrue(grid.eventually(g.something_unread))
+        self.assertTrue(eventually(g.something_unread))
         g.only_port()
         g.kill(1)  # resets the connections, so that TIME_WAIT does not keep the port in use
         self.assertTrue(g.all_see([0]))
-        self.assertTrue(grid.eventually(
+        self.assertTrue(eventually(
             lambda: g.nodes[0].events("session_ended", cause="refused")), g.nodes[0].log())
         g.many_ports()
         g.start(1)

@@ -6,7 +6,7 @@ below list what is tried.
 
 Tests of paths that carry little run at the same time. One of them alone, from either table:
 
-  PYTHONPATH=test/system/node python3 -B test/system/faults/paths_test.py Paths.<name>"""
+  python3 -B test/system/faults/paths_test.py Paths.<name>"""
 import collections
 import threading
 import time
@@ -14,12 +14,11 @@ import unittest
 from typing import Dict, FrozenSet, List, NamedTuple
 
 import account
-import emulated
-import grid
-from emulated import EmulatedNetwork, Path
 from faults import FaultsTest, either
 from machines import GridOfMachines, run_tests
 from talk import Talker
+from support import PATIENCE, emulated, eventually
+from support.emulated import EmulatedNetwork, Path
 
 N = 3
 # With a maximum above the failure timeout, nodes adapt to their paths as they do by default.
@@ -149,7 +148,7 @@ class Paths(FaultsTest):
         self.assertLessEqual(max(self.ends().values(), default=0), trial.ends_max, self.state())
         self.end_of_talk()
         carrying = AHEAD_SECONDS + 2 * trial.line_bytes / trial.peer_bytes_per_second
-        self.settle(grid.PATIENCE + carrying * CARRIED_SLOWER_MAX, PAUSE)
+        self.settle(PATIENCE + carrying * CARRIED_SLOWER_MAX, PAUSE)
         self.tell_rate(trial, time.monotonic() - began)
         self.assertLessEqual(max(self.ends().values(), default=0), trial.ends_max, self.state())
         if trial.alone:
@@ -161,8 +160,8 @@ class Paths(FaultsTest):
     def meet(self, trial: Trial) -> None:
         began = time.monotonic()
         everybody = list(range(N))
-        met = grid.eventually(lambda: all(self.g.alive(node) == everybody for node in everybody),
-                              trial.meeting_seconds_max, PAUSE)
+        met = eventually(lambda: all(self.g.alive(node) == everybody for node in everybody),
+                         trial.meeting_seconds_max, PAUSE)
         seconds = time.monotonic() - began
         self.tell(f"all have met after {seconds:.2f} s" if met else
                   f"not all have met after {seconds:.0f} s: " +

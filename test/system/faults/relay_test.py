@@ -3,29 +3,30 @@ import socket
 import time
 import unittest
 
-import grid
 from wires import Relay
+from support import PATIENCE, eventually
+from support.ports import HOST, Ports
 
 
 class RelayTest(unittest.TestCase):
     def setUp(self) -> None:
-        ports = grid.Ports()
+        ports = Ports()
         self.addCleanup(ports.close)
         self.listen = ports.base
-        self.target = socket.create_server((grid.HOST, ports.base + 1))
-        self.target.settimeout(grid.PATIENCE)
+        self.target = socket.create_server((HOST, ports.base + 1))
+        self.target.settimeout(PATIENCE)
         self.addCleanup(self.target.close)
         self.relay = Relay([(self.listen, ports.base + 1)])
         self.addCleanup(self.relay.close)
 
     def near(self) -> socket.socket:
-        near = socket.create_connection((grid.HOST, self.listen), grid.PATIENCE)
+        near = socket.create_connection((HOST, self.listen), PATIENCE)
         self.addCleanup(near.close)
         return near
 
     def far(self) -> socket.socket:
         far = self.target.accept()[0]
-        far.settimeout(grid.PATIENCE)
+        far.settimeout(PATIENCE)
         self.addCleanup(far.close)
         return far
 
@@ -49,7 +50,7 @@ class RelayTest(unittest.TestCase):
         hearer.settimeout(0.1)
         with self.assertRaises(socket.timeout):
             hearer.recv(1)
-        hearer.settimeout(grid.PATIENCE)
+        hearer.settimeout(PATIENCE)
 
     def assert_reset(self, hearer: socket.socket) -> None:
         with self.assertRaises(ConnectionResetError):
@@ -91,7 +92,7 @@ class RelayTest(unittest.TestCase):
         self.relay.do(0, "stall")
         near.sendall(b"held")
         self.assert_mute(far)
-        self.assertTrue(grid.eventually(lambda: self.relay.do(0, "held") == "4"))
+        self.assertTrue(eventually(lambda: self.relay.do(0, "held") == "4"))
         self.assert_says(*self.pair(), b"new")
         near.close()
         self.relay.do(0, "heal")

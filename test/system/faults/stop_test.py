@@ -6,8 +6,8 @@ import unittest
 from typing import Dict, Iterator, List, Tuple
 
 import account
-import grid
 from faults import FaultsTest, either
+from support import SANITIZED, eventually, grid
 
 N = 5
 VICTIM = 4
@@ -61,7 +61,7 @@ class Stop(FaultsTest):
         self.settle()
         self.tell(f"memory beside the log grew by at most {overhead_kib // 1024} MiB")
         self.assert_all_is_there()
-        if not grid.SANITIZED:
+        if not SANITIZED:
             self.assertLess(overhead_kib, UNACKED_KIB_MAX + ON_ITS_WAY_KIB)
 
     def let_them_talk(self, seconds: float) -> None:
@@ -72,7 +72,7 @@ class Stop(FaultsTest):
         for node in OTHERS:
             history = self.lives[node][0].talker.history
             goal = history.confirmed + 10 * BURST
-            self.assertTrue(grid.eventually(lambda: history.confirmed >= goal), self.state())
+            self.assertTrue(eventually(lambda: history.confirmed >= goal), self.state())
 
     def watch_memory(self, seconds: float, before: Dict[int, int]) -> int:
         """The maximum growth of the other nodes' memory in KiB, not counting their logs."""
@@ -93,7 +93,7 @@ class Stop(FaultsTest):
     def assert_noticed_once(self, stopped: float) -> None:
         noticed = 0.0
         for node in OTHERS:
-            self.assertTrue(grid.eventually(lambda: self.now(node).log.downs()), self.state())
+            self.assertTrue(eventually(lambda: self.now(node).log.downs()), self.state())
             sessions = self.now(node).log.sessions
             ended = [session for session in sessions if not session.open]
             self.assertEqual([session.peer for session in ended], [VICTIM], self.state())

@@ -4,10 +4,11 @@ import pathlib
 import signal
 import time
 
-import grid
 import loop_disk
-from echoes import EchoTest, number_of
 from machines import run_tests
+from support import eventually, grid
+from support.echoes import EchoTest, number_of
+from support.ports import is_free
 
 HANG = 2 * grid.SILENCE + 1  # seconds; longer than even a doubled failure timeout
 LINES = 20000  # more than fit into the space that a store has ahead
@@ -54,7 +55,7 @@ class StoreDisks(EchoTest):
         arguments[arguments.index("--data") + 1] = self.disk.path
         g.nodes[0] = self.node(*arguments)
         for node in range(3):
-            self.assertTrue(grid.eventually(
+            self.assertTrue(eventually(
                 lambda: len(g.nodes[node].events("session_began")) == 2))
         self.assertEqual(g.client(0).ask(b"x"), b"1 x")
         with self.disk.frozen():
@@ -75,11 +76,11 @@ class StoreDisks(EchoTest):
             g.client(0).send(b"y\n")
             self.wait_until_blocked(first)
             first.signal(signal.SIGTERM)
-            self.assertTrue(grid.eventually(lambda: grid.is_free(g.ports.master(0))))
-            self.assertTrue(grid.eventually(lambda: grid.is_free(g.ports.mesh(0))))
+            self.assertTrue(eventually(lambda: is_free(g.ports.master(0))))
+            self.assertTrue(eventually(lambda: is_free(g.ports.mesh(0))))
             self.assertTrue(first.running())
             second = g.start(0)
-            self.assertTrue(grid.eventually(lambda: second.events("option_remark")), second.log())
+            self.assertTrue(eventually(lambda: second.events("option_remark")), second.log())
         self.assertEqual(first.wait(), 0)
         self.assertGreater(number_of(g.client(0).ask(b"x")), 1)
 
@@ -90,8 +91,8 @@ class StoreDisks(EchoTest):
             self.wait_until_blocked(first)
             first.signal(signal.SIGKILL)
             second = g.start(0)
-            self.assertTrue(grid.eventually(lambda: second.events("option_remark")), second.log())
-            self.assertFalse(grid.is_free(g.ports.master(0)))
+            self.assertTrue(eventually(lambda: second.events("option_remark")), second.log())
+            self.assertFalse(is_free(g.ports.master(0)))
         self.assertEqual(first.wait(), -signal.SIGKILL)
         self.assertGreater(number_of(g.client(0).ask(b"x")), 1)
 
@@ -100,7 +101,7 @@ class StoreDisks(EchoTest):
         def blocked() -> bool:
             return any(") D " in stat.read_text()
                        for stat in pathlib.Path(f"/proc/{node.pid}/task").glob("*/stat"))
-        self.assertTrue(grid.eventually(blocked))
+        self.assertTrue(eventually(blocked))
 
     def hanging_node(self) -> "tuple[grid.Grid, grid.Node]":
         g = self.echoes(1, self.disk.path)

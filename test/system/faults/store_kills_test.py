@@ -7,11 +7,11 @@ import time
 import unittest
 from typing import List
 
-import grid
-from echoes import Asker, EchoTest, kept_in, number_of
+from support import LONG, SANITIZED, grid
+from support.echoes import Asker, EchoTest, kept_in, number_of
 
 # Lines that the clients send at a time. With a fast disk, a life has 30,000 answers to the longest.
-BURSTS = (1, 10, 300 if grid.LONG else 30)
+BURSTS = (1, 10, 300 if LONG else 30)
 LIFE_MAX = 0.15  # seconds
 CHECKPOINT_AFTER = 1.0  # seconds from a node's first answer
 UNSYNCED = os.environ.get("UNSYNCED", "")
@@ -24,11 +24,11 @@ class StoreKills(EchoTest):
         self.data = self.folder()
 
     def test_every_number_that_was_answered_is_kept_and_none_is_given_twice(self) -> None:
-        self.kill_again_and_again(300 if grid.LONG else 10)
+        self.kill_again_and_again(300 if LONG else 10)
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer does not let another library be loaded first")
+    @unittest.skipIf(SANITIZED, "a sanitizer does not let another library be loaded first")
     def test_what_was_answered_was_on_the_disk_and_not_in_the_page_cache_alone(self) -> None:
-        self.kill_again_and_again(100 if grid.LONG else 10, only_synced=True)
+        self.kill_again_and_again(100 if LONG else 10, only_synced=True)
 
     def kill_again_and_again(self, kills: int, only_synced: bool = False) -> None:
         g = self.echoes(1, self.data, start=[])

@@ -8,11 +8,10 @@ import threading
 import time
 from typing import Dict, List, Tuple
 
-import emulated
-import grid
-from emulated import EmulatedNetwork, Path
 from faults import FaultsTest
 from machines import GridOfMachines, run_tests
+from support import PATIENCE, emulated, eventually, grid
+from support.emulated import EmulatedNetwork, Path
 
 STRANGERS = 500
 FAR = Path(rate_kbit=10_000, rtt_ms=2000, queue_ms=300)
@@ -39,7 +38,7 @@ class Strangers:
 
     def _connect(self) -> None:
         began = time.monotonic()
-        raw = socket.create_connection((LOCAL, self._port), grid.PATIENCE)
+        raw = socket.create_connection((LOCAL, self._port), PATIENCE)
         self._open[raw.fileno()] = raw, began
         self._poll.register(raw.fileno(), select.EPOLLIN)
 
@@ -76,7 +75,7 @@ class StrangersTest(FaultsTest):
     def test_a_far_peer_connects_beside_500_silent_strangers(self) -> None:
         g = GridOfMachines(EmulatedNetwork(2, FAR, self.seed), 2, start=[0])
         self.addCleanup(g.close)
-        self.assertTrue(grid.eventually(lambda: g.alive(0) == [0]))
+        self.assertTrue(eventually(lambda: g.alive(0) == [0]))
         alone = self.descriptors(g.nodes[0])
         with g.network.machines[0].entered():
             strangers = Strangers(g.ports.mesh(0))
@@ -84,18 +83,18 @@ class StrangersTest(FaultsTest):
             strangers.start()
         began = time.monotonic()
         g.start(1)
-        self.assertTrue(grid.eventually(lambda: g.alive(0) == g.alive(1) == [0, 1],
-                                        MEETING_SECONDS_MAX), g.nodes[0].log())
+        self.assertTrue(eventually(lambda: g.alive(0) == g.alive(1) == [0, 1],
+                                   MEETING_SECONDS_MAX), g.nodes[0].log())
         seconds = time.monotonic() - began
         self.tell(f"both have met after {seconds:.1f} s; node 0 has "
                   f"{self.descriptors(g.nodes[0]) - alone} descriptors more than alone")
-        self.assertTrue(grid.eventually(lambda: len(strangers.held) >= STRANGERS))
+        self.assertTrue(eventually(lambda: len(strangers.held) >= STRANGERS))
         strangers.end()
         self.tell(f"{len(strangers.held)} connections of strangers were closed after "
                   f"{min(strangers.held):.2f} to {max(strangers.held):.2f} s")
         self.assertGreater(min(strangers.held), HANDSHAKE_SECONDS - 0.1)
         self.assertLess(max(strangers.held), HANDSHAKE_SECONDS + grid.MARGIN)
-        self.assertTrue(grid.eventually(lambda: self.descriptors(g.nodes[0]) < alone + 10))
+        self.assertTrue(eventually(lambda: self.descriptors(g.nodes[0]) < alone + 10))
         self.assertEqual([g.alive(node) for node in range(2)], [[0, 1]] * 2)
 
     @staticmethod

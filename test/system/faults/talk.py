@@ -6,7 +6,7 @@ import threading
 import time
 from typing import List
 
-import grid
+from support import LONG, grid
 
 PATIENCE = 120.0  # seconds; a node may be stopped for some time, and then its client has to wait
 
@@ -45,7 +45,7 @@ class Talker:
     DIGITS = 10
 
     def __init__(self, client: grid.Client, node: int, life: int = 0, burst: int = 10,
-                 pause: float = 0.004 if grid.LONG else 0.02, padding: int = 0) -> None:
+                 pause: float = 0.004 if LONG else 0.02, padding: int = 0) -> None:
         """burst: how many texts are sent at a time, a power of ten. pause: seconds between two
         bursts. padding: how many bytes follow each number."""
         self.node, self.life = node, life

@@ -3,10 +3,9 @@ connections. The connections of the other side must not stay for ever. A node ne
 inbound connection of the mesh, so only TCP keepalive can detect that the peer is gone."""
 from typing import List, Tuple
 
-import grid
-import namespaces
 from faults import LONG, either
 from machines import GridOfMachines, run_tests
+from support import eventually, grid, namespaces
 
 ESTABLISHED = "01"
 KEEPALIVE = 2  # the kind of timer in /proc/net/tcp
@@ -53,10 +52,10 @@ class Vanish(grid.SystemTest):
         for port in (mesh, master):
             self.assertTrue(self.inbound(port))
             # Part of the handshake or of an answer may not be acknowledged yet.
-            self.assertTrue(grid.eventually(lambda: self.is_kept_alive(port)), self.inbound(port))
+            self.assertTrue(eventually(lambda: self.is_kept_alive(port)), self.inbound(port))
         self.assertGreater(len(self.inbound(mesh)), 1, "none has vanished without a word")
         if LONG:
-            self.assertTrue(grid.eventually(lambda: len(self.inbound(mesh)) == 1, GONE_SECONDS_MAX),
+            self.assertTrue(eventually(lambda: len(self.inbound(mesh)) == 1, GONE_SECONDS_MAX),
                             self.inbound(mesh))
             self.assertEqual(self.g.alive(0), [0, 1])
 

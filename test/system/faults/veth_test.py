@@ -4,11 +4,10 @@ this: neither side is notified, nothing is refused, and TCP waits for its own ti
 import time
 from typing import List, Tuple
 
-import grid
-import namespaces
 from faults import FaultsTest, either
 from machines import GridOfMachines, run_tests
 from node_log import Session
+from support import eventually, grid, namespaces
 
 N = 4
 NOTICED_MAX = 1.5 * grid.SILENCE  # seconds until both sides have noticed the fault
@@ -48,7 +47,7 @@ class Veth(FaultsTest):
         return self.open_sessions(both)
 
     def assert_noticed(self, sessions: List[Session], began: float) -> None:
-        self.assertTrue(grid.eventually(lambda: self.have_ended(sessions)), self.state())
+        self.assertTrue(eventually(lambda: self.have_ended(sessions)), self.state())
         self.worst_noticed = max([self.worst_noticed, *(each.ended - began for each in sessions)])
         self.assertLess(self.worst_noticed, NOTICED_MAX + grid.MARGIN, self.state())
 

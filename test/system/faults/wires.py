@@ -6,18 +6,20 @@ import subprocess
 import sys
 from typing import Dict, List, Tuple
 
-import grid
+from support import grid
+from support.ports import Ports
+from support.processes import Process
 
 RELAY = os.path.join(os.path.dirname(os.path.abspath(__file__)), "relay.py")
 
 
-class Relay:
+class Relay(Process):
     """Runs relay.py as a process, and gives it commands."""
 
     def __init__(self, ways: "List[Tuple[int, int]]") -> None:
-        self.process = subprocess.Popen(
+        super().__init__(
             [sys.executable, "-B", RELAY, *(f"{listen}:{target}" for listen, target in ways)],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=sys.stderr)
         try:
             self.do(0, "heal")  # makes it listen for all ways
         except Exception:
@@ -27,26 +29,22 @@ class Relay:
     def do(self, way: int, verb: str, *rest: object) -> str:
         """Sends a command. Returns when it has taken effect."""
         line = " ".join([verb, str(way), *map(str, rest)])
-        self.process.stdin.write(line.encode() + b"\n")
-        self.process.stdin.flush()
-        answer = self.process.stdout.readline().decode().strip()
+        self.stdin.write(line.encode() + b"\n")
+        self.stdin.flush()
+        answer = self.stdout.readline().decode().strip()
         if not answer:
             raise ConnectionError(f"the relay has ended at: {line}")
         return answer
 
-    def close(self) -> None:
-        self.process.kill()
-        self.process.communicate(timeout=grid.PATIENCE)
-
 
 class RelayedGrid(grid.Grid):
     def __init__(self, n: int, *options: str) -> None:
-        self.relay_ports = grid.Ports()
+        self.relay_ports = Ports()
         # The number of the way from one node to the other.
         self.ways: Dict[Tuple[int, int], int] = {}
         for pair in itertools.permutations(range(n), 2):
             self.ways[pair] = len(self.ways)
-        assert len(self.ways) <= grid.Ports.BLOCK
+        assert len(self.ways) <= Ports.BLOCK
         self.relay = None
         super().__init__(n, *options, start=[])
         try:

@@ -3,11 +3,12 @@ import json
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-RULES = pathlib.Path(__file__).resolve().parents[3] / "share" / "ovid.rules.yml"
+from support import ROOT, require_programs
+
+RULES = ROOT / "share" / "ovid.rules.yml"
 ONE_CRASH, CRASH_LOOP, OUTAGE = "0x4 1x5", "0+1x10", "0x4 60+60x5"
 
 
@@ -84,7 +85,5 @@ class AlertsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not shutil.which("promtool"):
-        print("skipped: promtool is not installed (Debian 12 package: prometheus)")
-        sys.exit(77)
+    require_programs("promtool")
     unittest.main()

@@ -5,10 +5,11 @@ import subprocess
 import sys
 import unittest
 
-import fixture
+from lab_case import PYTHON_DIR, LabCase
+from support import LONG
 from lab import arguments, checkout
 
-REPOSITORY = fixture.PYTHON_DIR.parent
+REPOSITORY = PYTHON_DIR.parent
 NOT_WHOLE = ("+5", "0x10", "1e3", "1_000", "٣", " 5", "5 ", "5\n", "1 0", "", "-1", "1.0", "nan",
              "9" * 30, "²")
 
@@ -33,7 +34,7 @@ class NumberTest(unittest.TestCase):
                           str(caught.exception))
 
 
-class ProgramTest(fixture.ProcessTest):
+class ProgramTest(LabCase):
     def setUp(self) -> None:
         super().setUp()
         self.nodes = self.write_process_folder()
@@ -50,7 +51,7 @@ class ProgramTest(fixture.ProcessTest):
         return done.stderr
 
     def test_what_is_not_a_number_in_range_is_refused_in_one_line_that_names_it(self) -> None:
-        python = fixture.PYTHON_DIR
+        python = PYTHON_DIR
         options = [(python / "master.py", "--base-port", "1024..65535"),
                    (python / "demo.py", "--base-port", "1024..65535"),
                    (python / "grading.py", "--base-port", "1024..65535"),
@@ -59,7 +60,7 @@ class ProgramTest(fixture.ProcessTest):
                    (REPOSITORY / "test" / "fuzz" / "run", "--seconds", "1..31536000"),
                    (REPOSITORY / "test" / "fuzz" / "run", "--jobs", "1..1000")]
         for program, option, bounds in options:
-            for typed in ("0", "+5", "99999999") if fixture.LONG else ("0",):
+            for typed in ("0", "+5", "99999999") if LONG else ("0",):
                 with self.subTest(program=program.name, option=option, typed=typed):
                     words = self.refusal(program, option, typed)
                     for part in (option, f"`{typed}`", bounds):
@@ -70,16 +71,16 @@ class ProgramTest(fixture.ProcessTest):
             for typed in ("nan", "inf", "0"):
                 with self.subTest(program=program, typed=typed):
                     self.assertIn(f"`{typed}`",
-                                  self.refusal(fixture.PYTHON_DIR / program, f"{option}={typed}"))
+                                  self.refusal(PYTHON_DIR / program, f"{option}={typed}"))
 
     def test_an_option_that_is_given_twice_must_say_the_same(self) -> None:
         for program, option, one, other in (
                 ("master.py", "--answer-seconds", "0.5", "2.5"), ("demo.py", "--process", "a", "b"),
                 ("grading.py", "--repeat", "2", "3"), ("grading.py", "--only", "a*", "b*")):
             with self.subTest(program=program, option=option):
-                words = self.refusal(fixture.PYTHON_DIR / program, option, one, option, other)
+                words = self.refusal(PYTHON_DIR / program, option, one, option, other)
                 self.assertIn(f"{option} is given twice: {one} and {other}", words)
-        done = subprocess.run([sys.executable, fixture.PYTHON_DIR / "grading.py", self.folder,
+        done = subprocess.run([sys.executable, PYTHON_DIR / "grading.py", self.folder,
                                "--process", self.nodes, "--repeat", "2", "--repeat", "02"],
                               capture_output=True, text=True, check=False, timeout=60)
         self.assertEqual(done.stdout, "a correct\na correct\n2 correct, 0 wrong\n")
@@ -88,11 +89,11 @@ class ProgramTest(fixture.ProcessTest):
         for program in ("master.py", "demo.py", "grading.py"):
             for typed in ("65536", "1023", "3000 "):
                 with self.subTest(program=program, typed=typed):
-                    words = self.refusal(fixture.PYTHON_DIR / program, OVID_BASE_PORT=typed)
+                    words = self.refusal(PYTHON_DIR / program, OVID_BASE_PORT=typed)
                     self.assertIn(f"OVID_BASE_PORT: `{typed}` is not", words)
 
     def test_a_base_port_leaves_room_for_all_nodes_of_the_demo(self) -> None:
-        demo = fixture.PYTHON_DIR / "demo.py"
+        demo = PYTHON_DIR / "demo.py"
         for typed, last in (("65534", 65536), ("65535", 65537)):
             wanted = f"base port {typed}: 3 nodes need ports up to {last}, beyond 65535"
             self.assertIn(wanted, self.refusal(demo, "--base-port", typed))

@@ -7,7 +7,8 @@ import sys
 import unittest
 from typing import Iterable, Tuple
 
-import fixture
+from lab_case import PYTHON_DIR, LabCase
+from support.ports import free_ports
 from lab import boxes
 from masters import MasterTest
 
@@ -16,7 +17,7 @@ def configuration(names: Iterable[str]) -> str:
     return json.dumps({str(i): {"type": "dummy", "box": name} for i, name in enumerate(names)})
 
 
-class ConfigurationTest(fixture.ProcessTest):
+class ConfigurationTest(LabCase):
     def read(self, text: str) -> boxes.Boxes:
         file = self.folder / "grid.json"
         file.write_text(text)
@@ -127,7 +128,7 @@ class BoxesTest(BoxesCase):
 
 class GradingTest(BoxesCase):
     def grade(self, *options: object, status: int = 0) -> str:
-        command = [sys.executable, fixture.PYTHON_DIR / "grading.py", self.scripts, "--process",
+        command = [sys.executable, PYTHON_DIR / "grading.py", self.scripts, "--process",
                    self.nodes, *options]
         done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, check=False, timeout=60)
@@ -155,7 +156,7 @@ class GradingTest(BoxesCase):
         self.grade("--config", self.file)
 
     def test_the_ports_of_the_boxes_must_be_free(self) -> None:
-        port = fixture.free_ports(4)[3]
+        port = free_ports(4)[3]
         self.names[1] = f"127.0.0.2:{port}"
         self.file.write_text(configuration(self.names))
         self.add_script()

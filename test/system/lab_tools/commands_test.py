@@ -9,7 +9,10 @@ import sys
 import time
 import unittest
 
-import fixture
+from lab_case import FAKE_NODE, PYTHON_DIR, LabCase
+from support import TIMEOUT
+from support.ports import free_ports
+from support.processes import runs
 
 INTERPRETER = pathlib.Path(sys.executable).resolve()
 SLEEPING_NODE = "import signal\nwhile True:\n    signal.pause()\n"
@@ -27,14 +30,14 @@ def awaits_tick() -> None:
         time.sleep(0.001)
 
 
-class CheckoutTest(fixture.ProcessTest):
+class CheckoutTest(LabCase):
     def setUp(self) -> None:
         super().setUp()
         self.checkout = self.make_checkout("checkout [1] of 'x'")
 
     def make_checkout(self, name: str) -> pathlib.Path:
         checkout = self.folder / name
-        shutil.copytree(fixture.PYTHON_DIR, checkout / "python",
+        shutil.copytree(PYTHON_DIR, checkout / "python",
                         ignore=shutil.ignore_patterns("__pycache__"))
         (checkout / "python" / "node").write_text(SLEEPING_NODE)
         return checkout
@@ -105,7 +108,7 @@ class ProcessCommandTest(CheckoutTest):
                 self.assertIn("\0OVID_DIALECT=2019\0", "\0" + self.environment(node.pid))
         awaits_tick()
         self.assertEqual(self.run_command(folder / "stopall", cwd="/"), "")
-        self.assertFalse([node for node in self.started if fixture.runs(node.pid)])
+        self.assertFalse([node for node in self.started if runs(node.pid)])
 
     def test_the_folder_of_boxes_becomes_a_box_and_starts_no_other_program(self) -> None:
         ovid = self.put_ovid(self.checkout)
@@ -125,7 +128,7 @@ class ProcessCommandTest(CheckoutTest):
                       pathlib.Path(f"/proc/{keeping.pid}/cmdline").read_text())
         awaits_tick()
         self.assertEqual(self.run_command(of_boxes / "stopall"), "")
-        self.assertFalse([box for box in self.started if fixture.runs(box.pid)])
+        self.assertFalse([box for box in self.started if runs(box.pid)])
         self.assertIn("expected <configuration> <box> <master-port>",
                       self.run_command(of_boxes / "process", "grid.json", "a:1", status=2))
 
@@ -150,7 +153,7 @@ class StopallTest(CheckoutTest):
         ovid.unlink()
         self.put_ovid(self.checkout)
         self.stopall()
-        self.assertFalse([node for node in nodes if fixture.runs(node.pid)])
+        self.assertFalse([node for node in nodes if runs(node.pid)])
 
     def test_it_leaves_everything_else_alone(self) -> None:
         ovid = self.put_ovid(self.checkout)
@@ -162,7 +165,7 @@ class StopallTest(CheckoutTest):
                   self.launch(ovid, "sim", "node"), self.launch(sibling, "node"),
                   self.launch(sys.executable, "node", ovid, "node")]
         self.stopall()
-        self.assertTrue(all(fixture.runs(process.pid) for process in spared))
+        self.assertTrue(all(runs(process.pid) for process in spared))
 
     def test_nodes_that_start_after_it_keep_running(self) -> None:
         self.put_ovid(self.checkout)
@@ -174,9 +177,9 @@ class StopallTest(CheckoutTest):
         awaits_tick()
         new = self.launch("./process", 1, 2, 10001)
         stopall.send_signal(signal.SIGCONT)
-        self.assertEqual(stopall.wait(fixture.SECONDS_MAX), 0)
-        self.assertFalse(fixture.runs(old.pid))
-        self.assertTrue(fixture.runs(new.pid))
+        self.assertEqual(stopall.wait(TIMEOUT), 0)
+        self.assertFalse(runs(old.pid))
+        self.assertTrue(runs(new.pid))
 
 
 class KillallTest(CheckoutTest):
@@ -208,8 +211,8 @@ class KillallTest(CheckoutTest):
                   self.launch(elsewhere / "python" / "process", 0, 2, 10000)]
         awaits_tick()
         self.assertEqual(self.run_command(python / "killall.sh"), "")
-        self.assertFalse([process.args for process in ended if fixture.runs(process.pid)])
-        self.assertTrue(all(fixture.runs(process.pid) for process in spared))
+        self.assertFalse([process.args for process in ended if runs(process.pid)])
+        self.assertTrue(all(runs(process.pid) for process in spared))
 
     def test_a_master_that_ignores_sigterm_is_killed(self) -> None:
         python = self.checkout / "python"
@@ -220,7 +223,7 @@ class KillallTest(CheckoutTest):
         master = self.start(sys.executable, python / "master.py")
         self.assertEqual(master.stdout.readline(), b"ready\n")
         self.run_command(python / "killall.sh")
-        self.assertEqual(master.wait(fixture.SECONDS_MAX), -signal.SIGKILL)
+        self.assertEqual(master.wait(TIMEOUT), -signal.SIGKILL)
 
     def test_it_spares_the_grader_that_called_it(self) -> None:
         python = self.checkout / "python"
@@ -289,9 +292,9 @@ class BuildTest(CheckoutTest):
         (self.folder / "state").mkdir()
         (python / "node").write_text(
             f"import runpy, sys\nsys.argv.insert(1, {str(self.folder / 'state')!r})\n"
-            f"runpy.run_path({str(fixture.FAKE_NODE)!r}, run_name='__main__')\n")
+            f"runpy.run_path({str(FAKE_NODE)!r}, run_name='__main__')\n")
         (python / "foreign.py").write_text(FOREIGN_MASTER)
-        ports = fixture.free_ports(2)
+        ports = free_ports(2)
         environment = {**os.environ, "OVID_HOME": sys.base_prefix}
         for _ in range(3):
             output = self.run_command(sys.executable, "foreign.py", *ports, cwd=python,

@@ -13,18 +13,21 @@ import time
 import unittest
 from typing import Tuple
 
-import fixture
+import support
+from lab_case import FAKE_NODE, PYTHON_DIR, LabCase
+from support import TIMEOUT
+from support.processes import processes_with
 
-OVID = pathlib.Path(os.environ.get("OVID", fixture.PYTHON_DIR.parent / "build" / "ovid"))
+OVID = pathlib.Path(support.OVID)
 
 
-class DemoTest(fixture.ProcessTest):
+class DemoTest(LabCase):
     def setUp(self) -> None:
         super().setUp()
         self.nodes = self.folder / "nodes"
         self.nodes.mkdir()
         # A private checkout: the demo writes its diagram to build/.
-        self.program = shutil.copytree(fixture.PYTHON_DIR, self.folder / "python") / "demo.py"
+        self.program = shutil.copytree(PYTHON_DIR, self.folder / "python") / "demo.py"
         (self.folder / "build").mkdir()
         (self.folder / "build" / "ovid").symlink_to(OVID)
         (self.folder / "ovid").symlink_to(OVID)
@@ -49,7 +52,7 @@ class DemoTest(fixture.ProcessTest):
                              stdout=program_side, env=environment)
         os.close(program_side)
         seen = b""
-        end = time.monotonic() + fixture.SECONDS_MAX
+        end = time.monotonic() + TIMEOUT
         while until not in seen:
             self.assertTrue(select.select([terminal], [], [], end - time.monotonic())[0], seen)
             seen += os.read(terminal, 65536)
@@ -116,8 +119,8 @@ class DemoTest(fixture.ProcessTest):
 cd '{self.folder}'
 if [ "$1" = 1 ] && [ -e here ]; then while [ ! -e left ]; do sleep 0.01; done; fi
 [ "$1" != 1 ] || : >here
-[ "$1" = 2 ] || exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' . "$@"
-'{sys.executable}' -S -E '{fixture.FAKE_NODE}' . "$@" 2>/dev/null &
+[ "$1" = 2 ] || exec '{sys.executable}' -S -E '{FAKE_NODE}' . "$@"
+'{sys.executable}' -S -E '{FAKE_NODE}' . "$@" 2>/dev/null &
 while [ -z "$(cat */2.log 2>/dev/null)" ]; do sleep 0.01; done
 echo out of paper >&2
 : >left
@@ -144,7 +147,7 @@ exit 4
     def test_a_full_output_is_reported(self) -> None:
         with open("/dev/full", "wb") as full:
             process = self.start(sys.executable, self.program, "--process", self.nodes, stdout=full)
-        self.assertEqual(process.communicate(timeout=fixture.SECONDS_MAX)[1],
+        self.assertEqual(process.communicate(timeout=TIMEOUT)[1],
                          b"demo: standard output: No space left on device\n")
         self.assertEqual(process.returncode, 1)
 
@@ -152,7 +155,7 @@ exit 4
         self.add_gate(self.nodes / "process")
         process = self.start("nohup", sys.executable, self.program, "--process", self.nodes)
         self.at_gate(lambda: process.send_signal(signal.SIGHUP))
-        self.assertIn(b"The end", process.communicate(timeout=fixture.SECONDS_MAX)[0])
+        self.assertIn(b"The end", process.communicate(timeout=TIMEOUT)[0])
         self.assertEqual(process.returncode, 0)
 
     def test_on_a_terminal_it_has_colours_and_an_interrupt_leaves_nothing(self) -> None:
@@ -160,11 +163,11 @@ exit 4
             with self.subTest(signum=signum):
                 process, seen = self.demo_on_terminal(until=b"They broadcast")
                 self.assertTrue(re.search(rb"\033\[\d+m", seen))
-                self.assertEqual(len(fixture.processes_with(str(self.folder / "ovid"))), 3)
+                self.assertEqual(len(processes_with(str(self.folder / "ovid"))), 3)
                 process.send_signal(signum)
-                self.assertEqual(process.wait(fixture.SECONDS_MAX), status)
+                self.assertEqual(process.wait(TIMEOUT), status)
                 self.assertNotIn(b"Traceback", process.communicate()[1])
-                self.assertEqual(fixture.processes_with(str(self.folder)), [])
+                self.assertEqual(processes_with(str(self.folder)), [])
 
     def test_nothing_is_left_when_it_is_killed(self) -> None:
         process, _ = self.demo_on_terminal(until=b"They broadcast")
@@ -177,7 +180,7 @@ exit 4
         process = self.start(sys.executable, self.program, "--process", self.nodes)
         assert process.stdout and process.stderr
         self.at_gate(process.stdout.close)
-        self.assertEqual(process.wait(fixture.SECONDS_MAX), 1)
+        self.assertEqual(process.wait(TIMEOUT), 1)
         self.assertEqual(process.stderr.read(), b"")
         self.await_no_process()
 

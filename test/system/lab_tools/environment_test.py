@@ -11,11 +11,14 @@ import sys
 import unittest
 from typing import Tuple
 
-import fixture
+from lab_case import PYTHON_DIR, LabCase
+from support import TIMEOUT
+from support.ports import free_ports
+from support.processes import processes_with
 
-MASTER = fixture.PYTHON_DIR / "master.py"
-GRADING = fixture.PYTHON_DIR / "grading.py"
-DEMO = fixture.PYTHON_DIR / "demo.py"
+MASTER = PYTHON_DIR / "master.py"
+GRADING = PYTHON_DIR / "grading.py"
+DEMO = PYTHON_DIR / "demo.py"
 
 
 def allowed(*command: str) -> bool:
@@ -27,11 +30,11 @@ def allowed(*command: str) -> bool:
         return False
 
 
-class EnvironmentTest(fixture.ProcessTest):
+class EnvironmentTest(LabCase):
     def setUp(self) -> None:
         super().setUp()
         self.nodes = self.write_process_folder()
-        self.port = fixture.free_ports(1)[0]
+        self.port = free_ports(1)[0]
         self.scripts = self.folder / "scripts"
         self.scripts.mkdir()
         self.start_line = f"0 start 1 {self.port}\n"
@@ -71,7 +74,7 @@ class LogTest(EnvironmentTest):
                 logs = self.folder / name
                 logs.mkdir()
                 make(logs / "node-0.log")
-                other = fixture.free_ports(2)[1]
+                other = free_ports(2)[1]
                 output, words = self.master(f"1 start 2 {other}\n1 alive\n", "--log-dir", logs,
                                             status=1)
                 self.assertEqual(output, "Invalid pid: 0\nalive 1\n")
@@ -238,7 +241,7 @@ class KernelTest(EnvironmentTest):
         done = subprocess.run(
             ["unshare", "-p", "-f", "--kill-child", sys.executable, "-c",
              "import sys; sys.path.insert(0, sys.argv[1]); from lab import child; "
-             "print(child.descendants())", str(fixture.PYTHON_DIR)], capture_output=True,
+             "print(child.descendants())", str(PYTHON_DIR)], capture_output=True,
             text=True, check=False)
         self.assertEqual(done.stdout, "None\n", done.stderr)
 
@@ -253,7 +256,7 @@ class HangupTest(EnvironmentTest):
                 grading = self.start("nohup", sys.executable, GRADING, self.scripts, "--process",
                                      self.nodes, "--jobs", jobs, start_new_session=True)
                 self.at_gate(lambda: os.killpg(grading.pid, signal.SIGHUP))
-                output = grading.communicate(timeout=fixture.SECONDS_MAX)[0]
+                output = grading.communicate(timeout=TIMEOUT)[0]
                 self.assertEqual(output, b"a correct\n1 correct, 0 wrong\n")
                 self.assertEqual(grading.returncode, 0)
                 self.await_no_process()
@@ -262,9 +265,9 @@ class HangupTest(EnvironmentTest):
         (self.scripts / "a.input").write_text(self.start_line + "sleep 100000\n")
         (self.scripts / "a.output").write_text("")
         grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes)
-        self.await_condition(lambda: fixture.processes_with(f"{self.nodes}/state"), "node")
+        self.await_condition(lambda: processes_with(f"{self.nodes}/state"), "node")
         grading.send_signal(signal.SIGHUP)
-        self.assertEqual(grading.wait(fixture.SECONDS_MAX), 128 + signal.SIGHUP)
+        self.assertEqual(grading.wait(TIMEOUT), 128 + signal.SIGHUP)
         self.await_no_process()
 
     def test_a_grader_that_ignores_sigterm_still_ends_its_masters(self) -> None:
@@ -273,7 +276,7 @@ class HangupTest(EnvironmentTest):
         grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes,
                              env={**os.environ, "TMPDIR": str(self.folder)},  # it leaves some there
                              preexec_fn=lambda: signal.signal(signal.SIGTERM, signal.SIG_IGN))
-        self.await_condition(lambda: fixture.processes_with(f"{self.nodes}/state"), "node")
+        self.await_condition(lambda: processes_with(f"{self.nodes}/state"), "node")
         grading.kill()
         grading.wait()
         self.await_no_process()

@@ -7,9 +7,9 @@ import sys
 import unittest
 
 import commands_test
-import fixture
+from support import OVID
+from support.ports import free_ports
 
-OVID = os.environ["OVID"]
 MESON = shutil.which("meson") and shutil.which("ninja")
 
 
@@ -29,7 +29,7 @@ class ForeignMasterTest(RealNodesTest):
         """The output of a master with that text in that folder of the checkout."""
         path = self.checkout / folder / "foreign.py"
         path.write_text(master)
-        return self.run_command(sys.executable, path.name, *fixture.free_ports(2), cwd=path.parent,
+        return self.run_command(sys.executable, path.name, *free_ports(2), cwd=path.parent,
                                 env={**os.environ, "OVID_HOME": sys.base_prefix})
 
     def test_those_of_2016_and_2017_read_lines(self) -> None:
@@ -43,7 +43,7 @@ class ForeignMasterTest(RealNodesTest):
                              "alive 0,1messages hello, worldalive 0")
 
     def test_those_of_boxes_name_a_configuration_and_a_box(self) -> None:
-        boxes = sorted(f"127.0.0.1:{port}" for port in fixture.free_ports(4)[2:])
+        boxes = sorted(f"127.0.0.1:{port}" for port in free_ports(4)[2:])
         (self.checkout / "python" / "ovid" / "grid.json").write_text(
             json.dumps({str(i): {"type": "dummy", "box": box} for i, box in enumerate(boxes)}))
         both, one = "alive " + ",".join(boxes), f"alive {boxes[0]}"

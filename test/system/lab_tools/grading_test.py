@@ -10,19 +10,22 @@ import sys
 import unittest
 from typing import Tuple
 
-import fixture
+from lab_case import FAKE_NODE, PYTHON_DIR, LabCase
+from support import TIMEOUT
+from support.ports import free_ports
+from support.processes import processes_with
 from lab import namespace
 
-GRADING = fixture.PYTHON_DIR / "grading.py"
+GRADING = PYTHON_DIR / "grading.py"
 
 
-class GraderCase(fixture.ProcessTest):
+class GraderCase(LabCase):
     def setUp(self) -> None:
         super().setUp()
         self.nodes = self.write_process_folder()
         self.scripts = self.folder / "scripts"
         self.scripts.mkdir()
-        self.port = fixture.free_ports(1)[0]
+        self.port = free_ports(1)[0]
 
     def add(self, name: str, script: str, expected: str) -> None:
         start = f"0 start 1 {self.port}\n"
@@ -72,7 +75,7 @@ class GradingTest(GraderCase):
     def test_orphans_of_foreign_nodes_are_ended(self) -> None:
         self.write_program(self.nodes / "process", f"""#!/bin/sh
 setsid '{sys.executable}' -c 'import signal; signal.pause()' '{self.folder}' &
-exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
+exec '{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@"
 """)
         self.add("orphan", "0 alive\n", "alive 0")
         self.grade()
@@ -137,15 +140,15 @@ def after_a_script(*arguments):
     end(*arguments)
 grading.Progress.end = after_a_script
 sys.exit(grading.main())"""
-        base_port = fixture.free_ports(2)[1]
+        base_port = free_ports(2)[1]
         with socket.socket() as other:
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             other.bind(("127.0.0.1", base_port))
             other.listen()
             grading = self.start(sys.executable, "-c", short, self.scripts, "--process", self.nodes,
                                  "--base-port", base_port,
-                                 env={**os.environ, "PYTHONPATH": str(fixture.PYTHON_DIR)})
-            output = grading.communicate(timeout=fixture.SECONDS_MAX)[0].decode()
+                                 env={**os.environ, "PYTHONPATH": str(PYTHON_DIR)})
+            output = grading.communicate(timeout=TIMEOUT)[0].decode()
         self.assertEqual(grading.returncode, 1)
         self.assertEqual(output.count(f"not run: ports in use: [{base_port}]"), 3)
 
@@ -154,9 +157,9 @@ sys.exit(grading.main())"""
         for signum in (signal.SIGINT, signal.SIGTERM):
             with self.subTest(signal=signum.name):
                 grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes)
-                self.await_condition(lambda: fixture.processes_with(f"{self.nodes}/state"), "node")
+                self.await_condition(lambda: processes_with(f"{self.nodes}/state"), "node")
                 grading.send_signal(signum)
-                _, words = grading.communicate(timeout=fixture.SECONDS_MAX)
+                _, words = grading.communicate(timeout=TIMEOUT)
                 self.assertEqual(grading.returncode, 128 + signum)
                 self.assertNotIn(b"Traceback", words)
                 self.await_no_process()
@@ -167,7 +170,7 @@ sys.exit(grading.main())"""
         grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes,
                              stderr=theirs)
         os.close(theirs)
-        output, _ = grading.communicate(timeout=fixture.SECONDS_MAX)
+        output, _ = grading.communicate(timeout=TIMEOUT)
         self.assertEqual(os.read(ours, 4096), b"\r\033[K[1/1] good\r\033[K")
         os.close(ours)
         self.assertEqual(output, b"good correct\n1 correct, 0 wrong\n")
@@ -230,7 +233,7 @@ class SideBySideTest(GraderCase):
 mkdir '{self.folder}/'there.$$
 while [ "$(ls -d '{self.folder}'/there.* | wc -l)" -lt 3 ]; do sleep 0.01; done
 mkdir "{self.nodes}/state.$$"
-exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' "{self.nodes}/state.$$" "$@"
+exec '{sys.executable}' -S -E '{FAKE_NODE}' "{self.nodes}/state.$$" "$@"
 """)
         output, progress = self.grade("--jobs", 3, "--repeat", 2)
         self.assertEqual(output, "s0 correct\ns1 correct\ns2 correct\ns3 correct\n" * 2 +
@@ -258,13 +261,13 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' "{self.nodes}/state.$$" "$@"
                                      "--jobs", 2, start_new_session=True,
                                      env={**os.environ, "TMPDIR": str(temporary)})
                 self.await_condition(
-                    lambda: len(fixture.processes_with(f"{self.nodes}/state")) >=
+                    lambda: len(processes_with(f"{self.nodes}/state")) >=
                     (1 if self.refusal else 2), "nodes")
                 if signum == signal.SIGINT:
                     os.killpg(grading.pid, signum)  # as a terminal does
                 else:
                     grading.send_signal(signum)
-                words = grading.communicate(timeout=fixture.SECONDS_MAX)[1]
+                words = grading.communicate(timeout=TIMEOUT)[1]
                 self.assertEqual(grading.returncode, -signum if signum == signal.SIGKILL
                                  else 128 + signum)
                 self.assertNotIn(b"Traceback", words)
@@ -277,7 +280,7 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' "{self.nodes}/state.$$" "$@"
         self.add("a", "0 alive\nsleep 2000\n", "alive 0")
         self.write_program(self.nodes / "process", f"""#!/bin/sh
 kill -KILL "$(ps -o ppid= -p "$PPID")"
-exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
+exec '{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@"
 """)
         output, _ = self.grade(status=1)
         self.assertIn("a wrong\n    not finished: grader process failed, killed by SIGKILL", output)
@@ -293,7 +296,7 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
         for name in ("a", "b"):
             self.add(name, "0 alive\n", "alive 0")
         grading = self.start(sys.executable, "-c", REFUSED, self.scripts, "--process", self.nodes,
-                             "--jobs", 2, env={**os.environ, "PYTHONPATH": str(fixture.PYTHON_DIR)})
+                             "--jobs", 2, env={**os.environ, "PYTHONPATH": str(PYTHON_DIR)})
         output, words = grading.communicate(timeout=60)
         self.assertEqual(output, b"a correct\nb correct\n2 correct, 0 wrong\n")
         self.assertEqual(words.decode().splitlines()[:2], [
@@ -306,7 +309,7 @@ exec '{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@"
         if subprocess.run([*ordinary, "unshare", "-U", "true"], capture_output=True,
                           check=False).returncode != 0:
             self.skipTest("no user namespaces")
-        done = subprocess.run([*ordinary, sys.executable, "-c", LISTENING, fixture.PYTHON_DIR],
+        done = subprocess.run([*ordinary, sys.executable, "-c", LISTENING, PYTHON_DIR],
                               capture_output=True, text=True, check=False)
         self.assertEqual((done.stdout, done.stderr), ("connected\n", ""))
 

@@ -5,12 +5,12 @@ import time
 import unittest
 from typing import List, Tuple
 
-import fixture
+from lab_case import FAKE_NODE
 from lab import chat_sets
 from lab.script import PAXOS, THREE_PHASE, Command, Refused, parse
 from masters import MASTER, MasterTest
 
-FAKE_LAB_NODE = fixture.HERE / "fake_lab_node.py"
+FAKE_LAB_NODE = FAKE_NODE.with_name("fake_lab_node.py")
 
 
 class LanguageTest(unittest.TestCase):

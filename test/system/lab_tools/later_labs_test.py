@@ -9,7 +9,8 @@ import unittest
 from typing import List, NamedTuple
 
 import commands_test
-import fixture
+from support import TIMEOUT
+from support.processes import runs, start_time
 
 # Makes the folder that it is given as Ovid's nodes do, and then sleeps.
 KEEPING_NODE = """import os, sys
@@ -52,7 +53,7 @@ class LaterLabsTest(commands_test.CheckoutTest):
     def end(self, started: Started) -> None:
         """The master and its node."""
         os.kill(started.pid, signal.SIGKILL)
-        started.master.communicate(timeout=fixture.SECONDS_MAX)
+        started.master.communicate(timeout=TIMEOUT)
 
     def environment(self, pid: int) -> List[str]:
         return pathlib.Path(f"/proc/{pid}/environ").read_text().split("\0")
@@ -64,7 +65,7 @@ class LaterLabsTest(commands_test.CheckoutTest):
             with self.subTest(lab=lab, year=year):
                 self.lab = self.checkout / "python" / lab
                 node = self.begin(folder=year)
-                run = f"{node.master.pid}-{fixture.start_time(node.master.pid)}"
+                run = f"{node.master.pid}-{start_time(node.master.pid)}"
                 self.assertEqual(node.words[:-1],
                                  ["node", "0", "3", "10000", "--agent", agent, "--data"])
                 self.assertEqual(node.data.resolve(), self.lab / "state" / run)
@@ -103,10 +104,10 @@ class LaterLabsTest(commands_test.CheckoutTest):
         commands_test.awaits_tick()
         new = self.begin()
         stopall.send_signal(signal.SIGCONT)
-        self.assertEqual(stopall.communicate(timeout=fixture.SECONDS_MAX), (b"", b""))
+        self.assertEqual(stopall.communicate(timeout=TIMEOUT), (b"", b""))
         self.assertEqual(stopall.returncode, 0)
-        self.assertFalse(fixture.runs(old.pid) or old.data.exists())
-        self.assertTrue(fixture.runs(new.pid) and (new.data / "0").is_dir())
+        self.assertFalse(runs(old.pid) or old.data.exists())
+        self.assertTrue(runs(new.pid) and (new.data / "0").is_dir())
 
     def test_a_named_folder_is_used_as_it_is(self) -> None:
         named = self.folder / "named by hand"

@@ -8,7 +8,7 @@ import os
 import sys
 import unittest
 
-import fixture
+from support.ports import free_ports
 import foreign_master_test
 
 # Arguments: the year, two ports, and the lines of the script. `1 start 3 0` is node 1 of 3 on port 0.
@@ -96,7 +96,7 @@ class LaterMastersTest(foreign_master_test.RealNodesTest):
     def run_master(self, lab: str, year: str, *script: str) -> str:
         path = self.checkout / "python" / lab / year / "foreign.py"
         path.write_text(MASTER)
-        ports = fixture.free_ports(2)
+        ports = free_ports(2)
         return self.run_command(sys.executable, path.name, year, *ports, *script, cwd=path.parent,
                                 env={**os.environ, "OVID_HOME": sys.base_prefix})
 

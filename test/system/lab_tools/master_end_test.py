@@ -9,7 +9,9 @@ import socket
 import sys
 import unittest
 
-import fixture
+from lab_case import FAKE_NODE, PYTHON_DIR
+from support.ports import free_ports
+from support.processes import processes_with
 from masters import MASTER, MasterTest
 
 INTERRUPTED = 128 + signal.SIGINT
@@ -138,7 +140,7 @@ class LastWordsTest(MasterTest):
 
     def test_a_checkout_that_was_not_built_is_reported(self) -> None:
         (self.nodes / "process").unlink()
-        shutil.copy(fixture.PYTHON_DIR / "process", self.nodes / "process")
+        shutil.copy(PYTHON_DIR / "process", self.nodes / "process")
         _, words = self.run_script(self.starts(1))
         self.assertRegex(words, r"^master: node 0 exited unexpectedly, exit status 1: process: "
                          r"build/ovid not found; run /.*\n$")
@@ -147,7 +149,7 @@ class LastWordsTest(MasterTest):
         ovid = os.environ.get("OVID")
         if not ovid:
             self.skipTest("needs the real node")
-        base_port, = fixture.free_ports(4)[3:]
+        base_port, = free_ports(4)[3:]
         self.write_program(self.nodes / "process",
                            f"#!/bin/sh\nexec '{ovid}' node \"$@\" --base-port $OVID_BASE_PORT\n")
         with socket.socket() as other:
@@ -160,7 +162,7 @@ class LastWordsTest(MasterTest):
 
     def test_no_answer_is_waited_for_when_the_node_is_gone_and_a_child_of_it_is_not(self) -> None:
         self.write_program(self.nodes / "process", f"""#!/bin/sh
-'{sys.executable}' -S -E '{fixture.FAKE_NODE}' '{self.nodes}/state' "$@" &
+'{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@" &
 while [ ! -e '{self.folder}/go' ]; do sleep 0.01; done
 echo leaving >&2
 exit 6
@@ -168,7 +170,7 @@ exit 6
         master = self.interactive(1, *NO_TIMEOUT)
         master.stdin.write(b"0 broadcast !mute\n0 get\n")
         master.stdin.flush()
-        fake = fixture.processes_with(f"{self.nodes}/state")[-1]
+        fake = processes_with(f"{self.nodes}/state")[-1]
         self.await_condition(lambda: "mood mute" in pathlib.Path(f"/proc/{fake}/fd/2").read_text(),
                              "the node is mute")
         (self.folder / "go").touch()

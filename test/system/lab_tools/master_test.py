@@ -7,7 +7,8 @@ import sys
 import unittest
 from typing import Optional, Tuple
 
-import fixture
+from lab_case import PYTHON_DIR
+from support import TIMEOUT
 from masters import MASTER, MasterTest
 
 
@@ -27,7 +28,7 @@ class AnswerTest(MasterTest):
         master = self.interactive(1)
         self.assertEqual(os.readlink(f"/proc/{self.node_pid(0)}/fd/0"), os.devnull)
         master.stdin.write(b"0 alive\nexit\n")
-        self.assertEqual(master.communicate(timeout=fixture.SECONDS_MAX)[0], b"alive 0\n")
+        self.assertEqual(master.communicate(timeout=TIMEOUT)[0], b"alive 0\n")
 
     def test_a_node_restarts_at_once_on_its_port(self) -> None:
         output, words = self.run_script(
@@ -143,7 +144,7 @@ class PatienceTest(MasterTest):
         short = ("import sys, master; master.LAB_SECONDS_MAX = 1.0; sys.argv[0] = 'master.py'; "
                  "sys.exit(master.main())")
         master = self.start(sys.executable, "-c", short, "--lab-timing", "--process", self.nodes,
-                            env={**os.environ, "PYTHONPATH": str(fixture.PYTHON_DIR)})
+                            env={**os.environ, "PYTHONPATH": str(PYTHON_DIR)})
         output, words = master.communicate(self.starts(1) + b"0 alive\n", timeout=60)
         self.assertEqual((master.returncode, output), (1, b""))
         self.assertIn(b"timed out", words)

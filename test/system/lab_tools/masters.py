@@ -3,16 +3,18 @@ import subprocess
 import sys
 from typing import List, Tuple
 
-import fixture
+from lab_case import PYTHON_DIR, LabCase
+from support import TIMEOUT
+from support.ports import free_ports
 
-MASTER = fixture.PYTHON_DIR / "master.py"
+MASTER = PYTHON_DIR / "master.py"
 
 
-class MasterTest(fixture.ProcessTest):
+class MasterTest(LabCase):
     def setUp(self) -> None:
         super().setUp()
         self.nodes = self.write_process_folder()
-        self.ports = fixture.free_ports(3)
+        self.ports = free_ports(3)
 
     def start_master(self, *options: str, **more: object) -> "subprocess.Popen[bytes]":
         return self.start(sys.executable, MASTER, "--process", self.nodes, *options, **more)
@@ -48,6 +50,6 @@ class MasterTest(fixture.ProcessTest):
         return int(record.read_text().split()[0])
 
     def end_of(self, master: "subprocess.Popen[bytes]") -> Tuple[int, bytes]:
-        _, words = master.communicate(timeout=fixture.SECONDS_MAX)
+        _, words = master.communicate(timeout=TIMEOUT)
         self.await_no_process()
         return master.returncode, words

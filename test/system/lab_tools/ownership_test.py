@@ -4,14 +4,14 @@ import sys
 import unittest
 
 import commands_test
-import fixture
+from support.processes import runs
 
 
 class OwnershipTest(commands_test.CheckoutTest):
     def assert_survive(self, *processes):
         commands_test.awaits_tick()
         self.assertEqual(self.run_command(self.checkout / "python" / "killall.sh"), "")
-        self.assertEqual([each.args for each in processes if not fixture.runs(each.pid)], [])
+        self.assertEqual([each.args for each in processes if not runs(each.pid)], [])
 
     def start_script(self, script, *command, **options):
         script.write_text("print(flush=True)\n" + commands_test.SLEEPING_NODE)

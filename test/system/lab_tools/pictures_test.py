@@ -1,22 +1,23 @@
 """Pictures of what real nodes did, which grading.py and demo.py draw, in a checkout of its own."""
-import os
 import pathlib
 import shutil
 import subprocess
 import sys
 import unittest
 
-import fixture
+import support
+from lab_case import PYTHON_DIR, LabCase
+from support.ports import free_ports
 
-OVID = pathlib.Path(os.environ.get("OVID", fixture.PYTHON_DIR.parent / "build" / "ovid"))
+OVID = pathlib.Path(support.OVID)
 
 
-class PicturesTest(fixture.ProcessTest):
+class PicturesTest(LabCase):
     def setUp(self) -> None:
         super().setUp()
-        shutil.copytree(fixture.PYTHON_DIR, self.folder / "python",
+        shutil.copytree(PYTHON_DIR, self.folder / "python",
                         ignore=lambda *_: ["__pycache__", "build"])
-        self.base_port, *_, self.master_port = fixture.free_ports(4)
+        self.base_port, *_, self.master_port = free_ports(4)
         self.ovid = self.folder / "build" / "ovid"
         self.ovid.parent.mkdir()
         self.ovid.symlink_to(OVID)

@@ -2,7 +2,7 @@
 import unittest
 from typing import Optional, Sequence
 
-import fixture  # noqa: F401 - finds the modules under test
+import support  # noqa: F401 - finds the modules under test
 from lab.script import Command, Refused, parse
 
 

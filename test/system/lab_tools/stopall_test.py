@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 import commands_test
-import fixture
+from support.processes import runs
 
 
 class StopallLooksTest(commands_test.CheckoutTest):
@@ -53,20 +53,20 @@ class StopallLooksTest(commands_test.CheckoutTest):
                 node = self.launch(self.checkout / name / "ovid", "node", 0, 3, 10000)
                 (scratch / "ovid").unlink()
                 self.assertEqual(self.stopall(), "")
-                self.assertFalse(fixture.runs(node.pid))
+                self.assertFalse(runs(node.pid))
                 (self.checkout / name).unlink()
         (self.checkout / "build").mkdir()
         other = shutil.copy(commands_test.INTERPRETER, scratch / "other")
         (self.checkout / "build" / "ovid").symlink_to(other)
         node = self.launch("./process", 0, 3, 10000)
         self.assertEqual(self.stopall(), "")
-        self.assertFalse(fixture.runs(node.pid))
+        self.assertFalse(runs(node.pid))
 
     def test_a_folder_that_is_gone_had_nodes_too(self) -> None:
         node = self.launch(self.put_ovid(self.checkout, "build-asan"), "node", 0, 3, 10000)
         shutil.rmtree(self.checkout / "build-asan")
         self.assertEqual(self.stopall(), "")
-        self.assertFalse(fixture.runs(node.pid))
+        self.assertFalse(runs(node.pid))
 
     def test_a_node_of_another_user_is_named(self) -> None:
         self.need_users()
@@ -85,10 +85,10 @@ class StopallLooksTest(commands_test.CheckoutTest):
             self.assertIn(f"cannot inspect process {node.pid} of user ", output)
         for process in (*spared, own):
             self.assertNotIn(f"process {process.pid} ", output)
-        self.assertFalse(fixture.runs(own.pid))
+        self.assertFalse(runs(own.pid))
         self.assertEqual(self.stopall(), "")
-        self.assertFalse([node for node in nodes if fixture.runs(node.pid)])
-        self.assertTrue(all(fixture.runs(process.pid) for process in spared))
+        self.assertFalse([node for node in nodes if runs(node.pid)])
+        self.assertTrue(all(runs(process.pid) for process in spared))
 
     def test_a_master_of_another_user_is_named(self) -> None:
         self.need_users()
@@ -102,7 +102,7 @@ class StopallLooksTest(commands_test.CheckoutTest):
         for driver in drivers:
             self.assertIn(f"cannot inspect process {driver.pid} of user ", output)
         self.assertEqual(self.stopall(name="killall.sh"), "")
-        self.assertFalse([driver for driver in drivers if fixture.runs(driver.pid)])
+        self.assertFalse([driver for driver in drivers if runs(driver.pid)])
 
     def test_without_proc_it_fails(self) -> None:
         unshare = self.need_namespaces("-m")
@@ -113,7 +113,7 @@ class StopallLooksTest(commands_test.CheckoutTest):
                 output = self.stopall(*unshare, "sh", "-c", f'{hide} && exec "$0"', status=1,
                                       name=name)
                 self.assertIn(f"{name}: cannot list all processes: /proc does not show", output)
-        self.assertTrue(fixture.runs(node.pid))
+        self.assertTrue(runs(node.pid))
 
     def test_the_proc_of_another_namespace_is_not_used(self) -> None:
         unshare = self.need_namespaces("-p", "-f")

@@ -3,7 +3,7 @@ import os
 import unittest
 from unittest import mock
 
-import fixture
+from support import ROOT
 import grading
 import grading_test
 
@@ -56,7 +56,7 @@ class SubmissionTest(grading_test.GraderCase):
 
     def test_every_listed_extra_exists(self):
         for lab in ("lab0", "lab1", "lab2"):
-            directory = fixture.HERE.parent / lab
+            directory = ROOT / "test" / lab
             extras = set(grading.read_extras(directory))
             self.assertTrue(extras)
             self.assertLess(extras, {path.stem for path in directory.glob("*.input")})

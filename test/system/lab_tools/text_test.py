@@ -3,7 +3,7 @@ import codecs
 import unittest
 from typing import List
 
-import fixture  # noqa: F401 - finds the modules under test
+import support  # noqa: F401 - finds the modules under test
 from lab import text
 
 SCRIPT = ["0 start 1 10000", "", "0 broadcast grüße, 世界", "0 get"]

@@ -1,7 +1,7 @@
 """Comparing outputs, and differences that can be read."""
 import unittest
 
-import fixture  # noqa: F401 - finds the modules under test
+import support  # noqa: F401 - finds the modules under test
 from lab import verdict
 
 

@@ -11,20 +11,16 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from typing import Dict, Iterator, List, NamedTuple, Tuple
 
-REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(REPOSITORY / "test/system/node"))
-
-# pylint: disable=wrong-import-position
-import grid
+from support import ROOT
+from support.ports import Ports
 
 BUILD = pathlib.Path(os.environ["OVID_BUILD"])
-TUTORIAL = REPOSITORY / "docs/start/cpp-tutorial.md"
-EXAMPLE = REPOSITORY / "examples" / "tickets"
+TUTORIAL = ROOT / "docs/start/cpp-tutorial.md"
+EXAMPLE = ROOT / "examples" / "tickets"
 INSTALLED: List[pathlib.Path] = []  # the folder, once there is one
 PATIENCE = 600  # seconds for a command on a busy machine
 
@@ -81,7 +77,7 @@ def installed(name: str) -> pathlib.Path:
 
 class TutorialTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.ports = grid.Ports()
+        self.ports = Ports()
         self.addCleanup(self.ports.close)
         folder = tempfile.TemporaryDirectory(prefix="ovid-test-")
         self.addCleanup(folder.cleanup)

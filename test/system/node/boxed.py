@@ -1,25 +1,24 @@
 """For tests of configurations: boxes on free ports, and what people type at them."""
 import json
-import pathlib
 import subprocess
-import tempfile
-import unittest
+import sys
 from typing import Any, Dict, List
 
-import grid
+from support import OVID, PATIENCE, grid
+from support.case import Case
+from support.ports import Ports
+from support.processes import Process
 
 Agents = Dict[str, Dict[str, Any]]
 
 
-class BoxesTest(unittest.TestCase):
+class BoxesTest(Case):
     BOXES = 3
 
     def setUp(self) -> None:
-        self.ports = grid.Ports()
+        self.ports = Ports()
         self.addCleanup(self.ports.close)
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
+        self.folder = self.directory
         self.file = self.folder / "grid.json"
         self.boxes = [f"127.0.0.1:{self.ports.mesh(i)}" for i in range(self.BOXES)]
 
@@ -36,8 +35,8 @@ class BoxesTest(unittest.TestCase):
         return node
 
     def pipe(self, arguments: List[str], text: str) -> "subprocess.CompletedProcess[str]":
-        return subprocess.run([grid.OVID, *arguments], input=text, capture_output=True, text=True,
-                              timeout=2 * grid.PATIENCE, check=False, cwd=self.folder)
+        return subprocess.run([OVID, *arguments], input=text, capture_output=True, text=True,
+                              timeout=2 * PATIENCE, check=False, cwd=self.folder)
 
     def ask(self, text: str) -> List[str]:
         """What the terminal prints for these lines."""
@@ -45,40 +44,34 @@ class BoxesTest(unittest.TestCase):
         self.assertEqual((ended.returncode, ended.stderr), (0, ""), ended)
         return ended.stdout.splitlines()
 
-    def person(self, box: int) -> "subprocess.Popen[bytes]":
+    def person(self, box: int) -> Process:
         """A box with a terminal, which is a pipe."""
-        person = subprocess.Popen([grid.OVID, *self.arguments(box)], stdin=subprocess.PIPE,
-                                  stdout=subprocess.PIPE)
-        self.addCleanup(person.wait)
-        self.addCleanup(person.kill)
-        return person
+        return self.own(Process([OVID, *self.arguments(box)], stdin=subprocess.PIPE,
+                                stdout=subprocess.PIPE, stderr=sys.stderr))
 
-    def grid(self, *options: str) -> "subprocess.Popen[bytes]":
+    def grid(self, *options: str) -> Process:
         """All boxes, as one process and its children."""
-        running = subprocess.Popen([grid.OVID, "grid", str(self.file), *options],
-                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=self.folder)
-        self.addCleanup(running.wait)
-        self.addCleanup(running.kill)
-        return running
+        return self.own(Process([OVID, "grid", self.file, *options], stdin=subprocess.PIPE,
+                                stdout=subprocess.PIPE, stderr=sys.stderr, cwd=self.folder))
 
 
-def say(person: "subprocess.Popen[bytes]", text: str) -> None:
+def say(person: Process, text: str) -> None:
     assert person.stdin
     person.stdin.write(text.encode())
     person.stdin.flush()
 
 
-def answer(person: "subprocess.Popen[bytes]") -> str:
+def answer(person: Process) -> str:
     assert person.stdout
     return person.stdout.readline().decode().rstrip("\n")
 
 
-def leave(person: "subprocess.Popen[bytes]") -> str:
+def leave(person: Process) -> str:
     """Nothing more is typed. Returns the rest of the answers, after a good end."""
     assert person.stdin and person.stdout
     person.stdin.close()
     rest = person.stdout.read().decode()
     person.stdout.close()
-    if person.wait(grid.PATIENCE) != 0:
+    if person.wait(PATIENCE) != 0:
         raise AssertionError(f"exit status {person.returncode}")
     return rest

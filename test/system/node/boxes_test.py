@@ -11,11 +11,12 @@ import unittest
 from typing import List
 
 import boxed
-import grid
 from boxed import Agents, answer, leave, say
 from terminals import SIZES, Terminal
+from support import OVID, PATIENCE, ROOT, eventually, grid
+from support.ports import is_free
 
-EXAMPLES = pathlib.Path(__file__).resolve().parents[3] / "examples"
+EXAMPLES = ROOT / "examples"
 
 
 def store(boxes: List[str]) -> Agents:
@@ -128,12 +129,12 @@ class ServicesTest(boxed.BoxesTest):
         nodes = [self.start(i, f"-master={self.ports.master(i)}") for i in range(3)]
         client = self.client(0)
         everybody = ("alive " + ",".join(sorted(self.boxes))).encode()
-        self.assertTrue(grid.eventually(lambda: client.ask(b"alive") == everybody))
+        self.assertTrue(eventually(lambda: client.ask(b"alive") == everybody))
         client.send(b"broadcast hello\n")
         other = self.client(1)
-        self.assertTrue(grid.eventually(lambda: other.ask(b"get") == b"messages hello"))
+        self.assertTrue(eventually(lambda: other.ask(b"get") == b"messages hello"))
         nodes[2].kill()
-        self.assertTrue(grid.eventually(lambda: client.ask(b"alive") != everybody))
+        self.assertTrue(eventually(lambda: client.ask(b"alive") != everybody))
 
     def client(self, box: int) -> grid.Client:
         def connect() -> bool:
@@ -144,7 +145,7 @@ class ServicesTest(boxed.BoxesTest):
             return True
 
         clients: List[grid.Client] = []
-        self.assertTrue(grid.eventually(connect))
+        self.assertTrue(eventually(connect))
         self.addCleanup(clients[0].close)
         return clients[0]
 
@@ -159,7 +160,7 @@ class ServicesTest(boxed.BoxesTest):
         self.assertEqual(ended.returncode, 1, ended)
         self.assertIn(f"run {self.file} {self.boxes[1]}", ended.stdout)
         self.start(1, "--feed", "ipc")
-        self.assertTrue(grid.eventually(
+        self.assertTrue(eventually(
             lambda: "Nothing wrong was found." in self.pipe(["doctor", *found], "").stdout))
         watched = self.pipe(["watch", *found, "--kind", "figures_of_node", "--count", "2"], "")
         self.assertEqual((watched.returncode, len(watched.stdout.splitlines())), (0, 2), watched)
@@ -169,9 +170,9 @@ class ServicesTest(boxed.BoxesTest):
         environment = {**os.environ, "XDG_RUNTIME_DIR": str(self.folder), "OVID_NO_FEED": "0"}
         found = ["--config", str(self.file), "--feed", "ipc"]
         with subprocess.Popen(
-                [grid.OVID, "watch", *found, "--kind", "dropped", "--count", "1", "--json"],
+                [OVID, "watch", *found, "--kind", "dropped", "--count", "1", "--json"],
                 stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment) as watching, \
-            subprocess.Popen([grid.OVID, *self.arguments(0, "--feed", "ipc")], env=environment,
+            subprocess.Popen([OVID, *self.arguments(0, "--feed", "ipc")], env=environment,
                              stdin=subprocess.PIPE, stderr=subprocess.DEVNULL) as asking:
             self.addCleanup(watching.kill)
             self.addCleanup(asking.kill)
@@ -180,7 +181,7 @@ class ServicesTest(boxed.BoxesTest):
             asking.stdin.flush()
             event = json.loads(watching.stdout.readline())
             self.assertEqual((event["node"], event["peer"], event["reason"]), (0, 1, "not up"))
-            top = subprocess.run([grid.OVID, "top", *found, "--once"], stdout=subprocess.PIPE,
+            top = subprocess.run([OVID, "top", *found, "--once"], stdout=subprocess.PIPE,
                                  text=True, check=True, env=environment)
             head, row = (line.split() for line in top.stdout.splitlines())
             self.assertGreaterEqual(int(row[head.index("drop")]), event["count"])
@@ -197,7 +198,7 @@ class ServicesTest(boxed.BoxesTest):
         self.write(store(self.boxes))
         ended = self.pipe(["grid", str(self.file)], "put a 1\nget a\n")
         self.assertEqual((ended.returncode, ended.stdout, ended.stderr), (0, "ok\n1\n", ""))
-        self.assertTrue(all(grid.is_free(self.ports.mesh(i)) for i in range(2)))
+        self.assertTrue(all(is_free(self.ports.mesh(i)) for i in range(2)))
 
     def test_a_thousand_agents_in_ten_boxes_start(self) -> None:
         self.boxes = [f"127.0.0.1:{self.ports.mesh(i)}" for i in range(10)]
@@ -207,7 +208,7 @@ class ServicesTest(boxed.BoxesTest):
         everybody = ("alive " + ",".join(sorted(self.boxes))).encode()
         for box in range(10):
             client = self.client(box)
-            self.assertTrue(grid.eventually(lambda: client.ask(b"alive") == everybody))
+            self.assertTrue(eventually(lambda: client.ask(b"alive") == everybody))
         running.send_signal(signal.SIGINT)
 
     def grid_with_an_entry(self, *options: str) -> "subprocess.Popen[bytes]":
@@ -232,7 +233,7 @@ class ServicesTest(boxed.BoxesTest):
         running = self.grid_with_an_entry("--restart")
         time.sleep(1.1)  # what ends within a second after its start is not started again
         os.kill(self.process_of(running, 1), signal.SIGKILL)
-        self.assertTrue(grid.eventually(lambda: not grid.is_free(self.ports.mesh(1))))
+        self.assertTrue(eventually(lambda: not is_free(self.ports.mesh(1))))
         say(running, "get a\n")
         self.assertEqual(leave(running), "1\n")
 
@@ -251,12 +252,12 @@ class ServicesTest(boxed.BoxesTest):
             say(running, "/up\n")
             return [answer(running) for _ in self.boxes[:2]][1].endswith("is stopped")
 
-        self.assertTrue(grid.eventually(is_over))
+        self.assertTrue(eventually(is_over))
         say(running, f"/start {self.boxes[1]}\nget a\n")
         self.assertEqual([answer(running)[:9] for _ in range(2)], ["ok", "x" * 9])
         assert running.stdin and running.stdout
         running.stdin.close()
-        self.assertEqual(running.wait(grid.PATIENCE), 1, "a box has failed")
+        self.assertEqual(running.wait(PATIENCE), 1, "a box has failed")
         running.stdout.close()
 
     def test_ports_for_masters_are_free_before_anything_starts(self) -> None:
@@ -319,9 +320,9 @@ class ServicesTest(boxed.BoxesTest):
         for number in (signal.SIGINT, signal.SIGKILL):
             running = self.grid_with_an_entry()
             os.kill(running.pid, number)
-            running.communicate(timeout=grid.PATIENCE)
-            self.assertTrue(grid.eventually(
-                lambda: all(grid.is_free(self.ports.mesh(i)) for i in range(2))))
+            running.communicate(timeout=PATIENCE)
+            self.assertTrue(eventually(
+                lambda: all(is_free(self.ports.mesh(i)) for i in range(2))))
 
 
 if __name__ == "__main__":

@@ -5,8 +5,8 @@ import termios
 import unittest
 from typing import List
 
-import grid
 from terminals import Terminal
+from support import OVID, PATIENCE, eventually, grid
 
 UP = b"\x1b[A"  # the arrow key
 
@@ -27,8 +27,8 @@ class ChatTest(grid.SystemTest):
         return chat
 
     def pipe(self, text: bytes) -> "subprocess.CompletedProcess[bytes]":
-        return subprocess.run([grid.OVID, *self.arguments()], input=text, stdout=subprocess.PIPE,
-                              timeout=grid.PATIENCE, check=False)
+        return subprocess.run([OVID, *self.arguments()], input=text, stdout=subprocess.PIPE,
+                              timeout=PATIENCE, check=False)
 
     def log(self, node: int) -> List[bytes]:
         return self.g.client(node).log()
@@ -36,7 +36,7 @@ class ChatTest(grid.SystemTest):
     def test_people_and_plain_nodes_hear_each_other(self) -> None:
         chat = self.chat()
         chat.type(b"hello\r")
-        self.assertTrue(grid.eventually(lambda: self.log(0) == self.log(1) == [b"hello"]))
+        self.assertTrue(eventually(lambda: self.log(0) == self.log(1) == [b"hello"]))
         self.assertTrue(chat.shows(b" 2 (you): hello\r\n"), chat.shown)
         self.g.broadcast(1, b"\x1b[2Jhi")
         self.assertTrue(chat.shows(b" 1: \\x1b[2Jhi\r\n"), chat.shown)
@@ -49,7 +49,7 @@ class ChatTest(grid.SystemTest):
         self.assertTrue(chat.shows(b" 0: me first\r\n"), chat.shown)
         chat.type(b"\x7f\x7f\x7fsweet\r")  # backspace, a character each
         chat.type(UP + b"s\r")
-        self.assertTrue(grid.eventually(lambda: self.log(1) == [b"me first", b"sweet", b"sweets"]),
+        self.assertTrue(eventually(lambda: self.log(1) == [b"me first", b"sweet", b"sweets"]),
                         self.log(1))
 
     def test_a_long_line_fits_a_wide_terminal(self) -> None:
@@ -73,7 +73,7 @@ class ChatTest(grid.SystemTest):
         chat.type(b"still there?\r")
         self.assertTrue(chat.shows(b"not delivered to 1: still there?\r\n"), chat.shown)
         chat.type(b"\x04")  # Ctrl-D, as /quit
-        self.assertEqual(chat.process.wait(grid.PATIENCE), 0)
+        self.assertEqual(chat.process.wait(PATIENCE), 0)
         self.assertEqual(termios.tcgetattr(chat.screen), chat.modes)
         self.assertEqual(self.log(0), [b"still there?"])
 
@@ -82,7 +82,7 @@ class ChatTest(grid.SystemTest):
         chat.type(b"half")
         self.assertTrue(chat.shows(b"> half"), chat.shown)
         chat.process.send_signal(signal.SIGTERM)
-        self.assertEqual(chat.process.wait(grid.PATIENCE), 0)
+        self.assertEqual(chat.process.wait(PATIENCE), 0)
         self.assertEqual(termios.tcgetattr(chat.screen), chat.modes)
         self.assertEqual(self.log(0), [])
 

@@ -7,7 +7,7 @@ import unittest
 from typing import Optional
 from xml.etree import ElementTree
 
-import grid
+from support import OVID, PATIENCE
 
 STORE = """{
   "100": {
@@ -42,9 +42,9 @@ class Configuration(unittest.TestCase):
         """Runs it in a folder where the text is the file `grid.json`."""
         (self.folder / "grid.json").write_text(text, encoding="utf-8")
         return subprocess.run(
-            [os.path.abspath(grid.OVID), command, "grid.json", *options], cwd=self.folder,
+            [os.path.abspath(OVID), command, "grid.json", *options], cwd=self.folder,
             env={**os.environ, **({} if path is None else {"PATH": path})}, capture_output=True,
-            text=True, timeout=grid.PATIENCE, check=False)
+            text=True, timeout=PATIENCE, check=False)
 
     def test_a_file_without_mistakes(self) -> None:
         done = self.ovid("check", STORE)
@@ -75,8 +75,8 @@ class Configuration(unittest.TestCase):
     def test_a_file_that_cannot_be_read_has_a_status_of_its_own(self) -> None:
         for name in ("none.json", "."):
             for command in ("check", "plan"):
-                done = subprocess.run([grid.OVID, command, str(self.folder / name)],
-                                      capture_output=True, text=True, timeout=grid.PATIENCE,
+                done = subprocess.run([OVID, command, str(self.folder / name)],
+                                      capture_output=True, text=True, timeout=PATIENCE,
                                       check=False)
                 self.assertEqual((done.returncode, done.stdout), (2, ""))
                 self.assertRegex(done.stderr, r"^ovid: cannot read .*: .*\n$")

@@ -4,8 +4,8 @@ import shutil
 import signal
 import unittest
 
-import grid
-from echoes import EchoTest, last_segment, number_of, ovid_data
+from support import eventually
+from support.echoes import EchoTest, last_segment, number_of, ovid_data
 
 WAIT_MAX = 5  # seconds for which a node waits for a folder that is in use
 
@@ -92,7 +92,7 @@ class Data(EchoTest):
         self.assertEqual(g.client(0).ask(b"x"), b"1 x")
         first = g.nodes[0]
         second = g.start(0)
-        self.assertTrue(grid.eventually(lambda: second.events("option_remark")))
+        self.assertTrue(eventually(lambda: second.events("option_remark")))
         first.kill()
         self.assertEqual(g.client(0).ask(b"x"), b"2 x")
 
@@ -101,7 +101,7 @@ class Data(EchoTest):
         g = self.echoes(1, data)
         self.assertEqual(g.client(0).ask(b"x"), b"1 x")
         second = self.echoes(1, data).nodes[0]
-        self.assertTrue(grid.eventually(lambda: second.events("option_remark")))
+        self.assertTrue(eventually(lambda: second.events("option_remark")))
         second.signal(signal.SIGTERM)
         self.assertEqual(second.wait(), 0)
 

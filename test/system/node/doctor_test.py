@@ -11,8 +11,8 @@ import unittest
 import unittest.mock
 from typing import Any, Dict, Tuple
 
-import grid
-import undisturbed
+from support import OVID, PATIENCE, eventually, grid, undisturbed
+from support.ports import HOST, Ports, is_free
 
 LISTENER = ("import socket, sys\n"
             "one = socket.create_server(('127.0.0.1', int(sys.argv[1])))\n"
@@ -22,8 +22,8 @@ LISTENER = ("import socket, sys\n"
 
 def doctor(g: grid.Grid, *options: str) -> Tuple[int, str]:
     """Exit status and output."""
-    run = subprocess.run([grid.OVID, "doctor", "--base-port", str(g.ports.base), *options],
-                         stdout=subprocess.PIPE, timeout=grid.PATIENCE, check=False)
+    run = subprocess.run([OVID, "doctor", "--base-port", str(g.ports.base), *options],
+                         stdout=subprocess.PIPE, timeout=PATIENCE, check=False)
     return run.returncode, run.stdout.decode()
 
 
@@ -62,7 +62,7 @@ class Doctor(grid.SystemTest):
 
     def test_each_cause_is_named_with_its_node(self) -> None:
         g = self.grid(8, start=[0, 1, 2])
-        elsewhere = grid.Ports()
+        elsewhere = Ports()
         self.addCleanup(elsewhere.close)
         other_size = self.node("node", "3", "7", str(g.ports.master(3)), "--base-port",
                                str(g.ports.base))
@@ -71,7 +71,7 @@ class Doctor(grid.SystemTest):
         other_name = self.node(*g.arguments(7), "--grid", "red")
         self.assertTrue(g.all_see([0, 1, 2]))
         for node in (other_size, other_ports, other_name):
-            self.assertTrue(grid.eventually(lambda: node.events("node_started")))
+            self.assertTrue(eventually(lambda: node.events("node_started")))
         stranger = self.listener(g.ports.mesh(5))
         g.nodes[2].signal(signal.SIGSTOP)
         wrong = self.wrong(g)
@@ -83,27 +83,27 @@ class Doctor(grid.SystemTest):
         self.assertIn(f"process {other_size.pid}", wrong[3]["what"])
         self.assertIn(f"process {stranger.pid}", wrong[5]["what"])
         self.assertIn(f"Process {other_ports.pid} is running as node 6 on "
-                      f"{grid.HOST}:{elsewhere.mesh(6)}", wrong[6]["what"])
+                      f"{HOST}:{elsewhere.mesh(6)}", wrong[6]["what"])
         self.assertIn('for the grid "red", not for an unnamed grid', wrong[7]["what"])
 
     def test_a_connection_that_cannot_be_made_is_named_in_its_direction(self) -> None:
         g = self.grid(2, start=[0])
         with socket.socket() as nobody:  # bound, so that nobody else listens there
-            nobody.bind((grid.HOST, 0))
+            nobody.bind((HOST, 0))
             port = nobody.getsockname()[1]
-            self.node(*g.arguments(1), "--peer", f"0={grid.HOST}:{port}", "--ephemeral-ok")
-            self.assertTrue(grid.eventually(lambda: not grid.is_free(g.ports.mesh(1))))
+            self.node(*g.arguments(1), "--peer", f"0={HOST}:{port}", "--ephemeral-ok")
+            self.assertTrue(eventually(lambda: not is_free(g.ports.mesh(1))))
             wrong = self.wrong(g)
         self.assertEqual([each["kind"] for each in wrong.values()], ["not_connected"])
         self.assertEqual(wrong[1]["nodes"], [1, 0])
-        self.assertIn(f"{grid.HOST}:{port}", wrong[1]["what"])
+        self.assertIn(f"{HOST}:{port}", wrong[1]["what"])
 
     def test_a_connection_on_which_nothing_arrives_does_not_count(self) -> None:
         g = self.grid(2, start=[0])
-        with socket.create_server((grid.HOST, 0)) as relay:  # lets nothing through
+        with socket.create_server((HOST, 0)) as relay:  # lets nothing through
             port = relay.getsockname()[1]
-            self.node(*g.arguments(1), "--peer", f"0={grid.HOST}:{port}", "--ephemeral-ok")
-            self.assertTrue(grid.eventually(lambda: not grid.is_free(g.ports.mesh(1))))
+            self.node(*g.arguments(1), "--peer", f"0={HOST}:{port}", "--ephemeral-ok")
+            self.assertTrue(eventually(lambda: not is_free(g.ports.mesh(1))))
             wrong = self.wrong(g)
         self.assertEqual([each["kind"] for each in wrong.values()], ["not_seen"])
 
@@ -111,8 +111,8 @@ class Doctor(grid.SystemTest):
         g = self.whole_grid(2)
         second = self.node("node", "1", "2", str(g.ports.master(2)), "--host", "127.0.0.2",
                            "--base-port", str(g.ports.base),
-                           "--peer", f"0={grid.HOST}:{g.ports.mesh(0)}")
-        self.assertTrue(grid.eventually(lambda: second.events("node_started")))
+                           "--peer", f"0={HOST}:{g.ports.mesh(0)}")
+        self.assertTrue(eventually(lambda: second.events("node_started")))
         wrong = self.wrong(g)
         self.assertEqual({node: each["kind"] for node, each in wrong.items()}, {1: "twice"})
         self.assertIn(f"kill {second.pid}", wrong[1]["to_do"])
@@ -121,7 +121,7 @@ class Doctor(grid.SystemTest):
         g = self.grid(2, start=[0])
         with tempfile.TemporaryDirectory() as folder:
             other = os.path.join(folder, "ovid")
-            shutil.copy(grid.OVID, other)
+            shutil.copy(OVID, other)
             with unittest.mock.patch.object(grid, "OVID", other):
                 g.start(1)
             self.assertTrue(g.all_see([0, 1]))
@@ -132,8 +132,8 @@ class Doctor(grid.SystemTest):
     def test_finds_the_ports_and_the_size_of_a_running_grid(self) -> None:
         name = f"test-{os.getpid()}"
         g = self.whole_grid(2, "--grid", name)
-        run = subprocess.run([grid.OVID, "doctor", "--grid", name, "--json"],
-                             stdout=subprocess.PIPE, timeout=grid.PATIENCE, check=False)
+        run = subprocess.run([OVID, "doctor", "--grid", name, "--json"],
+                             stdout=subprocess.PIPE, timeout=PATIENCE, check=False)
         self.assertEqual(run.returncode, 0, run.stdout)
         result = json.loads(run.stdout)
         self.assertEqual((result["n"], result["base_port"]), (2, g.ports.base))

@@ -10,9 +10,9 @@ import time
 import unittest
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
-import grid
-import zmtp
 from terminals import SIZES, Terminal
+from support import OVID, PATIENCE, eventually, grid, zmtp
+from support.ports import HOST, is_free
 
 
 os.environ["OVID_NO_FEED"] = ""  # nodes of other tests have no feed (grid.Node)
@@ -145,7 +145,7 @@ class FeedTest(grid.SystemTest):
     def test_strangers_do_no_harm(self) -> None:
         nodes = self.whole_grid(2)
         port = nodes.ports.base + 1000
-        with socket.create_connection((grid.HOST, port)) as stranger:
+        with socket.create_connection((HOST, port)) as stranger:
             stranger.sendall(os.urandom(4096))
         greedy = self.listen(nodes, 0)
         with self.assertRaises(OSError):  # it is disconnected
@@ -169,34 +169,34 @@ class FeedTest(grid.SystemTest):
 
     def test_a_taken_port_costs_the_feed_only(self) -> None:
         nodes = self.grid(1, start=[])
-        with socket.create_server((grid.HOST, nodes.ports.base + 1000)):
+        with socket.create_server((HOST, nodes.ports.base + 1000)):
             nodes.start(0)
             self.assertEqual(nodes.alive(0), [0])
         expected = (f"no feed: tcp://127.0.0.1:{nodes.ports.base + 1000} is taken "
                     f"by process {os.getpid()} (")
-        self.assertTrue(grid.eventually(lambda: expected in "\n".join(nodes.nodes[0].log())))
+        self.assertTrue(eventually(lambda: expected in "\n".join(nodes.nodes[0].log())))
 
     def test_a_node_without_room_for_its_feed_goes_on_without(self) -> None:
-        master, mesh = [port for port in range(64600, 65000) if grid.is_free(port)][:2]
+        master, mesh = [port for port in range(64600, 65000) if is_free(port)][:2]
         node = grid.Node(["node", "0", "1", str(master), "--base-port", str(mesh)])
         self.addCleanup(node.close)
-        self.assertTrue(grid.eventually(
+        self.assertTrue(eventually(
             lambda: f"no feed: tcp://127.0.0.1:{mesh + 1000} is not a valid address" in "".join(node.log())))
-        with socket.create_connection((grid.HOST, master)):
+        with socket.create_connection((HOST, master)):
             self.assertTrue(node.running())
 
     def test_who_has_a_port_for_its_feed_is_named(self) -> None:
         nodes = self.whole_grid(1)
         port = nodes.ports.base + 1000
-        second = subprocess.run([grid.OVID, "node", "0", "1", "10000", "--base-port", str(port)],
-                                capture_output=True, text=True, timeout=grid.PATIENCE, check=False)
+        second = subprocess.run([OVID, "node", "0", "1", "10000", "--base-port", str(port)],
+                                capture_output=True, text=True, timeout=PATIENCE, check=False)
         self.assertEqual(second.returncode, 1)
         self.assertIn(f"mesh port {port} on 127.0.0.1 is taken by process {nodes.nodes[0].pid} (",
                       second.stderr)
         self.assertIn(", perhaps for its feed, which --no-feed disables", second.stderr)
 
     def watch(self, nodes: grid.Grid, *options: str) -> "subprocess.Popen[str]":
-        command = [grid.OVID, "watch", "--base-port", str(nodes.ports.base), *options]
+        command = [OVID, "watch", "--base-port", str(nodes.ports.base), *options]
         return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
     def test_watch_prints_a_line_an_event(self) -> None:
@@ -207,23 +207,23 @@ class FeedTest(grid.SystemTest):
         line = next(line for line in watch.stdout if "session_ended" in line)
         self.assertRegex(line, r"^\d\d:\d\d:\d\d\.\d{6} node 0 peer 1 session_ended: down: ")
         watch.send_signal(signal.SIGINT)
-        self.assertEqual(watch.communicate(timeout=grid.PATIENCE)[1], "ovid: node 0: listening\n")
+        self.assertEqual(watch.communicate(timeout=PATIENCE)[1], "ovid: node 0: listening\n")
 
     def test_watch_without_nodes_says_so(self) -> None:
         nodes = self.grid(1, start=[])
         watch = self.watch(nodes, "0", "--for", "500ms")
-        out, err = watch.communicate(timeout=grid.PATIENCE)
+        out, err = watch.communicate(timeout=PATIENCE)
         self.assertEqual((out, err), ("", "ovid: node 0: no feed; waiting for it\n"))
         self.assertEqual(watch.returncode, 1)
 
     def test_watch_says_once_that_nobody_is_there(self) -> None:
         nodes = self.grid(1, start=[])
         watch = self.watch(nodes, "--for", "1s")
-        self.assertEqual(watch.communicate(timeout=grid.PATIENCE),
+        self.assertEqual(watch.communicate(timeout=PATIENCE),
                          ("", "ovid: no event feed found; waiting for a node\n"))
-        with socket.create_server((grid.HOST, nodes.ports.base + 1000)):  # accepts and says nothing
+        with socket.create_server((HOST, nodes.ports.base + 1000)):  # accepts and says nothing
             watch = self.watch(nodes, "0", "--for", "3s")
-            self.assertEqual(watch.communicate(timeout=grid.PATIENCE)[1],
+            self.assertEqual(watch.communicate(timeout=PATIENCE)[1],
                              "ovid: node 0: no feed; waiting for it\n")
 
     def test_nobody_is_suspected_because_somebody_listens_to_everything(self) -> None:
@@ -233,7 +233,7 @@ class FeedTest(grid.SystemTest):
         clients = [nodes.client(node) for node in range(3)]
         for client in clients:
             client.send((b"broadcast " + b"x" * 32 + b"\n") * 20000)
-        self.assertTrue(grid.eventually(lambda: all(each.count() == 60000 for each in clients)))
+        self.assertTrue(eventually(lambda: all(each.count() == 60000 for each in clients)))
         for node in range(3):
             self.assertEqual(nodes.nodes[node].events("session_ended"), [])
 
@@ -244,7 +244,7 @@ class FeedTest(grid.SystemTest):
             nodes = self.grid(1, "--feed", "ipc", "--grid", "lab")
             watch = self.watch(nodes, "--feed", "ipc", "--grid", "lab", "--kind", "figures_of_node",
                                "--count", "1", "--json")
-            event = json.loads(watch.communicate(timeout=grid.PATIENCE)[0])
+            event = json.loads(watch.communicate(timeout=PATIENCE)[0])
             self.assertEqual((event["node"], event["kind"], event["nodes"]), (0, "figures_of_node", 1))
             self.assertEqual(os.stat(f"{folder}/ovid").st_mode & 0o777, 0o700)
             self.assertEqual(os.listdir(f"{folder}/ovid"), ["lab-0.feed"])
@@ -285,8 +285,8 @@ class FeedTest(grid.SystemTest):
             self.assertTrue(top.shows(b"incarnation"))
             top.resize(30, 100)
             # Waits until both nodes are listed.
-            self.assertTrue(grid.eventually(lambda: selects(top, b"j", 1)), top.shown)
-            self.assertTrue(grid.eventually(lambda: selects(top, b"k", 0)), top.shown)
+            self.assertTrue(eventually(lambda: selects(top, b"j", 1)), top.shown)
+            self.assertTrue(eventually(lambda: selects(top, b"k", 0)), top.shown)
             for key, selected in ((b"j", 1), (b"k", 0), (b"\x1bOB", 1), (b"\x1bOA", 0)):
                 top.resize(30, 100 + selected)
                 self.assertTrue(selects(top, key, selected), top.shown)
@@ -298,8 +298,8 @@ class FeedTest(grid.SystemTest):
 
     def test_top_prints_a_table(self) -> None:
         nodes = self.whole_grid(2)
-        top = subprocess.run([grid.OVID, "top", "--once", "--base-port", str(nodes.ports.base)],
-                             stdout=subprocess.PIPE, text=True, timeout=grid.PATIENCE, check=True)
+        top = subprocess.run([OVID, "top", "--once", "--base-port", str(nodes.ports.base)],
+                             stdout=subprocess.PIPE, text=True, timeout=PATIENCE, check=True)
         lines: List[str] = top.stdout.splitlines()
         self.assertEqual([line.split()[0] for line in lines], ["NODE", "0", "1"])
         self.assertEqual([line.split()[2] for line in lines], ["links", ".+", "+."])

@@ -8,8 +8,9 @@ import threading
 import unittest
 from typing import List
 
-import grid
-from undisturbed import UndisturbedTest
+from support import PATIENCE, eventually, grid
+from support.ports import HOST
+from support.undisturbed import UndisturbedTest
 
 MIB = 1 << 20
 
@@ -61,13 +62,13 @@ class HostileClients(UndisturbedTest):
                  bytes(byte for byte in range(256) if byte not in b"\n\r,"), b"cr\rinside"]
         for text in texts:
             self.connect().send(b"broadcast " + text + b"\r\n")
-            self.assertTrue(grid.eventually(lambda: text in self.g.client(2).log()), text)
+            self.assertTrue(eventually(lambda: text in self.g.client(2).log()), text)
 
     def test_a_line_of_one_mebibyte_is_received_by_all(self) -> None:
         text = b"x" * (MIB - len(b"broadcast "))
         self.connect().send(b"broadcast " + text + b"\n")
         for node in self.nodes:
-            self.assertTrue(grid.eventually(lambda: self.g.client(node).log() == [text]))
+            self.assertTrue(eventually(lambda: self.g.client(node).log() == [text]))
 
     def test_a_longer_line_is_skipped_up_to_its_end(self) -> None:
         for excess in (1, 2, 3 * MIB):
@@ -97,7 +98,7 @@ class HostileClients(UndisturbedTest):
                 client.reset()
             else:
                 client.close()
-        self.assertTrue(grid.eventually(lambda: self.descriptors(0) <= before))
+        self.assertTrue(eventually(lambda: self.descriptors(0) <= before))
 
     def test_the_line_of_a_client_that_leaves_at_once_is_carried_out(self) -> None:
         for i in range(50):
@@ -105,14 +106,14 @@ class HostileClients(UndisturbedTest):
             client.send(b"broadcast goodbye %d\n" % i)
             client.close()
             # wait, or the next client's line could arrive first
-            self.assertTrue(grid.eventually(
+            self.assertTrue(eventually(
                 lambda: b"goodbye %d" % i in self.g.client(1).log()))
 
     def assert_not_obeyed(self, how_many: int) -> None:
         for node in self.nodes:
             self.assertTrue(self.g.nodes[node].running())
             self.assertNotIn(b"obeyed", self.g.client(node).log())
-        self.assertTrue(grid.eventually(lambda: self.disconnected("HTTP", "TLS")))
+        self.assertTrue(eventually(lambda: self.disconnected("HTTP", "TLS")))
         self.assertLessEqual(len(self.disconnected("HTTP", "TLS")), len(str(how_many)))
 
     def disconnected(self, *reasons: str) -> List[int]:
@@ -125,7 +126,7 @@ class HostileClients(UndisturbedTest):
         orders = b"broadcast obeyed\ncrash\nget\n"
         methods = ("POST", "PUT", "PATCH", "DELETE", "OPTIONS", "QUERY")
         for method in methods:
-            browser = http.client.HTTPConnection(grid.HOST, self.g.ports.master(0), grid.PATIENCE)
+            browser = http.client.HTTPConnection(HOST, self.g.ports.master(0), PATIENCE)
             self.addCleanup(browser.close)
             with self.assertRaises((http.client.HTTPException, OSError)):
                 # The head and the body are sent one after the other.
@@ -149,7 +150,7 @@ class HostileClients(UndisturbedTest):
     def test_a_tls_hello_is_not_obeyed(self) -> None:
         context = ssl.create_default_context()
         with self.assertRaises(OSError):
-            with socket.create_connection((grid.HOST, self.g.ports.master(0))) as plain:
+            with socket.create_connection((HOST, self.g.ports.master(0))) as plain:
                 context.wrap_socket(plain, server_hostname="broadcast.obeyed")
         for hello in (b"\x16\x03\x01\nbroadcast obeyed\ncrash\n",):
             for at in (1, 2, 3, 4, 10):
@@ -181,10 +182,10 @@ class HostileClients(UndisturbedTest):
             clients.append(self.connect(receive_buffer=4096))
             clients[-1].send(b"get\n" * 10)
             clients[-1].push(b"get\n" * MIB, 1.0)
-        self.assertTrue(grid.eventually(lambda: self.disconnected("replies not read") == [1, 10]))
+        self.assertTrue(eventually(lambda: self.disconnected("replies not read") == [1, 10]))
         for deaf in clients:
             deaf.close()
-        self.assertTrue(grid.eventually(lambda: self.descriptors(0) <= before))
+        self.assertTrue(eventually(lambda: self.descriptors(0) <= before))
         self.assertEqual(self.disconnected("replies not read"), [1, 10])
 
     def test_a_half_closed_connection_does_no_harm(self) -> None:
@@ -192,14 +193,14 @@ class HostileClients(UndisturbedTest):
             client = self.connect()
             client.send(b"broadcast half\nalive\nal")
             client.socket.shutdown(socket.SHUT_WR)
-        self.assertTrue(grid.eventually(
+        self.assertTrue(eventually(
             lambda: self.g.client(1).log().count(b"half") == 20))
 
     def test_a_client_that_does_not_read_blocks_no_other_and_is_disconnected(self) -> None:
         filler = self.connect()
         for _ in range(20):
             filler.send(b"broadcast ".ljust(MIB, b"f") + b"\n")
-        self.assertTrue(grid.eventually(
+        self.assertTrue(eventually(
             lambda: all(self.g.client(node).count() == 20 for node in self.nodes)))
         before = self.g.nodes[0].rss_kib()
         deaf = self.connect(receive_buffer=4096)
@@ -208,7 +209,7 @@ class HostileClients(UndisturbedTest):
         deaf.push(b"get\n" * MIB, 1.0)  # sends until the node disconnects it
         self.assert_serves_another_client()
         self.assert_peak_below(self.g.nodes[0], before + 64 * 1024)
-        self.assertTrue(grid.eventually(lambda: self.disconnected("replies not read")))
+        self.assertTrue(eventually(lambda: self.disconnected("replies not read")))
 
     def test_many_clients_that_do_not_read_do_not_fill_the_memory(self) -> None:
         """The chatroom's log has a few kilobytes: such short answers are copied for each client,

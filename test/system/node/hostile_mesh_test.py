@@ -6,9 +6,9 @@ import socket
 import struct
 import unittest
 
-import grid
-import zmtp
-from undisturbed import UndisturbedTest
+from support import eventually, zmtp
+from support.ports import HOST, Ports
+from support.undisturbed import UndisturbedTest
 
 
 class HostileMesh(UndisturbedTest):
@@ -19,7 +19,7 @@ class HostileMesh(UndisturbedTest):
 
     def logs(self, node: int, name: str, **fields: object) -> None:
         """Waits until the node has logged such an event."""
-        self.assertTrue(grid.eventually(lambda: self.g.nodes[node].events(name, **fields)),
+        self.assertTrue(eventually(lambda: self.g.nodes[node].events(name, **fields)),
                         (name, fields, self.g.nodes[node].log()))
 
     def incarnation(self, of: int, seen_by: int) -> int:
@@ -90,7 +90,7 @@ class HostileMesh(UndisturbedTest):
 
     def test_a_second_node_with_the_same_id_ends_naming_the_port(self) -> None:
         for node in self.nodes:
-            other = grid.Ports()
+            other = Ports()
             self.addCleanup(other.close)
             arguments = self.g.arguments(node)
             arguments[3] = str(other.master(node))
@@ -98,7 +98,7 @@ class HostileMesh(UndisturbedTest):
             self.assertEqual(twin.wait(), 1)
             self.assertEqual(len(twin.log()), 1, twin.log())
             self.assertIn(str(self.g.ports.mesh(node)), twin.log()[0])
-            self.assertEqual(twin.stdout(), "")
+            self.assertEqual(twin.output(), "")
 
     def test_raw_connections_of_every_kind_do_no_harm(self) -> None:
         openings = [b"", b"GET / HTTP/1.1\r\n\r\n", bytes(70000), b"\xff" * 70000, os.urandom(70000),
@@ -110,7 +110,7 @@ class HostileMesh(UndisturbedTest):
         for node in self.nodes:
             for opening in openings:
                 for how in ("close", "reset", "hold"):
-                    raw = socket.create_connection((grid.HOST, self.g.ports.mesh(node)))
+                    raw = socket.create_connection((HOST, self.g.ports.mesh(node)))
                     self.addCleanup(raw.close)
                     try:
                         raw.sendall(opening)
@@ -132,20 +132,20 @@ class HostileMesh(UndisturbedTest):
         only."""
         g = self.whole_grid(2, "--log-level", "debug")
         for node, how in enumerate(("close", "reset")):
-            raw = socket.create_connection((grid.HOST, g.ports.mesh(node)))
+            raw = socket.create_connection((HOST, g.ports.mesh(node)))
             if how == "reset":
                 raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             raw.close()
 
         for node in range(2):
             log = g.nodes[node]
-            self.assertTrue(grid.eventually(lambda: log.events("handshake_missing")), log.log())
+            self.assertTrue(eventually(lambda: log.events("handshake_missing")), log.log())
             self.assertEqual([event for event in log.events("handshake_missing")
                               if event["severity"] != "debug"], [])
 
     def test_500_connections_opened_and_closed_do_no_harm(self) -> None:
         for i in range(500):
-            raw = socket.create_connection((grid.HOST, self.g.ports.mesh(i % self.NODES)))
+            raw = socket.create_connection((HOST, self.g.ports.mesh(i % self.NODES)))
             if i % 2:
                 raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             raw.close()
@@ -156,7 +156,7 @@ class HostileMesh(UndisturbedTest):
             local = [line.split()[1] for line in table if line.split()[3] == "0A"]
         bound = {address for address in local if address[-5:] in wanted}
         self.assertEqual({address[:8] for address in bound},
-                         {"%08X" % struct.unpack("=I", socket.inet_aton(grid.HOST))})
+                         {"%08X" % struct.unpack("=I", socket.inet_aton(HOST))})
         self.assertEqual(len(bound), 2)
 
 

@@ -9,7 +9,8 @@ import subprocess
 import unittest
 from typing import Callable, Iterable, Optional, Sequence
 
-import grid
+from support import OVID, SANITIZED, eventually, grid
+from support.ports import is_free
 
 KIB = 1024
 MIB = 1024 * KIB
@@ -30,7 +31,7 @@ class LimitsTest(grid.SystemTest):
         otherwise the one line that says why not."""
         g = self.peer
         node = g.start(0, **how)
-        if grid.eventually(lambda: not node.running() or not grid.is_free(g.ports.master(0))) \
+        if eventually(lambda: not node.running() or not is_free(g.ports.master(0))) \
                 and node.running():
             self.assertTrue(g.all_see([0, 1]), node.log())
             node.signal(signal.SIGTERM)
@@ -101,16 +102,16 @@ class LimitsTest(grid.SystemTest):
             os.setuid(user)
         return self.outcome(before_exec=before_exec, **how)
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer starts a process of its own at the end")
+    @unittest.skipIf(SANITIZED, "a sanitizer starts a process of its own at the end")
     def test_no_thread_or_too_few_are_named(self) -> None:
-        if not os.access(grid.OVID, os.X_OK) or not self.can_be_run_by_others():
-            self.skipTest(f"{grid.OVID} cannot be run by other users")
+        if not os.access(OVID, os.X_OK) or not self.can_be_run_by_others():
+            self.skipTest(f"{OVID} cannot be run by other users")
         outcomes = [self.as_nobody(processes) for processes in range(1, 6)]
         self.assert_from_some_on("needs 3 additional threads, got [012]: ", outcomes)
 
     @staticmethod
     def can_be_run_by_others() -> bool:
-        path = os.path.abspath(grid.OVID)
+        path = os.path.abspath(OVID)
         while path != "/":
             if not os.stat(path).st_mode & 0o001:
                 return False
@@ -119,14 +120,14 @@ class LimitsTest(grid.SystemTest):
 
     # Memory and stack
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer takes terabytes of address space")
+    @unittest.skipIf(SANITIZED, "a sanitizer takes terabytes of address space")
     def test_any_address_space_is_enough_or_named(self) -> None:
         least = self.minimum_for_the_loader(resource.RLIMIT_AS)
         outcomes = [self.outcome(before_exec=limited(resource.RLIMIT_AS, size))
                     for size in range(least, least + 12 * MIB, 600 * KIB)]
         self.assert_from_some_on("out of memory|threads|MiB of memory", outcomes)
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer takes more")
+    @unittest.skipIf(SANITIZED, "a sanitizer takes more")
     def test_any_size_of_data_is_enough_or_named(self) -> None:
         least = max(1500 * KIB, self.minimum_for_the_loader(resource.RLIMIT_DATA))
         outcomes = [self.outcome(before_exec=limited(resource.RLIMIT_DATA, size))
@@ -138,7 +139,7 @@ class LimitsTest(grid.SystemTest):
         too_little, enough = MIB, 100 * MIB
         while enough - too_little > 16 * KIB:
             size = (too_little + enough) // 2
-            done = subprocess.run([grid.OVID, "--version"], stdout=subprocess.DEVNULL,
+            done = subprocess.run([OVID, "--version"], stdout=subprocess.DEVNULL,
                                   stderr=subprocess.DEVNULL, check=False,
                                   preexec_fn=limited(limit, size))
             if done.returncode in (0, 1):
@@ -147,7 +148,7 @@ class LimitsTest(grid.SystemTest):
                 too_little = size
         return enough
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer takes more")
+    @unittest.skipIf(SANITIZED, "a sanitizer takes more")
     def test_a_stack_of_any_size_is_enough_or_named(self) -> None:
         outcomes = [self.outcome(before_exec=limited(resource.RLIMIT_STACK, size * KIB))
                     for size in (64, 128, 255, 256, 1000, 64 * KIB)]
@@ -156,7 +157,7 @@ class LimitsTest(grid.SystemTest):
             self.outcome(before_exec=limited(resource.RLIMIT_STACK, resource.RLIM_INFINITY)),
             "works")
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer takes terabytes of address space")
+    @unittest.skipIf(SANITIZED, "a sanitizer takes terabytes of address space")
     def test_huge_stacks_do_not_take_the_address_space(self) -> None:
         """A thread's default stack size is RLIMIT_STACK, which may be larger than the address
         space."""

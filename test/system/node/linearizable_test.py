@@ -1,16 +1,15 @@
 """`ovid linearizable`: verdicts, exit statuses, what it prints."""
 import json
-import os
-import pathlib
 import random
 import subprocess
-import tempfile
 import unittest
 from typing import Dict, List, Optional
 
+from support import OVID, ROOT
+from support.case import Case
+
 PATIENCE = 60  # seconds
 
-REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
 
 Operation = Dict[str, object]
 
@@ -21,11 +20,9 @@ def operation(client: int, what: str, value: Optional[str], invoke: int,
             "return": end}
 
 
-class Linearizable(unittest.TestCase):
+class Linearizable(Case):
     def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
+        self.folder = self.directory
         self.file = self.folder / "history.jsonl"
 
     def run_it(self, operations: List[Operation], *options: str
@@ -36,7 +33,7 @@ class Linearizable(unittest.TestCase):
 
     @staticmethod
     def command(*arguments: str) -> "subprocess.CompletedProcess[str]":
-        return subprocess.run([os.environ["OVID"], "linearizable", *arguments], text=True,
+        return subprocess.run([OVID, "linearizable", *arguments], text=True,
                               capture_output=True, timeout=PATIENCE, check=False)
 
     def test_an_order_is_found(self) -> None:
@@ -83,7 +80,7 @@ class Linearizable(unittest.TestCase):
 
     def test_a_recorded_simulation_has_a_history(self) -> None:
         run = str(self.folder / "run.ovr")
-        subprocess.run([os.environ["OVID"], "sim", str(REPOSITORY / "examples" / "kvs.json"),
+        subprocess.run([OVID, "sim", str(ROOT / "examples" / "kvs.json"),
                         "--seeds", "3", "--seconds", "10", "--draw", "none", "--record", run],
                        check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE)
         done = self.command(run, "--history", str(self.file))
@@ -92,12 +89,12 @@ class Linearizable(unittest.TestCase):
         self.assertEqual(self.command(str(self.file)).stdout, done.stdout)
 
     def test_a_simulated_person_types_the_script_of_the_configuration(self) -> None:
-        agents = json.loads((REPOSITORY / "examples" / "kvs.json").read_text(encoding="utf-8"))
+        agents = json.loads((ROOT / "examples" / "kvs.json").read_text(encoding="utf-8"))
         person = next(each for each in agents.values() if each["type"] == "tty")
         person["attrs"] = {"script": ["put colour blue", "get colour"]}
         file, run = self.folder / "kvs.json", str(self.folder / "run.ovr")
         file.write_text(json.dumps(agents), encoding="utf-8")
-        subprocess.run([os.environ["OVID"], "sim", str(file), "--seeds", "1", "--seconds", "10",
+        subprocess.run([OVID, "sim", str(file), "--seeds", "1", "--seconds", "10",
                         "--faults", "none", "--record", run], check=True, stdout=subprocess.DEVNULL,
                        timeout=PATIENCE)
         self.assertEqual(self.command(run, "--history", str(self.file)).returncode, 0)

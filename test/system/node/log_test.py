@@ -10,7 +10,7 @@ import tempfile
 import unittest
 from typing import List, Tuple
 
-import grid
+from support import PATIENCE, eventually, grid
 
 PIPE_BYTES = 4096  # the minimum capacity of a pipe
 CTRL_S, CTRL_Q = b"\x13", b"\x11"
@@ -30,7 +30,7 @@ class LogTest(grid.SystemTest):
         self.assertTrue(g.all_see(range(2)))
         g.broadcast(0, b"hello")
         g.kill(1)
-        self.assertTrue(grid.eventually(lambda: g.alive(0) == [0]))
+        self.assertTrue(eventually(lambda: g.alive(0) == [0]))
         g.start(1)
         self.assertTrue(g.all_see(range(2)))
         g.nodes[0].signal(signal.SIGTERM)
@@ -76,7 +76,7 @@ class LogTest(grid.SystemTest):
         starts again."""
         for _ in range(times):
             g.kill(1)
-            self.assertTrue(grid.eventually(lambda: g.alive(0) == [0]))
+            self.assertTrue(eventually(lambda: g.alive(0) == [0]))
             g.start(1)
             self.assertTrue(g.all_see(range(2)))
 
@@ -100,7 +100,7 @@ class LogTest(grid.SystemTest):
             except BlockingIOError:
                 pass
             return end.encode() in text and text.endswith(b"\n")
-        self.assertTrue(grid.eventually(complete), bytes(text[-2000:]))
+        self.assertTrue(eventually(complete), bytes(text[-2000:]))
         return text.decode().splitlines()
 
     # Logs that are not read
@@ -162,7 +162,7 @@ class LogTest(grid.SystemTest):
         _, line = self.stopped_terminal()
         g = self.whole_grid(1)
         node = self.node(*g.arguments(0), stderr=line)
-        self.assertTrue(grid.eventually(lambda: self.blocked_signals(node) == 0))
+        self.assertTrue(eventually(lambda: self.blocked_signals(node) == 0))
         node.signal(signal.SIGTERM)
         self.assertEqual(node.wait(), -signal.SIGTERM)
 
@@ -218,13 +218,13 @@ class LogTest(grid.SystemTest):
         self.assertEqual(g.client(0).count(), 1)
         clients = [g.connect(0, receive_buffer=4096) for _ in range(20)]
         for deaf in clients:
-            deaf.push(b"get\n" * (1 << 20), grid.PATIENCE)
+            deaf.push(b"get\n" * (1 << 20), PATIENCE)
 
         def told() -> List[int]:
             return [event["count"] for event in
                     g.nodes[0].events("client_disconnected", reason="replies not read")]
 
-        self.assertTrue(grid.eventually(lambda: told() == [1, 10]), g.nodes[0].log())
+        self.assertTrue(eventually(lambda: told() == [1, 10]), g.nodes[0].log())
         for deaf in clients:
             deaf.close()
         self.assertEqual(g.client(0).count(), 1)

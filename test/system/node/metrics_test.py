@@ -4,7 +4,7 @@ import unittest
 import urllib.request
 from typing import Dict
 
-import grid
+from support import PATIENCE, eventually, grid
 
 os.environ["OVID_NO_FEED"] = ""  # nodes of other tests have no feed (grid.Node)
 
@@ -13,7 +13,7 @@ class MetricsTest(grid.SystemTest):
     def serve(self, nodes: grid.Grid, port: int) -> grid.Node:
         metrics = self.node("metrics", "--port", str(port), "--base-port", str(nodes.ports.base),
                             "--nodes", str(nodes.n))
-        self.assertTrue(grid.eventually(metrics.log))
+        self.assertTrue(eventually(metrics.log))
         if "built without" in metrics.log()[0]:
             self.assertEqual(metrics.wait(), 1)
             self.skipTest(metrics.log()[0])
@@ -22,7 +22,7 @@ class MetricsTest(grid.SystemTest):
     def collect(self, port: int) -> Dict[str, float]:
         """The values by name and labels, as in the text that Prometheus gets."""
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://127.0.0.1:{port}/metrics", timeout=grid.PATIENCE) as page:
+        with direct.open(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE) as page:
             lines = page.read().decode().splitlines()
         pairs = (line.rsplit(" ", 1) for line in lines if not line.startswith("#"))
         return {name: float(value) for name, value in pairs}
@@ -37,15 +37,15 @@ class MetricsTest(grid.SystemTest):
         ended = 'ovid_ended_sessions_total{node="%d",peer="1",reason="refused"}'
         detected = 'ovid_detection_seconds_%s{node="%d",reason="refused"%s}'
         for node in (0, 2):
-            self.assertTrue(grid.eventually(lambda: value(ended % node) == 0, pause=0.05))
-        self.assertTrue(grid.eventually(lambda: value('ovid_memory_bytes{node="1"}') > 0))
+            self.assertTrue(eventually(lambda: value(ended % node) == 0, pause=0.05))
+        self.assertTrue(eventually(lambda: value('ovid_memory_bytes{node="1"}') > 0))
         nodes.kill(1)
         for node in (0, 2):
-            self.assertTrue(grid.eventually(lambda: value(ended % node) == 1, pause=0.05))
+            self.assertTrue(eventually(lambda: value(ended % node) == 1, pause=0.05))
             self.assertEqual(value(detected % ("count", node, "")), 1)
             self.assertEqual(value(detected % ("bucket", node, ',le="+Inf"')), 1)
             self.assertGreater(value(detected % ("sum", node, "")), 0)
-        self.assertTrue(grid.eventually(lambda: value('ovid_memory_bytes{node="1"}') == -1))
+        self.assertTrue(eventually(lambda: value('ovid_memory_bytes{node="1"}') == -1))
 
     def test_a_port_that_is_taken_is_named(self) -> None:
         nodes = self.grid(2, start=[])

@@ -4,7 +4,8 @@ import socket
 import unittest
 from unittest import mock
 
-import grid
+from support import PATIENCE, eventually, grid
+from support.ports import Ports
 
 # An address of this machine on which the master port does not listen by default.
 OTHER = "127.0.0.2"
@@ -12,7 +13,7 @@ OTHER = "127.0.0.2"
 
 def connects(host: str, port: int) -> bool:
     with socket.socket() as one:
-        one.settimeout(grid.PATIENCE)
+        one.settimeout(PATIENCE)
         return one.connect_ex((host, port)) == 0
 
 
@@ -30,22 +31,22 @@ class Options(grid.SystemTest):
         self.assertFalse(connects(OTHER, g.ports.mesh(0)))
 
     def test_a_base_port_comes_from_the_environment_unless_it_is_given(self) -> None:
-        ports = grid.Ports()
+        ports = Ports()
         self.addCleanup(ports.close)
         for given, port in (((), ports.mesh(1)), (("--base-port", str(ports.mesh(2))),
                                                   ports.mesh(2))):
             with mock.patch.dict(os.environ, {"OVID_BASE_PORT": str(ports.mesh(1))}):
                 node = self.node("node", "0", "1", str(ports.master(0)), *given)
-            self.assertTrue(grid.eventually(node.events))
+            self.assertTrue(eventually(node.events))
             self.assertEqual(node.events("node_started")[0]["mesh_port"], port)
             node.kill()
 
     def test_the_log_names_the_port_that_is_bound(self) -> None:
-        ports = grid.Ports()
+        ports = Ports()
         self.addCleanup(ports.close)
         node = self.node("node", "0", "1", str(ports.master(0)), "--base-port", str(ports.mesh(0)),
                          "--bind", f"127.0.0.1:{ports.mesh(1)}")
-        self.assertTrue(grid.eventually(node.events))
+        self.assertTrue(eventually(node.events))
         self.assertEqual(node.events("node_started")[0]["mesh_port"], ports.mesh(1))
         self.assertTrue(connects("127.0.0.1", ports.mesh(1)))
 
@@ -64,7 +65,7 @@ class Options(grid.SystemTest):
             port = int(file.read().split()[1])
         g = self.grid(1, start=[])
         node = self.node("node", "0", "1", str(port), "--base-port", str(g.ports.base))
-        self.assertTrue(grid.eventually(
+        self.assertTrue(eventually(
             lambda: node.events("option_remark") or not node.running()))
         remark, = node.events("option_remark")
         self.assertEqual(remark["severity"], "warning")

@@ -7,8 +7,8 @@ import unittest
 from typing import List
 
 import boxed
-import grid
 from boxed import Agents, answer, leave, say
+from support import PATIENCE, eventually
 
 REPLICAS = (1, 2, 3)
 
@@ -87,7 +87,7 @@ class PaxosTest(boxed.BoxesTest):
             return all(log.exists() and sorted(re.findall("'(.*)'", log.read_text())) == texts
                        for log in logs)
 
-        self.assertTrue(grid.eventually(all_have_all, 3 * grid.PATIENCE, 0.2),
+        self.assertTrue(eventually(all_have_all, 3 * PATIENCE, 0.2),
                         [log.read_text() if log.exists() else log for log in logs])
         compared = self.pipe(["paxos-compare", *map(str, logs)], "")
         self.assertEqual((compared.returncode, compared.stdout[:12]), (0, "5 logs agree"), compared)

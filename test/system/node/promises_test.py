@@ -7,7 +7,7 @@ import time
 import unittest
 from typing import Dict, List
 
-import grid
+from support import LONG, PATIENCE, eventually, grid
 
 MIB = 1 << 20
 
@@ -31,7 +31,7 @@ class Talker:
             # The answer comes when the node has read the whole burst, so the sender never gets
             # ahead of it.
             self._client.ask(b"alive")
-            time.sleep(0.0005 if grid.LONG else 0.005)
+            time.sleep(0.0005 if LONG else 0.005)
 
     def end(self) -> None:
         self._over.set()
@@ -60,7 +60,7 @@ class Promises(grid.SystemTest):
         for node in range(3):
             g.client(node).send(b"".join(b"broadcast %d:%d\n" % (node, i) for i in range(count)))
         for node in range(3):
-            self.assertTrue(grid.eventually(lambda: g.client(node).count() >= 3 * count))
+            self.assertTrue(eventually(lambda: g.client(node).count() >= 3 * count))
             log = g.client(node).log()
             self.assertEqual(len(log), 3 * count)
             for speaker in range(3):
@@ -71,14 +71,14 @@ class Promises(grid.SystemTest):
         talkers = self.talkers(g, [0, 1])
         for pause in (0, 0, 0, 0.001, 0.003, 0, 0.01, 0.03, 0.1, 0):
             before = {each.node: each.said for each in talkers}
-            self.assertTrue(grid.eventually(
+            self.assertTrue(eventually(
                 lambda: all(each.said > before[each.node] + 100 for each in talkers)))
             old = {each.node: each.said for each in talkers}
             g.kill(2)
             time.sleep(pause)  # how long the node stays dead
             g.start(2)
             self.assertTrue(g.all_see(range(3)), self.log_of(g, 2))
-            self.assertTrue(grid.eventually(lambda: all(
+            self.assertTrue(eventually(lambda: all(
                 heard(g.client(2).log(), node) for node in (0, 1))))
             log = g.client(2).log()
             for node in (0, 1):
@@ -90,7 +90,7 @@ class Promises(grid.SystemTest):
             each.end()
         for node in (0, 1):
             said = sum(each.said for each in talkers)
-            self.assertTrue(grid.eventually(lambda: g.client(node).count() == said))
+            self.assertTrue(eventually(lambda: g.client(node).count() == said))
             for each in talkers:
                 self.assertEqual(heard(g.client(node).log(), each.node),
                                  list(range(1, each.said + 1)))
@@ -104,7 +104,7 @@ class Promises(grid.SystemTest):
             g.nodes[victim].signal(signal.SIGKILL)
             self.assertTrue(g.all_see(rest))
             for node in rest:
-                self.assertTrue(grid.eventually(lambda: g.nodes[node].events(
+                self.assertTrue(eventually(lambda: g.nodes[node].events(
                     "session_ended", peer=victim, cause="refused")), self.log_of(g, node))
             g.kill(victim)
 
@@ -118,14 +118,14 @@ class Promises(grid.SystemTest):
         g.start(2)
         self.assertTrue(g.all_see(range(3)))
         g.broadcast(0, b"new")
-        self.assertTrue(grid.eventually(lambda: g.client(2).count() > 0))
+        self.assertTrue(eventually(lambda: g.client(2).count() > 0))
         self.assertEqual(g.client(2).log(), [b"new"])
-        self.assertTrue(grid.eventually(lambda: g.client(1).count() == 2001))
+        self.assertTrue(eventually(lambda: g.client(1).count() == 2001))
 
     def test_a_stopped_node_is_gone_after_the_timeout_stays_gone_and_comes_back(self) -> None:
         g = self.whole_grid(4, *grid.SHORT_TIMEOUT)
         survivors = [0, 1, 3]
-        for _ in range(2 if grid.LONG else 1):
+        for _ in range(2 if LONG else 1):
             talkers = self.talkers(g, survivors)
             g.nodes[2].signal(signal.SIGSTOP)
             stopped = time.monotonic()
@@ -134,7 +134,7 @@ class Promises(grid.SystemTest):
             # Checks every answer of every node, until each node has answered 300 times without the
             # stopped node.
             while looks < 300:
-                self.assertTrue(looks or time.monotonic() - stopped < grid.PATIENCE, gone)
+                self.assertTrue(looks or time.monotonic() - stopped < PATIENCE, gone)
                 for node in survivors:
                     alive = g.alive(node)
                     self.assertEqual([each for each in alive if each != 2], survivors)
@@ -153,7 +153,7 @@ class Promises(grid.SystemTest):
             self.assertTrue(g.all_see(range(4)), self.log_of(g, 2))
             total = {each.node: each.said for each in talkers}
             for here, speaker in itertools.permutations(survivors, 2):
-                self.assertTrue(grid.eventually(
+                self.assertTrue(eventually(
                     lambda: heard(g.client(here).log(), speaker)[-1:] == [total[speaker]]))
             for node in range(4):
                 g.kill(node)
@@ -197,7 +197,7 @@ class Promises(grid.SystemTest):
         client.send(pushed[taken:])
         self.assertEqual(client.ask(b"count"), b"count 60000")
         for node in (1, 2):
-            self.assertTrue(grid.eventually(lambda: g.client(node).count() >= 60000))
+            self.assertTrue(eventually(lambda: g.client(node).count() >= 60000))
             self.assertEqual(g.client(node).log(), texts)
         for node in range(3):
             self.assertEqual(g.nodes[node].events("session_ended"), [])
@@ -211,7 +211,7 @@ class Promises(grid.SystemTest):
         g.nodes[2].signal(signal.SIGSTOP)
         client.send(pushed)
         self.assertEqual(client.ask(b"count"), b"count 120000")
-        self.assertTrue(grid.eventually(lambda: g.client(1).count() >= 120000))
+        self.assertTrue(eventually(lambda: g.client(1).count() >= 120000))
         self.assertEqual(g.client(1).log(), texts)
         # The log, the records that the stopped node had not acknowledged (64 MiB), and data on its
         # way.
@@ -244,7 +244,7 @@ class Promises(grid.SystemTest):
         self.assertEqual(g.client(0).count(), expected)
         for node in range(3):
             self.assertEqual(g.nodes[node].events("session_ended"), [])
-            self.assertTrue(grid.eventually(lambda: g.client(node).count() == expected))
+            self.assertTrue(eventually(lambda: g.client(node).count() == expected))
         log = g.client(0).log()
         for node in (1, 2):
             self.assertEqual(g.client(node).log(), log)

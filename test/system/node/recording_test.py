@@ -1,24 +1,24 @@
 """What a node has recorded itself, also when it was killed (`--record`, OVID_RECORD_DIR)."""
 import os
-import pathlib
 import random
 import re
 import resource
 import signal
 import socket
 import subprocess
-import tempfile
 import time
 import unittest
 from typing import Callable, List, Set
 
-import grid
+from support import OVID, PATIENCE, eventually, grid
+from support.ports import HOST
+from support.processes import Process
 
 
 def shown(*paths: object) -> List[str]:
     """The lines of `ovid show`."""
-    done = subprocess.run([grid.OVID, "show", *map(str, paths)], capture_output=True, text=True,
-                          timeout=grid.PATIENCE, check=False)
+    done = subprocess.run([OVID, "show", *map(str, paths)], capture_output=True, text=True,
+                          timeout=PATIENCE, check=False)
     if done.returncode != 0 or done.stderr:
         raise AssertionError(done.stderr)
     return done.stdout.splitlines()
@@ -26,9 +26,7 @@ def shown(*paths: object) -> List[str]:
 
 class Recording(grid.SystemTest):
     def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
+        self.folder = self.directory
         self.file = self.folder / "run.ovr"
 
     def record_in_folder(self) -> None:
@@ -45,7 +43,7 @@ class Recording(grid.SystemTest):
             client.count()
             return until()
 
-        self.assertTrue(grid.eventually(more))
+        self.assertTrue(eventually(more))
 
     def first_segment(self) -> int:
         """The number of the segment at the beginning of the file."""
@@ -62,11 +60,11 @@ class Recording(grid.SystemTest):
             return g.client(1).count() > got
 
         for life in range(1, 9):
-            self.assertTrue(grid.eventually(arrives))
+            self.assertTrue(eventually(arrives))
             for _ in range(random.randrange(9)):
                 arrives()
             g.kill(0)
-            self.assertTrue(grid.eventually(lambda: g.alive(1) == [1]))
+            self.assertTrue(eventually(lambda: g.alive(1) == [1]))
             received, got = g.client(1).count() - got, g.client(1).count()
             lines = shown(self.folder / f"0-{life}.ovr")
             told = re.findall(r"peer 1 records_offered: queued records? (?:\d+\.\.)?(\d+)",
@@ -86,8 +84,8 @@ class Recording(grid.SystemTest):
         self.assertIn("signal_ends_node", lines[-2])
         self.assertIn("end of the recording", lines[-1])
         self.assertLess(self.file.stat().st_size, 1 << 16)
-        replay = subprocess.run([grid.OVID, "replay", str(self.file)], capture_output=True,
-                                text=True, check=False, timeout=grid.PATIENCE)
+        replay = subprocess.run([OVID, "replay", str(self.file)], capture_output=True,
+                                text=True, check=False, timeout=PATIENCE)
         self.assertEqual((replay.returncode, replay.stdout), (1, ""))
         self.assertIn("has no node inputs", replay.stderr)
 
@@ -95,26 +93,26 @@ class Recording(grid.SystemTest):
         """The others: test/system/faults. Simulated nodes: test/unit/sim/told_test.cpp."""
         self.record_in_folder()
         g = self.grid(3, "--unacked-mib-max", "1", start=[0, 1])
-        with socket.create_server((grid.HOST, g.ports.mesh(2)), backlog=0) as full:
+        with socket.create_server((HOST, g.ports.mesh(2)), backlog=0) as full:
             waiting = [socket.socket() for _ in range(3)]  # no room for a connection of a node
             for each in waiting:
                 self.addCleanup(each.close)
                 each.setblocking(False)
                 each.connect_ex(full.getsockname())
             self.assertTrue(g.all_see(range(2)))
-            self.assertTrue(grid.eventually(lambda: self.kinds(0) >= {"connection_timed_out"}))
+            self.assertTrue(eventually(lambda: self.kinds(0) >= {"connection_timed_out"}))
         g.client(0).send(b"x" * (1 << 20) + b"x\nbroadcast hello\n")
-        self.assertTrue(grid.eventually(lambda: g.client(1).count() == 1))
+        self.assertTrue(eventually(lambda: g.client(1).count() == 1))
         g.nodes[0].signal(signal.SIGSTOP)
         time.sleep(0.3)
         g.nodes[0].signal(signal.SIGCONT)
-        self.assertTrue(grid.eventually(lambda: self.kinds(0) >= {"late"}))
+        self.assertTrue(eventually(lambda: self.kinds(0) >= {"late"}))
         g.nodes[1].signal(signal.SIGSTOP)
         g.client(0).send(b"broadcast " + b"x" * 600_000 + b"\nbroadcast " + b"x" * 600_000 + b"\n")
-        self.assertTrue(grid.eventually(lambda: self.kinds(0) >= {"backpressure"}))
+        self.assertTrue(eventually(lambda: self.kinds(0) >= {"backpressure"}))
         g.nodes[1].signal(signal.SIGCONT)
         g.client(1).send(b"crash\n")
-        self.assertTrue(grid.eventually(lambda: self.kinds(0) >= {
+        self.assertTrue(eventually(lambda: self.kinds(0) >= {
             "connection_made", "connection_refused", "connection_timed_out",
             "epoch_drawn", "incarnation_drawn", "line_read", "line_too_long", "link_state",
             "node_started", "records_acknowledged", "records_offered", "records_sent", "replied",
@@ -173,11 +171,9 @@ class Recording(grid.SystemTest):
         os.environ["OVID_NO_FEED"] = ""  # nodes of other tests have no feed (grid.Node)
         self.addCleanup(os.environ.pop, "OVID_NO_FEED")
         g = self.whole_grid(2)
-        collector = subprocess.Popen(
-            [grid.OVID, "record", "-o", str(self.file), "--nodes", "2", "--base-port",
-             str(g.ports.base)], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-        self.addCleanup(collector.communicate)
-        self.addCleanup(collector.kill)
+        collector = self.own(Process(
+            [OVID, "record", "-o", str(self.file), "--nodes", "2", "--base-port",
+             str(g.ports.base)], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
         assert collector.stderr
         self.assertEqual({collector.stderr.readline() for _ in range(2)},
                          {"ovid: node 0: listening\n", "ovid: node 1: listening\n"})
@@ -190,7 +186,7 @@ class Recording(grid.SystemTest):
         g.nodes[0].signal(signal.SIGTERM)
         self.assertEqual(g.nodes[0].wait(), 0)
         collector.send_signal(signal.SIGINT)
-        self.assertEqual(collector.wait(grid.PATIENCE), 0)
+        self.assertEqual(collector.wait(PATIENCE), 0)
         lines = shown(self.file)
         self.assertTrue(any("node 0 peer 1 session_ended" in line for line in lines))
         self.assertEqual(sum("end of the recording" in line for line in lines), 1)
@@ -203,8 +199,8 @@ class Recording(grid.SystemTest):
 
     def test_what_is_no_recording_is_named_in_one_line(self) -> None:
         self.file.write_text("<html>", encoding="ascii")
-        done = subprocess.run([grid.OVID, "show", str(self.file)], capture_output=True, text=True,
-                              check=False, timeout=grid.PATIENCE)
+        done = subprocess.run([OVID, "show", str(self.file)], capture_output=True, text=True,
+                              check=False, timeout=PATIENCE)
         self.assertEqual((done.returncode, done.stdout, done.stderr),
                          (1, "", f"ovid: {self.file} is not a recording\n"))
 

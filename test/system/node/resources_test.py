@@ -10,8 +10,8 @@ import time
 import unittest
 from typing import List
 
-import grid
-import zmtp
+from support import LONG, PATIENCE, SANITIZED, eventually, grid, zmtp
+from support.ports import HOST
 
 DESCRIPTORS = 90
 IDLE_MASTERS = 120
@@ -38,7 +38,7 @@ class Resources(grid.SystemTest):
     def sockets(self, port: int, count: int) -> List[socket.socket]:
         made = []
         for _ in range(count):
-            made.append(socket.create_connection((grid.HOST, port), grid.PATIENCE))
+            made.append(socket.create_connection((HOST, port), PATIENCE))
             self.addCleanup(made[-1].close)
         return made
 
@@ -53,7 +53,7 @@ class Resources(grid.SystemTest):
             with self.subTest(n=n):
                 g = self.narrow_grid(n)
                 self.sockets(g.ports.master(0), IDLE_MASTERS)
-                self.assertTrue(grid.eventually(lambda: self.turned_away(g, count=10)))
+                self.assertTrue(eventually(lambda: self.turned_away(g, count=10)))
                 self.assertEqual(g.alive(0), list(range(n)))
                 before = cpu_seconds(g.nodes[0].pid)
                 time.sleep(1.0)  # the CPU time of one second without work is measured
@@ -73,7 +73,7 @@ class Resources(grid.SystemTest):
 
         def burst() -> None:
             while not over.is_set():
-                made = [socket.create_connection((grid.HOST, g.ports.master(0)), grid.PATIENCE)
+                made = [socket.create_connection((HOST, g.ports.master(0)), PATIENCE)
                         for _ in range(IDLE_MASTERS)]
                 # After an answer, the node itself (not only its kernel) has had all of them at the
                 # same time.
@@ -87,15 +87,15 @@ class Resources(grid.SystemTest):
         thread = threading.Thread(target=burst)
         thread.start()
         try:
-            for i in range(1, 201 if grid.LONG else 51):
+            for i in range(1, 201 if LONG else 51):
                 g.broadcast(1, b"%d" % i)
-                self.assertTrue(grid.eventually(lambda: counter.count() == i), g.nodes[0].log())
+                self.assertTrue(eventually(lambda: counter.count() == i), g.nodes[0].log())
                 time.sleep(0.002)  # makes messages fall into every part of a burst
         finally:
             over.set()
             thread.join()
         # Another thread writes the log.
-        self.assertTrue(grid.eventually(lambda: self.turned_away(g)))
+        self.assertTrue(eventually(lambda: self.turned_away(g)))
         for node in g.nodes.values():
             self.assertEqual(node.events("session_ended"), [])
 
@@ -120,7 +120,7 @@ class Resources(grid.SystemTest):
             for each in held:
                 each.close()
         last = g.connect(0)
-        self.assertTrue(grid.eventually(lambda: self.answers(last, g)))
+        self.assertTrue(eventually(lambda: self.answers(last, g)))
 
     def answers(self, client: grid.Client, g: grid.Grid) -> bool:
         try:
@@ -132,7 +132,7 @@ class Resources(grid.SystemTest):
 
     # The cause of a silence
 
-    @unittest.skipIf(grid.SANITIZED, "UBSan reports a valid vptr as invalid if it gets no pipe")
+    @unittest.skipIf(SANITIZED, "UBSan reports a valid vptr as invalid if it gets no pipe")
     def test_a_node_without_descriptors_logs_that_before_it_ends_a_session(self) -> None:
         g = self.narrow_grid(2, *grid.SHORT_TIMEOUT)
         g.alive(0)
@@ -140,13 +140,13 @@ class Resources(grid.SystemTest):
         for stranger in strangers:
             stranger.sendall(zmtp.GREETING + zmtp.ready(b"DEALER"))
         descriptors = f"/proc/{g.nodes[0].pid}/fd"
-        self.assertTrue(grid.eventually(lambda: len(os.listdir(descriptors)) >= DESCRIPTORS))
+        self.assertTrue(eventually(lambda: len(os.listdir(descriptors)) >= DESCRIPTORS))
         self.assertEqual(g.alive(0), [0, 1])
         late = g.connect(0)  # the kernel accepts it at once, the node as soon as it can
         g.nodes[1].signal(signal.SIGSTOP)
         stopped = time.monotonic()
         self.assertTrue(g.all_see([0], who=[0]))
-        self.assertTrue(grid.eventually(lambda: g.nodes[0].events("session_ended")))
+        self.assertTrue(eventually(lambda: g.nodes[0].events("session_ended")))
         seconds = time.monotonic() - stopped
         self.assertGreater(seconds, 1.4 * grid.SILENCE)  # twice the timeout since the last ping
         self.assertLess(seconds, 2 * grid.SILENCE + grid.MARGIN)
@@ -160,7 +160,7 @@ class Resources(grid.SystemTest):
         g = self.whole_grid(2, *grid.SHORT_TIMEOUT)
         g.nodes[1].signal(signal.SIGSTOP)
         self.assertTrue(g.all_see([0], who=[0]))
-        self.assertTrue(grid.eventually(lambda: g.nodes[0].events("session_ended")))
+        self.assertTrue(eventually(lambda: g.nodes[0].events("session_ended")))
         self.assertEqual(g.nodes[0].events("silence_excused", because=NO_DESCRIPTOR), [])
 
     @unittest.skipUnless(os.path.exists("/proc/self/schedstat"), "the kernel counts no waits")
@@ -176,7 +176,7 @@ class Resources(grid.SystemTest):
             os.kill(loop, signal.SIGCONT)
         os.sched_setscheduler(thread, os.SCHED_IDLE, os.sched_param(0))
         os.sched_setaffinity(thread, {processor})
-        self.assertTrue(grid.eventually(
+        self.assertTrue(eventually(
             lambda: node.events("silence_excused", because=NO_PROCESSOR)), node.log())
         for loop in self.loops:
             os.kill(loop, signal.SIGSTOP)
@@ -191,12 +191,12 @@ class Resources(grid.SystemTest):
         node = grid.Node(g.arguments(0), below=["sh", "-c", LOOPS * loop + "exec \"$0\" \"$@\""])
         self.addCleanup(node.close)
         children = pathlib.Path(f"/proc/{node.pid}/task/{node.pid}/children")
-        self.assertTrue(grid.eventually(lambda: len(children.read_text().split()) == LOOPS))
+        self.assertTrue(eventually(lambda: len(children.read_text().split()) == LOOPS))
         self.loops = [int(child) for child in children.read_text().split()]
         for child in self.loops:
             self.addCleanup(os.kill, child, signal.SIGKILL)
             stat = pathlib.Path(f"/proc/{child}/stat")
-            self.assertTrue(grid.eventually(lambda: ") T " in stat.read_text()))
+            self.assertTrue(eventually(lambda: ") T " in stat.read_text()))
         return node
 
     def io_thread(self, pid: int) -> int:

@@ -8,9 +8,9 @@ import subprocess
 import unittest
 from typing import Callable, Iterable, List, Optional
 
-import grid
+from support import ROOT, SANITIZED, eventually, grid
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/options.md"
+PAGE = ROOT / "docs/reference/options.md"
 
 ENDING = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 SILENT = (signal.SIGPIPE, signal.SIGXFSZ)
@@ -57,7 +57,7 @@ class SignalsTest(grid.SystemTest):
         self.g = self.grid(1, start=[])
         node = self.g.start(0, before_exec=before_exec, **how)
         self.assertEqual(self.g.alive(0), [0])
-        self.assertTrue(grid.eventually(node.events))  # another thread writes the log
+        self.assertTrue(eventually(node.events))  # another thread writes the log
         return node
 
     def assert_ends_cleanly(self, node: grid.Node, number: int) -> None:
@@ -123,7 +123,7 @@ class SignalsTest(grid.SystemTest):
     def test_others_are_ignored_with_a_line(self) -> None:
         node = self.started()
         self.assert_goes_on(node, NOTED)
-        self.assertTrue(grid.eventually(lambda: len(node.log()) == 1 + len(NOTED)), node.log())
+        self.assertTrue(eventually(lambda: len(node.log()) == 1 + len(NOTED)), node.log())
         self.assertEqual(
             len(node.events("signal_ignored", severity="warning", count=1)), len(NOTED), node.log())
         names = self.ignored(node)
@@ -145,7 +145,7 @@ class SignalsTest(grid.SystemTest):
             blocking(signal.SIGALRM)()
             signal.setitimer(signal.ITIMER_REAL, 0.05)
         node = self.started(before_exec)
-        self.assertTrue(grid.eventually(lambda: "SIGALRM" in self.ignored(node)), node.log())
+        self.assertTrue(eventually(lambda: "SIGALRM" in self.ignored(node)), node.log())
         self.assertEqual(self.g.alive(0), [0])
 
     def test_a_soft_limit_of_processor_time_is_logged_and_the_hard_one_kills(self) -> None:
@@ -168,14 +168,14 @@ class SignalsTest(grid.SystemTest):
 
     # Signals that keep their usual effect
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer reports them itself")
+    @unittest.skipIf(SANITIZED, "a sanitizer reports them itself")
     def test_bugs_end_it_as_they_end_any_program(self) -> None:
         for number in CORE:
             node = self.started(no_core)
             node.signal(number)
             self.assertEqual(node.wait(), -number)
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer reports them itself")
+    @unittest.skipIf(SANITIZED, "a sanitizer reports them itself")
     def test_they_do_also_below_a_parent_that_ignored_or_blocked_them(self) -> None:
         for prepare in (ignoring, blocking):
             for number in CORE:
@@ -190,7 +190,7 @@ class SignalsTest(grid.SystemTest):
             node = self.started()
             node.signal(number)
             if number == signal.SIGSTOP:
-                self.assertTrue(grid.eventually(lambda: self.state(node) == "T"))
+                self.assertTrue(eventually(lambda: self.state(node) == "T"))
             node.signal(signal.SIGCONT)
             self.assertEqual(self.g.alive(0), [0])
             self.assert_ends_cleanly(node, signal.SIGTERM)
@@ -229,7 +229,7 @@ class SignalsTest(grid.SystemTest):
         for number in (*SILENT, *NOTED):
             os.kill(self.child(node), number)
             self.assertEqual(self.g.alive(0), [0])
-        self.assertTrue(grid.eventually(lambda: len(node.log()) == 1 + len(NOTED)), node.log())
+        self.assertTrue(eventually(lambda: len(node.log()) == 1 + len(NOTED)), node.log())
 
     # The page docs/reference/options.md
 

@@ -7,13 +7,14 @@ import re
 import resource
 import signal
 import socket
-import subprocess
 import sys
 import termios
 import time
 import unittest
 
-import grid
+from support import LONG, SANITIZED, eventually, grid
+from support.ports import HOST, Ports, free_of
+from support.processes import Process
 
 LINE = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z node \d+ (peer \d+ )?"
                   r"(debug|info|warning|error): \S.*")
@@ -29,9 +30,7 @@ class StartAndEnd(grid.SystemTest):
     def load(self) -> None:
         """Starts processes that use all the CPU time they can get, until the test ends."""
         for _ in range(os.cpu_count() or 1):
-            busy = subprocess.Popen([sys.executable, "-c", "while True: pass"])
-            self.addCleanup(busy.wait)
-            self.addCleanup(busy.kill)
+            self.own(Process([sys.executable, "-c", "while True: pass"]))
 
     def assert_crashed_without_a_reset(self, g: grid.Grid, client: grid.Client, when: str) -> None:
         """A client of node 0 reads to the end of the stream. Then the node is started again."""
@@ -50,11 +49,11 @@ class StartAndEnd(grid.SystemTest):
         together with `crash`, the connection must never be reset, whatever the lines are, wherever
         among them `crash` stands, and even on a busy machine."""
         g = self.whole_grid(2)
-        if grid.LONG:
+        if LONG:
             self.load()
         shapes = [[b"broadcast %s\n" % (b"x" * 1013)] * 63, [b"broadcast %s\n" % (b"x" * 900)] * 40,
                   [b"get\n"] * 16382, [b"broadcast %s\n" % (b"x" * 65519)], []]
-        for i in range(300 if grid.LONG else 30):
+        for i in range(300 if LONG else 30):
             lines = shapes[i % len(shapes)]
             before = len(lines) * (i // len(shapes) % 3) // 2  # none, half of them, all
             said = b"".join(lines[:before] + [b"crash\n"] + lines[before:])
@@ -67,7 +66,7 @@ class StartAndEnd(grid.SystemTest):
         """The client seems to have lost the processor while it was sending. It has already received
         the end of the stream, so it does not notice that the node reads nothing more."""
         g = self.whole_grid(2)
-        for late_ms in (0.5, 1, 2, 3, 4, 6, 20) * (5 if grid.LONG else 1):
+        for late_ms in (0.5, 1, 2, 3, 4, 6, 20) * (5 if LONG else 1):
             client = g.connect(0)
             client.send(b"broadcast x\ncrash\n" + b"broadcast y\n" * 1000)
             time.sleep(late_ms / 1000)
@@ -75,7 +74,7 @@ class StartAndEnd(grid.SystemTest):
                 client.send(b"broadcast z\n" * 1000)
             self.assert_crashed_without_a_reset(g, client, f"with lines {late_ms} ms late")
 
-    @unittest.skipIf(grid.SANITIZED, "a sanitizer takes terabytes of address space")
+    @unittest.skipIf(SANITIZED, "a sanitizer takes terabytes of address space")
     def test_an_agent_that_throws_ends_its_node_with_status_1_and_one_line(self) -> None:
         """The chatroom keeps every message, so it throws when there is no more memory."""
         g = self.grid(1, start=[])
@@ -105,13 +104,13 @@ class StartAndEnd(grid.SystemTest):
 
     def test_a_node_of_a_large_grid_ends(self) -> None:
         """The node is connecting to hundreds of peers."""
-        ports = grid.Ports()
+        ports = Ports()
         self.addCleanup(ports.close)
         nodes, base = 300, 1100
-        own = grid.free_of(base, range(nodes))
+        own = free_of(base, range(nodes))
         node = self.node("node", str(own), str(nodes), str(ports.master(0)),
                          "--base-port", str(base))
-        self.assertTrue(grid.eventually(lambda: len(node.log()) > 0))
+        self.assertTrue(eventually(lambda: len(node.log()) > 0))
         client = grid.Client(ports.master(0))
         self.assertEqual(client.ask(b"alive"), b"alive %d" % own)
         client.close()
@@ -120,7 +119,7 @@ class StartAndEnd(grid.SystemTest):
     def test_a_node_alone_ends(self) -> None:
         g = self.whole_grid(1)
         self.assert_ends(g.nodes[0], signal.SIGTERM)
-        self.assertEqual(g.nodes[0].stdout(), "")
+        self.assertEqual(g.nodes[0].output(), "")
 
     def test_crash_ends_at_once_and_all_peers_notice(self) -> None:
         g = self.whole_grid(3)
@@ -182,7 +181,7 @@ class StartAndEnd(grid.SystemTest):
             self.assertEqual(len([line for line in lines if re.search(expected, line)]), 1,
                              (expected, lines))
         for node in range(3):
-            self.assertEqual(g.nodes[node].stdout(), "")
+            self.assertEqual(g.nodes[node].output(), "")
 
     def test_a_node_continues_if_its_log_is_closed(self) -> None:
         reader, writer = os.pipe()
@@ -203,15 +202,15 @@ class StartAndEnd(grid.SystemTest):
         self.assertEqual(len(node.log()), 1, node.log())
         for part in parts:
             self.assertIn(part, node.log()[0])
-        self.assertEqual(node.stdout(), "")
+        self.assertEqual(node.output(), "")
 
     def test_a_taken_port_is_named(self) -> None:
-        ports = grid.Ports()
+        ports = Ports()
         self.addCleanup(ports.close)
         for taken in (ports.mesh(1), ports.master(0)):
             with socket.socket() as holder:
                 holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                holder.bind((grid.HOST, taken))
+                holder.bind((HOST, taken))
                 holder.listen()
                 node = self.node("node", "1", "2", str(ports.master(0)),
                                  "--base-port", str(ports.base))
@@ -245,11 +244,11 @@ class StartAndEnd(grid.SystemTest):
         for arguments in (["--help"], ["--version"], ["node", "--help"], ["node", "--version"]):
             node = self.node(*arguments)
             self.assertEqual(node.wait(), 0)
-            self.assertNotEqual(node.stdout(), "")
+            self.assertNotEqual(node.output(), "")
             self.assertEqual(node.log(), [])
 
     def test_too_few_descriptors_are_reported_at_the_start(self) -> None:
-        ports = grid.Ports()
+        ports = Ports()
         self.addCleanup(ports.close)
         node = self.node("node", "0", "1000", str(ports.master(0)), "--base-port", "1100",
                          descriptors=1024)
@@ -264,9 +263,9 @@ class StartAndEnd(grid.SystemTest):
         clients = [g.connect(0) for _ in range(150)]  # at least the kernel accepts them
         for _ in range(5):
             g.kill(2)
-            self.assertTrue(grid.eventually(lambda: 2 not in g.alive(1)))
+            self.assertTrue(eventually(lambda: 2 not in g.alive(1)))
             g.start(2)
-            self.assertTrue(grid.eventually(lambda: 2 in g.alive(1)))
+            self.assertTrue(eventually(lambda: 2 in g.alive(1)))
         for client in clients:
             client.close()
         self.assertTrue(g.all_see(range(3)), g.nodes[0].log())

@@ -8,7 +8,7 @@ import termios
 import threading
 from typing import List
 
-import grid
+from support import OVID, PATIENCE, eventually
 
 SIZES = (24, 80), (60, 200)  # rows and columns
 
@@ -24,7 +24,7 @@ class Terminal:
         self.screen = screen  # open, so that the modes can be read when the command has ended
         self.shown = b""
         self.process = subprocess.Popen(
-            [grid.OVID, *arguments], stdin=screen, stdout=screen, stderr=screen,
+            [OVID, *arguments], stdin=screen, stdout=screen, stderr=screen,
             start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0),
             env={**os.environ, "TERM": "xterm", **environment})
         self.reader = threading.Thread(target=self._read)
@@ -44,21 +44,21 @@ class Terminal:
         os.write(self.keys, keys)
 
     def shows(self, text: bytes) -> bool:
-        return grid.eventually(lambda: text in self.shown)
+        return eventually(lambda: text in self.shown)
 
     def answers(self, keys: bytes, text: bytes) -> bool:
         """Whether this is shown after these keys."""
         begin = len(self.shown)
         self.type(keys)
-        return grid.eventually(lambda: text in self.shown[begin:])
+        return eventually(lambda: text in self.shown[begin:])
 
     def end(self) -> int:
         """The exit status, once it ends by itself."""
-        return self.process.wait(grid.PATIENCE)
+        return self.process.wait(PATIENCE)
 
     def close(self) -> None:
         self.process.kill()
-        self.process.wait(grid.PATIENCE)
+        self.process.wait(PATIENCE)
         os.close(self.screen)
         self.reader.join()
         os.close(self.keys)

@@ -1,8 +1,9 @@
 """Which addresses are accepted, and how a failed connection is reported."""
 import json
 import subprocess
+import unittest
 
-import sandbox
+from support.case import Sandbox
 
 AMBIGUOUS = ("127.0.0.010", "0177.0.0.1", "10.9.1", "127.1", "2130706433", "0x7f.0.0.1",
              "0X7F000001", "127.0.0.08", "127.0.0.256")
@@ -10,7 +11,7 @@ NOT_UNICAST = ("224.0.0.1", "239.255.255.255", "255.255.255.255")
 NODE = ("node", 0, 2, 10000)
 
 
-class Addresses(sandbox.Case):
+class Addresses(Sandbox):
     def configuration(self, host):
         path = self.directory / "grid.json"
         path.write_text(json.dumps({"1": {"type": "dummy", "box": f"{host}:5000"}}))
@@ -46,6 +47,7 @@ class Addresses(sandbox.Case):
             self.assertIn(f"{host} is not a unicast address", self.ovid(*command, status=1))
 
     def test_only_a_closed_port_is_reported_as_refused(self):
+        self.require("ip", "-V")
         for command in ("route add unreachable 192.0.2.1", "route add prohibit 192.0.2.2",
                         "address add 192.0.2.4/32 dev lo"):  # 192.0.2.3 has no route at all
             subprocess.run(["ip", *command.split()], check=True)
@@ -55,7 +57,7 @@ class Addresses(sandbox.Case):
         self.wait_for_log(node, "not_reached")
         node.terminate()
         node.wait()
-        events = [json.loads(line) for line in node.log.read_text().splitlines()]
+        events = [json.loads(line) for line in node.output().splitlines()]
         peers = next(each["peers"] for each in events if each["event"] == "not_reached")
         self.assertEqual([each["failure"].split(",")[0] for each in peers],
                          ["unreachable"] * 3 + ["refused"] * 2)
@@ -68,4 +70,4 @@ class Addresses(sandbox.Case):
 
 
 if __name__ == "__main__":
-    sandbox.main()
+    unittest.main()

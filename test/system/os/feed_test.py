@@ -1,16 +1,18 @@
 """Event feeds in socket files."""
 import json
 import os
+import unittest
 
-import sandbox
+from support import ROOT
+from support.case import Sandbox
 
 IPC = ("--feed", "ipc", "--grid", "g")
 NODE = ("node", 0, 1, 10000, *IPC)
-BOX = ("run", sandbox.ROOT / "examples/kvs.json", "127.0.0.1:5001", "--master", 10000,
+BOX = ("run", ROOT / "examples/kvs.json", "127.0.0.1:5001", "--master", 10000,
        "--log-level", "warning")
 
 
-class IpcFeeds(sandbox.Case):
+class IpcFeeds(Sandbox):
     def publisher(self, options=IPC):
         """The incarnation of the process behind the feed of node 0."""
         output = self.ovid("watch", 0, *options, "--kind", "figures_of_node", "--count", 1,
@@ -82,4 +84,4 @@ class IpcFeeds(sandbox.Case):
 
 
 if __name__ == "__main__":
-    sandbox.main()
+    unittest.main()

@@ -4,17 +4,19 @@ import pathlib
 import re
 import shutil
 import sys
+import unittest
 
-import sandbox
+from support import OVID, ROOT
+from support.case import Sandbox
 
-BENCH = pathlib.Path(sandbox.OVID).with_name("ovid-bench")
+BENCH = pathlib.Path(OVID).with_name("ovid-bench")
 
 
 def options_in(text):
     return set(re.findall(r"(?m)^  (?:-\w, )?(--[\w-]+)", text))
 
 
-class Help(sandbox.Case):
+class Help(Sandbox):
     def commands(self):
         groups = re.findall(r" commands:\n((?:.+\n)+)", self.ovid("--help"))
         self.assertGreater(len(groups), 1)
@@ -34,7 +36,7 @@ class Help(sandbox.Case):
 
     def complete(self, *words):
         script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _ovid; echo "${COMPREPLY[@]}"'
-        return self.ovid("-c", script, sandbox.ROOT / "share/ovid.bash", sandbox.OVID, *words,
+        return self.ovid("-c", script, ROOT / "share/ovid.bash", OVID, *words,
                          program="bash").split()
 
     def test_completion_offers_all_commands_and_options(self):
@@ -46,7 +48,7 @@ class Help(sandbox.Case):
     def test_manual_pages_list_all_options(self):
         self.require("help2man", "--version")
         self.env["MESON_INSTALL_DESTDIR_PREFIX"] = str(self.directory)
-        self.ovid(sandbox.ROOT / "share/manual_pages.py", "help2man", ".", sandbox.OVID, BENCH,
+        self.ovid(ROOT / "share/manual_pages.py", "help2man", ".", OVID, BENCH,
                   program=sys.executable)
         for command in self.commands():
             page = (self.directory / f"man1/ovid-{command}.1").read_text().replace("\\-", "-")
@@ -59,7 +61,7 @@ class Help(sandbox.Case):
         return {name: answer == "yes" for name, answer in rows}
 
     def test_features_are_those_of_the_manual_and_stay_out_of_the_version(self):
-        page = (sandbox.ROOT / "docs/reference/commands.md").read_text()
+        page = (ROOT / "docs/reference/commands.md").read_text()
         documented = re.findall(r"(?m)^\| `([\w-]+)` \|", page.split("## ovid features")[1])
         self.assertEqual(list(self.features()), documented)
         self.assertRegex(self.ovid("--version"), r"\Aovid \d+\.\d+\.\d+\n\Z")
@@ -71,7 +73,7 @@ class Help(sandbox.Case):
         self.ovid("draw", "run.ovr", "-o", "run.html", status=0 if has["compression"] else 1)
         self.ovid("keys", "--nodes", 1, "--dir", "keys", status=0 if has["curve"] else 1)
         servers = {"metrics": ["metrics", "--nodes", 1],
-                   "stepper": ["explore", sandbox.ROOT / "examples/lease.toml", "--serve"]}
+                   "stepper": ["explore", ROOT / "examples/lease.toml", "--serve"]}
         for feature, command in servers.items():
             if has[feature]:
                 self.wait_for_log(self.start(*command), "http://")
@@ -81,14 +83,14 @@ class Help(sandbox.Case):
     def test_bench_accepts_the_command_line_of_the_first_release(self):
         output = self.ovid(*"bench start --nodes 1 --nodes 2 --bytes 8,9 --deliveries 1000".split(),
                            *"--rounds 1 --pairs 1 --trials 1 --json".split(),
-                           "--against", sandbox.OVID)
+                           "--against", OVID)
         self.assertTrue(json.JSONDecoder().raw_decode(output)[0])
         self.assertEqual(re.findall(r"n=(\d)", output), ["1", "2"])
         self.assertIn("speed", self.ovid("bench", "speed", status=2))
         self.assertEqual(self.ovid("bench", "--version"), self.ovid("--version"))
 
     def test_bench_falls_back_on_path(self):
-        alone = shutil.copy(sandbox.OVID, self.directory)
+        alone = shutil.copy(OVID, self.directory)
         self.env["PATH"] = str(self.directory)
         self.assertIn("ovid-bench is neither", self.ovid("bench", program=alone, status=1))
         self.env["PATH"] = str(BENCH.parent)
@@ -96,4 +98,4 @@ class Help(sandbox.Case):
 
 
 if __name__ == "__main__":
-    sandbox.main()
+    unittest.main()

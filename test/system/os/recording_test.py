@@ -4,11 +4,13 @@ import os
 import resource
 import signal
 import subprocess
+import unittest
 
-import sandbox
+from support import TIMEOUT
+from support.case import Sandbox
 
 
-class RecordingFailures(sandbox.Case):
+class RecordingFailures(Sandbox):
     def record(self, path):
         node = self.start("node", 0, 1, 10000, "--record", path)
         self.assert_serves(node)
@@ -25,12 +27,12 @@ class RecordingFailures(sandbox.Case):
         def recording_stopped():
             disturb()
             self.assert_serves(node)
-            return ".ovr stopped: cannot write" in node.log.read_text()
+            return ".ovr stopped: cannot write" in node.output()
         self.wait_until(recording_stopped, node)
         self.assert_serves(node)
         node.terminate()
-        self.assertEqual(node.wait(sandbox.TIMEOUT), 0)
-        self.assertEqual(node.log.read_text().count(".ovr stopped"), 1)
+        self.assertEqual(node.wait(TIMEOUT), 0)
+        self.assertEqual(node.output().count(".ovr stopped"), 1)
 
     def test_a_full_btrfs_stops_only_the_recording(self):
         image = self.directory / "image"
@@ -55,15 +57,15 @@ class RecordingFailures(sandbox.Case):
         node = self.record("0.ovr")
         os.truncate(self.directory / "0.ovr", 0)
         node.terminate()
-        self.assertEqual(node.wait(sandbox.TIMEOUT), 0)
+        self.assertEqual(node.wait(TIMEOUT), 0)
 
     def test_any_other_sigbus_still_kills_the_node(self):
         self.env["ASAN_OPTIONS"] = self.env["TSAN_OPTIONS"] = "handle_sigbus=0"
         node = self.record("0.ovr")
         resource.prlimit(node.pid, resource.RLIMIT_CORE, (0, 0))
         node.send_signal(signal.SIGBUS)
-        self.assertEqual(node.wait(sandbox.TIMEOUT), -signal.SIGBUS)
+        self.assertEqual(node.wait(TIMEOUT), -signal.SIGBUS)
 
 
 if __name__ == "__main__":
-    sandbox.main()
+    unittest.main()

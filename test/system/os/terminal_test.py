@@ -1,17 +1,19 @@
 """Replies of agents are escaped on a terminal and exact in a pipe."""
 import os
 import subprocess
+import unittest
 
-import sandbox
+from support import OVID, ROOT, TIMEOUT
+from support.case import Sandbox
 
 
-class Replies(sandbox.Case):
+class Replies(Sandbox):
     def read_back(self, reader, writer):
         with open(reader, "rb") as output:
             with open(writer, "wb") as stdout:
-                subprocess.run([sandbox.OVID, "grid", sandbox.ROOT / "examples/kvs.json"],
+                subprocess.run([OVID, "grid", ROOT / "examples/kvs.json"],
                                input=b"put k a\x1b[2J\xff\nget k\n", stdout=stdout, env=self.env,
-                               cwd=self.directory, timeout=sandbox.TIMEOUT, check=True)
+                               cwd=self.directory, timeout=TIMEOUT, check=True)
             return output.readline() + output.readline()
 
     def test_a_terminal_gets_escapes(self):
@@ -22,4 +24,4 @@ class Replies(sandbox.Case):
 
 
 if __name__ == "__main__":
-    sandbox.main()
+    unittest.main()

@@ -3,7 +3,7 @@ import subprocess
 
 import ovid
 import pytest
-from cluster import TIMEOUT, wait_until
+from support import TIMEOUT, wait_until
 
 
 def start(service, cls, *others, **settings):

@@ -4,10 +4,13 @@ import shutil
 import sysconfig
 import venv
 
-import cluster
 import ovid
 import pytest
-from service import Service
+import support
+from support import ROOT
+from support.service import Service
+
+collect_ignore = ["support"]
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -21,7 +24,7 @@ def installed(tmp_path_factory):
     command.write_text(f"#!{root}/bin/python\nfrom ovid.__main__ import main\nexit(main())\n")
     command.chmod(0o755)
     os.environ["PATH"] = f"{root}/bin:{os.environ['PATH']}"
-    cluster.OVID = str(command)
+    support.OVID = str(command)
 
 
 @pytest.fixture
@@ -35,6 +38,6 @@ def service():
 
     with Service("") as made:
         shutil.copy(pathlib.Path(__file__).with_name("subjects.py"), made.directory)
-        shutil.copy(cluster.ROOT / "examples/python/counters.py", made.directory)
+        shutil.copy(ROOT / "examples/python/counters.py", made.directory)
         made.define = define
         yield made

@@ -1,12 +1,11 @@
-import os
 import shutil
 
 import ovid
 import pytest
-from cluster import ROOT
+from support import LONG, ROOT
 
 EXAMPLES = ROOT / "examples/python"
-SEEDS = 1000 if os.environ.get("OVID_LONG") else 3
+SEEDS = 1000 if LONG else 3
 PROTOCOLS = ["causal_broadcast", "or_set", "paxos", "raft", "two_phase_commit"]
 
 

@@ -12,11 +12,11 @@ import time
 
 import zmq
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "service"))
-import cluster  # noqa: E402
-from service import Service, toml  # noqa: E402
+import support
+from support import ROOT, isolate
+from support.service import Service, toml
 
-EXAMPLES = cluster.ROOT / "examples"
+EXAMPLES = ROOT / "examples"
 
 
 def settings(agent_type, replicas):
@@ -30,7 +30,7 @@ def settings(agent_type, replicas):
 
 def seeds_per_second(file, seeds):
     began = time.monotonic()
-    subprocess.run([cluster.OVID, "sim", file, "--seeds", f"1..{seeds}"], check=True,
+    subprocess.run([support.OVID, "sim", file, "--seeds", f"1..{seeds}"], check=True,
                    stdout=subprocess.DEVNULL)
     return seeds / (time.monotonic() - began)
 
@@ -54,7 +54,7 @@ def requests_per_second(service, in_flight, seconds=2):
 def compare(title, programs, pairs, replicas, measure):
     rates = {agent_type: [] for agent_type in programs}
     for agent_type in list(programs) * pairs:
-        cluster.OVID = programs[agent_type]
+        support.OVID = programs[agent_type]
         with Service(settings(agent_type, replicas)) as service:
             shutil.copy(EXAMPLES / "python/tickets/tickets.py", service.directory)
             rates[agent_type].append(measure(service))
@@ -68,11 +68,11 @@ def main():
     parser.add_argument("--pairs", type=int, default=3, help="the medians are printed")
     parser.add_argument("--seeds", type=int, default=1000, help="of Raft; half for the dispenser")
     options = parser.parse_args()
-    cluster.isolate()
+    isolate()
     os.environ["PYTHONPATH"] = f"{options.build}/src/python"
     with tempfile.TemporaryDirectory(prefix="ovid-measure-") as directory:
         cpp, python = pathlib.Path(directory, "tickets"), pathlib.Path(directory, "ovid")
-        subprocess.run(["c++", "-std=c++20", "-O2", f"-I{cluster.ROOT}/include", "-o", cpp,
+        subprocess.run(["c++", "-std=c++20", "-O2", f"-I{ROOT}/include", "-o", cpp,
                         EXAMPLES / "tickets/main.cpp", f"-L{options.build}/share", "-lovid",
                         f"-Wl,-rpath,{options.build}/share"], check=True)
         python.write_text(f'#!/bin/sh\nexec "{sys.executable}" -m ovid "$@"\n')

@@ -7,7 +7,7 @@ import subprocess
 import ovid
 import protocols
 import pytest
-from cluster import TIMEOUT
+from support import TIMEOUT
 
 ECHO = """import ovid
 class Echo(ovid.Agent):

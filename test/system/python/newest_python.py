@@ -11,6 +11,8 @@ import subprocess
 import sys
 import tempfile
 
+from support import skip
+
 HERE = pathlib.Path(__file__).resolve().parent
 
 
@@ -41,8 +43,7 @@ def main(build, *arguments):
     build = pathlib.Path(build).resolve()
     python = build / "deployment/python/bin/python"
     if not python.exists():
-        print("skipped: test/system/deployment/prepare has not created python; it needs micromamba")
-        return 77
+        skip("test/system/deployment/prepare has not created python; it needs micromamba")
     print(*lines_of(python, "--version"), flush=True)
     with tempfile.TemporaryDirectory() as directory:
         build_package(build, python, pathlib.Path(directory, "ovid"))

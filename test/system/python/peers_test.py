@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 import ovid
 import pytest
-from cluster import wait_until
 from members import Asker, Greeter, Older
 from ovid._codec import encode
+from support import wait_until
 
 GREETERS = {"type": "python:members.Greeter", "instances": 3}
 

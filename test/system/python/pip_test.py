@@ -3,10 +3,10 @@ import os
 import subprocess
 import sys
 
-import cluster
 import pytest
-from cluster import ROOT, wait_until
-from service import Service
+import support
+from support import ROOT, wait_until
+from support.service import Service
 
 BUILD = "--no-index --no-cache-dir --no-build-isolation $OVID_PIP_ARGS"
 
@@ -26,7 +26,7 @@ def test_pip_installs_the_module_and_the_command(tmp_path, monkeypatch, install)
     if not (ROOT / ".git").exists():
         pytest.skip("not a git checkout")
     monkeypatch.delenv("PYTHONPATH")
-    monkeypatch.setattr(cluster, "OVID", str(tmp_path / "venv/bin/ovid"))
+    monkeypatch.setattr(support, "OVID", str(tmp_path / "venv/bin/ovid"))
     subprocess.run([sys.executable, "-m", "venv", "--system-site-packages", tmp_path / "venv"],
                    check=True)
     shell(tmp_path, f". venv/bin/activate; {install} >&2; rm -rf source\n"

@@ -6,7 +6,7 @@ import sys
 
 import ovid
 import pytest
-from cluster import TIMEOUT, wait_until
+from support import TIMEOUT, wait_until
 
 QUICK = {"seeds": 1, "faults": "none", "seconds": 8}
 

@@ -8,14 +8,11 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import urllib.parse
 
-import cluster
 import pytest
-
-sys.path.append(str(cluster.ROOT / "test/system/view"))
-import browser  # noqa: E402
+import support
+from support import TIMEOUT, browser
 
 SERVICE = """name = "register"
 boxes = { a = "127.0.0.1:5401", b = "127.0.0.1:5402" }
@@ -33,7 +30,7 @@ CLICK = """
 @pytest.fixture
 def address(tmp_path):
     shutil.copy(pathlib.Path(__file__).with_name("traced.py"), tmp_path)
-    with serving(cluster.OVID, tmp_path, SERVICE, "unreliable") as served:
+    with serving(support.OVID, tmp_path, SERVICE, "unreliable") as served:
         yield served
 
 
@@ -50,7 +47,7 @@ def serving(program, tmp_path, service, network):
                 pytest.skip("built without cpp-httplib")
             yield re.search(r"http://\S+", line)[0]
             server.send_signal(signal.SIGINT)
-            assert server.wait(cluster.TIMEOUT) == 0
+            assert server.wait(TIMEOUT) == 0
         finally:
             server.kill()
 
@@ -93,7 +90,7 @@ def ask(address, path, steps):
 
 def test_the_ordered_network_queues_messages_and_loses_them_only_with_a_channel(tmp_path):
     shutil.copy(pathlib.Path(__file__).with_name("traced.py"), tmp_path)
-    with serving(cluster.OVID, tmp_path, SERVICE, "ordered") as address:
+    with serving(support.OVID, tmp_path, SERVICE, "ordered") as address:
         def fates(steps):
             return [each["verb"] for each in ask(address, "/position", steps)["choices"]
                     if "Update" in each["text"]]

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from typing import NamedTuple
 from xml.etree import ElementTree
 
-import cluster
 import ovid
 import pytest
 from ovid import _codec, _describe
+from support import ROOT
 
 
 def define(service, delay_ms=0, **placement):
@@ -59,7 +59,7 @@ def test_a_step_that_a_box_finishes_after_a_crash_is_described(service):
 
 
 def test_redis_calls_read_as_commands(service):
-    trace = service.check("sim", cluster.ROOT / "examples/store.toml", "--seeds", "2", "--seconds",
+    trace = service.check("sim", ROOT / "examples/store.toml", "--seeds", "2", "--seconds",
                           "9", "--faults", "none", "--trace")
     assert re.search(r"(?i)-> \S+ .*\bset \S+ \S+", trace) and "replies OK" in trace
     assert "\\r\\n$" not in trace
@@ -105,7 +105,7 @@ def test_a_real_run_is_drawn_and_its_calls_are_checked(service):
 
 
 def test_the_recorded_calls_of_a_simulated_store_are_linearizable(service):
-    service.check("sim", cluster.ROOT / "examples/store.toml", "--seeds", "2", "--seconds", "9",
+    service.check("sim", ROOT / "examples/store.toml", "--seeds", "2", "--seconds", "9",
                   "--faults", "crash", "--record", "run.ovr")
     assert re.match(r"linearizable: \d\d+ operations", service.check("linearizable", "run.ovr"))
 

@@ -4,7 +4,8 @@ import re
 import signal
 import subprocess
 
-from cluster import ROOT, Lines
+from support import ROOT
+from support.cluster import Lines
 
 BLOCK = re.compile(r"(?:(Create|Append to)?\s`([\w.]+)`:\n\n)?```(\w+)\n(.*?)```", re.DOTALL)
 

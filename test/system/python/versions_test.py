@@ -3,8 +3,8 @@ import importlib
 
 import ovid
 import pytest
-from cluster import wait_until
 from ovid._source import code_hash_of, version_of
+from support import wait_until
 
 COUNTER = '''
 import ovid

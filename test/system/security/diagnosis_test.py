@@ -3,9 +3,9 @@ import concurrent.futures
 import signal
 import unittest
 
-from cluster import isolate
-from configurations import store_service
 from fixtures import Case, needs_pyzmq, zmq
+from support import isolate
+from support.configurations import store_service
 
 
 class Diagnosis(Case):

@@ -1,22 +1,15 @@
-"""Shared by the security tests. $PYTHONPATH must include test/system/service."""
-import ctypes
+"""Shared by the security tests."""
 import json
 import socket
 import subprocess
 import unittest
 
-from cluster import wait_until
-from configurations import store_service
-from service import Service
+from support import optional_import, private_mounts, wait_until
+from support.configurations import store_service
+from support.service import Service
 
-try:
-    import zmq
-    import zmq.auth
-except ImportError:
-    zmq = None
-
+zmq = optional_import("zmq.auth")
 needs_pyzmq = unittest.skipUnless(zmq, "needs pyzmq")
-CLONE_NEWNS = 0x20000
 
 
 class Case(unittest.TestCase):
@@ -71,8 +64,7 @@ class Case(unittest.TestCase):
 
     def private_hosts(self, silent_dns=False):
         """Returns the file that is /etc/hosts from now on, in a private mount namespace."""
-        if ctypes.CDLL(None).unshare(CLONE_NEWNS) or subprocess.run(
-                ["mount", "--make-rprivate", "/"], capture_output=True).returncode:
+        if not private_mounts():
             self.skipTest("cannot create a mount namespace")
         files = {"hosts": "", "host.conf": "multi on\n",
                  "nsswitch.conf": f"hosts: files {'dns' if silent_dns else ''}\n",

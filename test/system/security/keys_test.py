@@ -6,9 +6,9 @@ import subprocess
 import unittest
 from unittest import mock
 
-from cluster import OVID, isolate
-from configurations import store_service
 from fixtures import Case, needs_pyzmq, zmq
+from support import OVID, isolate
+from support.configurations import store_service
 
 STYLES = '''\
 "name" = 'store' # größe, {

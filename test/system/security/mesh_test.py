@@ -4,9 +4,9 @@ import shutil
 import socket
 import unittest
 
-import configurations
-from cluster import Cluster, isolate, wait_until
 from fixtures import Case, needs_pyzmq
+from support import configurations, isolate, wait_until
+from support.cluster import Cluster
 
 KEYED = ("--key", "keys")
 ETH_P_IP = 0x800

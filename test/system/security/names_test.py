@@ -3,9 +3,9 @@ import select
 import socket
 import unittest
 
-import configurations
-from cluster import Cluster, isolate
 from fixtures import Case
+from support import configurations, isolate
+from support.cluster import Cluster
 
 BY_NAME = ("--peer", "1=b.test:3001")
 TO_FIRST = ("--peer", "0=127.0.0.1:3000")

@@ -1,10 +1,10 @@
 """Password and key files as editors save them."""
 import unittest
 
-from cluster import isolate
-from configurations import store_service
 from fixtures import Case
-from resp import ReplyError
+from support import isolate
+from support.configurations import store_service
+from support.resp import ReplyError
 
 WORD = "größe \U0001f511"
 # The file, the passwords that it accepts, some that it does not, and the warning.

@@ -3,9 +3,9 @@ import json
 import shutil
 import unittest
 
-from cluster import isolate, wait_until
-from configurations import store_service
 from fixtures import Case, needs_pyzmq
+from support import isolate, wait_until
+from support.configurations import store_service
 
 OBSERVER = ("--key", "observer")
 

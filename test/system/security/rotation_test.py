@@ -1,11 +1,11 @@
 """Keys of a running service are added, replaced and removed."""
 import shutil
-import sys
 import unittest
 
-from cluster import OPERATOR, ROOT, isolate, wait_until
-from configurations import store_service
 from fixtures import Case, needs_pyzmq
+from support import isolate, namespaces, wait_until
+from support.cluster import OPERATOR
+from support.configurations import store_service
 
 
 class Rotation(Case):
@@ -93,8 +93,6 @@ class Rotation(Case):
         wait_until(lambda: not self.findings(self.grid.file), "doctor to find nothing")
 
     def test_the_feed_reaches_an_operator_on_another_host(self):
-        sys.path.append(str(ROOT / "test/system/faults"))
-        import namespaces
         if reason := namespaces.impossible():
             self.skipTest(reason)
         cables = namespaces.Cables(3)

@@ -2,11 +2,11 @@
 import socket
 import unittest
 
-from cluster import TIMEOUT, isolate, wait_until
-from configurations import store_service
-from resp import ReplyError
-from service import Service
-from service_case import ServiceCase, apply, groups_of, wait_for_log
+from support import TIMEOUT, isolate, wait_until
+from support.configurations import store_service
+from support.resp import ReplyError
+from support.service import Service
+from support.service_case import ServiceCase, apply, groups_of, wait_for_log
 
 
 def is_listening(port):

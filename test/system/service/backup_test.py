@@ -5,10 +5,10 @@ import random
 import shutil
 import unittest
 
-from cluster import TIMEOUT, isolate, wait_until
-from configurations import store_service
-from service import Service
-from service_case import ServiceCase, apply, groups_of
+from support import TIMEOUT, isolate, wait_until
+from support.configurations import store_service
+from support.service import Service
+from support.service_case import ServiceCase, apply, groups_of
 
 CAPACITY = int(os.environ.get("OVID_BACKUP_MIB", "6")) << 20
 

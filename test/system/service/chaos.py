@@ -22,19 +22,18 @@ import contextlib
 import json
 import random
 import shutil
-import sys
 import threading
 import time
 
-import configurations
 from clients import CallClient, RedisClient, TerminalClient
-from cluster import OPERATOR, ROOT, Cluster, isolate
-from hosts import Hosts, require_hosts
 from locks_and_jobs import LocksAndJobs
 from nemesis import (BackupNemesis, ChangeNemesis, HostNemesis, Nemesis, RollingRestart,
                      ServiceNemesis)
-from service import Service
 from workload import Workload, check_counter
+from support import configurations, isolate, namespaces
+from support.cluster import OPERATOR, Cluster
+from support.hosts import Hosts, require_hosts
+from support.service import Service
 
 RATES = {"json": 100, "calls": 10, "redis": 50, "hosts": 50, "rolling": 50, "changes": 50,
          "backups": 50, "locks": 20}
@@ -62,8 +61,6 @@ def parse_options():
 
 def network(count, stack):
     """The addresses of `count` boxes, and the cables between them if those can be made."""
-    sys.path.append(str(ROOT / "test/system/faults"))
-    import namespaces
     if reason := namespaces.impossible():
         print(f"skipping partitions: {reason}")
         return configurations.loopback(count), None

@@ -3,7 +3,7 @@ never repeats it. `receive` returns the fields that the reply adds to the operat
 import select
 import subprocess
 
-from resp import Redis, ReplyError
+from support.resp import Redis, ReplyError
 
 MISSING = "No such entry"
 

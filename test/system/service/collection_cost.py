@@ -7,7 +7,7 @@ import sys
 import time
 from typing import Any, Callable
 
-from resp import Redis
+from support.resp import Redis
 
 KEY = "collection-cost"
 Words = Callable[[int], list[Any]]

@@ -1,13 +1,12 @@
 """Damaged, cut and copied data directories, damaged backups, and the cost of a restart."""
 import os
-import pathlib
 import re
 import unittest
 
-from cluster import isolate, wait_until
-from configurations import store_service
-from service import Service
-from service_case import ServiceCase
+from support import SANITIZED, isolate, wait_until
+from support.configurations import store_service
+from support.service import Service
+from support.service_case import ServiceCase
 
 
 def value_of(number, size=100):
@@ -160,12 +159,11 @@ class Salvage(ServiceCase):
             self.assertIn(len(missing(service, 100, 100_000)), range(2, 40))
 
 
-@unittest.skipIf(os.environ.get("OVID_SANITIZED") == "1", "a sanitizer keeps freed memory")
+@unittest.skipIf(SANITIZED, "a sanitizer keeps freed memory")
 class Restart(ServiceCase):
     def test_a_restart_needs_little_more_memory_than_running(self):
         def peak(service):
-            status = pathlib.Path(f"/proc/{service.processes['a'].pid}/status").read_text()
-            return int(re.search(r"VmHWM:\s*(\d+)", status)[1])
+            return service.processes["a"].peak_kib()
 
         with Service(store_service("a")) as service:
             service.start_all()

@@ -2,9 +2,9 @@
 import shutil
 import unittest
 
-from cluster import isolate
-from configurations import store_service
-from service import Service
+from support import isolate
+from support.configurations import store_service
+from support.service import Service
 
 
 class DataDirectory(unittest.TestCase):

@@ -3,10 +3,10 @@ import contextlib
 import os
 import unittest
 
-from cluster import isolate, wait_until
-from configurations import store_service
-from service import Service
-from service_case import ServiceCase, apply
+from support import isolate, wait_until
+from support.configurations import store_service
+from support.service import Service
+from support.service_case import ServiceCase, apply
 
 
 class BlockedDisks(ServiceCase):

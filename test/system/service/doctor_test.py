@@ -1,10 +1,9 @@
 """`ovid doctor --config` on boxes that reject each other because their configurations differ."""
 import json
-import sys
 import unittest
 
-import configurations
-from cluster import CONFIGURATION, ROOT, Cluster, isolate, wait_until
+from support import configurations, isolate, namespaces, wait_until
+from support.cluster import CONFIGURATION, Cluster
 
 CLIENT, SERVER = configurations.loopback(2)
 
@@ -43,8 +42,6 @@ class Doctor(unittest.TestCase):
             self.expect(cluster, [("started_otherwise", [1])])
 
     def test_a_remote_box_with_another_file_is_reported(self):
-        sys.path.append(str(ROOT / "test/system/faults"))
-        import namespaces
         if reason := namespaces.impossible():
             self.skipTest(reason)
         cables = namespaces.Cables(2)

@@ -5,8 +5,8 @@ import shlex
 import shutil
 import unittest
 
-import configurations
-from cluster import CONFIGURATION, OVID, Cluster, isolate, wait_until
+from support import OVID, configurations, isolate, wait_until
+from support.cluster import CONFIGURATION, Cluster
 
 CLIENT, BOX, SECOND, THIRD, SPARE = configurations.loopback(5)
 STORE = f"{BOX}/kvs_replica-300"

@@ -2,11 +2,11 @@
 import socket
 import unittest
 
-from cluster import isolate, wait_until
-from configurations import store_service
-from resp import ReplyError
-from service import Service
-from service_case import ServiceCase, apply
+from support import isolate, wait_until
+from support.configurations import store_service
+from support.resp import ReplyError
+from support.service import Service
+from support.service_case import ServiceCase, apply
 
 
 def with_gateway(address="127.0.0.1:6381", boxes="a", **gateway):

@@ -5,10 +5,10 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import ROOT, isolate, wait_until
 from readme_test import running_boxes
-from service import Service
-from service_case import groups_of
+from support import ROOT, isolate, wait_until
+from support.service import Service
+from support.service_case import groups_of
 
 
 @unittest.skipUnless(shutil.which("redis-cli"), "redis-cli is not installed")

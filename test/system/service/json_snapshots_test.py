@@ -1,11 +1,10 @@
 """A store behind the Paxos replicas of a JSON configuration, while one replica is absent."""
 import contextlib
-import pathlib
-import re
 import unittest
 
-from cluster import Cluster, isolate, wait_until
-from configurations import loopback, replicated_store
+from support import isolate, wait_until
+from support.cluster import Cluster
+from support.configurations import loopback, replicated_store
 
 CLIENT, ONE, TWO, THREE = loopback(4)
 
@@ -16,12 +15,11 @@ def value(number):
 
 def usage(cluster, box):
     """Resident memory and disk space, in MiB."""
-    status = pathlib.Path(f"/proc/{cluster.processes[box].pid}/status").read_text()
     disk = 0
     for file in (cluster.directory / "ovid-data" / box).rglob("*"):
         with contextlib.suppress(FileNotFoundError):
             disk += file.stat().st_size
-    return int(re.search(r"VmRSS:\s*(\d+)", status)[1]) >> 10, disk >> 20
+    return cluster.processes[box].rss_kib() >> 10, disk >> 20
 
 
 class AbsentReplica(unittest.TestCase):

@@ -4,10 +4,10 @@ import signal
 import socket
 import unittest
 
-from cluster import TIMEOUT, isolate, wait_until
-from configurations import store_service
-from service import Service
-from service_case import ServiceCase, groups_of, wait_for_log
+from support import TIMEOUT, isolate, wait_until
+from support.configurations import store_service
+from support.service import Service
+from support.service_case import ServiceCase, groups_of, wait_for_log
 
 
 class Startup(ServiceCase):

@@ -6,7 +6,7 @@ import itertools
 import random
 import time
 
-from resp import Redis, ReplyError
+from support.resp import Redis, ReplyError
 
 LEASE_S = 1.5
 RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"

@@ -5,9 +5,10 @@ import contextlib
 import statistics
 import time
 
-from cluster import OPERATOR, isolate
-from hosts import HOSTS_MAX, RoutedHosts, require_hosts
-from service import Service
+from support import isolate
+from support.cluster import OPERATOR
+from support.hosts import HOSTS_MAX, RoutedHosts, require_hosts
+from support.service import Service
 
 
 def seconds_to_meet(count, curve):

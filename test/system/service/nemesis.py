@@ -8,12 +8,12 @@ import signal
 import time
 
 from clients import RedisClient
-from cluster import TIMEOUT, wait_until
-from resp import ReplyError
+from support import TIMEOUT, wait_until
+from support.resp import ReplyError
 
 
 class Nemesis:
-    """`cables` (faults/namespaces.py) has one machine per box; without it there are no partitions.
+    """`cables` (support/namespaces.py) has one machine per box; without it there is no partition.
     `on_kill` is called with each box before it exits."""
 
     WEIGHTS = {"kill": 3, "terminate": 1, "kill_all": 1, "pause": 2, "partition": 3, "restart": 6,

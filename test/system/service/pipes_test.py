@@ -1,8 +1,8 @@
 """The exit status tells a script whether all of its requests were delivered."""
 import unittest
 
-import configurations
-from cluster import CONFIGURATION, Cluster, isolate
+from support import configurations, isolate
+from support.cluster import CONFIGURATION, Cluster
 
 BOX, OTHER = configurations.loopback(2)
 OVERSIZED = "put a " + "x" * (1 << 20)

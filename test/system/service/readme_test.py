@@ -9,7 +9,8 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import OVID, ROOT, TIMEOUT, Cluster, isolate, wait_until
+from support import OVID, ROOT, TIMEOUT, isolate, wait_until
+from support.cluster import Cluster
 
 
 def running_boxes(grid):

@@ -5,12 +5,11 @@ import subprocess
 import unittest
 import urllib.request
 
-from cluster import isolate, wait_until
-from configurations import store_service
-from service import Service
+from support import isolate, python_with, wait_until
+from support.configurations import store_service
+from support.service import Service
 
 PROGRAMS = pathlib.Path(__file__).with_name("redis_applications")
-PYTHON = "/usr/bin/python3"  # the one that has Debian's packages
 
 
 def run(*command):
@@ -38,10 +37,9 @@ class Applications(unittest.TestCase):
         return result.stdout
 
     def check_python(self, program, *modules):
-        for module in ("redis", *modules):
-            self.require("python3-" + module.replace("_", "-"), PYTHON, "-c",
-                         f"import importlib.util as u; assert u.find_spec('{module}')")
-        self.check(PYTHON, "-B", PROGRAMS / program)
+        if not (python := python_with("redis", *modules)):
+            self.skipTest(f"no Python has {', '.join(('redis', *modules))}")
+        self.check(python, "-B", PROGRAMS / program)
 
     def background(self, *command):
         process = self.enterContext(subprocess.Popen(command, text=True, stdout=subprocess.PIPE,

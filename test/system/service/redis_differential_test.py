@@ -1,28 +1,24 @@
 """Seeded random commands get the same replies from the gateway and from redis-server."""
 import contextlib
-import os
-import pathlib
 import random
 import re
-import shutil
 import subprocess
-import sys
 import unittest
 
 import collection_commands
 import redis_sessions
 import script_commands
 import string_commands
-from cluster import isolate, wait_until
-from configurations import store_service
-from resp import Redis
-from service import Service
+from support import LONG, ROOT, isolate, require_programs, wait_until
+from support.configurations import store_service
+from support.resp import Redis
+from support.service import Service
 
 # Its table of commands is generated from the store's; a unit test keeps it current.
-MANUAL = pathlib.Path(__file__).parents[3] / "docs/reference/redis.md"
+MANUAL = ROOT / "docs/reference/redis.md"
 # Each has random_command(rng) and comparable(command, reply).
 GENERATORS = [string_commands, collection_commands]
-SEEDS = range(200 if os.environ.get("OVID_LONG") else 4)
+SEEDS = range(200 if LONG else 4)
 
 
 def in_script(command, comparable):
@@ -185,8 +181,6 @@ class Differential(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not shutil.which("redis-server"):
-        print("skipped: redis-server is not installed")
-        sys.exit(77)
+    require_programs("redis-server")
     isolate()
     unittest.main()

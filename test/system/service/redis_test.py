@@ -1,17 +1,15 @@
 """The Redis gateway: real clients, limits, overload, passwords, failures and shards."""
 import contextlib
-import pathlib
-import re
 import resource
 import shutil
 import socket
 import subprocess
 import unittest
 
-from cluster import TIMEOUT, isolate, wait_until
-from configurations import store_service
-from resp import ReplyError
-from service import Service
+from support import TIMEOUT, isolate, python_with, wait_until
+from support.configurations import store_service
+from support.resp import ReplyError
+from support.service import Service
 
 MIB = 1 << 20
 REDIS_PY = """
@@ -43,8 +41,7 @@ class OneGrid(unittest.TestCase):
         self.assertRaisesRegex(ReplyError, error, self.client, *command)
 
     def resident_mib(self):
-        status = pathlib.Path(f"/proc/{self.service.processes['a'].pid}/status").read_text()
-        return int(re.search(r"VmRSS:\s*(\d+)", status)[1]) >> 10
+        return self.service.processes["a"].rss_kib() >> 10
 
     @unittest.skipUnless(shutil.which("redis-cli"), "redis-tools is not installed")
     def test_redis_cli_and_redis_benchmark(self):
@@ -56,11 +53,9 @@ class OneGrid(unittest.TestCase):
         self.assertEqual(self.client("GET", "counter:__rand_int__"), "500")
 
     def test_redis_py(self):
-        try:
-            output_of("/usr/bin/python3", "-c", "import redis")
-        except (OSError, subprocess.CalledProcessError):
+        if not (python := python_with("redis")):
             self.skipTest("python3-redis is not installed")
-        self.assertEqual(output_of("/usr/bin/python3", "-c", "import redis" + REDIS_PY),
+        self.assertEqual(output_of(python, "-c", "import redis" + REDIS_PY),
                          "[True, 2, None] [b'n']\n")
 
     def test_unsupported_features_are_named(self):

@@ -4,10 +4,10 @@ import select
 import socket
 import unittest
 
-from cluster import isolate, wait_until
-from configurations import store_service
-from resp import ReplyError
-from service import Service
+from support import isolate, wait_until
+from support.configurations import store_service
+from support.resp import ReplyError
+from support.service import Service
 
 MIB = 1 << 20
 

@@ -2,8 +2,9 @@
 import shutil
 import unittest
 
-from cluster import CONFIGURATION, Cluster, isolate, wait_until
-from configurations import loopback, replicated_store, single_store
+from support import isolate, wait_until
+from support.cluster import CONFIGURATION, Cluster
+from support.configurations import loopback, replicated_store, single_store
 
 CLIENT, ONE, TWO, THREE, OTHER_CLIENT = loopback(5)
 REPLICAS = [ONE, TWO, THREE]

@@ -4,10 +4,10 @@ import signal
 import unittest
 from xml.etree import ElementTree
 
-import cluster
-from service import Service
+from support import ROOT, isolate, wait_until
+from support.service import Service
 
-STORE = (cluster.ROOT / "examples" / "store.toml").read_text()
+STORE = (ROOT / "examples" / "store.toml").read_text()
 A, KV = 'a = "127.0.0.1:5101"', "replicas = 3"
 TTY = '\n[agents.tty]\ntype = "tty"\n'
 KEYS = [f'"{digit * 40}"' for digit in "123"]
@@ -102,7 +102,7 @@ class ServiceFileTest(unittest.TestCase):
 
     def test_a_scenario_names_boxes(self):
         (self.service.directory / "faults").write_text("t=1 partition a,1 | c for_ms=1500\n")
-        trace = self.service.check("sim", cluster.ROOT / "examples/store.toml", "--script",
+        trace = self.service.check("sim", ROOT / "examples/store.toml", "--script",
                                    "faults", "--seconds", "10")
         self.assertIn("box a peer c down", trace)
         self.assertNotIn("box a peer b down", trace)
@@ -118,14 +118,14 @@ class ServiceFileTest(unittest.TestCase):
         self.service.configure(STORE.replace(A, A + boxes))
         for box in "ab":
             self.service.spawn(box, "run", self.service.file, box, "--nodes-here", "100")
-        cluster.wait_until(lambda: "peer b info: up" in self.service.log("a"), "a session")
+        wait_until(lambda: "peer b info: up" in self.service.log("a"), "a session")
         self.service.processes["b"].send_signal(signal.SIGSTOP)
         silence = re.compile(r"silent for (\d+)")
-        cluster.wait_until(lambda: silence.search(self.service.log("a")), "the failure timeout")
+        wait_until(lambda: silence.search(self.service.log("a")), "the failure timeout")
         self.assertGreaterEqual(int(silence.search(self.service.log("a"))[1]), 1400)
 
     def test_a_single_box_cannot_be_partitioned(self):
-        result = self.service.run("sim", cluster.ROOT / "test/sim/cluster/store_single.toml",
+        result = self.service.run("sim", ROOT / "test/sim/cluster/store_single.toml",
                                   "--seeds", "1", "--faults", "partition")
         self.assertEqual(result.returncode, 2)
         self.assertIn("at least two boxes", result.stderr)
@@ -139,13 +139,13 @@ class ServiceFileTest(unittest.TestCase):
                 self.assertEqual(text.count(part), 3, part)
 
     def test_the_manual_shows_real_output(self):
-        page = (cluster.ROOT / "docs/reference/service-file.md").read_text()
+        page = (ROOT / "docs/reference/service-file.md").read_text()
         self.assertIn(self.ovid("plan", STORE).stdout.split("\nplan.svg")[0], page)
         for example in re.findall(r"```toml\n(name = .*?)```", page, re.DOTALL):
             self.ovid("check", example)
 
     def test_a_json_file_works_although_a_name_does_not_resolve(self):
-        text = (cluster.ROOT / "examples" / "kvs.json").read_text()
+        text = (ROOT / "examples" / "kvs.json").read_text()
         text = text.replace("{", '{"9": {"type": "dummy", "box": "gone.invalid:5009"},', 1)
         self.service.configure(text.replace("127.0.0.1", "localhost", 1), "grid.json")
         self.assertIn("3 boxes", self.service.check("check", "grid.json"))
@@ -157,5 +157,5 @@ class ServiceFileTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    cluster.isolate()
+    isolate()
     unittest.main()

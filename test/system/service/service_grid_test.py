@@ -6,9 +6,8 @@ import signal
 import socket
 import unittest
 
-import cluster
-from cluster import wait_until
-from service import Service
+from support import isolate, wait_until
+from support.service import Service
 
 
 def store(boxes):
@@ -116,5 +115,5 @@ class GridTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    cluster.isolate()
+    isolate()
     unittest.main()

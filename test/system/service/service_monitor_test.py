@@ -4,9 +4,8 @@ import json
 import re
 import unittest
 
-import cluster
-from cluster import wait_until
-from service import Service
+from support import TIMEOUT, isolate, wait_until
+from support.service import Service
 
 PORTS = {"east": 5101, "north": 5102, "west": 5103, "central": 5104}
 BOXES = ("east", "north", "west")
@@ -19,7 +18,7 @@ def store(boxes=BOXES):
 
 def scrape(metric, labels=""):
     """The values for the group kv, by box."""
-    exporter = http.client.HTTPConnection("127.0.0.1", 9600, timeout=cluster.TIMEOUT)
+    exporter = http.client.HTTPConnection("127.0.0.1", 9600, timeout=TIMEOUT)
     exporter.request("GET", "/metrics")
     text = exporter.getresponse().read().decode()
     exporter.close()
@@ -135,5 +134,5 @@ class MonitorTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    cluster.isolate()
+    isolate()
     unittest.main()

@@ -3,9 +3,9 @@ import concurrent.futures
 import signal
 import unittest
 
-from cluster import TIMEOUT, isolate, wait_until
-from resp import ReplyError
-from service_case import ServiceCase
+from support import TIMEOUT, isolate, wait_until
+from support.resp import ReplyError
+from support.service_case import ServiceCase
 
 
 def increment_until_closed(client, replies):

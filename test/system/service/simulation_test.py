@@ -5,7 +5,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import OVID, ROOT
+from support import LONG, OVID, ROOT
 
 
 def simulate(example, *options):
@@ -16,7 +16,7 @@ def simulate(example, *options):
 
 class Simulation(unittest.TestCase):
     def test_the_replicated_store_holds_and_reaches_every_rare_state(self):
-        seeds = 10_000 if os.environ.get("OVID_LONG") else 200
+        seeds = 10_000 if LONG else 200
         result = simulate("kvs_paxos.json", "--seeds", f"1..{seeds}", "--coverage")
         self.assertEqual(result.returncode, 0, result.stdout)
         counts = {name: int(count)

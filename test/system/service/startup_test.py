@@ -3,7 +3,8 @@ import os
 import socket
 import unittest
 
-from cluster import Cluster, Lines, isolate, wait_until
+from support import isolate, wait_until
+from support.cluster import Cluster, Lines
 
 
 class Startup(unittest.TestCase):

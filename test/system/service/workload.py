@@ -4,7 +4,7 @@ import select
 import time
 
 from clients import NotExecuted, OutcomeUnknown
-from cluster import TIMEOUT
+from support import TIMEOUT
 
 # The keys in use move on, so that the final reads notice a write that was lost long before, and
 # few counters have an increment with an unknown outcome.

@@ -1,6 +1,5 @@
 """The ZeroMQ gateway under pyzmq, with the examples of docs/reference/gateways.md."""
 import contextlib
-import os
 import re
 import signal
 import socket as tcp
@@ -8,18 +7,11 @@ import subprocess
 import sys
 import unittest
 
-from cluster import ROOT, TIMEOUT, isolate, wait_until
-from service import Service
+from support import ROOT, TIMEOUT, isolate, optional_import, skip, wait_until
+from support.service import Service
 
-SYSTEM_PYTHON = "/usr/bin/python3"
-try:
-    import zmq
-    import zmq.auth
-except ImportError:
-    if sys.executable != SYSTEM_PYTHON and os.path.exists(SYSTEM_PYTHON):
-        os.execv(SYSTEM_PYTHON, [SYSTEM_PYTHON, "-B", *sys.argv])
-    print("skipped: pyzmq is not installed")
-    sys.exit(77)
+if not (zmq := optional_import("zmq.auth")):
+    skip("pyzmq is not installed")
 
 PAGE = (ROOT / "docs/reference/gateways.md").read_text()
 GATEWAY, EXAMPLE, KEYS = re.findall(r"```\w+\n(.*?)```", PAGE, re.DOTALL)

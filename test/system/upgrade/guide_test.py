@@ -7,11 +7,12 @@ import re
 import subprocess
 import unittest
 
-from cluster import OPERATOR, OVID, ROOT, TIMEOUT, isolate
-from configurations import store_service
-from resp import ReplyError
-from service import Service
-from service_case import ServiceCase
+from support import OVID, ROOT, TIMEOUT, isolate
+from support.cluster import OPERATOR
+from support.configurations import store_service
+from support.resp import ReplyError
+from support.service import Service
+from support.service_case import ServiceCase
 
 PROGRAMS = {"old": OVID, "new": os.path.abspath(os.environ["OVID_NEXT"])}
 BOXES = ["alpha", "beta", "gamma"]

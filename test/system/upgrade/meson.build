@@ -14,8 +14,7 @@ ovid_next = executable('ovid_next', 'next_main.cpp', next_sources,
   override_options: cold + ['unity=off'], link_args: test_linker,
   dependencies: [app_dep, scripting, xxhash])
 
-upgrade_env = {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path(),
-  'PYTHONPATH': meson.project_source_root() / 'test/system/service'}
+upgrade_env = {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path()}
 test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade_env,
   depends: [ovid, ovid_next], suite: 'system', timeout: 600)
 test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],

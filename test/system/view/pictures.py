@@ -1,16 +1,13 @@
 """What tests of `ovid draw` share: recordings, and the pages drawn of them."""
 import os
 import pathlib
-import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from typing import List
 
-import browser
+from support import OVID, browser, require_programs
 
-SKIPPED = 77  # Meson's status for a skipped test
 SCREENSHOTS = pathlib.Path(os.environ["SCREENSHOTS"])
 
 
@@ -22,16 +19,13 @@ def recordings(folder: pathlib.Path, sample: str) -> List[pathlib.Path]:
 
 
 def draw(*arguments: object) -> "subprocess.CompletedProcess[str]":
-    return subprocess.run([os.environ["OVID"], "draw", *map(str, arguments)], check=False,
+    return subprocess.run([OVID, "draw", *map(str, arguments)], check=False,
                           stdin=subprocess.DEVNULL, capture_output=True, text=True)
 
 
 def main() -> None:
     """Runs the tests of a file; without a browser it ends as skipped."""
-    for program in ("chromium", "chromedriver"):
-        if not shutil.which(program):
-            print(f"skipped: there is no {program}")
-            sys.exit(SKIPPED)
+    require_programs("chromium", "chromedriver")
     unittest.main()
 
 

@@ -1,12 +1,11 @@
 """share/ovid.lua reads what real nodes send to each other, as dumpcap captures it."""
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
 import captures
-import grid
+from support import eventually, grid, require_programs, skip
 
 TEXTS = [b"text %d" % i for i in range(500)] + [b"long " * 2000, b"the end"]
 
@@ -46,7 +45,7 @@ class CaptureTest(captures.CableTest):
         self.assertTrue(nodes.all_see(range(3)))
         for text in TEXTS:
             nodes.broadcast(1, text)
-        self.assertTrue(grid.eventually(lambda: path.read_bytes().count(TEXTS[-1]) == 2, pause=0.1))
+        self.assertTrue(eventually(lambda: path.read_bytes().count(TEXTS[-1]) == 2, pause=0.1))
         dumpcap.close()
 
         rows = self.read(path, "ovid.first", "ovid.last", "ovid.record", "_ws.expert.message",
@@ -60,13 +59,12 @@ class CaptureTest(captures.CableTest):
 
 
 def main() -> None:
-    captures.need("tshark", "dumpcap")
+    require_programs("tshark", "dumpcap")
     with tempfile.TemporaryDirectory() as folder:
         try:
             Dumpcap(pathlib.Path(folder) / "probe", 1, 2).close()
         except OSError as error:
-            print(f"skipped: {error}")
-            sys.exit(captures.SKIPPED)
+            skip(f"{error}")
     unittest.main()
 
 

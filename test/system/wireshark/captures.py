@@ -4,15 +4,13 @@ import pathlib
 import shutil
 import struct
 import subprocess
-import sys
 import tempfile
 import unittest
 from typing import List, Optional, Sequence, Tuple
 
-import zmtp
+from support import LONG, ROOT, zmtp
 
-DISSECTOR = pathlib.Path(__file__).resolve().parents[3] / "share" / "ovid.lua"
-SKIPPED = 77  # Meson's status for a skipped test
+DISSECTOR = ROOT / "share" / "ovid.lua"
 NOBODY = 65534
 BOOLEANS = ("ovid.asks", "ovid.zmtp.more")  # 1 and 0 in Wireshark 4.0, True and False in 4.4
 HOST = bytes([127, 0, 0, 1])
@@ -134,7 +132,7 @@ class CableTest(unittest.TestCase):
         arguments = ("-r", path, "-Y", f"({shown}) || _ws.lua.error", "-T", "fields", "-E",
                      "aggregator=|", *wanted, *options)
         once = self.tshark(*arguments, status=status)
-        if os.environ.get("OVID_LONG") == "1":
+        if LONG:
             self.assertEqual(once, self.tshark("-2", *arguments, status=status))
         rows = [line.split("\t") for line in once.splitlines()]
         self.assertEqual([row for row in rows if row[0]], [], "errors in the dissector")
@@ -143,11 +141,3 @@ class CableTest(unittest.TestCase):
 
     def infos(self, capture: "Capture | bytes | pathlib.Path", **how: object) -> List[str]:
         return [row[0] for row in self.read(capture, "_ws.col.Info", **how)]
-
-
-def need(*programs: str) -> None:
-    """Ends the test as skipped if one of them is missing."""
-    for program in programs:
-        if not shutil.which(program):
-            print(f"skipped: there is no {program}")
-            sys.exit(SKIPPED)

@@ -2,9 +2,9 @@
 import random
 import unittest
 
-import captures
-import zmtp
 from captures import HANDSHAKE, HELLO, SESSION, Capture, CableTest, ping, records
+from support import require_programs, zmtp
+
 
 class MessagesTest(CableTest):
     def test_the_info_column_tells_the_story(self) -> None:
@@ -135,5 +135,5 @@ class PortsTest(CableTest):
 
 
 if __name__ == "__main__":
-    captures.need("tshark")
+    require_programs("tshark")
     unittest.main()

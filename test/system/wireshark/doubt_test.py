@@ -2,9 +2,8 @@
 import random
 import unittest
 
-import captures
-import zmtp
 from captures import HANDSHAKE, HELLO, SESSION, Capture, CableTest, ping, records
+from support import require_programs, zmtp
 
 
 class BadMessagesTest(CableTest):
@@ -124,5 +123,5 @@ class MissingBytesTest(CableTest):
 
 
 if __name__ == "__main__":
-    captures.need("tshark")
+    require_programs("tshark")
     unittest.main()

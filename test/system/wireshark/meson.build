@@ -1,7 +1,7 @@
 # suite cable: share/ovid.lua, which shows in Wireshark what nodes send to each other. It is the same
 # in a sanitized build.
 if get_option('b_sanitize') == 'none'
-  cable_env = {'OVID': ovid.full_path(), 'PYTHONPATH': meson.current_source_dir() / '../node'}
+  cable_env = {'OVID': ovid.full_path()}
   foreach name : ['capture', 'dissector', 'doubt']
     cable_args = ['-B', files(name + '_test.py')]
     test('cable ' + name, python, args: cable_args, env: cable_env,

@@ -2,7 +2,7 @@
 end."""
 from typing import List
 
-import grid
+from support import eventually, grid
 
 LOG_LINES_MAX = 30  # maximum of lines that the garbage of one test may add to one node's log
 
@@ -26,13 +26,13 @@ class UndisturbedTest(grid.SystemTest):
         self.assert_nobody_was_down()
         self.everybody_speaks()
         answers = self.watch.answers
-        self.assertTrue(grid.eventually(lambda: self.watch.answers > answers + 20))
+        self.assertTrue(eventually(lambda: self.watch.answers > answers + 20))
         self.assertEqual(self.watch.end(), [])
         for node in self.nodes:
             log = self.g.nodes[node].log()
             self.assertLessEqual(len(log), self.lines_before[node] + LOG_LINES_MAX, log[-50:])
             self.assertTrue(self.g.nodes[node].running())
-            self.assertEqual(self.g.nodes[node].stdout(), "")
+            self.assertEqual(self.g.nodes[node].output(), "")
         self.assert_nobody_was_down()
 
     def assert_nobody_was_down(self) -> None:
@@ -46,7 +46,7 @@ class UndisturbedTest(grid.SystemTest):
         for node in self.nodes:
             self.g.broadcast(node, b"node %d word %d" % (node, self.said))
         for here in self.nodes:
-            self.assertTrue(grid.eventually(lambda: self.words(here) == self.all_words()),
+            self.assertTrue(eventually(lambda: self.words(here) == self.all_words()),
                             (here, self.words(here)))
             self.assertNotIn(b"forged", b",".join(self.g.client(here).log()))
 

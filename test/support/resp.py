@@ -2,7 +2,7 @@
 import contextlib
 import socket
 
-from cluster import TIMEOUT
+from support import TIMEOUT
 
 
 class ReplyError(Exception):

@@ -1,4 +1,4 @@
-"""Real `ovid` processes that share a temporary working directory. $OVID names the program."""
+"""Real `ovid` processes that share a temporary working directory. support.OVID is the program."""
 import contextlib
 import json
 import os
@@ -9,34 +9,13 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-OVID = os.path.abspath(os.environ.get("OVID", ROOT / "build" / "ovid"))
-TIMEOUT = 60  # seconds; only a failing test waits this long
+import support
+from support import TIMEOUT, wait_until
+from support.processes import Process
+
 CONFIGURATION = "grid.json"
 OPERATOR = "operator"  # the machine of every process that has none of its own
-
-
-def isolate():
-    """Enters a new network namespace, where every port is free, or skips the test program."""
-    sys.path.append(str(ROOT / "python"))
-    from lab import namespace
-    try:
-        namespace.enter()
-    except OSError as error:
-        print(f"skipped: cannot create a network namespace: {error}")
-        sys.exit(77)
-
-
-def wait_until(condition, what):
-    """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + TIMEOUT
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"timed out waiting for {what}")
-        time.sleep(0.05)
-    return result
 
 
 class Lines:
@@ -75,7 +54,7 @@ class Cluster(contextlib.ExitStack):
     file = CONFIGURATION
 
     def __init__(self, agents=None, machines=None):
-        """`machines` maps a box to its network namespace (faults/namespaces.py)."""
+        """`machines` maps a box to its network namespace (namespaces.py)."""
         super().__init__()
         self.directory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
         self.environment = {**os.environ, "XDG_RUNTIME_DIR": str(self.directory)}
@@ -96,7 +75,7 @@ class Cluster(contextlib.ExitStack):
         return self.machine(name).entered() if self.machine(name) else contextlib.nullcontext()
 
     def command(self, name, arguments):
-        return [*getattr(self.machine(name), "prefix", ()), OVID, *arguments]
+        return [*getattr(self.machine(name), "prefix", ()), support.OVID, *arguments]
 
     def run(self, *arguments, stdin=""):
         """Runs an `ovid` command to completion."""
@@ -105,11 +84,11 @@ class Cluster(contextlib.ExitStack):
                                   capture_output=True, cwd=self.directory, env=self.environment,
                                   timeout=2 * TIMEOUT)
 
-    def popen(self, name, *arguments, **options):
+    def popen(self, name, *arguments, stderr=sys.stderr, **options):
         with self.on_machine(name):
-            return subprocess.Popen(self.command(name, arguments), stdin=subprocess.PIPE,
-                                    stdout=subprocess.PIPE, cwd=self.directory,
-                                    env=self.environment, **options)
+            return Process(self.command(name, arguments), stdin=subprocess.PIPE,
+                           stdout=subprocess.PIPE, stderr=stderr, cwd=self.directory,
+                           env=self.environment, **options)
 
     def spawn(self, name, *arguments):
         """Starts an `ovid` command and returns its terminal."""
@@ -135,10 +114,7 @@ class Cluster(contextlib.ExitStack):
 
     def stop(self, *names, how=signal.SIGTERM):
         for name in names:
-            # Sent later, SIGCONT could cancel the SIGSTOP that LeakSanitizer waits for at exit.
-            if how != signal.SIGKILL:
-                self.processes[name].send_signal(signal.SIGCONT)
-            self.processes[name].send_signal(how)
+            self.processes[name].interrupt(how)
         for name in names:
             self.processes[name].communicate(timeout=TIMEOUT)
             del self.processes[name], self.terminals[name]

@@ -4,9 +4,9 @@ import contextlib
 import threading
 import unittest
 
-from cluster import TIMEOUT, wait_until
-from configurations import store_service
-from service import Service
+from support import TIMEOUT, wait_until
+from support.configurations import store_service
+from support.service import Service
 
 
 class ServiceCase(unittest.TestCase):

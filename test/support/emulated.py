@@ -1,5 +1,5 @@
 """Machines (network namespaces) that are connected by a network which is slow, far away or lossy:
-each has a TUN device, and the emulator (emulator.cpp) carries the packets between them."""
+each has a TUN device, and the emulator (system/faults/emulator.cpp) carries their packets."""
 import fcntl
 import json
 import os
@@ -7,10 +7,10 @@ import struct
 import subprocess
 from typing import Any, Dict, List, NamedTuple
 
-from namespaces import Namespace
+from support import PATIENCE, ROOT
+from support.namespaces import Namespace
 
-EMULATOR = os.environ.get("EMULATOR", "build/test/system/faults/emulator")
-PATIENCE = 20.0  # seconds
+EMULATOR = os.environ.get("EMULATOR", ROOT / "build/test/system/faults/emulator")
 DEVICE = "net0"
 NETWORK = "10.84.0.0/24"
 MTU = 1500

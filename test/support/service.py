@@ -3,8 +3,9 @@ import json
 import shutil
 import tomllib
 
-from cluster import Cluster, wait_until
-from resp import Redis
+from support import wait_until
+from support.cluster import Cluster
+from support.resp import Redis
 
 SERVICE = "service.toml"
 

@@ -6,9 +6,10 @@ import pathlib
 import signal
 import subprocess
 import tempfile
-import time
 import urllib.request
 from typing import Any, Callable, Dict, List
+
+from support import wait_until
 
 WAIT_MAX = 60  # seconds for the browser to do anything
 
@@ -82,11 +83,7 @@ class Browser:
         self.wait(lambda: self.run("return typeof page === 'object' && page.frames.length > 0"))
 
     def wait(self, condition: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + WAIT_MAX
-        while not condition():
-            if time.monotonic() > deadline:
-                raise TimeoutError("the page does not do what is expected")
-            time.sleep(0.02)
+        wait_until(condition, "the page", pause=0.02)
 
     def run(self, script: str, *arguments: Any) -> Any:
         """Returns what the JavaScript returns."""

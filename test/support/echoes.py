@@ -7,7 +7,7 @@ import tempfile
 import threading
 from typing import Dict, List, Optional
 
-import grid
+from support import OVID, PATIENCE, grid
 
 
 class Asker:
@@ -41,8 +41,8 @@ def number_of(answer: bytes) -> int:
 
 
 def ovid_data(*arguments: str) -> "subprocess.CompletedProcess[str]":
-    return subprocess.run([grid.OVID, "data", *arguments], stdin=subprocess.DEVNULL, text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=grid.PATIENCE,
+    return subprocess.run([OVID, "data", *arguments], stdin=subprocess.DEVNULL, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=PATIENCE,
                           check=False)
 
 

@@ -3,49 +3,24 @@ its own (setsid), and clients of them. Every wait has a time limit. Everything t
 ended."""
 import json
 import os
-import random
-import re
 import resource
-import signal
 import socket
 import struct
 import subprocess
-import tempfile
 import threading
-import time
-import unittest
 from typing import Any, Callable, Dict, IO, Iterable, List, Optional, Sequence
 
-OVID = os.environ.get("OVID", "build/ovid")
-# A sanitized build is slower, and its use of memory says nothing.
-SANITIZED = os.environ.get("OVID_SANITIZED") == "1"
-LONG = os.environ.get("OVID_LONG") == "1"
-PATIENCE = 20.0  # seconds; far longer than any promised time
+from support import LONG, OVID, PATIENCE, SANITIZED, eventually
+from support.case import Case
+from support.ports import HOST, Ports
+from support.processes import Process
+
 MARGIN = 10.0  # seconds by which a busy machine may delay a protocol's timeout
 # The failure timeout, in seconds, of tests that wait for it. Long forms run alone, at the default.
 SILENCE = 0.6 if LONG else 2.0
 SHORT_TIMEOUT = ("--silence-ms", str(round(SILENCE * 1000)), "--ping-ms", "300")
 DEFAULT_TIMEOUT = ("--silence-ms", "600")
-NODES_MAX = 16
-HOST = "127.0.0.1"
 Event = Dict[str, Any]  # see docs/reference/log.md
-
-# Tests may run under nohup. The programs that they start must not inherit that SIGHUP is ignored.
-for _number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
-    if signal.getsignal(_number) == signal.SIG_IGN:
-        signal.signal(_number, signal.SIG_DFL)
-
-
-def eventually(condition: Callable[[], object], patience: float = PATIENCE,
-               pause: float = 0.001) -> bool:
-    """Looks after each pause until the condition holds. Returns False if patience ends first."""
-    end = time.monotonic() + patience
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(pause)
-        pause = max(pause, min(1.1 * pause, 0.02))  # a long wait leaves the CPU to other tests
-    return True
 
 
 def with_long_timeout(options: Sequence[str]) -> List[str]:
@@ -53,51 +28,6 @@ def with_long_timeout(options: Sequence[str]) -> List[str]:
     if LONG or any(each.startswith(("--silence-ms", "--ping-ms")) for each in options):
         return list(options)
     return ["--silence-ms", "10000", "--ping-ms", "300", *options]
-
-
-class Ports:
-    """A block of free ports below the ephemeral range, which only one grid uses while the block
-    exists. An abstract Unix socket named after the block keeps other tests out."""
-
-    BLOCK = 2 * NODES_MAX
-
-    def __init__(self) -> None:
-        for _ in range(1000):
-            self.base = random.randrange(11008 // self.BLOCK, 31700 // self.BLOCK) * self.BLOCK
-            self.lock = socket.socket(socket.AF_UNIX)
-            try:
-                self.lock.bind(f"\0ovid-test-ports-{self.base}")
-            except OSError:
-                self.lock.close()
-                continue
-            if all(is_free(port) for port in range(self.base, self.base + self.BLOCK)):
-                return
-            self.lock.close()
-        raise RuntimeError("no block of free ports")
-
-    def mesh(self, node: int) -> int:
-        return self.base + node
-
-    def master(self, node: int) -> int:
-        return self.base + NODES_MAX + node
-
-    def close(self) -> None:
-        self.lock.close()
-
-
-def is_free(port: int) -> bool:
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind((HOST, port))
-            return True
-        except OSError:
-            return False
-
-
-def free_of(base: int, nodes: Iterable[int]) -> int:
-    """The first of these nodes whose mesh port is free."""
-    return next(node for node in nodes if is_free(base + node))
 
 
 class Client:
@@ -181,7 +111,7 @@ def limit_descriptors(limit: int) -> Callable[[], None]:
     return before_exec
 
 
-class Node:
+class Node(Process):
     """One process. Its standard output and error are written to files. It logs in JSON unless the
     arguments choose another format, and has no feed, whose port may be another test's."""
 
@@ -191,63 +121,29 @@ class Node:
                  close_fds: bool = True, below: Sequence[str] = ()) -> None:
         """before_exec is called in the new process before the program begins. `below` is a command
         that starts the node."""
-        self.out = tempfile.TemporaryFile()
-        self.err = tempfile.TemporaryFile()
-        self.process = subprocess.Popen(
-            [*below, OVID, *arguments], stdin=stdin, stdout=self.out,
-            stderr=self.err if stderr is None else stderr, start_new_session=True,
+        super().__init__(
+            [*below, OVID, *arguments], stdin=stdin, stderr=stderr, start_new_session=True,
             close_fds=close_fds, env={"OVID_NO_FEED": "1", **os.environ, "OVID_LOG_FORMAT": "json"},
             preexec_fn=limit_descriptors(descriptors) if descriptors else before_exec)
-        self.pid = self.process.pid
-
-    @staticmethod
-    def _text(file: IO[bytes]) -> str:
-        size = os.fstat(file.fileno()).st_size
-        return os.pread(file.fileno(), size, 0).decode(errors="replace")
-
-    def stdout(self) -> str:
-        return self._text(self.out)
 
     def log(self) -> List[str]:
         """The lines that were written to standard error so far."""
-        return self._text(self.err).splitlines()
+        return self.error_output().splitlines()
 
     def events(self, name: Optional[str] = None, **fields: object) -> List[Event]:
         """The events in the log so far: all of them, or those with this name and these fields."""
-        whole, _, _ = self._text(self.err).rpartition("\n")
+        whole, _, _ = self.error_output().rpartition("\n")
         return [event for event in events_of(whole.split("\n"))
                 if name in (None, event["event"]) and fields.items() <= event.items()]
 
-    def running(self) -> bool:
-        return self.process.poll() is None
+    signal = Process.send_signal
 
-    def signal(self, number: int) -> None:
-        if self.running():
-            os.kill(self.pid, number)
-
-    def wait(self) -> int:
-        return self.process.wait(PATIENCE)
+    def wait(self, timeout: float = PATIENCE) -> int:
+        return super().wait(timeout)
 
     def kill(self) -> None:
-        self.signal(signal.SIGKILL)
+        super().kill()
         self.wait()
-
-    def rss_kib(self) -> int:
-        """How much memory is in use now."""
-        return self._kib("VmRSS")
-
-    def peak_kib(self) -> int:
-        """The maximum of memory that was ever in use."""
-        return self._kib("VmHWM")
-
-    def _kib(self, name: str) -> int:
-        with open(f"/proc/{self.pid}/status", encoding="ascii") as status:
-            return int(re.search(name + r":\s+(\d+) kB", status.read()).group(1))
-
-    def close(self) -> None:
-        self.kill()
-        self.out.close()
-        self.err.close()
 
 
 class Grid:
@@ -278,15 +174,17 @@ class Grid:
 
     def connect(self, node: int, receive_buffer: int = 0) -> Client:
         """Makes a new connection as soon as the node listens."""
-        end = time.monotonic() + PATIENCE
-        while True:
+        def attempt() -> Optional[Client]:
             try:
-                self.connections.append(Client(self.ports.master(node), receive_buffer))
-                return self.connections[-1]
+                return Client(self.ports.master(node), receive_buffer)
             except OSError:
-                if time.monotonic() > end or not self.nodes[node].running():
-                    raise RuntimeError("no master port:\n" + "\n".join(self.nodes[node].log()))
-                time.sleep(0.0005)
+                return None
+
+        client = eventually(lambda: attempt() or not self.nodes[node].running(), pause=0.0005)
+        if not isinstance(client, Client):
+            raise RuntimeError("no master port:\n" + self.nodes[node].error_output())
+        self.connections.append(client)
+        return client
 
     def client(self, node: int) -> Client:
         if node not in self.clients:
@@ -362,11 +260,9 @@ class Watch:
         return self.wrong[:5]
 
 
-class SystemTest(unittest.TestCase):
+class SystemTest(Case):
     def grid(self, n: int, *options: str, **how: object) -> Grid:
-        grid = Grid(n, *options, **how)
-        self.addCleanup(grid.close)
-        return grid
+        return self.own(Grid(n, *options, **how))
 
     def whole_grid(self, n: int, *options: str) -> Grid:
         """A grid, returned when all nodes see all nodes."""
@@ -375,9 +271,7 @@ class SystemTest(unittest.TestCase):
         return grid
 
     def node(self, *arguments: str, **how: object) -> Node:
-        node = Node(arguments, **how)
-        self.addCleanup(node.close)
-        return node
+        return self.own(Node(arguments, **how))
 
     def assert_peak_below(self, node: Node, kib: int) -> None:
         if not SANITIZED:

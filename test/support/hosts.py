@@ -4,13 +4,9 @@ import contextlib
 import pathlib
 import socket
 import subprocess
-import sys
 import tempfile
 
-from cluster import ROOT
-
-sys.path.append(str(ROOT / "test/system/faults"))
-import emulated  # noqa: E402
+from support import emulated, skip
 
 ETC = {"hosts": "", "nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\n",
        "resolv.conf": "nameserver 127.0.0.1\noptions timeout:5 attempts:1\n"}
@@ -21,8 +17,7 @@ def require_hosts():
     """Skips the test program if hosts cannot be made."""
     probe = subprocess.run(["unshare", "--mount", "true"], capture_output=True, text=True)
     if reason := probe.stderr.strip() or emulated.impossible():
-        print(f"skipped: cannot create hosts: {reason}")
-        sys.exit(77)
+        skip(f"cannot create hosts: {reason}")
 
 
 def with_mounts(mounts):

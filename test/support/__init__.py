@@ -1,0 +1,106 @@
+"""What the tests in Python share. Each directory that needs this package has a symbolic link to it.
+
+Importing it makes the modules in python/ importable, and gives all programs that the test starts
+the default signal dispositions and an empty signal mask.
+"""
+import ctypes
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+OVID = os.path.abspath(os.environ.get("OVID", ROOT / "build" / "ovid"))
+LONG = os.environ.get("OVID_LONG") == "1"
+SANITIZED = os.environ.get("OVID_SANITIZED") == "1"  # slower, and its use of memory says nothing
+TIMEOUT = 60  # seconds; only a failing test waits this long
+PATIENCE = 20.0  # seconds; far longer than any time that a node promises
+CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
+MS_REC, MS_PRIVATE = 0x4000, 0x40000
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+
+def ignore_signal(_number, _frame):
+    """Replaces SIG_IGN, because a handler is not inherited across exec."""
+
+
+def skip(reason):
+    """Ends the test program with Meson's status for a skipped test."""
+    print(f"skipped: {reason}")
+    sys.exit(77)
+
+
+def require_programs(*programs):
+    for program in programs:
+        if not shutil.which(program):
+            skip(f"{program} is not installed")
+
+
+def python_with(*modules):
+    """This interpreter if it has all the modules, or else the system's, or else None."""
+    probe = "import importlib.util as u, sys; sys.exit(not all(map(u.find_spec, sys.argv[1:])))"
+    for python in filter(os.path.exists, (sys.executable, "/usr/bin/python3")):
+        if subprocess.run([python, "-c", probe, *modules]).returncode == 0:
+            return python
+    return None
+
+
+def optional_import(name):
+    """Returns the top-level package, or None. Restarts the test in the system's interpreter if
+    only that one has it."""
+    try:
+        return __import__(name)
+    except ImportError:
+        if (python := python_with(name.partition(".")[0])) not in (None, sys.executable):
+            os.execv(python, [python, *sys.orig_argv[1:]])
+        return None
+
+
+def private_mounts():
+    """Enters a new mount namespace. Returns False if that is not allowed."""
+    return not (LIBC.unshare(CLONE_NEWNS)
+                or LIBC.mount(None, b"/", None, ctypes.c_ulong(MS_REC | MS_PRIVATE), None))
+
+
+def isolate(as_root=False):
+    """Enters a new network namespace, where every port is free, or skips the test program.
+    `as_root`: the test may also change routes and mounts, which only it sees."""
+    from lab import namespace
+    uid, gid = os.geteuid(), os.getegid()
+    try:
+        if as_root and uid != 0 and LIBC.unshare(CLONE_NEWUSER) == 0:
+            for name, text in (("setgroups", "deny"), ("uid_map", f"0 {uid} 1"),
+                               ("gid_map", f"0 {gid} 1")):
+                pathlib.Path("/proc/self", name).write_text(text)
+        if as_root and not private_mounts():
+            raise OSError(os.strerror(ctypes.get_errno()))
+        namespace.enter()
+    except OSError as error:
+        skip(f"cannot create a namespace: {error}")
+
+
+def eventually(condition, patience=PATIENCE, pause=0.001):
+    """Returns the first true result of `condition`, or the last one after `patience` seconds."""
+    deadline = time.monotonic() + patience
+    while not (result := condition()) and time.monotonic() <= deadline:
+        time.sleep(pause)
+        pause = max(pause, min(1.1 * pause, 0.02))  # a long wait leaves the CPU to other tests
+    return result
+
+
+def wait_until(condition, what, pause=0.05):
+    """Returns the first true result of `condition`, or raises TimeoutError."""
+    if result := eventually(condition, TIMEOUT, pause):
+        return result
+    raise TimeoutError(f"timed out waiting for {what}")
+
+
+sys.dont_write_bytecode = True
+sys.path.append(str(ROOT / "python"))
+for _number in signal.valid_signals():
+    if signal.getsignal(_number) == signal.SIG_IGN:
+        signal.signal(_number, ignore_signal)
+signal.pthread_sigmask(signal.SIG_SETMASK, [])
