@@ -2,9 +2,7 @@
 against the installed library, and each command prints what the text says.
 
 Blocks of the text are files (after a line that ends with their name), changes to them (diff), or commands
-with what they print (console). There, `...` stands for any lines. Commands without any output in the text
-may print anything. What `sim` says about seeds follows from the simulator as a whole: its numbers, and the
-customer who sees a violation, may differ from the text.
+with what they print (console; see support/manual.py).
 """
 import os
 import pathlib
@@ -13,18 +11,18 @@ import shutil
 import subprocess
 import tempfile
 import unittest
-from typing import Dict, Iterator, List, NamedTuple, Tuple
+from typing import Dict, Iterator, List, NamedTuple
 
 from support import ROOT
+from support.manual import SHELLS, Shell
 from support.ports import Ports
 
 BUILD = pathlib.Path(os.environ["OVID_BUILD"])
 TUTORIAL = ROOT / "docs/start/cpp-tutorial.md"
 EXAMPLE = ROOT / "examples" / "tickets"
 INSTALLED: List[pathlib.Path] = []  # the folder, once there is one
-PATIENCE = 600  # seconds for a command on a busy machine
 
-_BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+_BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 _NAME = re.compile(r"`([a-z_]+\.[a-z]+)`:\s*\Z")
 _BOX = re.compile(r"127\.0\.0\.1:506(\d)")
 
@@ -39,25 +37,6 @@ def blocks(page: str) -> Iterator[Block]:
     for found in _BLOCK.finditer(page):
         name = _NAME.search(page, 0, found.start())
         yield Block(found.group(1), name.group(1) if name else "", found.group(2))
-
-
-def commands(text: str) -> Iterator[Tuple[str, List[str]]]:
-    """Each with the lines that it prints."""
-    for each in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
-        command, *lines = each.splitlines()
-        yield command, lines
-
-
-def pattern(lines: List[str], any_run: bool) -> "re.Pattern[str]":
-    """What a command may print, of which a text shows these lines."""
-    texts = []
-    for line in lines:
-        text = re.escape(line)
-        if any_run:
-            text = re.sub(r"\d+", r"\\d+", text)
-            text = re.sub(r"box\\ \w:\\ \w+:", r"box \\w: \\w+:", text)
-        texts.append(r"(?:.*\n)*" if line == "..." else text + r"\n")
-    return re.compile("".join(texts))
 
 
 def setUpModule() -> None:  # pylint: disable=invalid-name
@@ -101,27 +80,21 @@ class TutorialTest(unittest.TestCase):
         self.assertEqual(len(names), 1, f"this is not in one file alone:\n{before}")
         self.write(names[0], self.files[names[0]].replace(before, after))
 
-    def do(self, command: str, lines: List[str]) -> None:
-        ended = subprocess.run(["sh", "-c", command], cwd=self.project, env=self.environment,
-                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                               stderr=subprocess.STDOUT, text=True, timeout=PATIENCE, check=False)
-        printed = re.sub(r"[ \t]+$", "", ended.stdout, flags=re.MULTILINE)
-        told = f"$ {command}\n{printed}"
-        fails = any("violates an invariant" in line for line in lines)
-        self.assertEqual(ended.returncode, 1 if fails else 0, told)
-        if lines:
-            self.assertTrue(pattern(lines, " sim " in command).fullmatch(printed), told)
-
-    def test_the_text_is_true(self) -> None:
+    def follow(self, shell: Shell) -> None:
         for block in blocks(TUTORIAL.read_text(encoding="utf-8")):
             if block.kind == "diff":
                 self.change(block.text)
             elif block.kind == "console":
-                for command, lines in commands(block.text):
-                    self.do(command, lines)
+                shell.follow(block.text)
             else:
                 self.assertTrue(block.name, f"a block without a name:\n{block.text}")
                 self.write(block.name, block.text)
+
+    def test_the_text_is_true(self) -> None:
+        for name in SHELLS:  # zsh runs the program that bash has built
+            with Shell(name, self.project, env=self.environment, stderr=subprocess.STDOUT) as shell:
+                self.follow(shell)
+            shutil.rmtree(self.project / "ovid-data")
         example = {path.name: path.read_text(encoding="utf-8") for path in EXAMPLE.iterdir()}
         self.assertEqual(self.files, example, "examples/tickets is not the project of the text")
 

@@ -1,13 +1,11 @@
-"""Follows each Python tutorial in one shell. In their output, `...` stands for any text."""
-import os
+"""Follows each Python tutorial in one shell."""
 import re
-import signal
-import subprocess
 
+import pytest
 from support import ROOT
-from support.cluster import Lines
+from support.manual import SHELLS, Shell
 
-BLOCK = re.compile(r"(?:(Create|Append to)?\s`([\w.]+)`:\n\n)?```(\w+)\n(.*?)```", re.DOTALL)
+BLOCK = re.compile(r"(?:(Create|Append to)?\s`([\w.]+)`:\n\n)?```(\w*)\n(.*?)```", re.DOTALL)
 
 
 def edit(project, diff):
@@ -18,48 +16,49 @@ def edit(project, diff):
     file.write_text(file.read_text().replace(before, after))
 
 
-def execute(shell, command, expected):
-    shell.send(f"{command}\necho exit status $?")
-    output = ""
-    while not (line := shell.receive(timeout=600)).startswith("exit status"):
-        output += line + "\n"
-    assert line == f"exit status {int('violates' in expected)}", f"{command}\n{output}"
-    pattern = "".join(r"(.*\n)*" if line == "...\n" else re.escape(line).replace(r"\.\.\.", ".*")
-                      for line in expected.splitlines(True))
-    assert not expected or re.fullmatch(pattern, output), f"{command}\n{output}"
-    return output
-
-
-def follow(page, directory, project):
+def follow(page, directory, project, shell_name="bash"):
     """Returns all output."""
     output = ""
-    with subprocess.Popen("bash", cwd=directory, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          start_new_session=True) as bash:
-        try:
-            shell = Lines(bash.stdin, bash.stdout)
-            for verb, name, kind, text in BLOCK.findall((ROOT / "docs/start" / page).read_text()):
-                if kind == "console":
-                    for each in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
-                        output += execute(shell, *each.split("\n", 1))
-                elif kind == "diff":
-                    edit(project, text)
-                elif verb:
-                    with open(project / name, "a") as file:
-                        file.write(text)
-                elif kind != "sh":  # the installation is in pip_test.py
-                    assert (project / name).read_text() == text
-        finally:
-            os.killpg(bash.pid, signal.SIGKILL)
-    assert "<html" in (project / "bug.html").read_text()
+    with Shell(shell_name, directory) as shell:
+        for verb, name, kind, text in BLOCK.findall((ROOT / "docs/start" / page).read_text()):
+            if kind == "console":
+                output += shell.follow(text)
+            elif kind == "diff":
+                edit(project, text)
+            elif verb:
+                with open(project / name, "a") as file:
+                    file.write(text)
+            else:
+                assert name, f"nothing checks this block:\n{text}"
+                assert (project / name).read_text() == text
+    assert not shell.runs_slow_commands or "<html" in (project / "bug.html").read_text()
     return output
 
 
-def test_the_first_tutorial_is_true(tmp_path, monkeypatch):
+@pytest.mark.parametrize("shell", SHELLS)
+def test_the_first_tutorial_is_true(tmp_path, monkeypatch, shell):
     monkeypatch.delenv("PYTHONPATH")
-    follow("python-tutorial.md", tmp_path, tmp_path / "tickets")
+    follow("python-tutorial.md", tmp_path, tmp_path / "tickets", shell)
 
 
-def test_the_register_tutorial_is_true(tmp_path, monkeypatch):
+@pytest.mark.parametrize("shell", SHELLS)
+def test_the_register_tutorial_is_true(tmp_path, monkeypatch, shell):
     monkeypatch.delenv("PYTHONPATH")
-    output = follow("register-tutorial.md", tmp_path, tmp_path)
-    assert 3 <= len(re.findall(r"\d\. caller\d+ -> ", output)) <= 5
+    output = follow("register-tutorial.md", tmp_path, tmp_path, shell)
+    if shell == "bash":
+        assert 3 <= len(re.findall(r"\d\. caller\d+ -> ", output)) <= 5
+
+
+@pytest.mark.parametrize("quoted", ["41 records\n", "42\n", "... records\nmore\n"])
+def test_a_wrong_quotation_fails(tmp_path, quoted):
+    with Shell("bash", tmp_path) as shell:
+        shell.follow("$ echo 42 records\n... records\n")
+        with pytest.raises(AssertionError):
+            shell.follow(f"$ echo 42 records\n{quoted}")
+
+
+@pytest.mark.skipif("zsh" not in SHELLS, reason="zsh is not installed")
+@pytest.mark.parametrize("command", ["test 1  # a comment", "ovid sim a[1].toml", "ovid sim =x"])
+def test_a_command_that_only_bash_understands_fails(tmp_path, command):
+    with Shell("zsh", tmp_path) as shell, pytest.raises(AssertionError):
+        shell.follow(f"$ {command}\n")

@@ -8,7 +8,7 @@ foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_te
     depends: [ovid, held_sync], suite: 'system', timeout: 300)
 endforeach
 foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing', 'lifecycle',
-    'shutdown']
+    'shutdown', 'troubleshooting']
   test('service ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
 endforeach
