@@ -3,6 +3,8 @@ import itertools
 import re
 from typing import NamedTuple
 
+from support import manual
+
 
 class Step(NamedTuple):
     command: str
@@ -11,20 +13,23 @@ class Step(NamedTuple):
 
     @property
     def keeps_running(self):
-        return bool(re.match(r"build/ovid (chat|grid|watch)\b", self.command))
+        return bool(re.search(r"build/ovid (chat|grid|watch)\b", self.command))
 
 
 def sessions(text):
-    """Yields lists of steps. A program that keeps running is stopped at the end of its list."""
-    for match in re.finditer(r"(?m)^```(\w*)\n((?s:.*?))^```\n(?=\n*(.*))"
+    """Yields lists of steps. A program that keeps running is stopped at the end of its list.
+    Each step has a shell of its own, so it begins with the earlier exports."""
+    exports = ""
+    for match in re.finditer(r"(?m)^```(\w*)\n((?s:.*?))^```\n"
                              r"|^\|.*\| Run \|\n((?:\|.*\n)+)", text):
-        language, block, next_line, table = match.groups()
+        language, block, table = match.groups()
         if table:
             steps = map(Step, re.findall(r"(?m)\| `([^`]+)`[^|]*\|$", table))
             for _, group in itertools.groupby(steps, lambda step: step.keeps_running):
                 yield list(group)
         elif language == "console":
-            yield [Step(*each.split("\n", 1)) for each in re.split(r"(?m)^\$ ", block)[1:]]
+            yield [Step(exports + command, output, manual.exit_status(output))
+                   for command, output in manual.commands(block)]
         elif language in ("", "sh"):
-            status = 1 if "violates an invariant" in next_line else 0
-            yield [Step(re.sub(r" +#.*", "", line), status=status) for line in block.splitlines()]
+            yield [Step(exports + line) for line in block.splitlines()]
+            exports += "".join(f"{line}; " for line in re.findall(r"(?m)^export .*", block))

@@ -11,6 +11,9 @@ if python_package.length() > 0
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
   endforeach
+  # It is quick, so that ./check builds the package that the README's first example needs.
+  test('package readme', package_python, args: [package_runner, files('readme_test.py')],
+    env: package_env, depends: [python_package, ovid], suite: ['system', 'quick'], timeout: 300)
   foreach name : ['examples', 'pip']
     test('package ' + name + ' long', package_python,
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},

@@ -1,5 +1,4 @@
-"""Runs the README's console session, also with each box killed and then wiped, and its
-simulation of a faulty algorithm."""
+"""Runs the README's store, also with each box killed and then wiped, and the simulator's guide."""
 import contextlib
 import json
 import pathlib
@@ -7,10 +6,12 @@ import re
 import shlex
 import shutil
 import subprocess
+import tempfile
 import unittest
 
 from support import OVID, ROOT, TIMEOUT, isolate, wait_until
 from support.cluster import Cluster
+from support.manual import Shell
 
 
 def running_boxes(grid):
@@ -28,7 +29,7 @@ def running_boxes(grid):
 class Readme(unittest.TestCase):
     def test_the_store_serves_while_a_replica_is_dead(self):
         readme = (ROOT / "README.md").read_text(encoding="utf-8")
-        first, *session = re.search(r"```console\n(.*?)```", readme, re.S)[1].splitlines()
+        first, *session = re.search(r"(?s)(\$ build/ovid grid .*?)```", readme)[1].splitlines()
         steps = [(line[2:], reply) for line, reply in zip(session[::2], session[1::2])]
         status = "build/ovid status examples/store.toml --wait 20"
         with Cluster() as cluster:
@@ -53,13 +54,17 @@ class Readme(unittest.TestCase):
                 terminal.send(f"/start {box}")
                 run(status)
 
-    def test_the_simulator_finds_the_bug_in_the_mutex(self):
-        readme = (ROOT / "README.md").read_text(encoding="utf-8")
-        arguments = re.search(r"^build/ovid (sim examples/mutex.*)$", readme, re.M)[1].split()
-        ended = subprocess.run([OVID, *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True,
-                               timeout=10 * TIMEOUT, check=False)
-        self.assertEqual(ended.returncode, 1, ended.stdout)
-        self.assertRegex(ended.stdout, r"seed \d+ violates an invariant: .* have the lock")
+
+class SimulatorGuide(unittest.TestCase):
+    def test_the_commands_print_what_it_quotes(self):
+        page = (ROOT / "docs/testing/simulator.md").read_text(encoding="utf-8")
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (directory / "examples").symlink_to(ROOT / "examples")
+        (directory / "scenario.txt").write_text(re.search(r"(?s)```text\n(.*?)```", page)[1])
+        sessions = "".join(re.findall(r"(?s)```console\n(.*?)```", page))
+        with Shell("bash", directory) as shell:
+            output = shell.follow(sessions.replace("build/ovid", shlex.quote(OVID)))
+        self.assertIn("\nchecked: ", output)
 
 
 class JsonGrid(unittest.TestCase):
