@@ -11,6 +11,12 @@ HERE = pathlib.Path(__file__).resolve().parent
 CLIENT, *REPLICAS, SECOND_CLIENT = configurations.loopback(5)
 
 
+def frozen(name, prefix=""):
+    """The lines with this prefix of every release's file of this name."""
+    return [line for path in sorted(HERE.glob("*/" + name))
+            for line in path.read_text().splitlines() if line and line.startswith(prefix)]
+
+
 def start_lab(cluster, agent):
     """Starts three nodes and returns their master connections once they have settled."""
     for node in range(3):

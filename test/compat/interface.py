@@ -1,10 +1,12 @@
 """Lists the interface of a release, one fact per line:
 
-    OVID=ITS_PROGRAM python3 interface.py ITS_CHECKOUT > COMMIT/interface.txt
+    OVID=ITS_PROGRAM PYTHONPATH=ITS_PACKAGE python3 interface.py ITS_CHECKOUT > COMMIT/interface.txt
 
 A later release may add facts but never remove one."""
 import contextlib
 import http.client
+import importlib
+import inspect
 import json
 import pathlib
 import re
@@ -12,8 +14,11 @@ import subprocess
 import sys
 
 import support
-from support import TIMEOUT, isolate, wait_until
+from support import TIMEOUT, configurations, isolate, wait_until
 from support.cluster import Cluster
+from support.service import Service
+
+CONSTRUCTED_BY_OVID = {"Caller", "Cluster", "Keys", "Message", "World"}
 
 
 def help_of(*command):
@@ -28,7 +33,7 @@ def options():
     names = re.findall(r"^  ([a-z-]+)  ", help_of(support.OVID), re.MULTILINE)
     commands = {name: [support.OVID, name] for name in names if not name.startswith("-")}
     for name, command in {**commands, "ovid-bench": [support.OVID + "-bench"]}.items():
-        for flags, choices in re.findall(r"^  ((?:-\w, ?)?--[\w-]+)(?: ([\w-]+\|[\w|-]+))?",
+        for flags, choices in re.findall(r"^  ((?:-[\w-]+, ?)*--[\w-]+)(?: ([\w-]+\|[\w|-]+))?",
                                          help_of(*command), re.MULTILINE):
             for flag in re.split(", ?", flags):
                 yield f"option {name} {flag}"
@@ -41,6 +46,46 @@ def events(checkout):
         for kind, body in re.findall(r'kName = "(\w+)"(.*?)\n};', header.read_text(), re.DOTALL):
             yield f"event {kind}"
             yield from (f"event {kind} {field}" for field in re.findall(r'\bf\("(\w+)"', body))
+
+
+def headers(checkout):
+    include = checkout / "include"
+    return (f"header {path.relative_to(include)}" for path in include.glob("ovid/**/*.hpp"))
+
+
+def parameters(name, function):
+    for index, each in enumerate(inspect.signature(function).parameters.values()):
+        if each.name == "self":
+            continue
+        yield f"python {name}({each.name})"
+        if each.kind in (each.POSITIONAL_ONLY, each.POSITIONAL_OR_KEYWORD):
+            yield f"python {name}({each.name}) at {index}"
+        if each.default is not each.empty:
+            yield f"python {name}({each.name}) optional"
+
+
+def python_package():
+    """The exported names, the public members of the classes, and the parameters of both."""
+    package = importlib.import_module("ovid")
+    for name in package.__all__:
+        value = getattr(package, name)
+        members = {name: value}
+        for base in reversed(getattr(value, "__mro__", ())):
+            if base.__module__.startswith("ovid"):
+                declared = dict.fromkeys(inspect.get_annotations(base)) | dict(vars(base))
+                members |= {f"{name}.{each}": getattr(base, each, None) for each in declared
+                            if not each.startswith("_")
+                            or (each == "__init__" and name not in CONSTRUCTED_BY_OVID)}
+        for path, member in members.items():
+            yield f"python {path}"
+            if inspect.isfunction(member):
+                yield from parameters(path, member)
+
+
+def redis_commands():
+    with Service(configurations.store_service("a")) as service:
+        service.start_all()
+        return [f"redis {name.upper()}" for name in service.redis("a")("COMMAND", "LIST")]
 
 
 def fields(path, value):
@@ -90,6 +135,13 @@ def metrics():
         cluster.kill("1")
         wait_until(lambda: "ovid_detection_seconds_count" in scrape(), "a detected failure")
         page = scrape()
+    with Service(configurations.store_service("a")) as service:
+        service.start_all()
+        service.spawn("metrics", "metrics", service.file)
+        wait_until(lambda: service.log("metrics"), "the exporter")
+        wait_until(lambda: service.call("kv", "put a b")
+                   and "ovid_commit_seconds_count" in scrape(), "a commit")
+        page += scrape()
     yield from ("metric " + each for each in re.findall(r"# TYPE (ovid_.*)", page))
     for name, labels in re.findall(r"^(ovid_\w+)\{(.*)\}", page, re.MULTILINE):
         yield f"metric {name} {{{','.join(sorted(re.findall('([a-z_]+)=', labels)))}}}"
@@ -97,5 +149,7 @@ def metrics():
 
 if __name__ == "__main__":
     isolate()
-    facts = {*options(), *events(pathlib.Path(sys.argv[1])), *json_fields(), *metrics()}
+    root = pathlib.Path(sys.argv[1])
+    facts = {*options(), *events(root), *headers(root), *python_package(), *redis_commands(),
+             *json_fields(), *metrics()}
     print("\n".join(sorted(facts)))

@@ -2,19 +2,31 @@
 
 In a release's directory, interface.txt lists facts (see interface.py); commands.txt has lines of
 "STATUS ARGUMENTS"; replies.txt has dialogues, in which `$` starts a process, `>` is a request and
-`<` is a regular expression for the next reply."""
+`<` is a regular expression for the next reply. After `@ PORT`, requests are Redis commands for that
+port, and replies are matched as JSON, or as `-TEXT` if they are errors."""
+import json
+import shlex
 import shutil
 import unittest
 
 import interface
-from fixtures import HERE
+from fixtures import HERE, frozen
 from support import ROOT, isolate
 from support.cluster import Cluster
+from support.resp import Redis, ReplyError
 
 
-def frozen(name):
-    return [line for path in sorted(HERE.glob("*/" + name))
-            for line in path.read_text().splitlines() if line]
+class RedisLines:
+    def __init__(self, cluster, port):
+        cluster.connect(port)  # waits until the port is open
+        self.redis = cluster.enter_context(Redis("127.0.0.1", port))
+
+    def send(self, line):
+        self.redis.send(shlex.split(line))
+
+    def receive(self):
+        reply = self.redis.receive()
+        return f"-{reply}" if isinstance(reply, ReplyError) else json.dumps(reply)
 
 
 def with_examples():
@@ -26,7 +38,7 @@ def with_examples():
 
 class InterfaceTest(unittest.TestCase):
     def assert_kept(self, category, facts):
-        promised = {line for line in frozen("interface.txt") if line.startswith(category)}
+        promised = set(frozen("interface.txt", category))
         self.assertTrue(promised)
         self.assertEqual(promised - set(facts), set())
 
@@ -35,6 +47,9 @@ class InterfaceTest(unittest.TestCase):
 
     def test_events_keep_their_fields(self):
         self.assert_kept("event", interface.events(ROOT))
+
+    def test_redis_commands_are_kept(self):
+        self.assert_kept("redis", interface.redis_commands())
 
     def test_json_fields_keep_their_names_and_types(self):
         self.assert_kept("json", interface.json_fields())
@@ -59,6 +74,8 @@ class InterfaceTest(unittest.TestCase):
                     peer = cluster.spawn("process", *text.split())
                     if text.startswith("node"):
                         peer = cluster.connect(int(text.split()[3]))
+                elif mark == "@":
+                    peer = RedisLines(cluster, int(text))
                 elif mark == ">":
                     peer.send(text)
                 else:

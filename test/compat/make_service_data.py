@@ -1,10 +1,11 @@
-"""Makes those fixtures of release 4413bac that no other script here makes:
+"""Makes those fixtures of a release, 0.2.0 or later, that no other script here makes:
 
-    OVID=ITS_PROGRAM PYTHONPATH=ITS_PACKAGE python3 make_service_data.py PROGRAM_CPP_BUILT_WITH_IT
+    OVID=ITS_PROGRAM PYTHONPATH=ITS_PACKAGE python3 make_service_data.py DIR ITS_PROGRAM_CPP
 
 The replies asserted here are that release's. Committed fixtures are never regenerated."""
 import json
 import os
+import pathlib
 import shutil
 import sys
 import tarfile
@@ -12,12 +13,14 @@ import tempfile
 import time
 
 from make_fixtures import anonymous
-from services import RELEASE, program_settings, status_fields, use_python_package
+from services import (CENTURY, SEARCH, V0_2, V0_3, contents, peer_settings, program_settings,
+                      status_fields, use_python_package)
 import support
 from support import configurations, isolate, wait_until
 from support.resp import ReplyError
 from support.service import Service
 
+RELEASE = pathlib.Path(sys.argv[1]).resolve()
 CAPACITY = 20_000  # bytes per shard
 # These reach the log through the gateway. Keys with {t} share a shard.
 REFUSED = [
@@ -40,6 +43,24 @@ UNKNOWN = [
     ["GETSET", "{t}kept", "v"],
     ["SELECT", 1],
 ]
+# Each script sets its key. A long string makes instructions expensive, so the loop is short.
+BUDGET = "local s = string.rep('x', 2^20) redis.call('SET', KEYS[1], 1) for i = 1, ARGV[1] do end"
+SCRIPTS = {
+    "random": "redis.call('SET', KEYS[1], math.random(1e9) .. ' ' .. tostring({}))",
+    "pairs": "for name in pairs({a=1, bb=2, ccc=3, [4.5]=4}) do "
+             "redis.call('RPUSH', KEYS[1], name) end",
+    "cjson": "redis.call('SET', KEYS[1], cjson.encode(cjson.decode("
+             "'{\"a\":[1,2.5,1e300,null],\"b\":\"/\\\\u00e9\"}')))",
+    "format": "redis.call('SET', KEYS[1], string.format('%5.2f %q', 1/3, 'a\\n') .. 2^53 .. "
+              "string.upper('\\233a') .. tostring('a' < 'B') .. redis.sha1hex(''))",
+    "time": "redis.call('RPUSH', KEYS[1], unpack(redis.call('TIME')))",
+    "caught": "redis.call('SET', KEYS[1], 'v') "
+              "redis.call('SET', KEYS[1], redis.pcall('LPUSH', KEYS[1], 'v').err)",
+    "failed": "redis.call('SET', KEYS[1], 'kept') error('failure')",
+}
+# These are undone.
+REFUSED_SCRIPTS = ["pcall(redis.call, 'SETBIT', KEYS[1], 1, 1)", "pcall(function() bit.bor(1) end)",
+                   "redis.call('SET', 'other slot', 1)"]
 
 
 def encoded(*commands):
@@ -103,6 +124,69 @@ def refused(service):
     return entries
 
 
+def write_types(redis, tag):
+    """The large collections have several pages."""
+    numbers = range(150)
+    for command in (
+            ["SET", "string", b"\xff\0\r\n"], ["INCRBYFLOAT", "float", "0.1"],
+            ["SETRANGE", "padded", 3, "v"], ["HSET", "hash", "field", "value", "", ""],
+            ["HSET", "large hash", *(f"{word}{n}" for n in numbers for word in "fv")],
+            ["RPUSH", "list", *numbers], ["LREM", "list", 0, 7], ["LSET", "list", 9, "x" * 2000],
+            ["BLPOP", "list", 1], ["SADD", "set", *numbers, "word", -2 ** 40], ["SPOP", "set", 70],
+            ["ZADD", "sorted", "-inf", "low", *(word for n in numbers for word in (n / 7, n))],
+            ["ZPOPMAX", "sorted", 3], ["COPY", "sorted", f"{{{tag}}}copy", "DB", 15],
+            ["SET", "moved", "v"], ["MOVE", "moved", 3],
+            ["SET", "relative", "v", "EX", CENTURY], ["EXPIRE", "list", 2 * CENTURY],
+            ["SET", "absolute", "v", "EXAT", 3 * CENTURY], ["SET", "expired", "v", "PX", 1],
+            ["SET", "persisted", "v", "EX", 100], ["PERSIST", "persisted"], ["WATCH", "string"],
+            ["PUBLISH", "channel", "message"]):
+        redis(command[0], f"{{{tag}}}{command[1]}", *command[2:])
+    redis.pipeline([["MULTI"], ["SADD", f"{{{tag}}}watched", "v"], ["EXEC"]])
+    for name, script in SCRIPTS.items():
+        reply, = redis.pipeline([["EVAL", script, 1, f"{{{tag}}}{name}"]])
+        assert isinstance(reply, ReplyError) == (name == "failed"), (name, reply)
+    cached = redis("SCRIPT", "LOAD", "return redis.call('INCRBY', KEYS[1], ARGV[1])")
+    assert redis("EVALSHA", cached, 1, f"{{{tag}}}cached", 7) == 7
+    for script in REFUSED_SCRIPTS:
+        redis.pipeline([["EVAL", "redis.call('SET', KEYS[1], 1) " + script, 1, f"{{{tag}}}undone"]])
+    assert redis("EXISTS", f"{{{tag}}}undone") == 0
+
+
+def exhaust_budget(redis):
+    """Logs the longest loop that succeeds and the shortest that is undone."""
+    fits, exceeds = 0, 2 ** 17
+    while exceeds - fits > 1:
+        count = (fits + exceeds) // 2
+        reply, = redis.pipeline([["EVAL", BUDGET, 1, f"budget{count:06}", f"{count:06}"]])
+        fits, exceeds = (fits, count) if isinstance(reply, ReplyError) else (count, exceeds)
+    assert fits > 0 and exceeds < 2 ** 17
+
+
+def data_types(service):
+    """The same writes are in the snapshots and in the logs of both shards. Box c lacks the logs."""
+    def log():
+        return b"".join(path.read_bytes() for path in service.data("a").rglob("*.log"))
+
+    service.start_all()
+    redis = service.redis("a")
+    for tag in ("snapshot", "image"):
+        write_types(redis, tag)
+        for _ in range(10):  # enough for a snapshot
+            redis("SET", f"{{{tag}}}filler", "x" * 1_000_000)
+            redis("DEL", f"{{{tag}}}filler")
+    time.sleep(1)
+    service.stop("c")
+    for tag in ("log", "journal"):
+        write_types(redis, tag)
+    exhaust_budget(redis)
+    entries = contents(redis)
+    service.check("backup", service.file, "kv", "-o", "kv.backup")
+    time.sleep(1)
+    service.kill(*service.processes)
+    assert all(script.encode() in log() for script in [BUDGET, *SCRIPTS.values()])
+    return entries
+
+
 def keys(service):
     """Box a is in the middle of a key rotation, and both gateways are protected."""
     for options in (["--gateway", "redis"], ["--gateway", "api"], ["--operator", "ann"],
@@ -140,22 +224,55 @@ def program(service):
     return {agent: {"get a": "4", "get b": "2", "get c": "1", "get d": "1"} for agent in agents}
 
 
+def peer_program(service):
+    shutil.copy(RELEASE / "program.py", service.directory)
+    service.start_all()
+    for member in ("member1", "member2", "member1"):
+        service.call(member, "add")
+    expected = program(service)
+    service.start_all()
+    expected["counters"]["when d"] = service.call("counters", "when d")
+    return expected
+
+
+def agent_recording(service):
+    """A real run, a simulated one and a counterexample, with the fields of Python agents."""
+    shutil.copy(RELEASE / "program.py", service.directory)
+    service.environment.update(OVID_RECORD_DIR="run", XDG_RUNTIME_DIR=".")
+    service.start_all()
+    assert service.call("member1", "add") == service.call("counters", "add a") == "1"
+    service.stop(*service.processes)
+    shutil.rmtree(service.directory / "ovid-data")
+    service.check("sim", service.file, "--seeds", "1", "--seconds", "8", "--faults", "crash",
+                  "--network", "unreliable", "--record", "sim.ovr")
+    service.configure(peer_settings("python", bug=True))
+    assert service.run("explore", service.file, *SEARCH, "--record", "explore.ovr").returncode == 1
+    return {name: service.check("show", name).splitlines()
+            for name in ("run", "sim.ovr", "explore.ovr")}
+
+
+def save_counterexample(language):
+    with Service(peer_settings(language, bug=True)) as service:
+        shutil.copy(RELEASE / "program.py", service.directory)
+        result = service.run("explore", service.file, *SEARCH, "--save",
+                             RELEASE / f"{language}.schedule")
+        assert result.returncode == 1, result
+
+
 def make(name, write, settings):
     with Service(settings) as service:
         expected = write(service)
         service.stop(*service.processes)
         (service.directory / "expected.json").write_text(json.dumps(expected, indent=1))
-        with tarfile.open(RELEASE / f"{name}.tar.xz", "w:xz") as archive:
+        with tarfile.open(RELEASE / f"{name}.tar.xz", "w:xz", preset=9) as archive:
             for pattern in ("expected.json", service.file, "ovid-data", "*.backup", "*.keys",
                             "run", "*.ovr"):
                 for path in service.directory.glob(pattern):
                     archive.add(path, path.name, filter=anonymous)
 
 
-if __name__ == "__main__":
-    isolate()
+def make_0_2(program_cpp, directory):
     store, small = configurations.store_service, {"capacity": CAPACITY}
-    (RELEASE / "status.txt").write_text("\n".join(sorted(status_fields())) + "\n")
     make("refused-single", refused, store("a", attrs=small))
     make("refused-replicated", refused, store(attrs=small))
     make("refused-sharded", refused, store(attrs=small, shards=3))
@@ -164,8 +281,25 @@ if __name__ == "__main__":
     keyed["gateways"]["api"] = {"protocol": "zmq", "to": "kv",
                                 "listen": {"a": "127.0.0.1:7001", "b": "127.0.0.1:7002"}}
     make("keys", keys, keyed)
-    support.OVID = os.path.abspath(sys.argv[1])
+    support.OVID = program_cpp
     make("program-cpp", program, program_settings("cpp"))
-    with tempfile.TemporaryDirectory() as directory:
-        use_python_package(directory)
-        make("program-python", program, program_settings("python"))
+    use_python_package(directory)
+    make("program-python", program, program_settings("python"))
+
+
+def make_0_3(program_cpp, directory):
+    make("data-types", data_types, configurations.store_service(shards=2))
+    support.OVID = program_cpp
+    make("program-cpp", peer_program, peer_settings("cpp"))
+    save_counterexample("cpp")
+    use_python_package(directory)
+    make("program-python", peer_program, peer_settings("python"))
+    save_counterexample("python")
+    make("service-recording", agent_recording, peer_settings("python"))
+
+
+if __name__ == "__main__":
+    isolate()
+    (RELEASE / "status.txt").write_text("\n".join(sorted(status_fields())) + "\n")
+    with tempfile.TemporaryDirectory() as scratch:
+        {V0_2: make_0_2, V0_3: make_0_3}[RELEASE](os.path.abspath(sys.argv[2]), scratch)

@@ -13,16 +13,20 @@ if get_option('b_sanitize') == 'none'  # otherwise there is no library
     env: {'OVID': frozen_program.full_path(), 'OVID_BUILD': meson.project_build_root()},
     depends: frozen_program, suite: 'system', timeout: 300)
 
-  frozen_service = executable('frozen_service', '4413bac/program.cpp',
-    include_directories: '../../include', link_with: libovid, override_options: ['optimization=0'])
-  test('compat service_program cpp', python, args: ['-B', files('service_program_test.py'), 'Cpp'],
-    env: {'OVID': frozen_service.full_path()}, depends: frozen_service, suite: 'system',
-    timeout: 300)
+  foreach release, case : {'4413bac': 'Cpp', '04cb7be6': 'CppPeers'}
+    frozen_service = executable('frozen_' + release, release / 'program.cpp',
+      include_directories: '../../include', link_with: libovid,
+      override_options: ['optimization=0'])
+    test('compat service_program ' + release, python,
+      args: ['-B', files('service_program_test.py'), case],
+      env: {'OVID': frozen_service.full_path()}, depends: frozen_service, suite: 'system',
+      timeout: 300)
+  endforeach
 endif
 
 if python_package.length() > 0
   test('compat service_program python', package_python,
-    args: ['-B', files('service_program_test.py'), 'Python'],
+    args: ['-B', files('service_program_test.py'), 'Python', 'PythonPeers'],
     env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
     suite: 'system', timeout: 300)
 endif

@@ -3,10 +3,9 @@ directory."""
 import json
 import os
 import pathlib
-import re
 import unittest
 
-from fixtures import CLIENT, HERE, REPLICAS
+from fixtures import CLIENT, REPLICAS, frozen
 from support import isolate
 from support.cluster import CONFIGURATION, Cluster
 
@@ -38,12 +37,13 @@ class ProgramTest(unittest.TestCase):
             cluster.spawn("node", "node", "0", "1", "10000", "--agent", "echo", "--data", "data")
             self.assertEqual(cluster.connect(10000).ask("a"), "1 a")
 
-    def test_its_headers_are_installed_and_its_old_library_is_not_replaced(self):
+    def test_released_headers_are_installed_and_released_libraries_are_not_replaced(self):
         manifest = pathlib.Path(os.environ["OVID_BUILD"], "meson-info", "intro-installed.json")
         installed = "\n".join(json.loads(manifest.read_text()).values())
-        for header in re.findall("<(ovid/.*)>", (HERE / "5588f09" / "program.cpp").read_text()):
-            self.assertIn("/" + header, installed)
-        self.assertNotRegex(installed, r"libovid\.so\.0\.1\b", "the ABI has changed since 0.1")
+        headers = [fact.split()[1] for fact in frozen("interface.txt", "header")]
+        self.assertTrue(headers)
+        self.assertEqual([each for each in headers if "/" + each not in installed], [])
+        self.assertNotRegex(installed, r"libovid\.so\.0\.[123]\b", "the ABI has changed")
 
 
 if __name__ == "__main__":

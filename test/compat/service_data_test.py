@@ -1,10 +1,11 @@
-"""What the services of release 4413bac stored opens whole, and its status fields still exist."""
+"""What the services of 0.2.0 and later stored opens whole, and their status fields still exist."""
 import lzma
 import pathlib
 import shutil
 import unittest
 
-from services import RELEASE, status_fields, unpacked
+from fixtures import frozen
+from services import V0_2, V0_3, contents, status_fields, unpacked
 from support import TIMEOUT, configurations, isolate, wait_until
 from support.resp import ReplyError
 from support.service import Service
@@ -26,16 +27,14 @@ def stop_once_caught_up(service):
     service.stop(*service.processes)
 
 
-class RefusedCommands(unittest.TestCase):
-    """The logs hold commands that the release refused, and that a later one may understand."""
-
+class StoreCase(unittest.TestCase):
     def assert_entries(self, service, box, entries):
-        redis = service.redis(box)
-        self.assertEqual(sorted(redis("KEYS", "*")), sorted(entries))
-        self.assertEqual([key for key in entries if redis("GET", key) != entries[key]], [])
+        actual = contents(service.redis(box))
+        self.assertEqual(sorted(actual), sorted(entries))
+        self.assertEqual([key for key in entries if actual[key] != entries[key]], [])
 
-    def check_directories(self, name):
-        with unpacked(name) as (service, entries):
+    def check_directories(self, name, release=V0_2):
+        with unpacked(name, release) as (service, entries):
             boxes = list(service.settings()["boxes"])
             for box in boxes:
                 service.check("data", service.data(box), "--verify")
@@ -56,6 +55,10 @@ class RefusedCommands(unittest.TestCase):
             for source in sources:
                 service.check("restore", service.file, "kv", source, "--delete-data")
                 self.assert_entries(service, "a", entries)
+
+
+class RefusedCommands(StoreCase):
+    """The logs hold commands that 0.2.0 refused, and that a later release may understand."""
 
     def test_a_single_store_opens(self):
         self.check_directories("refused-single")
@@ -88,6 +91,28 @@ class RefusedCommands(unittest.TestCase):
             self.assert_entries(service, "c", entries)
             stop_once_caught_up(service)
             self.check_restores([service.data("c")], entries)
+
+
+class Level2(StoreCase):
+    """Snapshots and logs hold every data type, deadlines, and the effects of scripts."""
+
+    def test_a_sharded_store_opens_and_its_lagging_replicas_catch_up(self):
+        self.check_directories("data-types", V0_3)
+
+    def test_its_backup_and_an_unopened_directory_restore(self):
+        with unpacked("data-types", V0_3) as (old, entries):
+            self.check_restores([old.directory / "kv.backup", old.data("a")], entries)
+
+    def test_it_keeps_its_data_and_runs_scripts_at_the_highest_level(self):
+        with unpacked("data-types", V0_3) as (service, entries):
+            service.start_all()
+            service.check("upgrade", service.file, "--yes")
+            service.kill(*service.processes)
+            service.start_all()
+            self.assert_entries(service, "c", entries)
+            redis = service.redis("c")
+            script = redis("SCRIPT", "LOAD", "return redis.call('HGET', KEYS[1], 'field')")
+            self.assertEqual(redis("EVALSHA", script, 1, "{log}hash"), "value")
 
 
 class NumberedBackup(unittest.TestCase):
@@ -135,11 +160,16 @@ class Keys(unittest.TestCase):
 
 class Monitoring(unittest.TestCase):
     def test_status_keeps_its_fields_and_their_types(self):
-        promised = set((RELEASE / "status.txt").read_text().splitlines())
-        self.assertEqual(promised - status_fields(), set())
+        self.assertEqual(set(frozen("status.txt")) - status_fields(), set())
 
-    def test_recordings_keep_every_event(self):
-        with unpacked("service-recording") as (service, expected):
+    def test_recordings_of_boxes_keep_every_event(self):
+        self.check_recordings(V0_2)
+
+    def test_recordings_of_agents_keep_every_event(self):
+        self.check_recordings(V0_3)
+
+    def check_recordings(self, release):
+        with unpacked("service-recording", release) as (service, expected):
             for name, lines in expected.items():
                 # The wording of an event may change; its time and node may not.
                 self.assertEqual(

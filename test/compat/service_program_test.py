@@ -1,6 +1,6 @@
-"""The programs of release 4413bac work with today's library and package, and open their data.
+"""The programs of 0.2.0 and later work with today's library and package, and open their data.
 
-For the class Cpp, $OVID names the built program.cpp; for Python, $PYTHONPATH has the package."""
+For a class Cpp*, $OVID names the built program.cpp; for Python*, $PYTHONPATH has the package."""
 import importlib
 import os
 import shutil
@@ -8,7 +8,10 @@ import sys
 import tempfile
 import unittest
 
-from services import RELEASE, program_settings, unpacked, use_python_package
+import interface
+from fixtures import frozen
+from services import (SEARCH, V0_2, V0_3, peer_settings, program_settings, unpacked,
+                      use_python_package)
 from support import isolate
 from support.service import Service
 
@@ -42,19 +45,25 @@ class Cpp(unittest.TestCase):
                 self.assertEqual("a negative count" in result.stdout, status == 1, result)
 
 
-class Python(unittest.TestCase):
+class PythonCase(unittest.TestCase):
     def setUp(self):
         directory = self.enterContext(tempfile.TemporaryDirectory())
         tempfile.tempdir = directory  # a failed simulation leaves its files
         self.addCleanup(setattr, tempfile, "tempdir", None)
         use_python_package(directory)
         os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
-        sys.path.append(str(RELEASE))
+        sys.path.insert(0, str(self.release))
+        self.addCleanup(sys.path.remove, str(self.release))
         self.program = importlib.import_module("program")
+        self.addCleanup(sys.modules.pop, "program")  # every release has one
+
+
+class Python(PythonCase):
+    release = V0_2
 
     def test_its_data_opens_and_its_client_calls(self):
         with unpacked("program-python") as (service, expected):
-            shutil.copy(RELEASE / "program.py", service.directory)
+            shutil.copy(V0_2 / "program.py", service.directory)
             file = str(service.directory / service.file)
             self.assertEqual(self.program.call(file, "counters", "get a"), "NotExecuted")
             check_data(self, service, expected)
@@ -63,7 +72,7 @@ class Python(unittest.TestCase):
     def test_the_simulator_runs_its_workload_and_checks_its_invariant(self):
         for increment in (1, -1):
             with Service(program_settings("python", increment=increment)) as service:
-                shutil.copy(RELEASE / "program.py", service.directory)
+                shutil.copy(V0_2 / "program.py", service.directory)
                 report = self.program.simulate(str(service.directory / service.file))
                 self.assertEqual("a negative count" in report, increment < 0, report)
                 self.assertEqual("replay:" in report, increment < 0, report)
@@ -71,6 +80,64 @@ class Python(unittest.TestCase):
     def test_it_checks_linearizability(self):
         self.assertTrue(self.program.reads_its_write("written"))
         self.assertFalse(self.program.reads_its_write("other"))
+
+
+class Peers:
+    """The programs of 0.3.0 behave alike in both languages."""
+
+    def service(self, bug):
+        service = self.enterContext(Service(peer_settings(self.language, bug)))
+        shutil.copy(V0_3 / "program.py", service.directory)
+        return service
+
+    def test_its_data_opens(self):
+        with unpacked(f"program-{self.language}", V0_3) as (service, expected):
+            shutil.copy(V0_3 / "program.py", service.directory)
+            check_data(self, service, expected)
+            self.assertEqual([service.call(f"member{id_}", "get") for id_ in (1, 2)], ["3", "3"])
+            self.assertGreaterEqual(int(service.call("counters", "when a")),
+                                    int(expected["counters"]["when d"]))
+
+    def test_the_simulator_checks_safety_and_liveness(self):
+        service = self.service(bug=False)
+        self.assertIn("totals_converge", service.check(
+            "sim", service.file, "--seeds", "1", "--seconds", "8", "--network", "unreliable"))
+
+    def test_a_search_finds_its_bug(self):
+        for bug in (False, True):
+            service = self.service(bug)
+            result = service.run("explore", service.file, *SEARCH)
+            self.assertEqual(result.returncode, bug, result)
+            self.assertEqual("a total has decreased" in result.stdout, bug, result)
+
+    def test_its_counterexample_replays(self):
+        service = self.service(bug=True)
+        result = service.run("explore", service.file, "--replay",
+                             V0_3 / f"{self.language}.schedule")
+        self.assertEqual(result.returncode, 1, result)
+        self.assertIn("a total has decreased", result.stdout)
+
+
+class CppPeers(Peers, unittest.TestCase):
+    language = "cpp"
+
+
+class PythonPeers(Peers, PythonCase):
+    language, release = "python", V0_3
+
+    def test_the_package_keeps_its_names_and_parameters(self):
+        promised = set(frozen("interface.txt", "python"))
+        self.assertTrue(promised)
+        self.assertEqual(promised - set(interface.python_package()), set())
+
+    def test_it_explores_and_simulates_a_cluster(self):
+        search = self.program.search()
+        self.assertTrue(search.complete and search.states > 1 and search.depth > 1, search)
+        self.assertEqual(self.program.walk().walks, 2)
+        self.assertIn("totals_converge", self.program.simulate())
+
+    def test_every_kind_of_step_replays(self):
+        self.assertEqual(self.program.replay(V0_3 / "steps.schedule", bug=False), "0")
 
 
 if __name__ == "__main__":

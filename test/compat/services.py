@@ -11,16 +11,44 @@ import support
 from support import configurations
 from support.service import Service
 
-RELEASE = HERE / "4413bac"
+V0_2, V0_3 = HERE / "4413bac", HERE / "04cb7be6"
+CENTURY = 100 * 365 * 86400  # seconds
+# The options with which `ovid explore` finds the bug in the programs of 0.3.0.
+SEARCH = ["--exhaustive", "--network", "unreliable", "--calls", "2", "--timers", "0",
+          "--depth", "5"]
 
 
 @contextlib.contextmanager
-def unpacked(name):
+def unpacked(name, release=V0_2):
     """Yields a stopped service and the contents of its expected.json."""
     with Service() as service:
-        with tarfile.open(RELEASE / f"{name}.tar.xz") as archive:
+        with tarfile.open(release / f"{name}.tar.xz") as archive:
             archive.extractall(service.directory)
         yield service, json.loads((service.directory / "expected.json").read_text())
+
+
+def contents(redis):
+    """All keys of a store. A string in database 0 without a deadline is just its value."""
+    reads = {"string": ["GET"], "list": ["LRANGE", 0, -1], "set": ["SMEMBERS"], "hash": ["HGETALL"],
+             "zset": ["ZRANGE", 0, -1, "WITHSCORES"]}
+    entries = {}
+    for database in reversed(range(16)):
+        redis("SELECT", database)
+        keys = redis("KEYS", "*")
+        for key, kind in zip(keys, redis.pipeline([["TYPE", key] for key in keys])):
+            verb, *arguments = reads[kind]
+            value, deadline = redis(verb, key, *arguments), redis("EXPIRETIME", key)
+            if kind == "set":
+                value.sort()
+            elif kind == "hash":
+                value = dict(zip(value[::2], value[1::2]))
+            if deadline > 0 and "absolute" not in key:  # it moves while the store is stopped
+                deadline = f"in {round(redis('TTL', key) / CENTURY)} centuries"
+            if (database, kind, deadline) == (0, "string", -1):
+                entries[key] = value
+            else:
+                entries[f"{database} {key}"] = [kind, value, deadline]
+    return entries
 
 
 def status_fields():
@@ -36,7 +64,7 @@ def status_fields():
 
 
 def program_settings(language, **attributes):
-    """A service of the agents in program.cpp or program.py."""
+    """A service of the agents in program.cpp or program.py of 0.2.0."""
     counters = {"replicas": 3, "shards": 2, "attrs": attributes}
     agents = {
         "cpp": {"counters": {"type": "counters", **counters},
@@ -46,6 +74,16 @@ def program_settings(language, **attributes):
                               "routes": {"itself": "ticker"}}}}
     return {"name": "program", "boxes": configurations.store_service()["boxes"],
             "agents": agents[language]}
+
+
+def peer_settings(language, bug=False):
+    """The same for 0.3.0."""
+    counters, member = {"cpp": ("counters", "member"),
+                        "python": ("python:program.Counters", "python:program.Member")}[language]
+    return {"name": "program", "boxes": configurations.store_service()["boxes"],
+            "agents": {"counters": {"type": counters, "replicas": 3, "connect": "member"},
+                       "member": {"type": member, "instances": 2,
+                                  "attrs": {"bug": bug, "period": 0.25, "scales": [2.0]}}}}
 
 
 def use_python_package(directory):
