@@ -120,7 +120,7 @@ page_files = files(
   'analysis/view/page/search.js',
   'analysis/view/page/states.js',
 )
-join_page = [import('python').find_installation('python3'), '-B',
+join_page = [find_program('python3'), '-B',
   files('analysis/view/page/join.py'), '@INPUT@', '@OUTPUT@']
 page = custom_target(input: 'analysis/view/page/page.html', output: 'page.cpp',
   depend_files: page_files, command: [join_page, 'analysis/view/page.hpp', 'ovid::view::kPage'])

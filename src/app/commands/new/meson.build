@@ -14,6 +14,6 @@ endforeach
 app_commands_new_files = [
   files('new_command.cpp'),
   custom_target(input: project_templates, output: 'templates.cpp',
-    command: [import('python').find_installation('python3'), '-B', files('embed.py'), '@OUTPUT@',
+    command: [find_program('python3'), '-B', files('embed.py'), '@OUTPUT@',
       '@INPUT@']),
 ]
