@@ -87,6 +87,7 @@ class LaterLab:
 
     def _arm(self, command: Command) -> None:
         """Send a line that takes effect later, and make sure that it was read."""
+        self._caught_up.all_settled()  # or a late message of an earlier command could trigger it
         node = self._grid.addressed(self._id_of(command))
         node.told_to_crash = node.told_to_crash or command.verb.startswith(b"crash")
         self._grid.tell(node.id, b" ".join([command.verb, command.text]).rstrip())

@@ -31,7 +31,7 @@ class Paxos(LaterLab):
         self._reading = False  # the last command was get
         self.acts.update({b"msg": self._propose, b"get": self._get, b"waitForAck": self._note})
         self.acts.update({b"crashAfterP1b": self._arm, b"crashAfterP2b": self._arm})
-        self._last_proposals: Set[NodeId] = set()  # of nodes that are to die with their next one
+        self._armed_proposers: List[Node] = []
         self.acts.update({verb: self._arm_proposer for verb in (
             b"crashP1a", b"crashP2a", b"crashDecision")})
 
@@ -56,15 +56,17 @@ class Paxos(LaterLab):
         self._lines[number] = b"msg " + command.text
         self._asked[number] = self._id_of(command)
         self._acknowledged.discard(number)
-        self._grid.tell(self._asked[number], self._lines[number])
-        if not self._caught_up.sleeps and self._asked[number] in self._last_proposals:
-            self._last_proposals.remove(self._asked[number])
-            # Otherwise the next text could overtake this one, and the crash not happen.
-            self._grid.wait(lambda: not self._grid.has(self._asked[number]), _LAST_SECONDS_MAX)
+        node = self._grid.addressed(self._asked[number])
+        self._grid.tell(node.id, self._lines[number])
+        if not self._caught_up.sleeps and node in self._armed_proposers:
+            # Otherwise the next command would race with the crash, and with the recovery from it.
+            self._grid.wait(lambda: not self._grid.has(node.id) or number in self._acknowledged,
+                            _LAST_SECONDS_MAX)
+            self._caught_up.all_settled()
 
     def _arm_proposer(self, command: Command) -> None:
+        self._armed_proposers.append(self._grid.addressed(self._id_of(command)))
         self._arm(command)
-        self._last_proposals.add(command.node)
 
     def _note(self, command: Command) -> None:
         number = int(command.text)
@@ -81,6 +83,8 @@ class Paxos(LaterLab):
         a while, or as soon as all that were asked before are dead."""
         self._grid.wait(lambda: not self._missing() or self._nobody_will_answer(),
                         _PATIENCE_SECONDS)
+        if self._missing() and self._nobody_will_answer():
+            self._caught_up.all_settled()  # the survivors exchange the decisions that they know
         for number in self._missing():
             try:
                 self._grid.tell(self._awaited[number], self._lines[number])

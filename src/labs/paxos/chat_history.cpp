@@ -133,7 +133,10 @@ void ChatPromises::event(const agent::Event& event) {
                  },
                  [&](const agent::PeerUp& e) { all_->meet(self_, e.peer.value, true); },
                  [&](const agent::PeerDown& e) { all_->meet(self_, e.peer.value, false); },
-                 [&](const agent::Line& e) { all_->ask(self_, e.text); },
+                 [&](const agent::Line& e) {
+                   all_->ask(self_, e.text);
+                   is_acceptor_armed_ |= e.text.starts_with("crashAfter");
+                 },
                  [](const auto&) {},
              },
              event);
@@ -141,6 +144,10 @@ void ChatPromises::event(const agent::Event& event) {
 
 void ChatPromises::effect(const agent::Effect& effect) {
   if (std::holds_alternative<agent::Append>(effect)) all_->keep(self_);
+  const auto* crash = std::get_if<agent::CrashNode>(&effect);
+  if (crash && crash->how == agent::Crash::WhenSent && !is_acceptor_armed_ &&
+      !all_->owes_ack(self_))
+    broken("crashes as a proposer although all its messages are acknowledged");
   const auto* reply = std::get_if<agent::Reply>(&effect);
   if (!reply) return;
   if (auto what = all_->answer(self_, reply->text)) broken(std::move(*what));

@@ -32,6 +32,7 @@ class ChatHistory {
   void ask(int node, std::string_view line);
   /// What is wrong with the answer.
   std::optional<std::string> answer(int node, std::string_view line);
+  bool owes_ack(int node) const { return !nodes_.at(node).waiting.empty(); }
 
   /// At the end, long after the last fault and the last new message: whoever can reach a majority
   /// has acknowledged all that it was asked, and shows everything that anybody has seen. (An answer
@@ -63,7 +64,7 @@ class ChatHistory {
   std::size_t seen_ = 0;  // so many bytes of it, by clients of processes that have ended
 };
 
-/// Of one process.
+/// Of one process. It also checks that a proposer crashes on command only before its `ack`.
 class ChatPromises final : public agent::Promises {
  public:
   explicit ChatPromises(std::shared_ptr<ChatHistory> all) : all_(std::move(all)) {}
@@ -75,6 +76,7 @@ class ChatPromises final : public agent::Promises {
  private:
   const std::shared_ptr<ChatHistory> all_;
   int self_ = 0;
+  bool is_acceptor_armed_ = false;
 };
 
 }  // namespace ovid::paxos

@@ -24,7 +24,7 @@ struct AskSettled {};
 struct CrashNow {};  ///< `crash`
 /// The node dies when it sends its next message of a kind: `crashAfterP1b`, `crashAfterP2b`, and,
 /// to these nodes only, `crashP1a <ids>`, `crashP2a <ids>`, `crashDecision <ids>`. Nobody may be
-/// named.
+/// named. See LabNode::is_redundant for the messages that do not count.
 struct CrashAt {
   std::size_t kind = 0;                       ///< index of the message in Message
   std::optional<std::vector<MemberId>> to{};  ///< nullopt: to whom it goes anyway

@@ -29,7 +29,7 @@ class LabNode::Doing final : public Outside {
   void send(const std::vector<MemberId>& to, const Message& message) override {
     if (dying_) return;
     const auto trap = node_.crash_at_.find(message.index());
-    if (trap == node_.crash_at_.end()) return give(to, message);
+    if (trap == node_.crash_at_.end() || node_.is_redundant(message)) return give(to, message);
     if (!trap->second) {
       give(to, message);
       effects_.crash(agent::Crash::WhenSent);
@@ -157,6 +157,18 @@ void LabNode::say(base::ClientId client, const SayMessage& message, Doing& doing
   // An active leader would not send the message at which it is to die.
   if (crash_at_.contains(Message(P1a{}).index())) member_->campaign(doing);
   member_->propose(fmt::format("{} {}", message.mid, message.text), doing);
+}
+
+bool LabNode::is_redundant(const Message& message) const {
+  const auto is_decided = [&](Slot slot) { return member_->learner().decision(slot) != nullptr; };
+  return std::visit(base::Match{
+                        [&](const P1a&) { return asked_.empty(); },
+                        [&](const P2a& m) { return asked_.empty() || is_decided(m.proposal.slot); },
+                        [&](const Decision& m) { return asked_.empty() || is_decided(m.slot); },
+                        [&](const P2b& m) { return is_decided(m.slot); },
+                        [](const auto&) { return false; },
+                    },
+                    message);
 }
 
 void LabNode::show_log(base::ClientId client, Doing& doing) {

@@ -35,6 +35,9 @@ class LabNode final : public agent::Agent {
   void timer(agent::TimerId id, Doing& doing);
   void line(const agent::Line& line, Doing& doing);
   void say(base::ClientId client, const SayMessage& message, Doing& doing);
+  /// Whether the message concerns a slot that this node knows to be decided, or is a proposer's
+  /// while no client waits. Timing determines whether it is sent, so it triggers no armed crash.
+  bool is_redundant(const Message& message) const;
   void show_log(base::ClientId client, Doing& doing);
   void apply(Slot slot, const Command& command, Doing& doing);
   bool sees_majority() const { return 2 * (static_cast<int>(up_.size()) + 1) > nodes_; }

@@ -2,6 +2,9 @@
 
 What is decided is a line in a file that all nodes read. An armed crash happens at the next add,
 delete or msg. FAKE_LAB is the lab; with FAKE_STRANGER=silent or =rude the node does not know `settled`.
+
+It loses every race: a crash happens at once if it is armed before the node has settled after a
+decision, and a msg is dropped if it arrives before the node has settled after a peer's crash.
 """
 import os
 import pathlib
@@ -16,6 +19,8 @@ class FakeLabNode(FakeNode):
         self.decided = self.state / "decided"
         self.decided.touch()
         self.dies = False
+        self.settled_entries = len(self.entries())
+        self.settled_alive: "list[str]" = []
 
     def coordinator(self) -> str:
         """The lowest that is alive; it has announced itself by the time it answers `settled`."""
@@ -23,7 +28,8 @@ class FakeLabNode(FakeNode):
 
     def answer(self, line: bytes) -> bytes:
         verb, _, text = line.partition(b" ")
-        if verb == b"crash":
+        if verb == b"crash" or (verb.startswith(b"crash")
+                                and len(self.entries()) > self.settled_entries):
             os._exit(0)
         if verb.startswith(b"crash"):
             self.dies = True
@@ -47,6 +53,7 @@ class FakeLabNode(FakeNode):
         stranger = os.environ["FAKE_STRANGER"]
         if stranger:
             return b"What is settled?\n" if stranger == "rude" else b""
+        self.settled_entries, self.settled_alive = len(self.entries()), self.alive()
         announced = b""
         if os.environ["FAKE_LAB"] == "threephase" and self.coordinator() == self.id:
             announced = b"coordinator %s\n" % self.id.encode()
@@ -55,6 +62,8 @@ class FakeLabNode(FakeNode):
     def decide(self, verb: bytes, text: bytes) -> bytes:
         if self.dies:
             os._exit(0)
+        if verb == b"msg" and set(self.settled_alive) - set(self.alive()):
+            return b""
         slot = len(self.entries())
         with open(self.decided, "ab") as file:
             file.write(verb + b" " + text + b"\n")

@@ -90,6 +90,17 @@ class LabsTest(MasterTest):
         self.assertEqual(output, [b"two words,b", b"Invalid pid: 1", b"Invalid pid: -1"])
         self.assertEqual(words, "")
 
+    def test_a_crash_is_armed_only_after_earlier_messages_have_arrived(self) -> None:
+        output, words = self.run_lab("paxos", self.starts(3) + (
+            b"0 msg 1 a\n-1 waitForAck 1\n1 crashAfterP2b\n1 get chatLog\n"))
+        self.assertEqual((output, words), ([b"a"], ""))
+
+    def test_the_next_message_waits_for_the_recovery_from_a_proposers_crash(self) -> None:
+        output, words = self.run_lab("paxos", self.starts(3) + (
+            b"0 crashDecision\n0 msg 1 a\n1 msg 2 b\n-1 waitForAck 2\n"
+            b"1 crashAfterP1b\n1 msg 3 c\n2 waitForAck 3\n2 get chatLog\n"))
+        self.assertEqual((output, words), ([b"b,c"], ""))
+
     def test_with_nodes_that_do_not_know_settled_it_sleeps(self) -> None:
         script = b"0 start 1 %d\n0 msg 1 a\n-1 waitForAck 1\n0 get chatLog\n" % self.ports[0]
         for stranger in ("silent", "rude"):

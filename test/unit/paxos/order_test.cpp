@@ -183,6 +183,61 @@ TEST(Order, ArmedNodeDiesWhenItSendsTheMessage) {
             (Texts{"send 2: 0 decision 2 3:2 b", "crash when sent"}));
 }
 
+/// Node 0 campaigns for a message of a crashed leader, and meanwhile learns that it was decided.
+void acknowledge_during_phase_1(Node& node) {
+  node.line("msg 1 a");
+  EXPECT_EQ(node.hears(1, "told 0 2 1 3:1 a").back(), "reply 7: ack 1 1");
+}
+
+bool crashes(const Texts& effects) {
+  return !effects.empty() && effects.back() == "crash when sent";
+}
+
+TEST(Order, ArmedProposerOutlivesTheRestOfAnAcknowledgedMessage) {
+  for (const char* command : {"crashP1a 2", "crashP2a 2", "crashDecision 2"}) {
+    Node node;
+    acknowledge_during_phase_1(node);
+    node.line(command);
+    EXPECT_FALSE(crashes(node.rings(Alarm::Retry))) << command;
+    // Slot 2 has a value of the crashed leader that is not known to be decided.
+    for (const char* message :
+         {"p1b 1.0 1.0 0 0.2 1 3:1 a 0.2 2 3:9 z", "p2b 1.0 1.0 1", "p2b 1.0 1.0 2"}) {
+      EXPECT_FALSE(crashes(node.hears(1, message))) << command << ": " << message;
+      EXPECT_FALSE(crashes(node.hears(2, message))) << command << ": " << message;
+    }
+    EXPECT_EQ(node.line("get"), (Texts{"reply 7: chatLog a,z"})) << command;
+  }
+}
+
+TEST(Order, ArmedProposerCrashesAtTheNewSlotAndNotAtARepeatedOne) {
+  const auto repeat_slot_1 = [](Node& node, std::string_view command) {
+    acknowledge_during_phase_1(node);
+    node.line(command);
+    node.line("msg 2 b");
+    node.hears(1, "p1b 1.0 1.0 0 0.2 1 3:1 a");
+    return node.hears(2, "p1b 1.0 1.0 0");
+  };
+  Node proposing;
+  EXPECT_EQ(repeat_slot_1(proposing, "crashP2a 2"),
+            (Texts{"send 0: 0 p2a 1.0 1 3:1 a", "send 1: 0 p2a 1.0 1 3:1 a",
+                   "send 2: 0 p2a 1.0 1 3:1 a", "send 2: 0 p2a 1.0 2 3:2 b", "crash when sent"}));
+  Node deciding;
+  repeat_slot_1(deciding, "crashDecision 2");
+  deciding.hears(1, "p2b 1.0 1.0 1");
+  EXPECT_FALSE(crashes(deciding.hears(2, "p2b 1.0 1.0 1")));
+  deciding.hears(1, "p2b 1.0 1.0 2");
+  EXPECT_EQ(deciding.hears(2, "p2b 1.0 1.0 2"),
+            (Texts{"send 2: 0 decision 2 3:2 b", "crash when sent"}));
+}
+
+TEST(Order, ArmedAcceptorCrashesAtTheNewSlotAndNotAtARepeatedOne) {
+  Node node;
+  node.hears(1, "decision 1 3:1 a");
+  node.line("crashAfterP2b");
+  EXPECT_FALSE(crashes(node.hears(2, "p2a 4.2 1 3:1 a")));
+  EXPECT_TRUE(crashes(node.hears(2, "p2a 4.2 2 3:2 b")));
+}
+
 TEST(Order, SettledWhenItKnowsWhatItsPeersKnow) {
   Node node;
   EXPECT_EQ(node.line("settled"), (Texts{"reply 7: settled 0"}));
