@@ -34,6 +34,11 @@ endif
 add_project_arguments('-ffunction-sections', '-fdata-sections', language: 'cpp')
 add_project_link_arguments('-Wl,--gc-sections', language: 'cpp')
 
+if cpp.get_id() == 'gcc'
+  # Starts collecting garbage at 512 MiB instead of 128, which saves a tenth of the compile time.
+  add_project_arguments('--param=ggc-min-heapsize=524288', language: 'cpp')
+endif
+
 fmt = dependency('fmt', include_type: 'system')
 # Its header alone: the functions are compiled in.
 xxhash = dependency('libxxhash', include_type: 'system').partial_dependency(

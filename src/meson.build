@@ -73,7 +73,8 @@ cli11 = dependency('CLI11', include_type: 'system')
 
 # Each library is one translation unit made of whole directories. Most of the compile time goes
 # into instantiating the same templates, once per unit, so the units are few and large. A program
-# with planted bugs (test/support/planted) replaces a whole library, and uses the `*_sources` lists for it.
+# with planted bugs (test/support/planted) replaces a whole library, and uses the `*_sources` lists
+# for it.
 
 # For code that is not on the path of a message.
 cold = get_option('optimization') == '2' ? ['optimization=1'] : []
@@ -131,9 +132,6 @@ analysis = static_library('ovid_analysis', page, sequence_page, analysis_feed_fi
   override_options: cold, dependencies: [core_dep, nlohmann_json])
 view_dep = declare_dependency(link_with: analysis, dependencies: core_dep)
 
-history = static_library('ovid_history', analysis_history_files,
-  dependencies: [core_dep, nlohmann_json])
-
 drivers_sources = [drivers_disk_files, drivers_net_files]
 drivers = static_library('ovid_drivers', drivers_sources, dependencies: [view_dep, threads, zmq])
 net_dep = declare_dependency(link_with: drivers, dependencies: [view_dep, threads, zmq])
@@ -143,13 +141,15 @@ sim = static_library('ovid_sim', sim_files, sim_checkers_files, sim_faults_files
   dependencies: core_dep)
 sim_dep = declare_dependency(link_with: sim, dependencies: core_dep)
 
+# Some distributions have only the headers of toml++ and cpp-httplib, which are enough.
+tomlplusplus = dependency('tomlplusplus', method: 'pkg-config', include_type: 'system',
+  required: false)
+if not tomlplusplus.found()
+  cpp.has_header('toml++/toml.h', required: true)
+endif
 config_sources = [config_files, compat_json_config_files]
-config = static_library('ovid_config', config_sources,
-  override_options: cold, dependencies: [core_dep, nlohmann_json])
-
-tomlplusplus = dependency('tomlplusplus', include_type: 'system')
-service_file = static_library('ovid_service_file', config_service_files,
-  override_options: cold, dependencies: [core_dep, tomlplusplus])
+config = static_library('ovid_config', config_sources, config_service_files,
+  override_options: cold, dependencies: [core_dep, nlohmann_json, tomlplusplus])
 
 paxos_sources = [paxos_files, labs_paxos_files, compat_json_replication_files]
 paxos = static_library('ovid_paxos', paxos_sources, dependencies: core_dep)
@@ -163,12 +163,6 @@ three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commi
   dependencies: core_dep)
 
 kvs = static_library('ovid_kvs', kvs_files, dependencies: [core_dep, scripting, xxhash])
-
-kinds = static_library('ovid_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
-  compat_json_files, override_options: cold, dependencies: net_dep)
-
-compat = static_library('ovid_compat', compat_json_box_files, compat_json_kvs_files,
-  dependencies: core_dep)
 
 gateways = static_library('ovid_gateways', gateways_files, gateways_protocol_files,
   dependencies: net_dep)
@@ -196,35 +190,34 @@ app_settings = {
   'dependencies': [net_dep, cli11, libedit.partial_dependency(links: true, link_args: true), ncurses,
     nlohmann_json, prometheus, zlib],
 }
-server = static_library('ovid_server', os_files, server_log_files, server_node_files,
-  server_options_files, server_terminal_files, kwargs: app_settings)
-security = static_library('ovid_security', server_security_files, app_commands_keys_files,
-  override_options: cold, cpp_args: version_args, dependencies: [net_dep, tomlplusplus])
+server = static_library('ovid_server', compat_json_box_files, compat_json_kvs_files, os_files,
+  server_log_files, server_node_files, server_options_files, server_terminal_files,
+  kwargs: app_settings)
+# What runs agents in a real box or in a simulated one.
+hosting = static_library('ovid_hosting', kinds_files, kinds_agents_files, kinds_examples_files,
+  compat_json_files, server_service_files,
+  harness_files, harness_checkers_files, harness_clients_files, harness_faults_files,
+  override_options: cold, cpp_args: version_args, dependencies: net_dep)
 operator_sources = [operator_files]
 operator = static_library('ovid_operator', operator_sources,
   override_options: cold, dependencies: core_dep)
-service = static_library('ovid_service', server_service_files,
-  override_options: cold, cpp_args: version_args, dependencies: net_dep)
-operate = static_library('ovid_operate', app_commands_operate_files,
-  override_options: cold, dependencies: [net_dep, nlohmann_json])
-harness = static_library('ovid_harness',
-  harness_files, harness_checkers_files, harness_clients_files, harness_faults_files,
-  override_options: cold, dependencies: core_dep)
-explore = static_library('ovid_explore', explore_files, dependencies: core_dep)
+search = static_library('ovid_search', analysis_history_files, explore_files,
+  dependencies: [core_dep, nlohmann_json])
 # The web server of `ovid explore --serve`.
-httplib = dependency('cpp-httplib', include_type: 'system', required: false)
+httplib = dependency('cpp-httplib', method: 'pkg-config', include_type: 'system',
+  required: false)
 stepper_page = custom_target(input: 'explore/stepper/page/stepper.html',
   output: 'stepper_page.cpp',
   depend_files: ['analysis/view/page/sequence.js', 'explore/stepper/page/stepper.css',
     'explore/stepper/page/stepper.js'],
   command: [join_page, 'explore/stepper/server.hpp', 'ovid::stepper::kPage'])
 stepper = static_library('ovid_stepper', stepper_page, 'explore/stepper/server.cpp',
-  cpp_args: httplib.found() ? '-DOVID_HAS_HTTPLIB' : [],
+  cpp_args: httplib.found() or cpp.has_header('httplib.h') ? '-DOVID_HAS_HTTPLIB' : [],
   override_options: cold, dependencies: [view_dep, httplib, nlohmann_json, threads])
-explore_command = static_library('ovid_explore_command', app_commands_explore_files,
-  override_options: cold, dependencies: net_dep)
-deploy = static_library('ovid_deploy', app_commands_deploy_files,
-  override_options: cold, dependencies: [net_dep, nlohmann_json, tomlplusplus])
+tools = static_library('ovid_tools', server_security_files, app_commands_deploy_files,
+  app_commands_explore_files, app_commands_keys_files, app_commands_operate_files,
+  override_options: cold, cpp_args: version_args,
+  dependencies: [net_dep, nlohmann_json, tomlplusplus])
 commands = static_library('ovid_commands',
   app_files,
   cli_files,
@@ -240,9 +233,8 @@ commands = static_library('ovid_commands',
   override_options: cold, kwargs: app_settings)
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
-libraries = [core, explore, drivers, paxos, cluster, kvs, sim, history, three_phase_commit, server,
-  gateways, compat, kinds, analysis, config, service_file, security, deploy, operator, service,
-  operate, harness, explore_command, stepper, commands]
+libraries = [core, search, drivers, paxos, cluster, kvs, sim, three_phase_commit, server, gateways,
+  hosting, analysis, config, operator, tools, stepper, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.
