@@ -1,5 +1,5 @@
 # Packages, for demo and check, which set `here` to <repository>/python and source
-# python/lab/checkout.sh (it sets `repo`) first. Sourced, not run.
+# python/lab/checkout.sh (it sets `repo`) and build_folder.sh first. Sourced, not run.
 # shellcheck shell=dash disable=SC2154
 
 # packages <section>...: `<package> <what it provides>` for all of these sections of packages.txt,
@@ -59,17 +59,22 @@ can_be_had() {
 }
 
 # install_packages <section>...: asks for what is missing of these sections, as root or through
-# sudo; touches nothing else. False if something is still missing, except from [features] and
-# [optional]: that is named.
+# sudo; touches nothing else. False if something is still missing, except from [features],
+# [optional] and [extended]: that is named.
 install_packages() {
+    if in_conda_environment; then
+        echo "Packages: using those of the environment $CONDA_PREFIX."
+        return 0
+    fi
     if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-        echo "Packages: this is not Debian; install the equivalents of packages.txt yourself."
+        echo "Packages: this is not Debian; use environment.yml (docs/start/install.md), or install" \
+            "the equivalents of packages.txt."
         return 0
     fi
     needed='' optional='' number=$(clang_number)
     for section; do
         case $section in
-        features | optional) optional="$optional $(missing_packages "$section")" ;;
+        features | optional | extended) optional="$optional $(missing_packages "$section")" ;;
         *) needed="$needed $(missing_packages "$section")" ;;
         esac
     done

@@ -26,6 +26,18 @@ is_ours() {
     [ "$source" -ef "$repo" ] && source=$(recorded "$1" build) && [ "$source" -ef "$1" ]
 }
 
+# in_conda_environment: whether the compiler is that of an active environment, such as the one of
+# environment.yml. An environment without a compiler leaves the build to the system's packages.
+in_conda_environment() {
+    [ -n "${CONDA_PREFIX-}" ] && [ "$(command -v c++)" = "$CONDA_PREFIX/bin/c++" ]
+}
+
+# had_other_compiler <folder>: whether it was set up with another c++ than the one in PATH now.
+had_other_compiler() {
+    { read -r compiler; } 2>/dev/null <"$1/meson-private/compiler.txt" &&
+        [ "$compiler" != "$(command -v c++)" ]
+}
+
 # reason_to_renew <folder>: sets `reason` and is true if Meson or ninja would fail in this folder or
 # build another checkout.
 reason_to_renew() {
@@ -34,6 +46,8 @@ reason_to_renew() {
         reason="is a dangling symlink"
     elif [ -f "$1/meson-info/meson-info.json" ] && ! is_ours "$1"; then
         reason="was set up elsewhere (${source:-location unknown})"
+    elif in_conda_environment && had_other_compiler "$1"; then
+        reason="was set up outside the environment $CONDA_PREFIX"
     elif [ -e "$1/meson-private" ] || [ -e "$1/build.ninja" ]; then
         for file in build.ninja meson-info/meson-info.json meson-private/coredata.dat; do
             [ -f "$1/$file" ] || reason="is only partly configured"
@@ -94,6 +108,7 @@ installed() (
             /usr/local/share/pkgconfig ${LIBRARY_PATH-} ${PKG_CONFIG_PATH-} -maxdepth 3 \
             \( -name '*.pc' -o -name 'lib*.so' -o -name 'lib*.a' \)
         find -H $1 -maxdepth 1 ! -type d -perm /111
+        for directory in $1; do find -H "$directory/../conda-meta" -name '*.json'; done
     } 2>/dev/null | LC_ALL=C sort | cksum
 )
 
@@ -101,6 +116,8 @@ installed() (
 # same PATH, so that activating a virtual environment does not count as an installation.
 note_installed() {
     printf '%s\n' "$PATH" "$(installed "$PATH")" >"$1/meson-private/installed.txt"
+    [ -f "$1/meson-private/compiler.txt" ] ||
+        printf '%s\n' "$(command -v c++)" >"$1/meson-private/compiler.txt"
 }
 
 # forget_probes <folder>: Meson never looks again for what it did not find. If anything was

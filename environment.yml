@@ -1,0 +1,42 @@
+# Builds and tests Ovid on any Linux, without root. conda and mamba work like micromamba:
+#
+#   micromamba create -f environment.yml
+#   micromamba activate ovid
+#   ./demo && ./check
+#
+# No version is pinned. conda-forge has no lua-cjson, so this build's store runs no scripts.
+name: ovid
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  # ./demo
+  - gxx
+  - binutils
+  - meson
+  - ninja
+  - pkg-config
+  - python
+  - zeromq
+  - cppzmq
+  - fmt
+  - xxhash
+  - cli11
+  - nlohmann_json
+  - tomlplusplus
+  # Optional features; see `ovid features`
+  - zlib
+  - libedit
+  - ncurses
+  - prometheus-cpp
+  - cpp-httplib
+  - libsqlite
+  - pybind11
+  # ./check
+  - gtest
+  - rapidcheck
+  - expat
+  - git
+  - pytest
+  - redis-server  # has redis-cli
+  - redis-py
