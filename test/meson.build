@@ -13,10 +13,15 @@ property_env = {'RC_PARAMS': 'seed=1'}
 python = import('python').find_installation('python3')
 
 # Every test runs in namespaces of its own. The suite `long` runs only with `--setup all`.
+# docs/internals/tests.md says which suites each option of ./check runs.
 isolate = [python, '-B', meson.current_source_dir() / 'isolate.py']
-add_test_setup('quick', exe_wrapper: isolate, exclude_suites: ['long', 'lint'], is_default: true)
+add_test_setup('quick', exe_wrapper: isolate, exclude_suites: ['long', 'lint'],
+  env: {'OVID_QUICK': '1'})
+add_test_setup('ci', exe_wrapper: isolate, exclude_suites: ['long', 'lint'], is_default: true)
 add_test_setup('all', exe_wrapper: isolate, exclude_suites: 'lint')
+quick_system = ['system', 'quick']
 long_test = {'suite': 'long', 'env': {'OVID_LONG': '1'}, 'timeout': 1800}
+long_planted_test = long_test + {'suite': ['long', 'planted']}
 
 test_options = ['optimization=0']  # compiles fastest
 test_linker = cpp.get_supported_link_arguments('-fuse-ld=lld')

@@ -3,7 +3,8 @@ foreach name, programs : {
   'fixtures': [ovid], 'service': [ovid], 'service_data': [ovid], 'interface': [ovid, ovid_bench],
 }
   test('compat ' + name, python, args: ['-B', files(name + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300)
+    env: {'OVID': ovid.full_path()}, depends: programs, timeout: 300,
+    suite: name == 'interface' ? quick_system : 'system')
 endforeach
 
 if get_option('b_sanitize') == 'none'  # otherwise there is no library

@@ -19,12 +19,10 @@ foreach target, sources : fuzz_targets
 endforeach
 test('fuzz seeds', python, args: ['-B', files('corpus.py'), '--check'], suite: 'fuzz')
 
-# All fuzzers together run for a minute on two processors. They are built in
-# build-fuzz; without clang the test is skipped.
-if get_option('long_tests')
-  test('fuzz for a minute', python, args: ['-B', files('run'), '--seconds', '20'],
-    suite: 'long', timeout: 1200, is_parallel: false)
-endif
+# ./check --all passes another --seconds. The fuzzers are built in build-fuzz; without clang the test
+# is skipped.
+test('fuzzers', python, args: ['-B', files('run'), '--seconds', '20'],
+  suite: ['long', 'timed'], is_parallel: false, timeout: 0)
 
 if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_args = ['-fsanitize=fuzzer-no-link', '-fno-sanitize-recover=all']

@@ -2,7 +2,7 @@
 # python/threephase/process.
 configure_file(input: 'process.in', output: 'process', configuration: {'ovid': ovid.full_path()})
 # Two scripts that start with b cover total failure; those with t try each order of recovery.
-foreach name, part : {'': ['system', '[!t]*'], ' long': ['long', 't*']}
+foreach name, part : {'': [quick_system, '[!t]*'], ' long': ['long', 't*']}
   test('grading threephase' + name, python,
     args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
       '--process', meson.current_build_dir(), '--strict', '--jobs', '4', '--only', part[1]],

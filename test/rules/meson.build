@@ -1,6 +1,7 @@
 # suite rules: rules for every source file. A rule that cannot be checked here is skipped.
 foreach rule : ['layers', 'sizes', 'formatting', 'scripts', 'links', 'public_headers']
-  test('rule ' + rule, python, args: ['-B', files(rule + '.py')], suite: 'rules', timeout: 120)
+  test('rule ' + rule, python, args: ['-B', files(rule + '.py')], timeout: 120,
+    suite: rule == 'formatting' ? 'rules' : ['rules', 'quick'])
 endforeach
 compile_headers = ['-B', files('headers.py'), cpp.cmd_array(), get_option('cpp_args')]
 test('rule headers', python, args: compile_headers, suite: 'rules', timeout: 300)

@@ -59,6 +59,21 @@ class PackagesTest(CommandsTest):
         self.assertIn("not Debian", self.run_command("demo"))
         self.assertIn("ninja -C build ovid", self.calls())
 
+    def test_a_conda_environment_with_a_compiler_needs_no_packages(self) -> None:
+        prefix = self.folder / "environment"
+        (prefix / "bin").mkdir(parents=True)
+        active = {"CONDA_PREFIX": str(prefix), "PATH": f"{prefix}/bin:{self.tools}"}
+        self.lack("libfmt-dev")
+        self.assertIn("installing libfmt-dev", self.run_command("demo", **active))
+        self.calls()
+        self.lack("libfmt-dev")
+        (prefix / "bin/c++").touch(0o755)
+        self.assertIn("set up outside the environment", self.run_command("demo", **active))
+        output = self.run_command("check", **active)
+        self.assertIn(f"using those of the environment {prefix}", output)
+        self.assertNotIn("set up outside", output)
+        self.assertEqual(self.apt_calls(), [])
+
 
 class OptionalPackagesTest(CommandsTest):
     OPTIONAL = ("iproute2", "clang-format-14", "clang-14", "libclang-rt-14-dev", "gnuplot-nox",
@@ -81,44 +96,44 @@ class OptionalPackagesTest(CommandsTest):
         self.not_root()
         self.assertIn("continuing without prometheus-cpp-dev", self.run_command("demo"))
 
-    def test_only_ci_needs_the_linters(self) -> None:
-        self.lack("mypy")
+    def test_only_ci_needs_the_linters_and_the_browser(self) -> None:
+        self.lack("mypy", "chromium")
         self.assertIn("all installed", self.run_command("check"))
-        self.assertIn("installing mypy", self.run_command(".ci/run"))
+        self.assertIn("installing mypy chromium", self.run_command(".ci/run"))
 
     def test_check_continues_without_what_is_optional_and_names_it(self) -> None:
         self.not_root()
         for missing in (["gnuplot-nox"], ["iproute2", "clang-format-14"], list(self.OPTIONAL)):
             self.lack(*missing)
             self.assertIn(f"Packages: continuing without {' '.join(missing)} (optional).\n",
-                          self.run_command("check", "--fast"))
+                          self.run_command("check", "--ci"))
         self.lack("gnuplot-nox", "libgtest-dev")
         self.assertIn("install --no-install-recommends libgtest-dev\n",
-                      self.run_command("check", status=1))
+                      self.run_command("check", "--ci", status=1))
 
     def test_no_password_is_requested_for_what_is_optional(self) -> None:
         self.tool("id", "#!/bin/sh\necho 1000\n")
         self.tool("sudo", '#!/bin/sh\necho "sudo $*" >>"$TOOLS/calls"\n'
                           'echo "sudo: a password is required" >&2\nexit 1\n')
         self.lack("gnuplot-nox")
-        output = self.run_command("check", "--fast")
+        output = self.run_command("check", "--ci")
         self.assertIn("Packages: continuing without gnuplot-nox (optional).\n", output)
         self.assertNotIn("could not be installed", output)
         self.assertEqual(self.apt_calls(), ["sudo -n true"])
 
     def test_what_is_optional_is_installed_by_root(self) -> None:
         self.lack(*self.OPTIONAL)
-        self.assertNotIn("without", self.run_command("check", "--fast"))
+        self.assertNotIn("without", self.run_command("check", "--ci"))
         self.assertRegex(self.apt_calls()[1], " ".join(self.OPTIONAL) + "$")
 
     def test_what_is_optional_does_not_prevent_the_rest(self) -> None:
         self.lack("gnuplot-nox", "libgtest-dev")
         self.write("refused", "gnuplot-nox")
-        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "--fast"))
+        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "--ci"))
         self.assertIn("libgtest-dev", (self.tools / "installed").read_text().split())
         self.calls()
         self.write("failures", "first", "second")
-        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "--fast"))
+        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "--ci"))
 
     def test_what_a_package_provides_is_enough(self) -> None:
         self.not_root()
@@ -132,22 +147,22 @@ class OptionalPackagesTest(CommandsTest):
             self.lack("clang-14", "libclang-rt-14-dev")
             with (self.tools / "installed").open("a") as text:
                 text.write(f"clang-{number}\nlibclang-rt-{number}-dev\n")
-            self.assertIn("Packages: all installed.\n", self.run_command("check", "--fast"))
+            self.assertIn("Packages: all installed.\n", self.run_command("check", "--ci"))
         self.not_root()
         self.lack("clang-14")
         with (self.tools / "installed").open("a") as text:
             text.write("clang-15\n")
-        self.assertIn("without clang-14 (optional)", self.run_command("check", "--fast"))
+        self.assertIn("without clang-14 (optional)", self.run_command("check", "--ci"))
 
     def test_where_the_distribution_has_others_those_are_installed(self) -> None:
         self.lack(*self.OPTIONAL)
         self.write("unknown", "clang-format-14", "clang-14", "libclang-rt-14-dev")
         self.write("clang", "19")
         self.assertIn("continuing without clang-format-14 (optional).\n",
-                      self.run_command("check", "--fast"))
+                      self.run_command("check", "--ci"))
         self.assertRegex(self.apt_calls()[1],
                          "iproute2 clang-19 libclang-rt-19-dev gnuplot-nox tshark$")
-        self.run_command("check", "--fast")
+        self.run_command("check", "--ci")
         self.assertEqual(self.apt_calls(), [])
 
 

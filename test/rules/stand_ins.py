@@ -109,6 +109,7 @@ class CommandsTest(unittest.TestCase):
         self.tests(passed=20)
 
     def tool(self, name: str, text: str) -> None:
+        (self.tools / name).unlink(missing_ok=True)  # may be a link to the real program
         (self.tools / name).write_text(text)
         (self.tools / name).chmod(0o755)
 

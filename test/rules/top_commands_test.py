@@ -1,4 +1,5 @@
 """What check, demo and .ci/run call and print; with stand-ins for meson and ninja."""
+import re
 import sys
 import unittest
 
@@ -75,7 +76,7 @@ class CheckTest(CommandsTest):
                 f"--print-errorlogs --timeout-multiplier 4 {options}")
 
     def test_by_default_there_is_one_build_and_no_long_test(self) -> None:
-        quick = ["ninja -C build", self.stage("tests", "--no-rebuild --setup quick")]
+        quick = ["ninja -C build installable", self.stage("tests", "--setup quick --suite quick")]
         self.assertTrue(self.run_command("check").endswith(" s\ncheck: everything passed\n"))
         self.assertEqual(self.calls(), [f"meson setup build {self.OPTIONS}", *quick])
         self.run_command("check", "--fast", OVID_SKIP_HINDERED="1")
@@ -83,7 +84,8 @@ class CheckTest(CommandsTest):
 
     def test_ci_adds_linters_and_sanitized_unit_tests(self) -> None:
         self.assertIn("sanitizers  20 passed, 0 failed", self.run_command(".ci/run"))
-        linters, setup, *rest = self.calls()[3:]
+        build, tests, linters, setup, *rest = self.calls()[1:]
+        self.assertEqual([build, tests], ["ninja -C build", self.stage("tests", "--setup ci")])
         self.assertEqual(linters, self.stage("linters", "--no-rebuild --suite lint"))
         self.assertIn("-Db_sanitize=address,undefined", setup)
         self.assertEqual(rest, ["ninja -C build-asan build.ninja",
@@ -95,32 +97,56 @@ class CheckTest(CommandsTest):
         path.write_text(f"#!/bin/sh\n{script}\n")
         path.chmod(0o755)
 
-    def test_all_counts_the_readme_in_a_fresh_system(self) -> None:
+    def test_release_counts_the_readme_in_a_fresh_system(self) -> None:
         for script, status, summary, total in (
-                ("true", 0, "passed in", "61 passed, 0 failed"),
+                ("true", 0, "passed in", "41 passed, 0 failed"),
                 ("echo skipped: needs root; exit 77", 0, "skipped: needs root",
-                 "60 passed, 0 failed, 1 skipped"),
-                ("false", 1, "failed; see", "60 passed, 1 failed")):
+                 "40 passed, 0 failed, 1 skipped"),
+                ("false", 1, "failed; see", "40 passed, 1 failed")):
             self.readme_ends_with(script)
-            output = self.run_command(".ci/run", "--all", status=status)
+            output = self.run_command(".ci/run", "--release", status=status)
             self.assertIn(f"\nreadme      {summary}", output)
             self.assertEqual(output.splitlines()[-1], total)
 
-    def test_all_adds_long_tests_and_every_suite_with_sanitizers(self) -> None:
+    def test_release_runs_long_tests_and_every_suite_with_sanitizers(self) -> None:
         self.readme_ends_with("true")
-        self.run_command("check", "--all")
+        self.run_command("check", "--release")
         calls = self.calls()
         self.assertIn("-Dlong_tests=true", calls[0])
-        self.assertIn(self.stage("tests", "--no-rebuild --setup all"), calls)
+        self.assertIn(self.stage(
+            "long", "--setup all --suite long --no-suite planted --no-suite timed"), calls)
         self.assertEqual(calls[-2:], ["ninja -C build-asan",
                                       self.stage("sanitizers", "--no-rebuild", "build-asan")])
+
+    def test_all_divides_its_time_between_fuzzing_and_fresh_seeds(self) -> None:
+        self.tool("date", "#!/bin/sh\necho 1000\n")
+        self.assertIn("OVID_SEED=7 ./check", self.run_command("check", "--all", OVID_SEED="7"))
+        self.assertEqual(self.calls()[-3:], [
+            self.stage("planted", "--setup all --suite planted"),
+            self.stage("fuzzing", "--no-rebuild --setup all fuzzers --test-args --seconds 367"),
+            self.stage("seeds", "--no-rebuild --setup all fresh seeds --verbose "
+                                "--test-args --seconds 5880 --first-seed 7")])
+        self.run_command("check", "--all", CHECK_MINUTES="1")
+        self.assertIn("--seconds 60 --first-seed", self.calls()[-1])
+
+    def test_each_run_of_all_has_other_seeds(self) -> None:
+        first, second = (re.findall(r"first seed +(\d+)", self.run_command("check", "--all"))
+                         for _ in range(2))
+        self.assertNotEqual(first, second)
+
+    def test_a_wrong_time_or_seed_is_reported_before_anything_is_built(self) -> None:
+        for name in ("CHECK_MINUTES", "OVID_SEED"):
+            for typed in ("", "0", "08", "1h", "-5", "9" * 20):
+                self.assertIn(f"{name}: `{typed}` is not a positive integer",
+                              self.run_command("check", "--all", status=2, **{name: typed}))
+        self.assertEqual(self.calls(), [])
 
     def test_the_build_of_demo_keeps_its_compiler_flags(self) -> None:
         self.run_command("demo")
         self.calls()
         self.run_command("check")
         self.assertEqual(self.calls()[:2], [f"meson configure build {self.OPTIONS}",
-                                            "ninja -C build"])
+                                            "ninja -C build installable"])
 
     def test_skipped_tests_are_named_with_the_reason(self) -> None:
         self.tests(passed=20, skipped=2)

@@ -23,7 +23,7 @@ foreach script : [
   scripts += files('scripts' / script + '.txt')
 endforeach
 test('scripts', python, args: ['-B', files('script_test.py'), ovid, scripts],
-  suite: 'sim', timeout: 120)
+  suite: ['sim', 'quick'], timeout: 120)
 
 # A short campaign: every promise holds, and the same seeds give the same runs.
 test('campaign', python, args: ['-B', files('campaign_test.py'), ovid],
@@ -50,7 +50,7 @@ if get_option('b_sanitize') == 'none'
   # The later labs: what is promised holds.
   foreach lab : ['threephase', 'paxos']
     campaign = ['sim', '--lab', lab, '--seconds', '10', '--seeds']
-    test('lab ' + lab, ovid, args: [campaign, '1..20'], suite: 'sim', timeout: 300)
+    test('lab ' + lab, ovid, args: [campaign, '1..20'], suite: ['sim', 'quick'], timeout: 300)
     test('lab ' + lab + ' long', ovid, args: [campaign, '1..300'], kwargs: long_test)
   endforeach
   # Replicas with a leader: a store whose clients must see it as one, and requests in a log.

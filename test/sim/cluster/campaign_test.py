@@ -1,7 +1,7 @@
-"""campaign_test.py PROGRAM NAME SEEDS: runs a campaign of campaigns.ini.
+"""campaign_test.py PROGRAM NAME: runs the first 40 seeds of a campaign of campaigns.ini.
 
 It passes if all invariants hold, requests are answered, and the named rare states are reached.
-SEEDS is a number, or `long` for $OVID_LONG_SEEDS, by default 10000.
+With OVID_QUICK=1 it runs five seeds, which need not reach the rare states.
 """
 import configparser
 import os
@@ -11,7 +11,14 @@ import subprocess
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
+REPOSITORY = HERE.parents[2]
 OPERATIONS_PER_SEED_MIN = 20
+
+
+def read_campaign(name):
+    campaigns = configparser.ConfigParser()
+    campaigns.read(HERE / "campaigns.ini")
+    return campaigns[name]
 
 
 def shortcomings(summary, seeds, states):
@@ -23,20 +30,18 @@ def shortcomings(summary, seeds, states):
     return found
 
 
-def main(program, name, seeds):
-    if seeds == "long":
-        seeds = os.environ.get("OVID_LONG_SEEDS", "10000")
-    campaigns = configparser.ConfigParser()
-    campaigns.read(HERE / "campaigns.ini")
-    campaign = campaigns[name]
+def main(program, name):
+    quick = os.environ.get("OVID_QUICK") == "1"
+    seeds = 5 if quick else 40
+    campaign = read_campaign(name)
     done = subprocess.run([pathlib.Path(program).resolve(), "sim", *campaign["run"].split(),
                            "--seeds", f"1..{seeds}", "--coverage"],
-                          cwd=HERE.parents[2], stdout=subprocess.PIPE, text=True)
+                          cwd=REPOSITORY, stdout=subprocess.PIPE, text=True)
     print(done.stdout, end="")
     if done.returncode != 0:
         return 1
-    states = campaign.get("reaches", "").strip().splitlines()
-    return "\n".join(shortcomings(done.stdout, int(seeds), states)) or 0
+    states = [] if quick else campaign.get("reaches", "").strip().splitlines()
+    return "\n".join(shortcomings(done.stdout, seeds, states)) or 0
 
 
 if __name__ == "__main__":

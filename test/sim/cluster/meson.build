@@ -6,14 +6,20 @@ stream = executable('stream', 'stream_main.cpp',
   override_options: cold, link_args: test_linker, dependencies: app_dep)
 simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next': ovid_next,
   'versions': stream}
+campaigns = []
 foreach line : import('fs').read('campaigns.ini').split('\n')
   if line.startswith('[')
     name = line.strip('[]')
-    args = ['-B', files('campaign_test.py'), simulators.get(name.split()[0], ovid), name]
-    test('campaign ' + name, python, args: [args, '40'], suite: 'sim', timeout: 600)
-    test('campaign @0@ long'.format(name), python, args: [args, 'long'], kwargs: long_test)
+    word = name.split()[0]
+    simulator = simulators.get(word, ovid)
+    test('campaign ' + name, python, args: ['-B', files('campaign_test.py'), simulator, name],
+      suite: word == 'next' ? 'sim' : ['sim', 'quick'], timeout: 600)
+    campaigns += [simulator, name]
   endif
 endforeach
+test('fresh seeds', python, args: ['-B', files('fresh_seeds.py'), ovid, campaigns],
+  suite: ['long', 'timed'], is_parallel: false, timeout: 0)
+test('fresh seeds runner', python, args: ['-B', files('fresh_seeds_test.py')], suite: 'sim')
 
 # The libraries that may hold bugs of planted.txt. Only those that do are compiled again.
 plantable = [core_sources, cluster_sources, kvs_files,
@@ -29,5 +35,5 @@ planted_cluster = custom_target('planted_cluster', input: 'planted.txt', output:
 cluster_planted = executable('cluster_planted', 'planted_test.cpp', planted_cluster,
   link_with: planted_search, build_by_default: false, kwargs: planted_settings)
 if get_option('long_tests') and get_option('b_sanitize') == 'none'
-  test('cluster planted', cluster_planted, workdir: meson.project_source_root(), kwargs: long_test)
+  test('cluster planted', cluster_planted, workdir: meson.project_source_root(), kwargs: long_planted_test)
 endif

@@ -6,5 +6,5 @@ if get_option('long_tests')
   test('core planted',
     executable('core_planted', 'hunt.cpp', planted_core,
       link_with: planted_search, kwargs: planted_settings),
-    kwargs: long_test)
+    kwargs: long_planted_test)
 endif

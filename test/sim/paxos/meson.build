@@ -8,7 +8,7 @@ planted_paxos = custom_target('planted_paxos.cpp',
 program = executable('paxos_planted', 'planted_test.cpp', planted_paxos,
   link_with: planted_search, kwargs: planted_settings)
 test('paxos planted', program, suite: 'sim', timeout: 300)
-test('paxos planted long', program, kwargs: long_test)
+test('paxos planted long', program, kwargs: long_planted_test)
 
 planted_replication = custom_target('planted_replication.cpp',
   input: ['planted_replication.txt', paxos_sources], output: 'planted_replication.cpp',

@@ -8,4 +8,4 @@ planted_three_phase_commit = custom_target('planted_three_phase_commit.cpp',
 program = executable('three_phase_commit_planted', 'planted_test.cpp', planted_three_phase_commit,
   link_with: planted_search, kwargs: planted_settings)
 test('three-phase commit planted', program, suite: 'sim', timeout: 300)
-test('three-phase commit planted long', program, kwargs: long_test)
+test('three-phase commit planted long', program, kwargs: long_planted_test)

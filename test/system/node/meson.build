@@ -3,7 +3,8 @@ foreach name : ['boxes', 'chat', 'configuration', 'data', 'doctor', 'feed', 'hos
     'hostile_mesh', 'limits', 'linearizable', 'log', 'metrics', 'options', 'paxos', 'promises', 'recording',
     'resources', 'signals', 'start_and_end']
   test('system ' + name.replace('_', ' '), python, args: ['-B', files(name + '_test.py'), '-v'],
-    env: system_env, depends: ovid, suite: 'system', timeout: 300)
+    env: system_env, depends: ovid, timeout: 300,
+    suite: name in ['chat', 'options'] ? quick_system : 'system')
 endforeach
 
 # The long forms use the default failure timeout, so they run alone.

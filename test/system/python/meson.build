@@ -9,11 +9,12 @@ if python_package.length() > 0
       'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial', 'versions'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
-      env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
+      env: package_env, depends: [python_package, ovid], timeout: 300,
+      suite: name in ['aliases', 'codec', 'tutorial'] ? quick_system : 'system')
   endforeach
   # It is quick, so that ./check builds the package that the README's first example needs.
   test('package readme', package_python, args: [package_runner, files('readme_test.py')],
-    env: package_env, depends: [python_package, ovid], suite: ['system', 'quick'], timeout: 300)
+    env: package_env, depends: [python_package, ovid], suite: quick_system, timeout: 300)
   foreach name : ['examples', 'pip']
     test('package ' + name + ' long', package_python,
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},
@@ -23,6 +24,6 @@ if python_package.length() > 0
     args: ['-B', files('newest_python.py'), meson.project_build_root()],
     depends: [python_package, ovid], suite: 'long', timeout: 3600)
 elif get_option('b_sanitize') == 'none'
-  test('package', python, suite: 'system',
+  test('package', python, suite: quick_system,
     args: ['-c', 'print("skipped: needs pybind11 and the headers of Python 3.11+"); exit(77)'])
 endif

@@ -5,12 +5,14 @@ foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_te
     'service_file_test', 'service_grid_test', 'service_monitor_test']
   test('operations ' + name.replace('_test', ''), python, args: ['-B', files(name + '.py')],
     env: {'OVID': ovid.full_path(), 'OVID_HELD_SYNC': held_sync.full_path()},
-    depends: [ovid, held_sync], suite: 'system', timeout: 300)
+    depends: [ovid, held_sync], timeout: 300,
+    suite: name in ['readme_test', 'service_grid_test'] ? quick_system : 'system')
 endforeach
 foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing', 'lifecycle',
     'shutdown', 'troubleshooting']
   test('service ' + name, python, args: ['-B', files(name + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
+    env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
+    suite: name in ['shutdown', 'troubleshooting'] ? quick_system : 'system')
 endforeach
 test('service damage', python, args: ['-B', files('damage_test.py')], env: system_env,
   depends: ovid, suite: 'system', timeout: 300)
@@ -32,7 +34,8 @@ endforeach
 foreach name : ['json_snapshots', 'redis', 'redis_applications', 'redis_differential',
     'redis_waiting', 'zmq_gateway']
   test('operations ' + name, python, args: ['-B', files(name + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
+    env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
+    suite: name == 'redis' ? quick_system : 'system')
 endforeach
 test('operations redis_differential long', python,
   args: ['-B', files('redis_differential_test.py')],

@@ -24,4 +24,4 @@ test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next
 formats = executable('formats', 'formats.cpp', override_options: test_options,
   implicit_include_directories: false,
   link_args: test_linker, link_with: [cluster, kvs, paxos], dependencies: core_dep)
-test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: 'unit')
+test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: ['unit', 'quick'])

@@ -5,5 +5,5 @@ if expat.found()
     executable('unit_text', 'writers_test.cpp',
       override_options: test_options, link_args: test_linker,
       dependencies: [app_dep, expat, gtest, nlohmann_json, rapidcheck]),
-    env: property_env, protocol: 'gtest', suite: 'unit', timeout: 300)
+    env: property_env, protocol: 'gtest', suite: ['unit', 'quick'], timeout: 300)
 endif
