@@ -10,7 +10,8 @@ void run_bench(BenchOptions options) {
   const auto path = access(beside.c_str(), X_OK) == 0 ? beside : program_in_path("ovid-bench");
   if (path.empty())
     throw base::CannotStart("ovid-bench is neither at " + beside +
-                            " nor in PATH; build it with: ninja -C build ovid-bench");
+                            " nor in PATH; it is not part of the Python package. Build it in a "
+                            "checkout with: ninja -C build ovid-bench");
   options.arguments.insert(options.arguments.begin(), path);
   exec_program(path, options.arguments);
 }
