@@ -11,6 +11,7 @@
 
 #include "compat/json/interface.hpp"
 #include "config/registry.hpp"
+#include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 #include "harness/judged.hpp"
 #include "harness/service_run.hpp"
@@ -23,8 +24,9 @@ namespace {
 /// Each agent runs directly on the node of its box.
 class JsonRun final : public Run {
  public:
-  JsonRun(const Scenario& scenario, std::uint64_t of)
-      : Run(scenario.files.front(), scenario.kinds, of) {
+  JsonRun(config::Configuration file, std::shared_ptr<const app::AgentKinds> all_kinds,
+          std::uint64_t of)
+      : Run(std::move(file), std::move(all_kinds), of) {
     for (const auto& [id, plan] : grid.agents)
       for (const std::string& name : kind_of(id).rare_states) coverage.states[name];
   }
@@ -84,15 +86,39 @@ config::Configuration randomized(const config::Configuration& file, const app::A
       // A named agent gets the same numbers in all files of a rehearsal.
       kind.randomize(varied, id,
                      plan.name.empty() ? random : generator_of(base::text_hash(plan.name, seed)));
-  if (file.is_service()) name_added_agents(varied, file);
   return varied;
 }
 
-std::shared_ptr<Run> make_run(Scenario scenario, std::uint64_t seed, bool randomize) {
-  for (std::size_t i = 0; randomize && i < scenario.files.size(); ++i)
-    scenario.replace(i, randomized(scenario.files[i], *scenario.kinds, seed));
-  if (scenario.specs.empty()) return std::make_shared<JsonRun>(scenario, seed);
-  return std::make_shared<ServiceRun>(std::move(scenario), seed);
+std::string simulate_json(const config::Configuration& file, const app::AgentKinds& all_kinds,
+                          sim::CampaignOptions& campaign) {
+  const auto kinds = std::make_shared<const app::AgentKinds>(all_kinds);
+  campaign.nodes = static_cast<int>(file.boxes.size());
+  campaign.cast = [file, kinds, randomize = campaign.draw](std::uint64_t seed, const auto&) {
+    return Run::cast_of(
+        std::make_shared<JsonRun>(randomize ? randomized(file, *kinds, seed) : file, kinds, seed));
+  };
+  return JsonRun(file, kinds, 0).describe();
+}
+
+std::string simulate_service(const Scenario& scenario, sim::CampaignOptions& campaign,
+                             sim::ServiceMode& service) {
+  campaign.nodes = static_cast<int>(scenario.boxes.size());
+  service.names = observe::Names(scenario.boxes);
+  service.message_faults = scenario.has_message_faults;
+  campaign.cast = [scenario](std::uint64_t seed, const sim::CampaignOptions& options) {
+    Scenario reduced = scenario;
+    reduced.reduction = options.reduction;
+    if (options.reduction.plain) reduced.faults.clear();
+    reduced.length = sim::length_of(options);
+    for (std::size_t i = 0; scenario.randomize && i < scenario.files.size(); ++i) {
+      config::Configuration varied = randomized(scenario.files[i], *scenario.kinds, seed);
+      name_added_agents(varied, scenario.files[i]);
+      reduced.replace(i, std::move(varied));
+    }
+    return Run::cast_of(std::make_shared<ServiceRun>(std::move(reduced), seed));
+  };
+  const std::shared_ptr<Run> run = std::make_shared<ServiceRun>(scenario, 0);
+  return run->describe();
 }
 
 }  // namespace
@@ -119,19 +145,10 @@ std::string rehearsal_obstacle(const std::vector<config::Configuration>& files) 
 
 std::string simulate(std::vector<config::Configuration> files, const app::AgentKinds& kinds,
                      sim::CampaignOptions& campaign) {
-  const Scenario scenario(std::move(files), kinds, campaign);
-  campaign.service = true;
-  campaign.nodes = static_cast<int>(scenario.boxes.size());
-  if (!scenario.specs.empty()) campaign.names = observe::Names(scenario.boxes);
-  campaign.message_faults = scenario.has_message_faults;
-  campaign.cast = [scenario](std::uint64_t seed, const sim::CampaignOptions& options) {
-    Scenario reduced = scenario;
-    reduced.reduction = options.reduction;
-    if (options.reduction.plain) reduced.faults.clear();
-    reduced.length = sim::length_of(options);
-    return Run::cast_of(make_run(std::move(reduced), seed, scenario.randomize));
-  };
-  return make_run(scenario, 0, false)->describe();
+  base::check(sim::has_workload(campaign.mode), "the mode is that of a configuration");
+  auto* service = std::get_if<sim::ServiceMode>(&campaign.mode);
+  if (!service) return simulate_json(files.front(), kinds, campaign);
+  return simulate_service({std::move(files), kinds, campaign, *service}, campaign, *service);
 }
 
 }  // namespace ovid::harness

@@ -14,7 +14,8 @@ namespace ovid::harness {
 std::string rehearsal_obstacle(const std::vector<config::Configuration>& files);
 
 /// Sets the nodes and the cast of the campaign, and returns lines that say what is checked. If
-/// `campaign.draw` is set, each seed varies the files with AgentKind::randomize.
+/// `campaign.draw` is set, each seed varies the files with AgentKind::randomize. `campaign.mode`
+/// must be JsonMode or ServiceMode, according to the format of the files.
 ///
 /// The grid is founded with the first file. A second one is applied at a random moment. With more,
 /// each seed applies a random sequence of all, and aborts some of the changes.

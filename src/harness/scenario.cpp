@@ -19,31 +19,30 @@ cluster::Spec simulated_spec(const Scenario& scenario, const config::Configurati
 }  // namespace
 
 Scenario::Scenario(std::vector<config::Configuration> all_files, const app::AgentKinds& all_kinds,
-                   const sim::CampaignOptions& campaign)
+                   const sim::CampaignOptions& campaign, const sim::ServiceMode& service)
     : files(std::move(all_files)),
       kinds(std::make_shared<const app::AgentKinds>(all_kinds)),
       randomize(campaign.draw),
-      checks_progress(campaign.progress),
+      checks_progress(service.progress),
       faults(campaign.faults),
       planned_length(campaign.length),
       length(campaign.length),
-      is_unreliable(campaign.delivery == sim::Delivery::Unreliable),
-      requires_replies(campaign.requires_replies),
+      is_unreliable(service.delivery == sim::Delivery::Unreliable),
+      requires_replies(service.requires_replies),
       restarts_agents(std::ranges::count(faults, sim::Verb::Crash) > 0 &&
                       campaign.fault_count == 0 && files.size() == 1) {
   for (const config::Configuration& file : files)
     for (const config::Box& box : file.boxes) boxes[box.name];
   cluster::BoxNumber next = 0;
   for (auto& [name, number] : boxes) number = next++;
-  for (const config::Configuration& file : files)
-    if (file.is_service()) specs.push_back(simulated_spec(*this, file));
+  for (const config::Configuration& file : files) specs.push_back(simulated_spec(*this, file));
   for (const cluster::Spec& spec : specs)
     for (const auto& [name, agent] : spec.agents)
-      has_message_faults |= !agent.routes.empty() && (campaign.delays || is_unreliable);
+      has_message_faults |= !agent.routes.empty() && (service.delays || is_unreliable);
 }
 
 void Scenario::replace(std::size_t index, config::Configuration file) {
-  if (!specs.empty() && file != files[index]) specs[index] = simulated_spec(*this, file);
+  if (file != files[index]) specs[index] = simulated_spec(*this, file);
   files[index] = std::move(file);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The files of a campaign, and the options that concern its harness.
+// The files of a service's campaign, and the options that concern its harness.
 
 #include <cstddef>
 #include <map>
@@ -17,7 +17,7 @@ namespace ovid::harness {
 /// Each seed has its own copy.
 struct Scenario {
   Scenario(std::vector<config::Configuration> all_files, const app::AgentKinds& all_kinds,
-           const sim::CampaignOptions& campaign);
+           const sim::CampaignOptions& campaign, const sim::ServiceMode& service);
 
   /// Replaces a file by one with the same boxes.
   void replace(std::size_t index, config::Configuration file);
@@ -27,7 +27,7 @@ struct Scenario {
   std::vector<config::Configuration> files;
   std::shared_ptr<const app::AgentKinds> kinds;
   std::map<std::string, cluster::BoxNumber> boxes;  ///< of all files; the numbers are node ids
-  std::vector<cluster::Spec> specs;                 ///< by file; none for a JSON configuration
+  std::vector<cluster::Spec> specs;                 ///< by file
   bool randomize;                                   ///< `--draw all`
   bool checks_progress;                             ///< `--progress`
   sim::Faults faults;                               ///< those that the campaign may inject

@@ -87,6 +87,20 @@ base::Duration broadcasts_until(const CampaignOptions& options, const PathQualit
 
 }  // namespace
 
+bool has_workload(const Mode& mode) {
+  return std::holds_alternative<JsonMode>(mode) || std::holds_alternative<ServiceMode>(mode);
+}
+
+bool has_message_faults(const Mode& mode) {
+  const auto* service = std::get_if<ServiceMode>(&mode);
+  return service && service->message_faults;
+}
+
+observe::Names names_of(const Mode& mode) {
+  const auto* service = std::get_if<ServiceMode>(&mode);
+  return service ? service->names : observe::Names();
+}
+
 base::Duration length_of(const CampaignOptions& options) {
   return std::min(options.length, options.reduction.actual(quiet_from(options.length)) + kRecovery);
 }
@@ -127,8 +141,10 @@ namespace {
 /// Boxes that are down or slow leave a protocol little time to go wrong, so some seeds have only
 /// message faults.
 bool spares_boxes(const CampaignOptions& options, std::uint64_t seed) {
-  return options.message_faults && options.draw && options.fault_count == 0 &&
-         SeededRandom(seed ^ 0x7370617265).chance(options.delivery == Delivery::Ordered ? 1 : 2, 3);
+  const auto* service = std::get_if<ServiceMode>(&options.mode);
+  return service && service->message_faults && options.draw && options.fault_count == 0 &&
+         SeededRandom(seed ^ 0x7370617265)
+             .chance(service->delivery == Delivery::Ordered ? 1 : 2, 3);
 }
 
 std::vector<Action> schedule_of(const CampaignOptions& options, std::uint64_t seed) {
@@ -139,8 +155,8 @@ std::vector<Action> schedule_of(const CampaignOptions& options, std::uint64_t se
                         .faults = options.faults,
                         .count = options.fault_count,
                         .permanent = drawn.permanent,
-                        .swarm = options.service && options.draw,
-                        .service = options.service},
+                        .swarm = has_workload(options.mode) && options.draw,
+                        .service = has_workload(options.mode)},
                        seed);
 }
 
@@ -162,8 +178,8 @@ SyncTime sync_time_of(std::uint64_t seed) {
                 std::array<SyncTime, 4>{{{0us, 0us}, {100us, 2ms}, {1ms, 50ms}, {0ms, 400ms}}});
 }
 
-bool has_creatures(const CampaignOptions& options, std::uint64_t seed) {
-  switch (options.creatures) {
+bool has_creatures(const PlainMode& plain, std::uint64_t seed) {
+  switch (plain.creatures) {
     case Creatures::Never:
       return false;
     case Creatures::Always:
@@ -231,22 +247,24 @@ Setting setting_of(const CampaignOptions& options, std::uint64_t seed) {
                      .healthy = options.healthy,
                      .record = options.record,
                      .broadcasts = options.broadcasts,
-                     .names = options.names};
-  world.traces_links = options.traces_links || options.names.empty();
-  if (options.service && options.draw)
+                     .names = names_of(options.mode)};
+  if (const auto* service = std::get_if<ServiceMode>(&options.mode))
+    world.traces_links = service->traces_links;
+  if (has_workload(options.mode) && options.draw)
     world.kills_inside_turns = SeededRandom(seed ^ 0x6b696c6c).chance(1, 2);
   std::shared_ptr<const Coverage> coverage;
-  if (options.cast) {
+  const auto* plain = std::get_if<PlainMode>(&options.mode);
+  if (!plain) {
     coverage = set_cast(world, options.cast(seed, options));
     if (options.wipes_any_disk) world.permit_wipe = nullptr;
     world.calm_at = quiet_from(length_of(options));
-  } else if (has_creatures(options, seed)) {
+  } else if (has_creatures(*plain, seed)) {
     world.make_agents = creatures_of(drawn.nodes, seed);
     world.creatures = true;
   } else {
-    world.questions = options.questions;
+    world.questions = plain->questions;
   }
-  if (options.cast || world.creatures) {
+  if (!plain || world.creatures) {
     if (options.draw) world.sync = sync_time_of(seed);
     if (world.restless) world.sync.max = std::min(world.sync.max, kRestlessSyncMax);
     world.crashes_until = crashes_until(options);
@@ -343,6 +361,7 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
   const std::vector<Action> actions = actions_of(options, seed);
   const std::vector<std::size_t> faults = chosen_faults(options, seed);
   const std::vector<Action> schedule = schedule_of(options, seed);
+  const observe::Names names = names_of(options.mode);
   std::deque<std::string> last;
   std::string action;               // the last one that has begun
   std::set<std::string> not_wiped;  // actions
@@ -350,7 +369,7 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
     if (line.ends_with(kNotWiped)) not_wiped.insert(action);
     if (line.starts_with("t=")) action = line;
     last.push_back(line);
-    if (last.size() > (options.names.empty() ? kLastEvents : kLastAgentEvents)) last.pop_front();
+    if (last.size() > (names.empty() ? kLastEvents : kLastAgentEvents)) last.pop_front();
   });
   std::string text =
       fmt::format("seed {} violates an invariant: {}\n", seed, verdict.violation.value_or("?"));
@@ -358,7 +377,7 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
     text += fmt::format("  faults needed, {} of {}{}\n", faults.size(), schedule.size(),
                         faults.empty() ? "" : ":");
   for (std::size_t i = 0; i < faults.size(); ++i) {
-    const std::string fault = text_of(actions[i], options.names);
+    const std::string fault = text_of(actions[i], names);
     text += fmt::format("    {}: {}{}\n", faults[i], fault,
                         not_wiped.contains(fault) ? " (not wiped: a power cut)" : "");
   }

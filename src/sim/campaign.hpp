@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "sim/faults/schedule.hpp"
@@ -54,7 +55,41 @@ enum class Delivery : std::uint8_t {
   Unreliable,  ///< they are also lost, repeated and reordered
 };
 
+/// Nodes with the agents of CampaignOptions::make_agents, or with creatures.
+struct PlainMode {
+  std::vector<std::string> questions{};  ///< lines for those agents, sent to get answers
+  Creatures creatures = Creatures::Never;
+};
+
+/// The nodes of a lab, with their masters.
+struct LabMode {};
+
+/// The boxes of a JSON configuration.
+struct JsonMode {};
+
+/// The boxes of a service.
+struct ServiceMode {
+  Delivery delivery = Delivery::Ordered;
+  bool progress = false;          ///< also check that no minority stalls the service
+  bool requires_replies = false;  ///< a call that goes unanswered without any fault is a failure
+  bool traces_links = false;      ///< trace the events of boxes, besides those of agents
+  bool delays = false;            ///< the fault `delay`, which the cast injects
+  // Set together with the cast:
+  observe::Names names{};       ///< of the boxes
+  bool message_faults = false;  ///< the cast has routes, and disturbs the messages on them
+};
+
+/// What a campaign runs, with the options that only this mode obeys.
+using Mode = std::variant<PlainMode, LabMode, JsonMode, ServiceMode>;
+
+/// Whether the agents have clients of their own. Then `draw` chooses the faults by swarm.
+bool has_workload(const Mode& mode);
+bool has_message_faults(const Mode& mode);
+/// Empty if nodes go by their ids.
+observe::Names names_of(const Mode& mode);
+
 struct CampaignOptions {
+  Mode mode{};
   int nodes = 5;  ///< 0: the seed decides, 1 to 9
   base::Duration length = std::chrono::seconds(30);
   Faults faults;
@@ -73,30 +108,19 @@ struct CampaignOptions {
   /// Replaces that of `links`. 0: 64 KiB or two long texts, or, if `draw`, drawn from there on.
   std::size_t unacked_bytes_max = 0;
   Host::MakeAgents make_agents;
-  /// Instead of make_agents, for agents that depend on the seed or are judged together; may be
-  /// empty.
+  /// Instead of make_agents in every mode but PlainMode: the agents depend on the seed, or are
+  /// judged together.
   std::function<Cast(std::uint64_t seed, const CampaignOptions& options)> cast{};
-  std::vector<std::string> questions{};  ///< lines for agents of make_agents, sent to get answers
   /// Clients send nothing in this last part of a run, so that all they have sent can arrive. On
   /// poor paths that part is longer.
   base::Duration silent_end = std::chrono::seconds(2);
-  Creatures creatures = Creatures::Never;
   bool draw_path = false;  ///< the seed also draws the quality of all paths, poor ones as well
   std::size_t long_text_bytes = kLongTextBytes;
   bool healthy = false;  ///< check that the grid is (WorldOptions); the faults are Verb::Poor
   std::optional<std::vector<std::size_t>> only_faults;  ///< indices in the schedule; nullopt: all
   record::Writer::Output record{};  ///< gets a recording of the run (WorldOptions); may be empty
-  /// The cast is a configuration with its own workload. If `draw`, faults are chosen by swarm.
-  bool service = false;
-  bool broadcasts = true;       ///< see OutsiderOptions
-  bool wipes_any_disk = false;  ///< ignore Cast::permit_wipe
-  bool progress = false;        ///< the cast also checks that no minority stalls it
-  observe::Names names{};       ///< of the boxes of a service
-  bool traces_links = false;    ///< also if it is a service, whose trace shows its agents
-  Delivery delivery = Delivery::Ordered;
-  bool delays = false;            ///< the fault `delay`, which the cast injects
-  bool message_faults = false;    ///< the cast has routes, and disturbs the messages on them
-  bool requires_replies = false;  ///< a call that goes unanswered without any fault is a failure
+  bool broadcasts = true;           ///< see OutsiderOptions
+  bool wipes_any_disk = false;      ///< ignore Cast::permit_wipe
   Reduction reduction{};
   std::optional<base::Duration> stop_at{};  ///< ends the run there, without its final checks
 };
@@ -107,7 +131,8 @@ base::Duration length_of(const CampaignOptions& options);
 /// The limit of unacknowledged bytes in a run whose seed does not draw it.
 inline std::size_t unacked_bytes_max(const CampaignOptions& options) {
   // Backpressure does not slow the agents of a service, so they need the limit of a real node.
-  if (options.service && options.unacked_bytes_max == 0) return link::Config().unacked_bytes_max;
+  if (has_workload(options.mode) && options.unacked_bytes_max == 0)
+    return link::Config().unacked_bytes_max;
   return options.unacked_bytes_max > 0
              ? options.unacked_bytes_max
              : std::max(std::size_t{64} << 10, 2 * options.long_text_bytes);

@@ -25,41 +25,37 @@ std::vector<node::Hosted> make_chatroom(base::NodeId) {
                      std::make_unique<agents::ChatroomPromises>());
 }
 
-sim::CampaignOptions everything() {
+sim::CampaignOptions everything(sim::Creatures creatures = sim::Creatures::BySeed) {
   sim::CampaignOptions options;
   options.faults = std::get<sim::Faults>(sim::parse_faults("all"));
   options.draw = true;
   options.nodes = 0;
   options.make_agents = make_chatroom;
-  options.questions = {"get", "alive", "count"};
-  options.creatures = sim::Creatures::BySeed;
+  options.mode = sim::PlainMode{{"get", "alive", "count"}, creatures};
   return options;
 }
 
 sim::CampaignOptions bad_disks() {
-  sim::CampaignOptions options = everything();
+  sim::CampaignOptions options = everything(sim::Creatures::Always);
   options.faults = std::get<sim::Faults>(sim::parse_faults("all,disk"));
-  options.creatures = sim::Creatures::Always;
   return options;
 }
 
 sim::CampaignOptions quiet() {
-  sim::CampaignOptions options = everything();
+  sim::CampaignOptions options = everything(sim::Creatures::Never);
   options.faults = std::get<sim::Faults>(sim::parse_faults("poor"));
   options.fault_count = 1;
   options.nodes = 2;
   options.length = std::chrono::seconds(110);
-  options.creatures = sim::Creatures::Never;
   options.links.silence_max = link::kSilenceMax;
   return options;
 }
 
 sim::CampaignOptions healthy_on(const sim::PathQuality& path) {
-  sim::CampaignOptions options = everything();
+  sim::CampaignOptions options = everything(sim::Creatures::Never);
   options.faults = {};
   options.draw = false;
   options.nodes = 3;
-  options.creatures = sim::Creatures::Never;
   options.long_text_bytes = kLongTextBytes;
   options.network.path = path;
   options.links.silence_max = link::kSilenceMax;

@@ -231,9 +231,10 @@ sim::CampaignOptions options_of(std::uint64_t seed) {
   sim::CampaignOptions options;
   options.nodes = kNodesMin + static_cast<int>(seed % 3);
   options.length = std::chrono::seconds(10);
-  options.faults = std::get<sim::Faults>(sim::parse_faults(app::faults_of(app::Lab::Paxos)));
+  options.faults = std::get<sim::Faults>(sim::parse_faults("all,disk"));
   options.draw = true;
   options.links = link::Config::for_grid({}, options.nodes, options.nodes);
+  options.mode = sim::LabMode();
   app::choose_lab(app::Lab::Paxos, options);
   return options;
 }

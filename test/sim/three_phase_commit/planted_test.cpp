@@ -24,6 +24,7 @@ sim::CampaignOptions options_of(std::uint64_t seed) {
   options.faults = {sim::Verb::Crash};
   options.fault_count = 20;
   options.links = link::Config::for_grid({}, options.nodes, options.nodes);
+  options.mode = sim::LabMode();
   app::choose_lab(app::Lab::ThreePhase, options);
   return options;
 }

@@ -242,6 +242,7 @@ TEST(OrderedNetwork, AllowsEveryOrderThatTheSimulatorProduces) {
   const app::AgentKinds kinds = numberers(order, false);
   const config::Configuration service = parsed(kNumberers, kinds);
   sim::CampaignOptions campaign;
+  campaign.mode = sim::ServiceMode();
   campaign.faults = std::get<sim::Faults>(sim::parse_faults("all"));
   campaign.length = 20s;
   campaign.broadcasts = false;

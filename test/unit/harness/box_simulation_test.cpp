@@ -121,7 +121,7 @@ std::optional<std::string> first_broken(const AgentKind& changed, std::uint64_t 
     if (each.type.name == changed.type.name) each = changed;
   const auto grid = std::make_shared<const config::Configuration>(grid_of(*kinds));
   sim::CampaignOptions campaign;
-  campaign.nodes = 4;
+  campaign.mode = sim::JsonMode();
   campaign.faults = std::get<sim::Faults>(sim::parse_faults("all,disk"));
   campaign.links = link::Config::for_grid({}, 4, 4);
   campaign.draw = true;
@@ -187,7 +187,7 @@ TEST(BoxSimulation, FindsReplicasThatNeverCommit) {
           "attrs": {"myid": 7, "replicas": [1], "mode": "script"}, "routes": {"1": {"1": 2}}}})";
   const auto same = [](const std::string& host) { return std::optional(host); };
   sim::CampaignOptions campaign;
-  campaign.nodes = 2;
+  campaign.mode = sim::JsonMode();
   harness::simulate(
       {std::get<config::Configuration>(config::read(wrong_port, types_of(kinds), same))}, kinds,
       campaign);

@@ -143,7 +143,7 @@ std::map<std::string, int> kills_inside_turns(const CampaignOptions& campaign,
 TEST(Campaigns, KillCreaturesAtEveryPlaceOfATurn) {
   CampaignOptions campaign = options("crash");
   campaign.nodes = 3;
-  campaign.creatures = Creatures::Always;
+  campaign.mode = PlainMode{.creatures = Creatures::Always};
   campaign.fault_count = 1;
   const auto times = kills_inside_turns(campaign, 200);
   const auto at_least = [&](const std::string& what, int count) {

@@ -10,13 +10,6 @@
 #include "labs/three_phase_commit/process.hpp"
 
 namespace ovid::app {
-
-/// Three-phase commit takes a process that it does not hear for dead. So nothing may make a living
-/// one silent.
-const char* faults_of(Lab lab) {
-  return lab == Lab::ThreePhase ? "crash,power_cut,duplicate,drift" : "all,disk";
-}
-
 namespace {
 
 /// The masters of Lab 2 are silent for so long at the end, or for a third of a short run: proposers
@@ -45,7 +38,6 @@ void choose_lab(Lab lab, sim::CampaignOptions& campaign) {
   campaign.make_agents = [](const sim::Birth&) {
     return node::alone("three-phase-commit", std::make_unique<three_phase_commit::Process>());
   };
-  campaign.questions = {};
   campaign.broadcasts_per_s = 0;
   campaign.draw = false;
   campaign.may_last = true;

@@ -10,8 +10,6 @@ namespace ovid::app {
 
 enum class Lab : std::uint8_t { None, ThreePhase, Paxos };
 
-/// The faults that its protocol is made for, as `--faults` has them.
-const char* faults_of(Lab lab);
 /// Prepares runs of this lab. It chooses agents, their masters and what is promised; everything
 /// else stays as it is.
 void choose_lab(Lab lab, sim::CampaignOptions& campaign);

@@ -60,23 +60,12 @@ const Choices<SimAgents> kAgents{{"chatroom", SimAgents::Chatroom},
                                  {"creatures", SimAgents::Creatures},
                                  {"both", SimAgents::Both}};
 
-void choose(SimAgents agents, sim::CampaignOptions& campaign) {
-  campaign.make_agents = make_chatroom;
-  campaign.questions = {"get", "alive", "count"};
-  switch (agents) {
-    case SimAgents::Chatroom:
-      break;
-    case SimAgents::Echo:
-      campaign.make_agents = make_echo;
-      campaign.questions = {};
-      break;
-    case SimAgents::Creatures:
-      campaign.creatures = sim::Creatures::Always;
-      break;
-    case SimAgents::Both:
-      campaign.creatures = sim::Creatures::BySeed;
-      break;
-  }
+sim::PlainMode plain_mode_of(SimAgents agents) {
+  if (agents == SimAgents::Echo) return {};
+  sim::PlainMode plain{.questions = {"get", "alive", "count"}};
+  if (agents == SimAgents::Creatures) plain.creatures = sim::Creatures::Always;
+  if (agents == SimAgents::Both) plain.creatures = sim::Creatures::BySeed;
+  return plain;
 }
 
 const Choices<Lab> kLabs{
@@ -124,21 +113,38 @@ bool faults_wanted(const sim::CampaignOptions& campaign) {
 /// If the seed decides the size of the grid, a grid of one node may have no faults.
 bool faults_expected(const sim::CampaignOptions& campaign) {
   return faults_wanted(campaign) &&
-         ((campaign.nodes != 0 && !campaign.message_faults) || campaign.only_faults);
+         ((campaign.nodes != 0 && !sim::has_message_faults(campaign.mode)) || campaign.only_faults);
+}
+
+/// What `--faults all` stands for in each mode.
+struct DefaultFaults {
+  const char* operator()(const sim::PlainMode&) const { return "all"; }
+  const char* operator()(const sim::LabMode&) const { return "all,disk"; }
+  const char* operator()(const sim::JsonMode&) const { return "all,disk,disk_wipe"; }
+  const char* operator()(const sim::ServiceMode&) const {
+    return "all,disk,disk_wipe,disk_cut,disk_copy";
+  }
+};
+
+std::string faults_of(const RawSim& raw, const sim::Mode& mode) {
+  if (raw.faults != "all") return raw.faults;
+  // Three-phase commit takes a silent process for dead, so no fault may silence a living one.
+  if (raw.lab == Lab::ThreePhase) return "crash,power_cut,duplicate,drift";
+  if (raw.lab == Lab::Paxos) return DefaultFaults()(sim::LabMode());
+  return raw.healthy ? "poor" : std::visit(DefaultFaults(), mode);
 }
 
 /// Reads the options about faults, paths and whether the grid must be healthy. Returns what is
 /// wrong.
 std::optional<std::string> choose_faults(const RawSim& raw, sim::CampaignOptions& campaign) {
-  std::string wanted = raw.healthy && raw.faults == "all" ? "poor" : raw.faults;
-  if (!raw.file.empty() && wanted == "all") wanted = "all,disk,disk_wipe";
+  const std::string wanted = faults_of(raw, campaign.mode);
   campaign.wipes_any_disk = raw.faults != "all";
-  if (raw.lab != Lab::None && raw.faults == "all") wanted = faults_of(raw.lab);
+  auto* const service = std::get_if<sim::ServiceMode>(&campaign.mode);
   std::vector<std::string_view> of_boxes;
   for (std::size_t at = 0; at <= wanted.size();) {
     const std::string_view word = base::halves_of(std::string_view(wanted).substr(at), ',').first;
     at += word.size() + 1;
-    campaign.delays |= raw.script.empty() && (word == "all" || word == "delay");
+    if (service) service->delays |= raw.script.empty() && (word == "all" || word == "delay");
     if (word != "delay") of_boxes.push_back(word);
   }
   auto faults =
@@ -158,30 +164,52 @@ std::optional<std::string> choose_faults(const RawSim& raw, sim::CampaignOptions
   return std::nullopt;
 }
 
-/// Makes the campaign run `raw.file`. Returns the error if it cannot.
-std::optional<std::string> simulate_file(const RawSim& raw, SimOptions& options) {
+/// Empty unless an option is given that only a service file can obey.
+std::string_view service_option_in(const RawSim& raw) {
+  if (raw.progress) return "--progress";
+  if (raw.delivery != sim::Delivery::Ordered) return "--network unreliable";
+  if (raw.faults == "delay") return "--faults delay";
+  if (raw.require_replies) return "--require-replies";
+  return raw.reduction.empty() ? "" : "--case";
+}
+
+/// Reads FILE and the files of --apply. Returns what is wrong.
+std::optional<std::string> read_files(const RawSim& raw,
+                                      std::vector<config::Configuration>& files) {
+  if (raw.file.empty() && !raw.apply.empty())
+    return "--apply needs the FILE that the grid starts with";
+  if (raw.file.empty()) return std::nullopt;
   std::vector<std::string> paths{raw.file};
   for (std::string_view left = raw.apply; !left.empty(); left = base::halves_of(left, ',').second)
     paths.emplace_back(base::halves_of(left, ',').first);
-  std::vector<config::Configuration> files;
   for (const std::string& path : paths) {
     auto file = read_offline(path, raw.kinds);
     if (std::holds_alternative<Unusable>(file)) return path + " cannot be used";
     files.push_back(std::get<config::Configuration>(std::move(file)));
   }
-  if (raw.progress && files.front().name.empty()) return "--progress needs a service file";
   if (const std::string why = harness::rehearsal_obstacle(files); !why.empty())
     return "--apply: " + why;
-  const bool is_service = files.front().is_service();
+  return std::nullopt;
+}
+
+sim::Mode mode_of(const RawSim& raw, const std::vector<config::Configuration>& files) {
+  if (files.empty() && raw.lab == Lab::None) return plain_mode_of(raw.agents);
+  if (files.empty()) return sim::LabMode();
+  if (!files.front().is_service()) return sim::JsonMode();
+  return sim::ServiceMode{.delivery = raw.delivery,
+                          .progress = raw.progress,
+                          .requires_replies = raw.require_replies,
+                          .traces_links = raw.links || !raw.script.empty()};  // it names boxes
+}
+
+/// Makes the campaign run the files.
+void simulate_files(const RawSim& raw, std::vector<config::Configuration> files,
+                    SimOptions& options) {
   if (!raw.script.empty()) options.campaign.faults.clear();  // the harness injects none of its own
   options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign);
   for (const AgentKind& kind : raw.kinds)
     if (const auto* runner = dynamic_cast<const CampaignRunner*>(kind.loader.get()))
       options.checks += runner->skipped_checks();
-  if (is_service && raw.faults == "all" && !raw.healthy)
-    for (const sim::Verb loss : {sim::Verb::DiskCut, sim::Verb::DiskCopy})
-      options.campaign.faults.push_back(loss);
-  return std::nullopt;
 }
 
 /// How long silence limits may become by themselves in a grid with these paths and faults.
@@ -210,7 +238,7 @@ int no_fault(const SimOptions& options) {
 /// Whether the run differs from the one that its seed and --only-faults give.
 bool has_case(const sim::CampaignOptions& campaign) {
   return campaign.reduction != sim::Reduction() ||
-         (campaign.message_faults && campaign.only_faults);
+         (sim::has_message_faults(campaign.mode) && campaign.only_faults);
 }
 
 /// For a run of this seed, with these faults.
@@ -257,10 +285,10 @@ std::string short_case(const std::string& text, std::uint64_t seed) try {
 
 int report_failure(const SimOptions& options, std::uint64_t seed) {
   sim::CampaignOptions campaign = options.campaign;
-  if (options.shrink && campaign.names.empty())
-    campaign.only_faults = sim::shrink(campaign, seed);
-  else if (options.shrink)
+  if (options.shrink && std::holds_alternative<sim::ServiceMode>(campaign.mode))
     campaign = sim::shrink_service(std::move(campaign), seed);
+  else if (options.shrink)
+    campaign.only_faults = sim::shrink(campaign, seed);
   SimRecording recording = recording_of(options, campaign, seed);
   campaign.record = recording.output();
   const std::string command = has_case(campaign) ? options.command + " --case " +
@@ -292,12 +320,13 @@ int run_range(const SimOptions& options) {
                            base::counted(runs.seeds, "seed"), nodes_text(options.campaign.nodes),
                            std::chrono::duration<double>(options.campaign.length).count(),
                            runs.delivered));
-  if (options.campaign.service)
+  const bool has_workload = sim::has_workload(options.campaign.mode);
+  if (has_workload)
     print_result(fmt::format("{} completed\n{}{}",
                              base::counted(runs.coverage.operations, "operation"), options.checks,
                              skipped_in(runs.coverage, runs.seeds)));
   print_warnings(runs.coverage, runs.seeds);
-  if (options.campaign.service && runs.coverage.operations == 0)
+  if (has_workload && runs.coverage.operations == 0)
     print_error("warning: no request got a reply; check the return routes and the workload\n");
   if (options.coverage) {
     print_result(runs.coverage.states.empty() ? "rare states: none declared\n" : "rare states:\n");
@@ -378,7 +407,7 @@ std::optional<std::string> choose_part(const RawSim& raw, sim::CampaignOptions& 
     if (!campaign.only_faults)
       return fmt::format("--only-faults {} is not none or a list of numbers in 0..{}",
                          raw.only_faults, kFaultsMax - 1);
-    if (campaign.message_faults) campaign.reduction.message_faults.emplace();
+    if (sim::has_message_faults(campaign.mode)) campaign.reduction.message_faults.emplace();
   }
   if (raw.reduction.empty()) return std::nullopt;
   if (!raw.script.empty()) return "--case cannot be combined with --script";
@@ -390,14 +419,6 @@ std::optional<std::string> choose_part(const RawSim& raw, sim::CampaignOptions& 
                        raw.reduction);
   campaign.reduction = *std::move(reduction);
   return std::nullopt;
-}
-
-/// Empty unless an option is given that only a service file can obey.
-std::string_view service_option_in(const RawSim& raw) {
-  if (raw.delivery != sim::Delivery::Ordered) return "--network unreliable";
-  if (raw.faults == "delay") return "--faults delay";
-  if (raw.require_replies) return "--require-replies";
-  return raw.reduction.empty() ? "" : "--case";
 }
 
 /// The options that affect a run and differ from their defaults, without those that select one.
@@ -516,22 +537,19 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   options.seeds = *seeds;
   options.only_faults = raw.only_faults;
   sim::CampaignOptions& campaign = options.campaign;
+  std::vector<config::Configuration> files;
+  if (const auto wrong = read_files(raw, files)) return *wrong;
+  campaign.mode = mode_of(raw, files);
+  if (const std::string_view option = service_option_in(raw);
+      !option.empty() && !std::holds_alternative<sim::ServiceMode>(campaign.mode))
+    return fmt::format("{} needs a service file", option);
   if (const auto wrong = choose_faults(raw, campaign)) return *wrong;
-  const bool grid = !raw.file.empty();
-  if (!grid && raw.progress) return "--progress needs a service file";
-  if (!grid && !raw.apply.empty()) return "--apply needs the FILE that the grid starts with";
   campaign.nodes = raw.nodes == 0 && !raw.script.empty() ? kScriptNodes : raw.nodes;
   campaign.length = std::chrono::microseconds(static_cast<std::int64_t>(raw.seconds * 1e6));
   campaign.draw = raw.draw;
-  campaign.progress = raw.progress;
-  campaign.traces_links = raw.links || !raw.script.empty();  // scenarios are about boxes
-  campaign.delivery = raw.delivery;
-  campaign.requires_replies = raw.require_replies;
   campaign.fault_count = raw.fault_count;
-  if (const auto error = grid ? simulate_file(raw, options) : std::nullopt) return *error;
-  if (const std::string_view option = service_option_in(raw);
-      !option.empty() && campaign.names.empty())
-    return fmt::format("{} needs a service file", option);
+  const bool grid = !files.empty();
+  if (grid) simulate_files(raw, std::move(files), options);
   if (const auto wrong = choose_part(raw, campaign)) return *wrong;
   const double broadcasts = raw.broadcasts_per_s >= 0 ? raw.broadcasts_per_s
                             : grid                    ? 0
@@ -539,16 +557,16 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   campaign.broadcasts = broadcasts > 0;
   campaign.broadcasts_per_s = grid && broadcasts == 0 ? kBroadcastsPerSecond : broadcasts;
   campaign.links = link::Config::for_grid({}, campaign.nodes, campaign.nodes);
-  if (!campaign.names.all().empty())
+  if (std::holds_alternative<sim::ServiceMode>(campaign.mode))
     campaign.links.first_window_records = link::kServiceWindowRecords;
   campaign.links.silence_max = silence_max_of(raw, campaign);
   campaign.unacked_bytes_max = static_cast<std::size_t>(raw.unacked_kib_max) << 10;
   campaign.long_text_bytes = static_cast<std::size_t>(raw.long_text_bytes);
-  choose(raw.agents, campaign);
+  campaign.make_agents = raw.agents == SimAgents::Echo ? make_echo : make_chatroom;
   choose_lab(raw.lab, campaign);
   if (raw.script.empty() && faults_wanted(campaign) &&
       !sim::room_for_faults(campaign.nodes == 0 ? base::kNodesMax : campaign.nodes, campaign.length,
-                            campaign.service))
+                            sim::has_workload(campaign.mode)))
     return fmt::format("--faults {}: no fault fits into {} s of {}; use --faults none", raw.faults,
                        raw.seconds, nodes_text(campaign.nodes));
   options.kinds = raw.kinds;

@@ -37,7 +37,8 @@ std::variant<SimOptions, std::string> options_in(const record::Inputs& inputs,
 std::variant<sim::Setting, std::string> setting_of(const SimOptions& options,
                                                    const std::string& scenario) {
   const sim::CampaignOptions& campaign = options.campaign;
-  auto actions = sim::parse_script(scenario, campaign.nodes, campaign.length, campaign.names);
+  const observe::Names names = sim::names_of(campaign.mode);
+  auto actions = sim::parse_script(scenario, campaign.nodes, campaign.length, names);
   if (auto* what = std::get_if<std::string>(&actions)) return std::move(*what);
   sim::WorldOptions world{.nodes = campaign.nodes,
                           .seed = options.seeds.first,
@@ -45,11 +46,12 @@ std::variant<sim::Setting, std::string> setting_of(const SimOptions& options,
                           .links = campaign.links,
                           .network = campaign.network,
                           .healthy = campaign.healthy};
-  world.names = campaign.names;
+  world.names = names;
   world.scenario = true;
   world.broadcasts_until = campaign.length;
-  auto coverage =
-      campaign.service ? sim::set_cast(world, campaign.cast(world.seed, campaign)) : nullptr;
+  auto coverage = sim::has_workload(campaign.mode)
+                      ? sim::set_cast(world, campaign.cast(world.seed, campaign))
+                      : nullptr;
   world.permit_wipe = nullptr;
   world.links.unacked_bytes_max = sim::unacked_bytes_max(campaign);
   return sim::Setting{std::move(world), std::get<std::vector<sim::Action>>(std::move(actions)),
