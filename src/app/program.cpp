@@ -43,12 +43,10 @@
 namespace ovid::app {
 namespace {
 
+/// Of a node, or of a box of a JSON configuration.
 std::vector<node::Hosted> agents_of(const NodeOptions& options, GrowingMemory& chatrooms_memory,
                                     base::RandomSource& disturbing) {
   const BoxOptions& here = options.box;
-  if (here.grid.is_service())
-    return node::alone(options.agent,
-                       kind_of(node_kinds(chatrooms_memory), options.agent).make({}));
   const AgentKinds kinds = node_kinds(chatrooms_memory, here.grid.boxes);
   auto agents = compat::agents_of_box(here.kinds, here.grid, here.box,
                                       {options.agent, kind_of(kinds, options.agent).make({})});
@@ -93,18 +91,20 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
         options.recording, options.mesh.self, options.mesh.nodes, chronicle,
         [&](const std::string& what) { process.log.read(observe::OptionRemark{what}); });
   };
-  if (!box.grid.is_service()) start_recording();
   GrowingMemory memory(agents::ChatLog::kChunkBytesMax);  // outlives replies in the context
   sim::SeededRandom disturbing(box.seed ? *box.seed : process.random.next());
-  std::vector<node::Hosted> agents = agents_of(options, memory, disturbing);
-  cluster::Supervisor* supervisor =
-      box.grid.is_service()
-          ? &add_supervisor(agents, options,
-                            options.recording.wanted() ? &agent_recording : nullptr)
-          : nullptr;
+  std::vector<node::Hosted> agents;
+  cluster::Supervisor* supervisor = nullptr;
+  if (box.grid.is_service()) {
+    agents = node::alone(options.agent, kind_of(node_kinds(memory), options.agent).make({}));
+    supervisor =
+        &add_supervisor(agents, options, options.recording.wanted() ? &agent_recording : nullptr);
+  } else {
+    start_recording();
+    agents = agents_of(options, memory, disturbing);
+  }
   if (!process.terminal && (supervisor || !box.grid.agents.empty()))  // they may print
-    process.terminal.emplace(box.typed ? reader_of_terminal(box.kinds, box.grid, box.box)
-                                       : std::nullopt);
+    process.terminal.emplace(box.reader);
   std::optional<Chat> chat;
   if (options.chat) chat.emplace(agents.front().agent, stream);
   // Outlives the sockets: they close at once, while the disk finishes what it has begun.
@@ -188,8 +188,6 @@ int configuration_status(int usual) {
 /// False, after printing the reason, if the keys are missing or invalid.
 bool load_keys(NodeOptions& options) try {
   options = with_node_keys(options);
-  if (const BoxOptions& box = options.box; box.grid.is_service())
-    options.mesh.key = box_key(box.grid, box.name(), {box.file, box.key});
   return true;
 } catch (const base::CannotStart& error) {
   fail_program(error.what());

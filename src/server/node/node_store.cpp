@@ -71,8 +71,7 @@ NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions&
     if (needed_ && options.data.empty())
       throw base::CannotStart(fmt::format("agent {} needs a store; specify --data DIR", each.name));
   }
-  if (options.box.grid.agents.empty() || options.box.grid.is_service() || options.data.empty())
-    return;
+  if (!options.box.matches_store) return;
   const config::Configuration& grid = options.box.grid;
   auto matched =
       compat::match_store({grid, options.box.box, options.data, stores_in(options.data),

@@ -68,13 +68,11 @@ FeedOptions feed_of_box(const CLI::App& run, RawNode raw, const std::string& gri
 }
 
 /// The interactive agents that this box may host.
-std::vector<config::PhysicalId> interactive_agents(const AgentKinds& kinds,
-                                                   const config::Configuration& grid,
-                                                   std::size_t box) {
+std::vector<config::PhysicalId> interactive_agents(const BoxOptions& here) {
   std::vector<config::PhysicalId> found;
-  for (const auto& [id, plan] : grid.agents)
-    if ((plan.box == box || std::ranges::count(plan.boxes, box) > 0) &&
-        kind_of(kinds, plan).talks_to_person)
+  for (const auto& [id, plan] : here.grid.agents)
+    if ((plan.box == here.box || std::ranges::count(plan.boxes, here.box) > 0) &&
+        kind_of(here.kinds, plan).talks_to_person)
       found.push_back(id);
   return found;
 }
@@ -96,22 +94,93 @@ void replace_outdated_file(config::Configuration& service, const RawBox& raw,
     service = std::move(*applied);
 }
 
+using BoxOrError = std::variant<NodeOptions, Answer, std::string>;
+
+bool has_default_log(const CLI::App& run, const RawBox& raw) {
+  return raw.log_folder.empty() && !raw.debug && is_open(run, "--log-level");
+}
+
+/// What both kinds of box have in common, or an error if the grid has no such box.
+BoxOrError common_options(const CLI::App& run, RawBox& raw, const Surroundings& surroundings,
+                          const config::Configuration& grid) {
+  const auto box = find_box(grid, raw.box);
+  if (!box)
+    return fmt::format("{} has no box {}; there are {}", raw.file, raw.box, names_of_boxes(grid));
+  const config::Box& own = grid.boxes[*box];
+  raw.node.id = static_cast<int>(*box);
+  raw.node.nodes = static_cast<int>(grid.boxes.size());
+  raw.node.nodes_here = std::min(raw.node.nodes_here, raw.node.nodes);
+  if (raw.node.nodes_here == 0)
+    raw.node.nodes_here =
+        static_cast<int>(std::ranges::count(grid.boxes, own.host, &config::Box::host));
+  complete_node(run, surroundings.variable, raw.node);
+  NodeOptions options = options_of(raw.node);
+  place(options, grid);
+  raw.node.base_port = own.port;
+  options.feed = feed_of_box(run, raw.node, compat::grid_name(grid), surroundings);
+  if (raw.debug) options.log.severity = base::Severity::Debug;
+  if (!raw.log_folder.empty())
+    options.log_file = fmt::format("{}/{}.log", raw.log_folder, own.name);
+  options.box = {.grid = grid,
+                 .box = *box,
+                 .kinds = surroundings.kinds,
+                 .file = raw.file,
+                 .key = raw.node.key};
+  return options;
+}
+
+BoxOrError json_box(const CLI::App& run, RawBox& raw, const Surroundings& surroundings,
+                    const config::Configuration& grid, const compat::Disturbance& disturbance) {
+  if (!raw.probe_socket.empty()) return "--probe-socket requires a service file";
+  BoxOrError made = common_options(run, raw, surroundings, grid);
+  auto* const options = std::get_if<NodeOptions>(&made);
+  if (!options) return made;
+  BoxOptions& box = options->box;
+  options->links.grid = compat::grid_name(grid);
+  options->data = raw.data;
+  // A box keeps what it has when other boxes get more agents.
+  options->store = {.grid = box.name(), .nodes = 1, .node = 0, .agents = {}};
+  box.matches_store = !grid.agents.empty() && !raw.data.empty();
+  box.disturbance = disturbance;
+  if (raw.seed >= 0) box.seed = static_cast<std::uint64_t>(raw.seed);
+  if (has_default_log(run, raw)) options->log = log_beside_chat(options->log);
+  const auto readers = interactive_agents(box);
+  if (readers.empty() || raw.input_for_none) return made;
+  box.reader = compat::address_of(grid, readers.front()).agent;
+  if (readers.size() > 1)
+    options->remarks.push_back(
+        fmt::format("{} agents are interactive; only agent {} reads the terminal", readers.size(),
+                    readers.front().value));
+  return made;
+}
+
 /// Its identity is its name, and its node id and peers are only known once it runs.
-void adapt_to_service(NodeOptions& options, const RawBox& raw) {
-  const std::string& service = options.box.grid.name;
-  const config::Box& box = options.box.grid.boxes[options.box.box];
-  if (box.bind && !options.mesh.bind)
-    options.mesh.bind = net::Address{box.bind->host, box.bind->port};
-  options.mesh.nodes = options.links.nodes = cluster::kBoxesMax;
-  options.mesh.dynamic = options.links.dynamic = true;
-  options.links.grid = service;
-  options.links.first_window_records = link::kServiceWindowRecords;
-  options.data = raw.data.empty() ? "" : raw.data + "/" + service;
-  options.store.grid = service + "/" + box.name;
+BoxOrError service_box(const CLI::App& run, RawBox& raw, const Surroundings& surroundings,
+                       config::Configuration service) {
+  if (!is_open(run, "--loss") || !raw.delay_ms.empty())
+    return "--loss and --delay-ms require a JSON configuration; use `ovid sim` to inject faults";
+  replace_outdated_file(service, raw, surroundings.kinds);
+  BoxOrError made = common_options(run, raw, surroundings, service);
+  auto* const options = std::get_if<NodeOptions>(&made);
+  if (!options) return made;
+  BoxOptions& box = options->box;
+  if (const auto& bind = service.boxes[box.box].bind; bind && !options->mesh.bind)
+    options->mesh.bind = net::Address{bind->host, bind->port};
+  options->mesh.nodes = options->links.nodes = cluster::kBoxesMax;
+  options->mesh.dynamic = options->links.dynamic = true;
+  options->links.grid = service.name;
+  options->links.first_window_records = link::kServiceWindowRecords;
+  options->data = raw.data.empty() ? "" : raw.data + "/" + service.name;
+  options->store = {.grid = service.name + "/" + box.name(), .nodes = 1, .node = 0, .agents = {}};
   // Subscribers use the mesh port.
-  if (!options.feed.chosen && !raw.node.feed.none) options.feed.endpoint = "inproc://feed";
-  options.box.trust_local_keys = raw.trust_local_keys;
-  options.box.probe_socket = raw.probe_socket;
+  if (!options->feed.chosen && !raw.node.feed.none) options->feed.endpoint = "inproc://feed";
+  box.trust_local_keys = raw.trust_local_keys;
+  box.probe_socket = raw.probe_socket;
+  if (interactive_agents(box).empty()) return made;
+  if (has_default_log(run, raw)) options->log = log_beside_chat(options->log);
+  // The supervisor forwards lines, wherever the agent is placed.
+  if (!raw.input_for_none) box.reader = agent::AgentId{1};
+  return made;
 }
 
 }  // namespace
@@ -144,15 +213,6 @@ std::optional<std::size_t> find_box(const config::Configuration& grid, const std
   const std::string address = resolved(*host);
   return place_of(
       [&](const config::Box& each) { return each.port == port && resolved(each.host) == address; });
-}
-
-std::optional<agent::AgentId> reader_of_terminal(const AgentKinds& kinds,
-                                                 const config::Configuration& grid,
-                                                 std::size_t box) {
-  const auto readers = interactive_agents(kinds, grid, box);
-  if (readers.empty()) return std::nullopt;
-  // The supervisor forwards lines, wherever the agent is placed.
-  return grid.is_service() ? agent::AgentId{1} : compat::address_of(grid, readers.front()).agent;
 }
 
 std::string names_of_boxes(const config::Configuration& grid) {
@@ -202,51 +262,8 @@ std::variant<NodeOptions, Answer, std::string> box_options_of(const CLI::App& ru
   auto file = read_configuration(raw.file, surroundings.kinds, masters);
   if (const auto* unusable = std::get_if<Unusable>(&file)) return Answer{"", unusable->exit_status};
   auto& grid = std::get<config::Configuration>(file);
-  if (grid.is_service() && (!is_open(run, "--loss") || !raw.delay_ms.empty()))
-    return "--loss and --delay-ms require a JSON configuration; use `ovid sim` to inject faults";
-  if (!grid.is_service() && !raw.probe_socket.empty())
-    return "--probe-socket requires a service file";
-  if (grid.is_service()) replace_outdated_file(grid, raw, surroundings.kinds);
-  const auto box = find_box(grid, raw.box);
-  if (!box)
-    return fmt::format("{} has no box {}; there are {}", raw.file, raw.box, names_of_boxes(grid));
-  const std::string& host = grid.boxes[*box].host;
-  raw.node.id = static_cast<int>(*box);
-  raw.node.nodes = static_cast<int>(grid.boxes.size());
-  raw.node.nodes_here = std::min(raw.node.nodes_here, raw.node.nodes);
-  if (raw.node.nodes_here == 0)
-    raw.node.nodes_here = static_cast<int>(
-        std::count_if(grid.boxes.begin(), grid.boxes.end(),
-                      [&host](const config::Box& each) { return each.host == host; }));
-  complete_node(run, surroundings.variable, raw.node);
-  NodeOptions options = options_of(raw.node);
-  place(options, grid);
-  options.links.grid = compat::grid_name(grid);
-  options.data = raw.data;
-  // A box keeps what it has when other boxes get more agents.
-  options.store = {.grid = grid.boxes[*box].name, .nodes = 1, .node = 0, .agents = {}};
-  raw.node.base_port = grid.boxes[*box].port;
-  options.feed = feed_of_box(run, raw.node, options.links.grid, surroundings);
-  if (raw.debug) options.log.severity = base::Severity::Debug;
-  if (!raw.log_folder.empty())
-    options.log_file = fmt::format("{}/{}.log", raw.log_folder, grid.boxes[*box].name);
-  else if (!raw.debug && is_open(run, "--log-level") &&
-           (!grid.is_service() || reader_of_terminal(surroundings.kinds, grid, *box)))
-    options.log = log_beside_chat(options.log);
-  const auto readers = interactive_agents(surroundings.kinds, grid, *box);
-  if (readers.size() > 1 && !raw.input_for_none && !grid.is_service())
-    options.remarks.push_back(
-        fmt::format("{} agents are interactive; only agent {} reads the terminal", readers.size(),
-                    readers.front().value));
-  std::optional<std::uint64_t> seed;
-  if (raw.seed >= 0) seed = static_cast<std::uint64_t>(raw.seed);
-  options.box = {
-      std::move(grid),   *box, {raw.loss, delay->first, delay->second}, seed, !raw.input_for_none,
-      surroundings.kinds};
-  options.box.file = raw.file;
-  options.box.key = raw.node.key;
-  if (options.box.grid.is_service()) adapt_to_service(options, raw);
-  return options;
+  if (grid.is_service()) return service_box(run, raw, surroundings, std::move(grid));
+  return json_box(run, raw, surroundings, grid, {raw.loss, delay->first, delay->second});
 }
 
 }  // namespace ovid::app

@@ -32,10 +32,6 @@ struct RawBox {
 std::optional<std::size_t> find_box(const config::Configuration& grid, const std::string& text);
 /// All of them, for people.
 std::string names_of_boxes(const config::Configuration& grid);
-/// The agent of the box's node that gets standard input, if any does.
-std::optional<agent::AgentId> reader_of_terminal(const AgentKinds& kinds,
-                                                 const config::Configuration& grid,
-                                                 std::size_t box);
 
 void declare_run(CLI::App& run, RawBox& raw);
 /// The Go implementation of Ovid writes options with one dash, "-loss=0.1". With "-log", the log

@@ -62,13 +62,15 @@ struct RawNode {
 struct BoxOptions {
   config::Configuration grid;
   std::size_t box = 0;  ///< its place in `grid`, which is the node's id
-  compat::Disturbance disturbance;
-  std::optional<std::uint64_t> seed;  ///< of the disturbance; nullopt: another one each time
-  bool typed = true;                  ///< an agent that talks to a person may read standard input
-  AgentKinds kinds{};                 ///< those of `grid` and others
-  // For a service:
+  AgentKinds kinds{};   ///< those of `grid` and others
   std::string file{};
-  std::string key{};  ///< the value of --key
+  std::string key{};                       ///< the value of --key
+  std::optional<agent::AgentId> reader{};  ///< the agent of the node that gets standard input
+  // For a JSON configuration:
+  compat::Disturbance disturbance{};
+  std::optional<std::uint64_t> seed{};  ///< of the disturbance; nullopt: another one each time
+  bool matches_store = false;           ///< its store may be from an earlier version of the file
+  // For a service:
   bool trust_local_keys = false;
   std::string probe_socket{};  ///< empty: none
 

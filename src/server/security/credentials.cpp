@@ -75,6 +75,7 @@ bool is_exposed(const config::Gateway& gateway) {
 
 std::vector<std::string> security_objections(const config::Configuration& service,
                                              const std::string& file) {
+  if (!service.is_service()) return {};
   std::vector<std::string> objections;
   const auto object = [&](const std::string& problem, bool may_opt_out) {
     objections.push_back(
@@ -82,7 +83,7 @@ std::vector<std::string> security_objections(const config::Configuration& servic
                     may_opt_out ? ", or set security = \"none\" on a trusted network" : ""));
   };
   const bool keyed = uses_keys(service);
-  const bool opted_out = service.security == "none" || !service.is_service();
+  const bool opted_out = service.security == "none";
   for (const config::Box& box : service.boxes) {
     const bool local =
         net::is_loopback_host(box.host) && (!box.bind || net::is_loopback_host(box.bind->host));

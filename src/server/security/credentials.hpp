@@ -29,7 +29,8 @@ std::string key_directory(const config::Configuration& grid, const std::string& 
 bool uses_keys(const config::Configuration& service);
 /// Whether it listens beyond loopback.
 bool is_exposed(const config::Gateway& gateway);
-/// Why the service must not be started or applied as it is; empty if it may.
+/// Why the service must not be started or applied as it is; empty if it may, and for a JSON
+/// configuration.
 std::vector<std::string> security_objections(const config::Configuration& service,
                                              const std::string& file);
 

@@ -52,6 +52,7 @@ NodeOptions with_node_keys(NodeOptions options) {
           fmt::format("box {} has no key, so it cannot listen on {}; run `ovid keys {}`, "
                       "or set security = \"none\" on a trusted network",
                       options.box.name(), listener.host, options.box.file));
+    mesh.key = box_key(grid, options.box.name(), {options.box.file, options.box.key});
     return options;
   }
   const std::string directory = find_key_directory(options.box.key, options.box.file);

@@ -15,8 +15,8 @@ config::Configuration with_public_keys(config::Configuration grid, const std::st
 /// `chosen`, or else the key directory of the JSON file if it exists; empty if there is neither.
 std::string find_key_directory(const std::string& chosen, const std::string& file);
 
-/// Loads the node's keys, or adds a warning if it listens beyond loopback without any. A box of a
-/// service file keeps its options. Throws base::CannotStart.
+/// Loads the node's keys, also for a box of a service. Listening beyond loopback without any is an
+/// error for such a box, and otherwise adds a warning. Throws base::CannotStart.
 NodeOptions with_node_keys(NodeOptions options);
 
 }  // namespace ovid::app

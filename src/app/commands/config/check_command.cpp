@@ -23,9 +23,8 @@ int run_check(const CheckOptions& options) {
   const auto result = read_configuration(options.file, options.kinds, options.master_ports);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
-  if (configuration.is_service())
-    for (const std::string& each : security_objections(configuration, options.file))
-      print_error(base::on_one_line(fmt::format("{}: warning: {}", options.file, each)) + "\n");
+  for (const std::string& each : security_objections(configuration, options.file))
+    print_error(base::on_one_line(fmt::format("{}: warning: {}", options.file, each)) + "\n");
   print_result(fmt::format("{}: no errors; {}, {}\n", base::on_one_line(options.file),
                            base::counted(configuration.agents.size(), "agent"),
                            configuration.boxes.size() == 1

@@ -162,8 +162,7 @@ std::string json_with_findings(Json object, const std::vector<Finding>& findings
   return object.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-int run_remote_doctor(RemoteGrid plan, const DoctorOptions& options) {
-  if (!plan.grid.is_service()) plan.grid = with_public_keys(plan.grid, options.key);
+int run_remote_doctor(const RemoteGrid& plan, const DoctorOptions& options) {
   zmq::context_t context = net::make_context();
   net::OperatorClient client(context, operator_key(plan.grid, {plan.file, options.key}));
   const Clock::time_point end = Clock::now() + kSettlingMax;
@@ -217,10 +216,12 @@ std::variant<DoctorOptions, std::string> doctor_options_of(const RawDoctor& raw)
     const auto* grid = std::get_if<config::Configuration>(&file);
     if (grid == nullptr) return "invalid configuration " + raw.file;
     if (grid->is_service())
-      return DoctorOptions{{}, raw.json, raw.node.key, {{*grid, grid->name, raw.file}}};
+      return DoctorOptions{
+          {}, raw.json, raw.node.key, {{*grid, grid->name, raw.file, file_fingerprint(*grid)}}};
     DoctorOptions options{plan_of(raw, *grid), raw.json,
                           find_key_directory(raw.node.key, raw.file)};
-    if (!options.key.empty()) options.remote = {*grid, options.plan.grid, raw.file};
+    if (!options.key.empty())
+      options.remote = {with_public_keys(*grid, options.key), options.plan.grid, raw.file};
     return options;
   }
   if (raw.node.nodes == 0 && !raw.node.peers.empty()) return "--peer needs --nodes";
@@ -258,7 +259,9 @@ int run_doctor(const DoctorOptions& options, const Surroundings& surroundings) {
   if (options.remote) return run_remote_doctor(*options.remote, options);
   const GridPlan plan = completed(options.plan);
   if (plan.mesh.nodes == 0) throw base::CannotStart(nobody_runs(options.plan));
-  if (!options.key.empty()) return run_remote_doctor({grid_of(plan.mesh), plan.grid, ""}, options);
+  if (!options.key.empty())
+    return run_remote_doctor({with_public_keys(grid_of(plan.mesh), options.key), plan.grid, ""},
+                             options);
   const Clock::time_point end = Clock::now() + kSettlingMax;
   Examination examination = examine(plan, surroundings);
   std::vector<Finding> findings = diagnose(examination);

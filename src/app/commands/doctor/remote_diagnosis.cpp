@@ -83,7 +83,7 @@ std::optional<Finding> diagnose_remote(const RemoteGrid& plan, const RemoteBox& 
         "other_file",
         fmt::format("it runs another file, as box {} of the grid \"{}\"", found.name, found.grid),
         "correct the address, or restart that process with this configuration");
-  if (plan.grid.is_service() && found.fingerprint != file_fingerprint(plan.grid))
+  if (found.fingerprint != plan.fingerprint)
     return finding(
         "other_file", "it runs another file, with different boxes, agents, gateways or keys",
         fmt::format("compare them with `ovid apply {} --dry-run`; if this file is already applied "

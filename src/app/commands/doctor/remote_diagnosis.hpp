@@ -18,6 +18,7 @@ struct RemoteGrid {
   config::Configuration grid;  ///< with its public keys
   std::string name;            ///< as its nodes report it
   std::string file;            ///< empty for `ovid node`
+  std::string fingerprint{};   ///< as its nodes report it: empty unless it is a service
 };
 
 struct RemoteBox {

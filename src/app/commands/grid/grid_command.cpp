@@ -82,9 +82,8 @@ int run_grid(const GridOptions& options) {
       return 2;
     }
   }
-  if (grid.is_service())
-    if (const auto objections = security_objections(grid, options.file); !objections.empty())
-      throw base::CannotStart(fmt::format("{}", fmt::join(objections, "\n")));
+  if (const auto objections = security_objections(grid, options.file); !objections.empty())
+    throw base::CannotStart(fmt::format("{}", fmt::join(objections, "\n")));
   Signals signals;  // before the resolver's threads, which inherit the signal mask
   LaunchPlan plan(options, grid);
   const BoxProcesses::Plans plans = plan.initial();
@@ -93,12 +92,14 @@ int run_grid(const GridOptions& options) {
   std::optional<std::size_t> terminal;
   for (std::size_t i = 0; i < plans.size() && !terminal; ++i)
     if (plans[i].reads && (!wanted || grid.boxes[*wanted].name == plans[i].name)) terminal = i;
-  if (grid.is_service() && !terminal) {
+  if (!grid.is_service())
+    return BoxProcesses(plans, terminal, options.restart, signals).run() ? 0 : 1;
+  if (!terminal) {
     announce(grid, plans);
     ignore_terminal_in_background();
   }
   BoxProcesses boxes(plans, terminal, options.restart, signals);
-  if (grid.is_service()) boxes.follow([&plan] { return plan.changed(); });
+  boxes.follow([&plan] { return plan.changed(); });
   return boxes.run() ? 0 : 1;
 }
 

@@ -53,9 +53,11 @@ std::set<std::size_t> boxes_with(bool AgentKind::*property, const config::Config
 }  // namespace
 
 LaunchPlan::LaunchPlan(const GridOptions& options, const config::Configuration& file)
-    : options_(options),
-      file_(file),
-      directory_(data_root_of(options.run_options) + "/" + file.name) {
+    : options_(options), file_(file) {
+  if (file.is_service())
+    directory_ = data_root_of(options.run_options) + "/" + file.name;
+  else
+    is_quiet_ = true;
   for (const config::Box& box : file.boxes) ranks_.push_back(box.name);
 }
 
@@ -83,7 +85,7 @@ std::optional<BoxProcesses::Plans> LaunchPlan::changed() {
 
 std::optional<config::Configuration> LaunchPlan::read_applied() {
   std::string text;
-  if (!file_.is_service() || !read_file(newest_applied_file(directory_), text).empty() ||
+  if (!read_file(newest_applied_file(directory_), text).empty() ||
       std::exchange(applied_, text) == text)
     return std::nullopt;
   ParsedFile parsed = parse_service(text, options_.kinds);
@@ -111,7 +113,7 @@ BoxProcesses::Plans LaunchPlan::plans_of(const config::Configuration& grid) {
     if (options_.master_port > 0)
       plan.master_port = options_.master_port +
                          static_cast<int>(std::ranges::find(ranks_, plan.name) - ranks_.begin());
-    plan.command = command_of(plan, !grid.is_service() || !interactive.empty());
+    plan.command = command_of(plan, is_quiet_ || !interactive.empty());
     plans.push_back(std::move(plan));
   }
   return plans;
@@ -124,7 +126,6 @@ std::vector<std::string> LaunchPlan::command_of(const BoxProcesses::Plan& box, b
     command.insert(command.end(), {"--log-level", quiet ? "error" : "warning"});
   if (box.master_port > 0)
     command.insert(command.end(), {"--master", std::to_string(box.master_port)});
-  if (!box.reads && !file_.is_service()) command.emplace_back("--no-input");
   command.insert(command.end(), given.begin(), given.end());
   return command;
 }

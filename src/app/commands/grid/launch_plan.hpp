@@ -30,7 +30,8 @@ class LaunchPlan {
   const GridOptions& options_;
   const config::Configuration& file_;
   LocalHosts hosts_;
-  std::string directory_;           // of the service's boxes
+  std::string directory_;           // of a service's boxes; otherwise empty
+  bool is_quiet_ = false;           // boxes log only errors, even if no agent is interactive
   std::string applied_;             // the text that was read last
   std::vector<std::string> ranks_;  // the file's boxes, then added ones; for master ports
 };

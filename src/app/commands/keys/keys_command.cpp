@@ -40,32 +40,51 @@ class KeyGenerator {
         directory_(options.directory.empty() ? key_directory(grid_, options.file)
                                              : options.directory) {}
 
-  void run() {
+  /// For `ovid node` and JSON configurations, whose members are defined by the certificates alone.
+  void run_for_nodes() {
+    if (!options_.observer_name.empty()) throw base::CannotStart("--observer needs a service file");
+    check_names();
+    const disk::Descriptor lock = lock_directory();
+    for (const config::Box& box : grid_.boxes) {
+      const std::string stem = box_stem(directory_, box.name);
+      create_missing(stem);
+      rotate(box, {stored_key(stem)}, !stored_key(stem + kPreviousSuffix).empty());
+    }
+    create_missing(directory_ + "/" + operator_stem());
+    finish("restart the other boxes with the new *.key files");
+  }
+
+  void run_for_service() {
     check_names();
     const disk::Descriptor lock = lock_directory();
     for (const config::Box& box : grid_.boxes) update_box(box);
     if (grid_.operator_keys.empty() || !options_.operator_name.empty())
-      authorize({"name"}, "operators", grid_.operator_keys,
-                "operator" + (options_.operator_name.empty() ? "" : "-" + options_.operator_name),
+      authorize({"name"}, "operators", grid_.operator_keys, operator_stem(),
                 !options_.operator_name.empty());
     // Not by default later, when the file may be for boxes of a release that has no observers.
     if (const std::string& name = options_.observer_name;
-        !name.empty() || (grid_.is_service() && !had_keys() && grid_.observer_keys.empty()))
+        !name.empty() || (!had_keys() && grid_.observer_keys.empty()))
       authorize({"name"}, "observers", grid_.observer_keys,
                 "observer" + (name.empty() ? "" : "-" + name), !name.empty());
     for (const config::Gateway& gateway : grid_.gateways) update_gateway(gateway);
-    if (grid_.is_service()) save();
+    save();
+    finish("apply the file");
+  }
+
+ private:
+  /// `announce_key` is how the other boxes learn of a rotated key.
+  void finish(const char* announce_key) {
     if (!options_.retire.empty()) delete_previous(box_stem(directory_, options_.retire));
     if (report_absent_secrets() == 0 && !changed_) print_result("no keys are missing\n");
     if (!options_.rotate.empty())
       print_result(fmt::format("next: {}, restart box {} with its new key, then use --retire {}\n",
-                               grid_.is_service()
-                                   ? "apply the file"
-                                   : "restart the other boxes with the new *.key files",
-                               options_.rotate, options_.rotate));
+                               announce_key, options_.rotate, options_.rotate));
   }
 
- private:
+  std::string operator_stem() const {
+    return "operator" + (options_.operator_name.empty() ? "" : "-" + options_.operator_name);
+  }
+
   bool had_keys() const {
     return std::ranges::any_of(grid_.boxes,
                                [](const config::Box& box) { return !box.keys.empty(); });
@@ -136,8 +155,6 @@ class KeyGenerator {
     for (const std::string& box : {options_.rotate, options_.retire})
       if (!box.empty() && std::ranges::count(grid_.boxes, box, &config::Box::name) == 0)
         throw base::CannotStart("unknown box " + box);
-    if (!options_.observer_name.empty() && !grid_.is_service())
-      throw base::CannotStart("--observer needs a service file");
     if (options_.gateway.empty()) return;
     const auto gateway =
         std::ranges::find(grid_.gateways, options_.gateway, &config::Gateway::name);
@@ -178,26 +195,28 @@ class KeyGenerator {
       warn(fmt::format("cannot make {} private: {}", path, std::strerror(errno)));
   }
 
+  /// False if the certificates were there.
+  bool create_missing(const std::string& stem) {
+    const bool is_new = stored_key(stem).empty();
+    if (!is_new && may_exist(stem + kPublicSuffix)) return false;
+    write_certificates(stem,
+                       is_new ? net::generate_key_pair() : read_key_pair(stem + kSecretSuffix));
+    report("created", stem + (is_new ? kSecretSuffix : kPublicSuffix));
+    return true;
+  }
+
   std::string ensure_key(const std::string& stem) {
-    if (stored_key(stem).empty()) {
-      write_certificates(stem, net::generate_key_pair());
-      report("created", stem + kSecretSuffix);
-    } else if (!may_exist(stem + kPublicSuffix)) {
-      write_certificates(stem, read_key_pair(stem + kSecretSuffix));
-      report("created", stem + kPublicSuffix);
-    } else if (grid_.is_service()) {
+    if (!create_missing(stem)) {
       make_private(stem + kSecretSuffix);
       report("reused", stem + kPublicSuffix);
     }
     return stored_key(stem);
   }
 
-  void update_box(const config::Box& box) {
+  /// The keys of the box after --rotate or --retire.
+  std::vector<std::string> rotate(const config::Box& box, std::vector<std::string> keys,
+                                  bool rotating) {
     const std::string stem = box_stem(directory_, box.name);
-    std::vector<std::string> keys = box.keys;
-    if (keys.empty()) keys = {ensure_key(stem)};
-    const bool rotating =
-        grid_.is_service() ? keys.size() > 1 : !stored_key(stem + kPreviousSuffix).empty();
     if (box.name == options_.rotate) {
       if (rotating)
         throw base::CannotStart(
@@ -210,7 +229,14 @@ class KeyGenerator {
       if (!rotating) throw base::CannotStart(fmt::format("box {} has only one key", box.name));
       keys = {stored_key(stem) == keys.front() ? keys.front() : keys.back()};
     }
-    if (!grid_.is_service() || keys == box.keys) return;
+    return keys;
+  }
+
+  void update_box(const config::Box& box) {
+    std::vector<std::string> keys = box.keys;
+    if (keys.empty()) keys = {ensure_key(box_stem(directory_, box.name))};
+    keys = rotate(box, keys, keys.size() > 1);
+    if (keys == box.keys) return;
     const TomlPath sibling{"boxes", box.name, "address"};
     extend_toml_array(text_, sibling, "key", keys);
     if (keys.size() == 1) reduce_toml_array(text_, sibling, "key", keys.front());
@@ -235,8 +261,7 @@ class KeyGenerator {
       warn(problem + "; authorizing it again");
     }
     keys.push_back(ensure_key(stem));
-    if (grid_.is_service() && std::ranges::count(keys, keys.back()) == 1)
-      extend_toml_array(text_, sibling, list, keys);
+    if (std::ranges::count(keys, keys.back()) == 1) extend_toml_array(text_, sibling, list, keys);
   }
 
   /// Replaces one whose secret is gone.
@@ -351,7 +376,11 @@ int run_keys(const KeysOptions& options) {
       throw base::CannotStart(options.file + " is not a regular file");
     grid = std::get<config::Configuration>(std::move(file));
   }
-  KeyGenerator(options, std::move(grid)).run();
+  KeyGenerator generator(options, grid);
+  if (grid.is_service())
+    generator.run_for_service();
+  else
+    generator.run_for_nodes();
   return 0;
 }
 

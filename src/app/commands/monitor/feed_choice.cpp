@@ -31,10 +31,11 @@ void read_feed_file(const std::string& option, const AgentKinds& kinds, FeedChoi
 
 }  // namespace
 
-base::NodeId rank_of(const FeedChoice& choice, const std::string& option, const std::string& box) {
-  const auto& boxes = choice.service.boxes;
+base::NodeId rank_of(const config::Configuration& service, const std::string& option,
+                     const std::string& box) {
+  const auto& boxes = service.boxes;
   const auto found = std::ranges::find(boxes, box, &config::Box::name);
-  if (found == boxes.end()) refuse(option, box, "is not one of " + names_of_boxes(choice.service));
+  if (found == boxes.end()) refuse(option, box, "is not one of " + names_of_boxes(service));
   return {static_cast<std::uint16_t>(found - boxes.begin())};
 }
 
@@ -88,18 +89,20 @@ void complete_feeds(const CLI::App& command, const Surroundings& surroundings, F
   }
   if (!choice.file.empty())
     read_feed_file(names_file ? "file" : "--config", surroundings.kinds, choice);
-  choice.follows_service = chosen.empty();
-  if (chosen.empty())
-    for (const config::Box& box : choice.service.boxes) chosen.push_back(box.name);
-  for (const std::string& each : chosen) {
-    if (choice.service.is_service()) {
-      const base::NodeId rank = rank_of(choice, "box", each);
-      choice.boxes[rank] = choice.service.boxes[rank.value];
-    } else if (const auto id = base::read_integer(each, 0, base::kNodesMax - 1)) {
-      choice.ids.push_back(*id);
-    } else {
-      refuse("id", each, fmt::format("is not a node id, 0..{}", base::kNodesMax - 1));
+  if (const auto& service = choice.service) {
+    choice.follows_service = chosen.empty();
+    if (chosen.empty())
+      for (const config::Box& box : service->boxes) chosen.push_back(box.name);
+    for (const std::string& each : chosen) {
+      const base::NodeId rank = rank_of(*service, "box", each);
+      choice.boxes[rank] = service->boxes[rank.value];
     }
+    return;
+  }
+  for (const std::string& each : chosen) {
+    const auto id = base::read_integer(each, 0, base::kNodesMax - 1);
+    if (!id) refuse("id", each, fmt::format("is not a node id, 0..{}", base::kNodesMax - 1));
+    choice.ids.push_back(*id);
   }
 }
 

@@ -23,7 +23,7 @@ struct FeedChoice {
   std::vector<std::string> arguments{};  ///< as typed: perhaps a file, then ids or box names
   // If `file` is a service file:
   std::string key{};
-  config::Configuration service{};
+  std::optional<config::Configuration> service{};
   std::map<base::NodeId, config::Box> boxes{};  ///< the chosen ones, by their rank in it
   bool follows_service = false;  ///< none was named, so boxes that are added later count too
 
@@ -32,7 +32,8 @@ struct FeedChoice {
 };
 
 /// The rank of a box in the service file. Stops the parsing if there is no such box.
-base::NodeId rank_of(const FeedChoice& choice, const std::string& option, const std::string& box);
+base::NodeId rank_of(const config::Configuration& service, const std::string& option,
+                     const std::string& box);
 
 void declare_feeds(CLI::App& command, FeedChoice& choice);
 /// Sets what was not given from the environment variables of nodes, and reads the configuration if

@@ -87,11 +87,11 @@ void FeedNews::tell(const net::FeedListener::Change& change) {
 
 net::FeedListener listen_to(zmq::context_t& context, const FeedChoice& choice,
                             const std::vector<std::string>& subscriptions) {
-  if (!choice.service.is_service()) return {context, choice.endpoints(), subscriptions};
+  if (!choice.service) return {context, choice.endpoints(), subscriptions};
   std::map<base::NodeId, net::Member> boxes;
   for (const auto& [rank, box] : choice.boxes) boxes.emplace(rank, member_of(box));
-  return {context, boxes, operator_key(choice.service, {choice.file, choice.key}), subscriptions,
-          choice.follows_service ? std::optional(directory_of(choice.service)) : std::nullopt};
+  return {context, boxes, operator_key(*choice.service, {choice.file, choice.key}), subscriptions,
+          choice.follows_service ? std::optional(directory_of(*choice.service)) : std::nullopt};
 }
 
 }  // namespace ovid::app
