@@ -185,7 +185,8 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
   return {
       command("sim",
               {"[FILE] [options]", "run grids in the deterministic simulator",
-               "--seeds --seconds --nodes --faults --record --trace --coverage",
+               "--network --apply --require-replies --seeds --seconds --faults --record --trace "
+               "--coverage",
                "examples/store.toml --seeds 1..20"},
               declare_sim, sim_options),
       command("explore",
@@ -194,7 +195,7 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
                "examples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
       command("replay",
-              {"FILE [options]", "replay one simulated node, for debugging", "--node --at",
+              {"FILE [options]", "replay one node of a recording, for debugging", "--node --at",
                "run.ovr --node 2"},
               declare_replay, as_typed<ReplayOptions>),
       command("linearizable",
@@ -257,11 +258,11 @@ std::vector<Command> lab_commands(const Surroundings& surroundings) {
 std::vector<std::pair<std::string, std::vector<Command>>> command_groups(
     const Surroundings& surroundings) {
   return {{"Service commands", service_commands(surroundings)},
+          {"Testing commands", testing_commands(surroundings)},
           {"Operator commands", operator_commands(surroundings)},
           {"Monitoring commands", monitoring_commands(surroundings)},
           {"Inspection commands", inspection_commands()},
-          {"Chat and lab commands", lab_commands(surroundings)},
-          {"Testing commands", testing_commands(surroundings)}};
+          {"Chat and lab commands", lab_commands(surroundings)}};
 }
 
 constexpr Help kProgramHelp{"COMMAND [options]",

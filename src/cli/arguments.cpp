@@ -84,6 +84,15 @@ Take take_text(std::string& value) {
       value, [](const std::string& text) { return std::optional(text); }, "");
 }
 
+std::chrono::duration<double, std::milli> read_duration(const std::string& called,
+                                                        const std::string& text) {
+  const bool in_ms = text.ends_with("ms");
+  const std::size_t unit = in_ms ? 2 : text.ends_with('s') ? 1 : 0;
+  const auto value = base::read_real(text.substr(0, text.size() - unit), 0, 1e9);
+  if (!value) refuse(called, text, "is not a duration such as 10s or 500ms");
+  return std::chrono::duration<double, std::milli>(*value * (in_ms ? 1 : 1000));
+}
+
 Option Option::required(bool is) const {
   option_->required(is);
   return *this;
@@ -96,6 +105,11 @@ Option Option::shown_default(const std::string& text) const {
 
 Option Option::takes(int min, int max) const {
   option_->expected(min, max)->allow_extra_args();
+  return *this;
+}
+
+Option Option::excludes(const std::string& name) const {
+  option_->excludes(name);
   return *this;
 }
 

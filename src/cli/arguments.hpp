@@ -3,6 +3,7 @@
 // value ends the parsing with a CLI::ValidationError that names the option, the value and what is
 // allowed. An option that is given twice must have the same value twice.
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -34,6 +35,10 @@ Take take_integer(std::int64_t& value, std::int64_t min, std::int64_t max);
 Take take_real(double& value, double min, double max);
 Take take_integers(std::vector<int>& values, int min, int max);
 Take take_text(std::string& value);
+
+/// "10s", "500ms", or seconds without a unit. Stops the parsing if the text is none of these.
+std::chrono::duration<double, std::milli> read_duration(const std::string& called,
+                                                        const std::string& text);
 
 /// Stops the parsing: "`called` `text` `wrong`".
 [[noreturn]] void refuse(const std::string& called, const std::string& text,
@@ -70,6 +75,8 @@ class Option {
   Option shown_default(const std::string& text) const;
   /// So many values may follow each other.
   Option takes(int min, int max) const;
+  /// It cannot be given together with this option, which was declared before.
+  Option excludes(const std::string& name) const;
 
  private:
   CLI::Option* option_;

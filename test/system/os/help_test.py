@@ -34,6 +34,11 @@ class Help(Sandbox):
                 own_options = re.findall(r"--[\w-]+", example.split(" -- ")[0])
                 self.assertLessEqual(set(own_options), options_in(short))
 
+    def test_testing_and_services_come_first(self):
+        commands = self.commands()
+        self.assertLess(max(map(commands.index, ("sim", "explore"))), commands.index("status"))
+        self.assertIn("Options:\n  --network ", self.ovid("sim", "--help"))
+
     def complete(self, *words):
         script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _ovid; echo "${COMPREPLY[@]}"'
         return self.ovid("-c", script, ROOT / "share/ovid.bash", OVID, *words,
@@ -43,6 +48,8 @@ class Help(Sandbox):
         self.assertEqual(self.complete(""), self.commands())
         self.assertEqual(self.complete("node", "--mute"), ["--mute-ms"])
         self.assertEqual(self.complete("draw", "--ou"), ["--output"])
+        self.assertEqual(self.complete("record", "--fo"), ["--for"])
+        self.assertEqual(self.complete("watch", "--se"), ["--seconds"])
         self.assertEqual(self.complete("node", "--feed", ""), ["tcp", "ipc"])
 
     def test_manual_pages_list_all_options(self):

@@ -87,6 +87,16 @@ TEST(Options, TheCommandWatchListensToOneGrid) {
   expect_refused("watch --for ever", "--for ever is not a duration such as 10s or 500ms");
 }
 
+TEST(Options, WatchAndRecordAcceptBothSpellingsOfADuration) {
+  EXPECT_EQ(accepted<WatchOptions>("watch --seconds 1.5").longest, std::chrono::milliseconds(1500));
+  EXPECT_EQ(accepted<RecordOptions>("record --seconds 1.5").seconds, 1.5);
+  EXPECT_EQ(accepted<RecordOptions>("record --for 500ms").seconds, 0.5);
+  expect_refused("watch --seconds ever", "--seconds ever is not a duration");
+  expect_refused("record --for ever", "--for ever is not a duration");
+  expect_refused("watch --for 1s --seconds 2", "excludes");
+  expect_refused("record --for 1s --seconds 2", "excludes");
+}
+
 TEST(Options, TheCommandBenchPassesItsArgumentsOn) {
   EXPECT_EQ(std::get<BenchOptions>(parsed("bench one --nodes 3")).arguments,
             (std::vector<std::string>{"one", "--nodes", "3"}));

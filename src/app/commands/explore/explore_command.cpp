@@ -370,7 +370,8 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
   add_text(explore, "--seed", "NUMBER", options.seed, "seed of the search and of the first walk");
   add_integer(explore, "--jobs", options.jobs, 1, 256, "number of parallel walks");
   add_text(explore, "--replay", "FILE", options.replay,
-           "run the schedule in this file and print its trace");
+           "run a schedule that --save wrote, and print its trace; for a recording (*.ovr), use "
+           "ovid replay");
   add_text(explore, "--save", "FILE", options.save, "where to save a counterexample's schedule")
       .shown_default("a temporary file");
   add_text(explore, "--record", "FILE", options.record,

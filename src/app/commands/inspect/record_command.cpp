@@ -107,6 +107,12 @@ void declare_record(CLI::App& record, RecordOptions& options) {
   add_text(record, "-o,--output", "FILE", options.output, "output file; overwritten if it exists");
   add_real(record, "--seconds", options.seconds, 0, kLengthMax,
            "how long to record; 0: until Ctrl-C or SIGTERM");
+  const auto take = [&options](const std::string& called, const std::vector<std::string>& texts) {
+    for (const std::string& text : texts)
+      options.seconds = std::chrono::duration<double>(read_duration(called, text)).count();
+  };
+  add(record, "--for", "TIME", take, "same as --seconds, with a unit such as 10s or 500ms")
+      .excludes("--seconds");
 }
 
 int run_record(const RecordOptions& options) {

@@ -15,7 +15,6 @@
 #include "app/commands/monitor/feed_news.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
-#include "core/base/numbers.hpp"
 #include "core/observe/budget.hpp"
 #include "core/observe/text.hpp"
 #include "drivers/net/feed_listener.hpp"
@@ -46,16 +45,10 @@ Take take_kinds(std::vector<std::string>& kinds) {
   };
 }
 
-/// "10s", "500ms", "10"
 Take take_time(milliseconds& time) {
   return [&time](const std::string& called, const std::vector<std::string>& texts) {
-    for (const std::string& text : texts) {
-      const bool in_ms = text.ends_with("ms");
-      const std::size_t unit = in_ms ? 2 : text.ends_with('s') ? 1 : 0;
-      const auto value = base::read_real(text.substr(0, text.size() - unit), 0, 1e9);
-      if (!value) refuse(called, text, "is not a duration such as 10s or 500ms");
-      time = milliseconds(static_cast<std::int64_t>(*value * (in_ms ? 1 : 1000)));
-    }
+    for (const std::string& text : texts)
+      time = std::chrono::duration_cast<milliseconds>(read_duration(called, text));
   };
 }
 
@@ -159,6 +152,7 @@ void declare_watch(CLI::App& watch, WatchOptions& options) {
       .shown_default("auto");
   add(watch, "--for", "TIME", take_time(options.longest),
       "exit after this duration, for example 10s");
+  add(watch, "--seconds", "TIME", take_time(options.longest), "same as --for").excludes("--for");
   add_integer(watch, "--count", options.count, 0, 1'000'000'000,
               "exit after this many events; 0: no limit");
 }

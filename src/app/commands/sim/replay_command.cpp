@@ -133,7 +133,9 @@ base::NodeId node_to_replay(const ReplayOptions& options, const observe::Names& 
 }  // namespace
 
 void declare_replay(CLI::App& replay, ReplayOptions& options) {
-  add_text(replay, "file", "FILE", options.file, "recording of a simulated run (*.ovr)").required();
+  add_text(replay, "file", "FILE", options.file,
+           "recording of a simulated run (*.ovr); for a saved schedule, use ovid explore --replay")
+      .required();
   add_integer(replay, "--node", options.node, 0, base::kNodesMax - 1, "node to replay");
   add_text(replay, "--box", "NAME", options.box, "box of a service to replay, instead of --node");
   add_real(replay, "--at", options.at, 0, kStopAtMax,

@@ -455,21 +455,26 @@ void declare_service_options(CLI::App& sim, RawSim& raw) {
       "between the agents of a service file; ordered: in order and once, as in production; "
       "unreliable: messages are also lost, repeated and reordered")
       .shown_default("ordered");
+  add_text(
+      sim, "--apply", "FILES", raw.apply,
+      "service file to apply at a random moment; several, separated by commas: a random sequence");
+  add_flag(sim, "--progress", raw.progress,
+           "check that a store with a healthy majority answers every request within 3 s");
   add_flag(sim, "--require-replies", raw.require_replies,
            "fail, instead of warning, if a call goes unanswered although there was no fault");
-  add_flag(sim, "--no-shrink", raw.no_shrink, "report a failed run as it is");
   add_text(sim, "--case", "CASE", raw.reduction,
            "run only the calls, message faults and time that a failure's report has kept");
+  add_flag(sim, "--links", raw.links,
+           "with a service file: also trace sessions, elections and the logs of the boxes");
 }
 
 }  // namespace
 
 void declare_sim(CLI::App& sim, RawSim& raw) {
   add_text(sim, "file", "FILE", raw.file,
-           "configuration to run instead of --agents, with simulated users");
-  add_text(
-      sim, "--apply", "FILES", raw.apply,
-      "service file to apply at a random moment; several, separated by commas: a random sequence");
+           "service file or JSON configuration to run with simulated clients; without one, plain "
+           "nodes run");
+  declare_service_options(sim, raw);
   add_integer(sim, "--nodes", raw.nodes, 0, base::kNodesMax, "number of nodes; 0: random, 1 to 9");
   add_real(sim, "--seconds", raw.seconds, 1, 100000,
            "virtual seconds per run; only permanent faults extend into the last 6");
@@ -519,13 +524,9 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
   add_text(sim, "--record", "FILE", raw.record,
            "record the scenario, the first seed, or the first failing seed (which is always "
            "recorded); view it with ovid draw");
-  add_flag(sim, "--progress", raw.progress,
-           "check that a store with a healthy majority answers every request within 3 s");
-  declare_service_options(sim, raw);
+  add_flag(sim, "--no-shrink", raw.no_shrink, "report a failed run as it is");
   add_flag(sim, "--coverage", raw.coverage, "print how often each rare state was reached");
   add_flag(sim, "--trace", raw.trace, "print every event of the first seed");
-  add_flag(sim, "--links", raw.links,
-           "with a service file: also trace sessions, elections and the logs of the boxes");
 }
 
 std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
