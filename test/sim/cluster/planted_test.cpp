@@ -1,12 +1,17 @@
 // Each bug of planted.txt must be found by its scenario: a campaign of campaigns.ini, or a scripted
 // run of scenarios.hpp. Run it from the top of the repository.
+//
+// With --scripted as the first argument, only the bugs with a scripted run are tried, and the
+// correct code must pass those runs.
 
 #include "../../support/planted/planted.hpp"
 
 #include <fstream>
 #include <map>
+#include <set>
 #include <sstream>
 #include <stdexcept>
+#include <string_view>
 
 #include "../../support/planted/bugs.hpp"
 #include "../../unit/cluster/scenarios.hpp"
@@ -54,21 +59,39 @@ std::map<std::string, ovid::sim::CampaignOptions> read_campaigns() {
   return campaigns;
 }
 
+bool is_scripted(const ovid::test::PlantedBug& bug) {
+  return ovid::test::scenarios::all().contains(bug.scenario);
+}
+
+/// A scripted run does not depend on the seed. The correct code gets those of all bugs.
+std::optional<std::string> run_scripted(std::uint64_t seed) {
+  using namespace ovid::test;
+  if (seed != 1) return std::nullopt;
+  std::set<std::string> names;
+  for (const PlantedBug& bug : kPlanted)
+    if (is_scripted(bug) && (planted == 0 || &bug == &active_bug())) names.insert(bug.scenario);
+  for (const std::string& name : names) scenarios::all().at(name)();
+  return std::nullopt;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   using namespace ovid;
   const auto campaigns = read_campaigns();
   for (const test::PlantedBug& bug : test::kPlanted)
-    if (!campaigns.contains(bug.scenario) && !test::scenarios::all().contains(bug.scenario))
+    if (!campaigns.contains(bug.scenario) && !is_scripted(bug))
       throw std::runtime_error(bug.name + ": unknown scenario " + bug.scenario);
   const auto simulated = [&](std::uint64_t) { return campaigns.at(test::active_bug().scenario); };
-  const auto run = [&](std::uint64_t seed) -> std::optional<std::string> {
-    const auto scripted = test::scenarios::all().find(test::active_bug().scenario);
-    if (scripted == test::scenarios::all().end())
-      return sim::run_seed(simulated(seed), seed).violation;
-    if (seed == 1) scripted->second();
-    return std::nullopt;
+  if (argc > 1 && std::string_view(argv[1]) == "--scripted") {
+    argv[1] = argv[0];
+    return test::search_planted(
+        argc - 1, argv + 1,
+        {.seeds = 1, .run = run_scripted, .simulated = simulated, .selects = is_scripted});
+  }
+  const auto run = [&](std::uint64_t seed) {
+    return is_scripted(test::active_bug()) ? run_scripted(seed)
+                                           : sim::run_seed(simulated(seed), seed).violation;
   };
   return test::search_planted(argc, argv, {.seeds = 500, .run = run, .simulated = simulated});
 }

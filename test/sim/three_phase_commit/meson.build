@@ -9,3 +9,5 @@ program = executable('three_phase_commit_planted', 'planted_test.cpp', planted_t
   link_with: planted_search, kwargs: planted_settings)
 test('three-phase commit planted', program, suite: 'sim', timeout: 300)
 test('three-phase commit planted long', program, kwargs: long_planted_test)
+test('planted seed cache', python, args: ['-B', files('seed_cache_test.py'), program],
+  suite: 'sim', timeout: 300)

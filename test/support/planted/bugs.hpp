@@ -10,7 +10,7 @@ namespace ovid::test {
 
 struct PlantedBug {
   std::string name;
-  std::uint64_t seed = 0;  ///< known to expose the bug, and tried first; 0 if unknown
+  std::uint64_t seed = 0;  ///< a hint that spares a long search, and may be stale; or 0
   std::string scenario;    ///< the kind of run that exposes it, if the program has several
 };
 

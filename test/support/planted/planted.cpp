@@ -78,24 +78,42 @@ std::uint64_t seed_limit(const PlantedSearch& search) {
   return full && std::string_view(full) == "1" ? seeds : std::min(seeds, kQuickCleanSeeds);
 }
 
-/// Tries the known seed of the active bug, then searches.
-std::map<std::uint64_t, std::string> expose(std::uint64_t last, const PlantedRun& run) {
-  if (const std::uint64_t known = active_bug().seed) {
+/// The last seed that `cache` lists for the active bug, or 0. Its lines are "SEED NAME".
+std::uint64_t cached_seed(const std::filesystem::path& cache) {
+  std::uint64_t seed = 0;
+  std::ifstream file(cache);
+  for (std::string word, name; std::getline(file, word, ' ') && std::getline(file, name);)
+    if (name == active_bug().name) seed = base::numbers::whole<std::uint64_t>(word).value_or(0);
+  return seed;
+}
+
+/// Tries the cached seed of the active bug and its hint, then searches and caches the result.
+std::map<std::uint64_t, std::string> expose(std::uint64_t last, const PlantedRun& run,
+                                            const std::filesystem::path& cache) {
+  for (const std::uint64_t known : {cached_seed(cache), active_bug().seed}) {
+    if (known == 0) continue;
     if (const auto what = violation_of(known, run)) return {{known, *what}};
-    fmt::print("{}: the known seed {} is stale; searching\n", active_bug().name, known);
+    fmt::print("{}: seed {} is stale\n", active_bug().name, known);
   }
-  return broken_in(last, false, run);
+  auto broken = broken_in(last, false, run);
+  // A single append, because two tests may run the same program at once.
+  if (!broken.empty() && planted != 0)
+    std::ofstream(cache, std::ios::app)
+        << fmt::format("{} {}\n", broken.begin()->first, active_bug().name);
+  return broken;
 }
 
 /// Of the bugs whose names contain `part`. Runs all of `seeds`, or with 0 stops at a violation.
-bool find_planted(std::uint64_t seeds, const std::string& part, const PlantedSearch& search) {
+bool find_planted(std::uint64_t seeds, const std::string& part, const PlantedSearch& search,
+                  const std::filesystem::path& cache) {
   const bool all = seeds != 0;
   bool right = true;
   for (planted = 0; planted < static_cast<int>(kPlanted.size()); ++planted) {
     const std::string& name = active_bug().name;
     if ((!all && name.ends_with("(rare)")) || name.find(part) == name.npos) continue;
+    if (planted != 0 && search.selects && !search.selects(active_bug())) continue;
     const std::uint64_t last = all ? seeds : seed_limit(search);
-    const auto broken = all ? broken_in(last, true, search.run) : expose(last, search.run);
+    const auto broken = all ? broken_in(last, true, search.run) : expose(last, search.run, cache);
     right = right && broken.empty() == (planted == 0);
     fmt::print("{}: ", name);
     if (broken.empty())
@@ -140,11 +158,12 @@ bool record_shortest(const std::filesystem::path& folder, const PlantedSearch& s
 
 int search_planted(int argc, char** argv, const PlantedSearch& search) {
   constexpr std::uint64_t kSeedsMax = 1'000'000;
-  if (argc < 2) return find_planted(0, "", search) ? 0 : 1;
+  const std::string cache = std::string(argv[0]) + ".seeds";
+  if (argc < 2) return find_planted(0, "", search, cache) ? 0 : 1;
   const auto seeds = base::numbers::whole<std::uint64_t>(argv[1]);
   if (!seeds) return record_shortest(argv[1], search) ? 0 : 1;
   const std::string part = argc > 2 ? argv[2] : "";
-  return find_planted(std::min(*seeds, kSeedsMax), part, search) ? 0 : 1;
+  return find_planted(std::min(*seeds, kSeedsMax), part, search, cache) ? 0 : 1;
 }
 
 }  // namespace ovid::test

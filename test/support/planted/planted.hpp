@@ -24,11 +24,13 @@ struct PlantedSearch {
   std::function<sim::CampaignOptions(std::uint64_t seed)> simulated;
   /// Replaces `seeds` for the correct code. Without OVID_LONG=1, at most 20 are run.
   std::optional<std::uint64_t> clean_seeds = {};
+  /// The bugs to search for. Empty: all.
+  std::function<bool(const PlantedBug&)> selects = {};
 };
 
 /// The main function of a program `<name> [SEEDS [TEXT] | FOLDER]`. Without an argument, it prints
-/// for each bug a seed that shows it: its known seed, or else the first one. Bugs whose names end
-/// with "(rare)" are left out.
+/// for each bug a seed that shows it: the one cached in the file `<name>.seeds`, its hint, or else
+/// the first one, which is then cached. Bugs whose names end with "(rare)" are left out.
 /// SEEDS: it tries so many for each bug, and prints how many show it, and the median number of
 /// seeds until one does; 0 stops at the first, as without arguments. With TEXT, it tries only bugs
 /// whose names contain it. FOLDER: the shortest
