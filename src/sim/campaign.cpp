@@ -296,12 +296,14 @@ Verdict run_seed(const CampaignOptions& options, std::uint64_t seed, Trace trace
     // The trap has its text.
   }
   world.finish_recording();
+  Coverage coverage = setting.coverage ? *setting.coverage : Coverage();
+  coverage.liveness = world.liveness_counts();
   return {trap.failure() ? trap.failure() : world.violation(),
           world.trace_hash(),
           world.delivered(),
           faults,
           world.killed(),
-          setting.coverage ? *setting.coverage : Coverage(),
+          std::move(coverage),
           world.elapsed()};
 }
 

@@ -30,6 +30,7 @@ struct Coverage {
   std::map<std::string, std::uint64_t> warnings{};             ///< in how many runs each came up
   std::map<std::string, std::uint64_t> skipped{};  ///< how many runs lacked each of these checks
   Usage usage{};                                   ///< of a single run
+  LivenessCounts liveness{};
 };
 
 /// The agents of one run.

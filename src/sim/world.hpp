@@ -90,6 +90,7 @@ class World final : private Processes, private Control {
 
   const std::optional<std::string>& violation() const { return checkers_.findings.first(); }
   std::uint64_t delivered() const { return checkers_.sessions.delivered(); }
+  LivenessCounts liveness_counts() const { return liveness_.counts(); }
   base::Duration elapsed() const { return agenda_.now().time_since_epoch(); }
   /// A hash of everything that has happened.
   std::uint64_t trace_hash() const { return witness_.hash(); }

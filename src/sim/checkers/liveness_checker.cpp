@@ -18,11 +18,32 @@ constexpr base::Duration kOldMessagesMax = 1s;
 /// The largest grid for which a return is promised.
 constexpr std::size_t kBackNodesMax = 16;
 
+constexpr std::string_view kCrash = "completeness after a crash";
+constexpr std::string_view kSilence = "completeness after a pause or block";
+constexpr std::string_view kNotice = "notice";
+constexpr std::string_view kReturn = "return";
+constexpr std::string_view kChecked = "checked";
+
 NodeId node_id(std::size_t index) {
   return {static_cast<std::uint16_t>(index)};
 }
 
 }  // namespace
+
+LivenessCounts LivenessChecker::counts() const {
+  LivenessCounts named;
+  for (const std::string_view check : {kCrash, kSilence, kNotice, kReturn})
+    named[fmt::format("{}: {}", check, kChecked)] = 0;
+  for (const auto& [key, times] : counts_)
+    named[fmt::format("{}: {}", key.first, key.second)] = times;
+  return named;
+}
+
+/// Counts a check that is due. Returns true if there is no excuse, so that it must be made.
+bool LivenessChecker::count(std::string_view check, Excuse excuse) {
+  ++counts_[{check, excuse.value_or(kChecked)}];
+  return !excuse;
+}
 
 void LivenessChecker::served(NodeId node, bool well, bool as_usual) {
   base::Time& since = calm_since_[node.value];
@@ -117,14 +138,19 @@ bool LivenessChecker::slow_path(base::Time since) const {
 
 void LivenessChecker::check_back(const Event& back) {
   const base::Time continued = states_[back.token].changed;
-  const auto all = hosts_.size();
-  if (all > kBackNodesMax || !nothing_else(back.token, continued)) return;
-  if (agenda_.now() < continued + limits_.back_within_slow_path && slow_path(continued))
-    return agenda_.add(continued + limits_.back_within_slow_path, Kind::Back, back.a, {},
-                       back.token);
+  Excuse excuse;
+  if (hosts_.size() > kBackNodesMax) {
+    excuse = "too many nodes";
+  } else if (!nothing_else(back.token, continued)) {
+    excuse = "another fault";
+  } else if (agenda_.now() < continued + limits_.back_within_slow_path && slow_path(continued)) {
+    excuse = "slow message";
+    agenda_.add(continued + limits_.back_within_slow_path, Kind::Back, back.a, {}, back.token);
+  }
   for (const auto& each : hosts_) {
     if (each->id() == back.a || each->condition() != Condition::Running) continue;
-    if (checkers_.sessions.leaving(each->id()) || checkers_.sessions.leaving(back.a)) continue;
+    const bool exits = checkers_.sessions.leaving(each->id()) || checkers_.sessions.leaving(back.a);
+    if (!count(kReturn, !excuse && exits ? "node is exiting" : excuse)) continue;
     for (const auto& [at, peer] : {std::pair(back.a, each->id()), std::pair(each->id(), back.a)})
       if (!checkers_.sessions.up(at, peer))
         checkers_.findings.broken(
@@ -189,76 +215,104 @@ bool LivenessChecker::cut_off_anew(std::size_t index, NodeId at, NodeId peer) co
   return false;
 }
 
+/// Why `at` may still show `peer` as up despite this pause, block or partition.
+LivenessChecker::Excuse LivenessChecker::excuse_for_showing(std::size_t index, NodeId at,
+                                                            NodeId peer) const {
+  const Action& action = actions_[index];
+  const base::Time lately = agenda_.now() - limits_.unseen_after;
+  const auto served_badly = [&](NodeId node) {
+    return hosts_[node.value]->condition() == Condition::Stopped ||
+           calm_since_[node.value] > lately;
+  };
+  if (served_badly(at)) return "observer is paused or slow";
+  if (action.right.empty()) return path_troubled(at, peer) ? "fault on the path" : Excuse();
+  // If only one direction of a path is blocked, the node at the other end must notice.
+  if (served_badly(peer)) return "peer is paused or slow";
+  // If greetings are lost, one end of a half-blocked path may begin a session well after the block.
+  if (action.verb == Verb::Block && corrupted_since(std::max(states_[index].since, lately)))
+    return "corrupted messages";
+  if (poor_path(at, peer)) return "poor path";
+  if (old_messages(at, peer)) return "messages from an earlier block";
+  if (cut_off_anew(index, at, peer)) return "another fault began or ended";
+  return std::nullopt;
+}
+
 /// Checks completeness. A node that was not served well had no chance to notice; it is checked
 /// later.
 void LivenessChecker::check_unseen(std::size_t index) {
   const Action& action = actions_[index];
   const ActionState& effect = states_[index];
   if (kills(action.verb)) return check_gone(index);
-  if (!effect.on) return;
-  // If greetings are lost, one end of a half-blocked path may begin a session well after the block.
-  const bool may_begin_late =
-      action.verb == Verb::Block &&
-      corrupted_since(std::max(effect.since, agenda_.now() - limits_.unseen_after));
   bool again = false;
   for (std::size_t at = 0; at < hosts_.size(); ++at) {
     if (hosts_[at]->condition() == Condition::Gone) continue;
-    if (hosts_[at]->condition() == Condition::Stopped ||
-        calm_since_[at] > agenda_.now() - limits_.unseen_after) {
-      again = true;
-      continue;
-    }
     for (std::size_t peer = 0; peer < hosts_.size(); ++peer) {
-      // If only one direction of a path is blocked, the node at the other end must notice.
-      const bool calm = hosts_[peer]->condition() != Condition::Stopped &&
-                        calm_since_[peer] <= agenda_.now() - limits_.unseen_after;
-      if (action.right.empty() ? path_troubled(node_id(at), node_id(peer))
-                               : !calm || may_begin_late || poor_path(node_id(at), node_id(peer)) ||
-                                     old_messages(node_id(at), node_id(peer)) ||
-                                     cut_off_anew(index, node_id(at), node_id(peer))) {
-        again = true;
-        continue;
-      }
+      Excuse excuse =
+          effect.on ? excuse_for_showing(index, node_id(at), node_id(peer)) : "fault has ended";
+      again = again || (effect.on && excuse);
+      if (at == peer || !takes_away(action, node_id(at), node_id(peer))) continue;
       const bool came_back =
           action.left.size() == 1 && action.right.empty() && hosts_[peer]->life() != effect.life;
-      if (at != peer && takes_away(action, node_id(at), node_id(peer)) && !came_back)
+      if (!excuse && came_back) excuse = "peer has restarted";
+      if (count(kSilence, excuse))
         checkers_.sessions.must_not_show(node_id(at), node_id(peer), text_of(action));
     }
   }
   if (again) agenda_.add(agenda_.now() + limits_.unseen_after / 2, Kind::Unseen, {}, {}, index);
 }
 
-/// Checks that both sides learn that a session is over. Needs both to be served well, and path and
-/// messages to be undisturbed; otherwise the check is repeated later, until the session is over.
+/// Why `stayer` may not know yet that `leaver` has left their session.
+LivenessChecker::Excuse LivenessChecker::excuse_for_staying(NodeId stayer, NodeId leaver) const {
+  if (!calm(stayer, limits_.learns_after_calm)) return "observer is paused or slow";
+  if (!calm(leaver, limits_.learns_after_calm)) return "peer is down, paused or slow";
+  if (path_troubled(stayer, leaver)) return "fault on the path";
+  if (corrupted_since(agenda_.now() - limits_.learns_after_calm)) return "corrupted messages";
+  return std::nullopt;
+}
+
+/// Checks that both sides learn that a session is over. While there is an excuse, the check is
+/// repeated later, until the session is over.
 void LivenessChecker::check_left(const Event& left) {
-  if (!checkers_.sessions.in_session(left.a, left.b, {left.token})) return;
-  const base::Time now = agenda_.now();
-  if (calm(left.a, limits_.learns_after_calm) && calm(left.b, limits_.learns_after_calm) &&
-      !path_troubled(left.a, left.b) && !corrupted_since(now - limits_.learns_after_calm))
-    return checkers_.sessions.must_have_learned(left.a, left.b);
-  agenda_.add(now + limits_.learns_within / 4, Kind::Left, left.a, left.b, left.token);
+  const bool stays = checkers_.sessions.in_session(left.a, left.b, {left.token});
+  if (!count(kNotice, stays ? excuse_for_staying(left.a, left.b) : Excuse()))
+    agenda_.add(agenda_.now() + limits_.learns_within / 4, Kind::Left, left.a, left.b, left.token);
+  else if (stays)
+    checkers_.sessions.must_have_learned(left.a, left.b);
+}
+
+/// Why `at` may not have noticed this crash yet at the early check, which needs both ends to be
+/// served well, and path and messages to be undisturbed: a new process at the same port shows by
+/// its greeting that the first is gone, and a lost greeting is repeated later.
+LivenessChecker::Excuse LivenessChecker::early_excuse(std::size_t index, NodeId at) const {
+  const NodeId peer = actions_[index].node();
+  if (hosts_[peer.value]->condition() != Condition::Gone) {
+    if (!calm(peer, limits_.gone_after / 2)) return "peer is new, paused or slow";
+    if (corrupted_since(states_[index].since)) return "corrupted messages";
+  }
+  if (!calm(at, limits_.gone_after)) return "observer is paused or slow";
+  return path_troubled(at, peer) ? "fault on the path" : Excuse();
 }
 
 /// Checks that a crashed process is not shown as up, whether it was started again or not. Called
-/// twice: early (gone_after) and late (unseen_after). The early check needs both ends to be served
-/// well, and path and messages to be undisturbed: a new process at the same port shows by its
-/// greeting that the first is gone, and a lost greeting is repeated later.
+/// twice: early (gone_after) and late (unseen_after).
 void LivenessChecker::check_gone(std::size_t index) {
   const ActionState& effect = states_[index];
   const NodeId peer = actions_[index].node();
   const base::Time now = agenda_.now();
   const bool early = now < effect.since + limits_.unseen_after;
-  if (early && hosts_[peer.value]->condition() != Condition::Gone &&
-      (!calm(peer, limits_.gone_after / 2) || corrupted_since(effect.since)))
-    return;
   bool again = false;
   for (const auto& each : hosts_) {
     const NodeId at = each->id();
     if (at == peer || each->condition() == Condition::Gone) continue;
-    if (!calm(at, early ? limits_.gone_after : limits_.unseen_after))
-      again = true;
-    else if (!early || !path_troubled(at, peer))
+    Excuse excuse;
+    if (early)
+      excuse = early_excuse(index, at);
+    else if (!calm(at, limits_.unseen_after))
+      excuse = "observer is paused or slow";
+    if (count(kCrash, excuse))
       checkers_.sessions.must_not_show(at, peer, effect.gone, text_of(actions_[index]));
+    else
+      again = true;
   }
   if (again && !early) agenda_.add(now + limits_.unseen_after / 2, Kind::Unseen, {}, {}, index);
 }

@@ -6,11 +6,16 @@
 //                  other fault happens
 //   notice         if a node leaves a session, its peer knows this long before the silence limit
 //
-// A node that its machine has served badly had no chance to notice; it is checked later.
+// A node that its machine has served badly had no chance to notice; it is checked later. Every
+// such excuse is counted, so that a campaign shows whether the checks are still made.
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,6 +27,10 @@
 #include "sim/network/network.hpp"
 
 namespace ovid::sim {
+
+/// How often each check was made for a pair of nodes ("return: checked"), and how often an excuse
+/// postponed or prevented it ("return: another fault"). Only the first excuse that applies counts.
+using LivenessCounts = std::map<std::string, std::uint64_t>;
 
 /// Borrows all arguments except the limits, which it copies.
 class LivenessChecker {
@@ -65,7 +74,15 @@ class LivenessChecker {
   void check_back(const Event& back);
   void check_left(const Event& left);
 
+  LivenessCounts counts() const;
+
  private:
+  using Excuse = std::optional<std::string_view>;  // a string literal
+
+  bool count(std::string_view check, Excuse excuse);
+  Excuse excuse_for_showing(std::size_t index, base::NodeId at, base::NodeId peer) const;
+  Excuse excuse_for_staying(base::NodeId stayer, base::NodeId leaver) const;
+  Excuse early_excuse(std::size_t index, base::NodeId at) const;
   bool corrupted_since(base::Time time) const;
   bool calm(base::NodeId node, base::Duration time) const;
   bool path_troubled(base::NodeId a, base::NodeId b) const;
@@ -90,6 +107,7 @@ class LivenessChecker {
   base::Time ended_at_ = base::Time::min();  // when a node last ended by itself
   base::Time corrupted_until_{};             // when the last corruption ended
   std::map<std::pair<base::NodeId, base::NodeId>, base::Time> opened_;  // end of the last block
+  std::map<std::pair<std::string_view, std::string_view>, std::uint64_t> counts_;
 };
 
 }  // namespace ovid::sim

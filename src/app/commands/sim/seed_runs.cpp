@@ -39,6 +39,7 @@ class Progress {
     for (const auto& [name, count] : verdict.coverage.states) sum_.coverage.states[name] += count;
     for (const auto& [text, runs] : verdict.coverage.warnings) sum_.coverage.warnings[text] += runs;
     for (const auto& [names, runs] : verdict.coverage.skipped) sum_.coverage.skipped[names] += runs;
+    for (const auto& [name, n] : verdict.coverage.liveness) sum_.coverage.liveness[name] += n;
     ended_.emplace(number, Figures{verdict.trace_hash, verdict.delivered, verdict.faults});
     while (!ended_.empty() && ended_.begin()->first == added_) {
       add(ended_.begin()->second);

@@ -332,6 +332,9 @@ int run_range(const SimOptions& options) {
     print_result(runs.coverage.states.empty() ? "rare states: none declared\n" : "rare states:\n");
     for (const auto& [name, count] : runs.coverage.states)
       print_result(fmt::format("{:>10}  {}\n", count, name));
+    print_result("liveness checks, and reasons to postpone or skip them:\n");
+    for (const auto& [name, count] : runs.coverage.liveness)
+      print_result(fmt::format("  {:<68}{:>10}\n", name, count));
   }
   print_result(fmt::format("trace hash {:016x}\n", runs.hash));
   if (!options.record.empty()) {
