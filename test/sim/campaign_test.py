@@ -3,6 +3,7 @@
 times as many seeds."""
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -28,10 +29,29 @@ def _sim(*options: object) -> List[str]:
 
 class ACampaign(unittest.TestCase):
     def test_with_all_faults_keeps_every_promise(self):
-        told, trace = _sim("--seeds", f"1..{40 * _SCALE}", "--faults", "all")
+        told, *coverage, trace = _sim("--seeds", f"1..{40 * _SCALE}", "--faults", "all",
+                                      "--coverage")
+        self.assert_liveness_was_checked("\n".join(coverage))
         self.assertRegex(told, rf"^{40 * _SCALE} seeds, 1 to 9 nodes, 30 s each: "
                          r"all invariants held; \d+ records")
         self.assertRegex(trace, r"^trace hash [0-9a-f]{16}$")
+
+    def assert_liveness_was_checked(self, output):
+        """Each check is made at least once for every ten excuses."""
+        checks = {}
+        for check, outcome, count in re.findall(r"(?m)^  (\w.+): (.+?) +(\d+)$", output):
+            checks.setdefault(check, {})[outcome] = int(count)
+        self.assertEqual(len(checks), 4, output)
+        for check, counts in checks.items():
+            with self.subTest(check):
+                made = counts.pop("checked")
+                self.assertTrue(counts, "no excuse was counted")
+                self.assertGreater(10 * made, sum(counts.values()), output)
+
+    def test_without_faults_lists_the_liveness_checks_as_never_made(self):
+        output = "\n".join(_sim("--seeds", "1", "--faults", "none", "--draw", "none", "--agents",
+                                "chatroom", "--coverage"))
+        self.assertEqual(re.findall(r"(?m)^  \w.+: (.+?) +(\d+)$", output), [("checked", "0")] * 4)
 
     def test_of_echoes_keeps_every_promise(self):
         told, _ = _sim("--agents", "echo", "--seeds", f"1..{10 * _SCALE}")

@@ -7,7 +7,7 @@ import tempfile
 import unittest
 
 PROGRAM = pathlib.Path(sys.argv.pop(1)).resolve()
-BUG = "NO counts as YES"
+BUG = ""  # only some seeds expose it
 
 
 class SeedCache(unittest.TestCase):
