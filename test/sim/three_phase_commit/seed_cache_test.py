@@ -7,7 +7,8 @@ import tempfile
 import unittest
 
 PROGRAM = pathlib.Path(sys.argv.pop(1)).resolve()
-BUG = ""  # only some seeds expose it
+BUG = "NO counts as YES"  # nearly every seed exposes it
+RARE_BUG = "a request that comes again is carried out again"
 
 
 class SeedCache(unittest.TestCase):
@@ -18,9 +19,9 @@ class SeedCache(unittest.TestCase):
         self.program.symlink_to(PROGRAM)
         self.cache = self.program.with_suffix(".seeds")
 
-    def search(self):
+    def search(self, bug=BUG):
         """The seed that exposes the bug, and the stale ones."""
-        output = subprocess.check_output([self.program, "0", BUG], text=True)
+        output = subprocess.check_output([self.program, "0", bug], text=True)
         return (int(re.search(r": seed (\d+): ", output)[1]),
                 [int(seed) for seed in re.findall(r"seed (\d+) is stale", output)])
 
@@ -29,17 +30,19 @@ class SeedCache(unittest.TestCase):
             seed, _ = self.search()
             self.assertEqual(self.cache.read_text(), f"{seed} {BUG}\n")
 
-    def test_a_cached_seed_is_used_unless_it_is_stale(self):
-        used = set()
-        for cached in range(1000, 1100):
-            self.cache.write_text(f"1 {BUG}\n{cached} {BUG}\n2 another bug\n")
-            seed, stale = self.search()
-            self.assertEqual(stale, [] if seed == cached else [cached])
-            self.assertEqual(self.search(), (seed, []))
-            used.add(seed == cached)
-            if len(used) == 2:
+    def test_the_last_cached_seed_is_tried_first(self):
+        self.cache.write_text(f"1 {BUG}\n1000 {BUG}\n2 another bug\n")
+        seed, stale = self.search()
+        self.assertEqual([*stale, seed][0], 1000)
+
+    def test_a_stale_seed_is_replaced(self):
+        for cached in range(1000, 1020):
+            self.cache.write_text(f"{cached} {RARE_BUG}\n")
+            seed, stale = self.search(RARE_BUG)
+            if seed != cached:
                 break
-        self.assertEqual(used, {True, False})
+        self.assertEqual(stale[:1], [cached])
+        self.assertEqual(self.search(RARE_BUG), (seed, []))
 
     def test_a_damaged_or_unwritable_cache_is_ignored(self):
         self.cache.write_bytes(f"many {BUG}\n".encode() + b"\xff\0\n")

@@ -90,14 +90,18 @@ std::uint64_t cached_seed(const std::filesystem::path& cache) {
 /// Tries the cached seed of the active bug and its hint, then searches and caches the result.
 std::map<std::uint64_t, std::string> expose(std::uint64_t last, const PlantedRun& run,
                                             const std::filesystem::path& cache) {
-  for (const std::uint64_t known : {cached_seed(cache), active_bug().seed}) {
-    if (known == 0) continue;
-    if (const auto what = violation_of(known, run)) return {{known, *what}};
-    fmt::print("{}: seed {} is stale\n", active_bug().name, known);
+  const std::uint64_t cached = cached_seed(cache);
+  std::map<std::uint64_t, std::string> broken;
+  for (const std::uint64_t known : {cached, active_bug().seed}) {
+    if (known == 0 || !broken.empty()) continue;
+    if (const auto what = violation_of(known, run))
+      broken.emplace(known, *what);
+    else
+      fmt::print("{}: seed {} is stale\n", active_bug().name, known);
   }
-  auto broken = broken_in(last, false, run);
+  if (broken.empty()) broken = broken_in(last, false, run);
   // A single append, because two tests may run the same program at once.
-  if (!broken.empty() && planted != 0)
+  if (planted != 0 && !broken.empty() && !broken.contains(cached))
     std::ofstream(cache, std::ios::app)
         << fmt::format("{} {}\n", broken.begin()->first, active_bug().name);
   return broken;
