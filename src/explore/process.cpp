@@ -49,10 +49,12 @@ Performed Process::start(base::Duration now) {
   };
   if (model_.on_step) model_.on_step();
   const auto saved = std::make_shared<Saved>(Saved{disk_});
+  const auto script_obstacle = model_.agents[index_].factory.script_obstacle;
   const cluster::Boot boot{model_.grid.agents.at(model_.agents[index_].id).attributes,
                            saved->image,
                            {sim::SeededRandom(seed_ + (variant_ << 32) + ++starts_).next_nonzero()},
-                           cluster::kLevels.max};
+                           cluster::kLevels.max,
+                           script_obstacle != nullptr && script_obstacle().has_value()};
   timers_.clear();
   Performed done{index_, boot.event(saved->appended), instance_.run(boot, time_at(now)), saved};
   perform(done.step, now);

@@ -29,6 +29,7 @@ Scenario::Scenario(std::vector<config::Configuration> all_files, const app::Agen
       length(campaign.length),
       is_unreliable(service.delivery == sim::Delivery::Unreliable),
       requires_replies(service.requires_replies),
+      mix(service.mix),
       restarts_agents(std::ranges::count(faults, sim::Verb::Crash) > 0 &&
                       campaign.fault_count == 0 && files.size() == 1) {
   for (const config::Configuration& file : files)

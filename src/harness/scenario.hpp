@@ -34,8 +34,9 @@ struct Scenario {
   base::Duration planned_length;
   base::Duration length;  ///< after the cuts of the reduction
   sim::Reduction reduction{};
-  bool is_unreliable;               ///< `--network unreliable`
-  bool requires_replies;            ///< `--require-replies`
+  bool is_unreliable;     ///< `--network unreliable`
+  bool requires_replies;  ///< `--require-replies`
+  sim::Mix mix;
   bool has_message_faults = false;  ///< there are routes, and faults for them
   bool restarts_agents;
 };

@@ -19,6 +19,7 @@
 #include "harness/faults/change_stress.hpp"
 #include "harness/faults/disk_losses.hpp"
 #include "harness/faults/planned_restarts.hpp"
+#include "harness/faults/scriptless_boxes.hpp"
 #include "harness/faults/upgrades.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "harness/judged.hpp"
@@ -53,6 +54,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_disk_losses(*this));
   plugins_.push_back(make_planned_restarts(*this));
   plugins_.push_back(make_agent_releases(*this));
+  if (scenario.mix == sim::Mix::Features) plugins_.push_back(make_scriptless_boxes(*this));
   plugins_.push_back(make_wrong_clocks(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));

@@ -12,6 +12,7 @@
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "kvs/key_value_store.hpp"
+#include "kvs/script.hpp"
 
 namespace ovid::app {
 
@@ -59,7 +60,8 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
           kind.type.name == config::kStoreProtocol ? agents::store_slots : nullptr,
           std::max(kind.version, cluster::kFirstAgentVersion),
           kind.code_hash,
-          kind.type.name == config::kStoreProtocol};
+          kind.type.name == config::kStoreProtocol,
+          kind.type.protocol == config::kStoreProtocol ? agents::script_obstacle : nullptr};
 }
 
 cluster::FindKind kind_finder(const AgentKinds& kinds) {

@@ -115,6 +115,7 @@ void KeyValueStore::answer(const agent::Delivery& request, agent::Effects& effec
   const auto range = take_slot_range(message);
   Transaction::Settings settings{capacity_, range.value_or(agent::SlotRange{}), level_, &effects};
   settings.owns_all_slots = serves({});
+  settings.runs_scripts = runs_scripts_;
   if (level_ > agent::kFirstLevel) {
     if (request.port.value >= agent::kFirstCallPort)
       settings.reply_bytes_max = agent::kLargeReplyBytesMax;

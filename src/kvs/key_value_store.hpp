@@ -14,6 +14,7 @@
 
 #include "core/agent/callers.hpp"
 #include "core/agent/level.hpp"
+#include "core/agent/scripting.hpp"
 #include "kvs/keyspace.hpp"
 #include "ovid/agent/agent.hpp"
 #include "ovid/agent/describe.hpp"
@@ -25,6 +26,7 @@ class KeyValueStore : public agent::Agent,
                       public agent::Snapshotting,
                       public agent::Shardable,
                       public agent::Leveled,
+                      public agent::Scripting,
                       public agent::SlotOwner,
                       public agent::Prefetching,
                       public agent::Describing {
@@ -38,6 +40,7 @@ class KeyValueStore : public agent::Agent,
   void step(const agent::Event& event, agent::Effects& effects) override;
 
   void set_level(agent::Level level) override { level_ = level; }
+  void refuse_scripts() override { runs_scripts_ = false; }
   void set_served_slots(const std::vector<agent::SlotRange>& slots) override { served_ = slots; }
   void prefetch(std::uint16_t soon, std::uint16_t later) const override {
     keyspace_.table(0).prefetch(soon, later);
@@ -70,6 +73,7 @@ class KeyValueStore : public agent::Agent,
   void set_timer(std::int64_t pause_ms, agent::Effects& effects) const;
 
   agent::Level level_ = agent::kFirstLevel;
+  bool runs_scripts_ = true;
   std::vector<agent::SlotRange> served_{agent::SlotRange{}};
 };
 

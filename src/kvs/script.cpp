@@ -91,6 +91,7 @@ void run_script(const Arguments& args, bool may_write, Transaction& txn) {
 
 template <bool kMayWrite>
 void eval(const Arguments& args, Transaction& txn) {
+  if (!txn.settings().runs_scripts) return txn.fail(std::string(kScriptsOffError));
   if (const auto error = key_count_error(args)) return txn.reply(*error);
   if (const auto& obstacle = script_obstacle())
     throw agent::ScriptsUnavailable(fmt::format(

@@ -11,6 +11,10 @@
 
 namespace ovid::agents {
 
+inline constexpr std::string_view kScriptsOffError =
+    "-ERR scripts are disabled: this store was created on a box that cannot run Lua; see `ovid "
+    "features`\r\n";
+
 /// Why this process cannot run scripts; nullopt if it can. The first call tests its Lua.
 const std::optional<std::string>& script_obstacle();
 

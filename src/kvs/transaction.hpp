@@ -39,6 +39,7 @@ class Transaction {
     std::size_t value_bytes_max = kStoredValueBytesMax;
     std::size_t reply_bytes_max = agent::kContentsBytesMax;
     bool owns_all_slots = true;  ///< otherwise a script is confined to the slot of its keys
+    bool runs_scripts = true;
   };
   Transaction(Keyspace& keyspace, const Settings& settings)
       : keyspace_(keyspace), settings_(settings) {}

@@ -39,7 +39,8 @@ std::string ImageSplitter::next() {
                    .level = image_.level,
                    .time = image_.time,
                    .uses_time = image_.uses_time,
-                   .version = image_.version};
+                   .version = image_.version,
+                   .scripts_off = image_.scripts_off};
   base::Rope consumed;  // owns the fragments until they are encoded
   for (std::size_t used = 0; used < chunk_bytes_ && value_ < image_.values.size();) {
     base::Bytes& value = image_.values[value_];
@@ -88,7 +89,7 @@ bool ImageAssembler::add(std::string_view chunk) {
   if (!partial_value_.empty() || (contents->has_checkpoint && values_.empty())) return false;
   images_.push_back({contents->slots, contents->has_checkpoint, std::exchange(values_, {}),
                      contents->level, contents->ports, contents->time, contents->uses_time,
-                     contents->version});
+                     contents->version, contents->scripts_off});
   return true;
 }
 

@@ -47,13 +47,15 @@ struct ImageChunk {
   agent::StepTime time{};
   bool uses_time = false;
   cluster::AgentVersion version = cluster::kFirstAgentVersion;
+  bool scripts_off = false;
   std::uint32_t checksum = 0;  ///< of the encoded fields; not one of them
 
   static auto fields(auto& self) {
     return std::tie(self.fragments, self.ends_image, self.slots, self.has_checkpoint);
   }
   static auto added(auto& self) {
-    return std::tie(self.level, self.ports, self.position, self.time, self.uses_time, self.version);
+    return std::tie(self.level, self.ports, self.position, self.time, self.uses_time, self.version,
+                    self.scripts_off);
   }
 };
 

@@ -56,6 +56,13 @@ enum class Delivery : std::uint8_t {
   Unreliable,  ///< they are also lost, repeated and reordered
 };
 
+/// How the programs of a service's boxes differ.
+enum class Mix : std::uint8_t {
+  None,
+  Releases,  ///< some lack the highest level
+  Features,  ///< some lack Lua
+};
+
 /// Nodes with the agents of CampaignOptions::make_agents, or with creatures.
 struct PlainMode {
   std::vector<std::string> questions{};  ///< lines for those agents, sent to get answers
@@ -71,6 +78,7 @@ struct JsonMode {};
 /// The boxes of a service.
 struct ServiceMode {
   Delivery delivery = Delivery::Ordered;
+  Mix mix = Mix::None;
   bool progress = false;          ///< also check that no minority stalls the service
   bool requires_replies = false;  ///< a call that goes unanswered without any fault is a failure
   bool traces_links = false;      ///< trace the events of boxes, besides those of agents

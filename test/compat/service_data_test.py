@@ -1,4 +1,6 @@
-"""What the services of 0.2.0 and later stored opens whole, and their status fields still exist."""
+"""What the services of 0.2.0 and later stored opens whole, and their status fields still exist.
+
+A store of level 1 or 2 runs scripts, so only a build with Lua can host it."""
 import lzma
 import pathlib
 import shutil
@@ -6,7 +8,7 @@ import unittest
 
 from fixtures import frozen
 from services import V0_2, V0_3, contents, status_fields, unpacked
-from support import TIMEOUT, configurations, isolate, wait_until
+from support import TIMEOUT, configurations, isolate, require_scripts, wait_until
 from support.resp import ReplyError
 from support.service import Service
 
@@ -34,6 +36,7 @@ class StoreCase(unittest.TestCase):
         self.assertEqual([key for key in entries if actual[key] != entries[key]], [])
 
     def check_directories(self, name, release=V0_2):
+        require_scripts()
         with unpacked(name, release) as (service, entries):
             boxes = list(service.settings()["boxes"])
             for box in boxes:
@@ -70,6 +73,7 @@ class RefusedCommands(StoreCase):
         self.check_directories("refused-sharded")
 
     def test_a_box_that_is_upgraded_after_the_others_catches_up(self):
+        require_scripts()
         with unpacked("refused-sharded") as (service, entries):
             service.start("a", "b")
             write = ("call", service.file, "kv", "put late yes")
@@ -85,6 +89,7 @@ class RefusedCommands(StoreCase):
                 self.check_restores([old.directory / "kv.backup", old.data("a")], entries)
 
     def test_a_replica_with_an_empty_directory_is_repaired_from_old_logs(self):
+        require_scripts()
         with unpacked("refused-sharded") as (service, entries):
             shutil.rmtree(service.data("c"))
             service.start_all()
@@ -100,10 +105,12 @@ class Level2(StoreCase):
         self.check_directories("data-types", V0_3)
 
     def test_its_backup_and_an_unopened_directory_restore(self):
+        require_scripts()
         with unpacked("data-types", V0_3) as (old, entries):
             self.check_restores([old.directory / "kv.backup", old.data("a")], entries)
 
     def test_it_keeps_its_data_and_runs_scripts_at_the_highest_level(self):
+        require_scripts()
         with unpacked("data-types", V0_3) as (service, entries):
             service.start_all()
             service.check("upgrade", service.file, "--yes")
@@ -131,6 +138,7 @@ class NumberedBackup(unittest.TestCase):
 
 class Keys(unittest.TestCase):
     def test_boxes_operators_and_the_password_are_accepted(self):
+        require_scripts()
         with unpacked("keys") as (service, entries):
             service.start_all()
             self.assertTrue(service.healthy("--key", "store.keys/operator-ann.key_secret"))
@@ -143,6 +151,7 @@ class Keys(unittest.TestCase):
 
     @unittest.skipUnless(zmq, "needs pyzmq")
     def test_a_zmq_client_connects_with_the_key_of_the_box_even_after_ovid_keys(self):
+        require_scripts()
         with unpacked("keys") as (service, entries), zmq.Context() as context:
             service.check("keys", service.file)
             service.start_all()

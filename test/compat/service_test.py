@@ -4,8 +4,11 @@ import tarfile
 import unittest
 
 from fixtures import HERE, REPLICAS
-from support import configurations, isolate
+from support import configurations, isolate, require_scripts
+from support.resp import ReplyError
 from support.service import Service
+
+WITHOUT_SCRIPTS = "services-3"  # a build without Lua wrote it
 
 
 def unpack(path, service):
@@ -26,8 +29,14 @@ class ServiceFixtures(unittest.TestCase):
         self.assertTrue(fixtures)
         for path in fixtures:
             with self.subTest(path.parent.name), Service() as service:
+                has_scripts = path.parent.name != WITHOUT_SCRIPTS
+                if has_scripts:
+                    require_scripts()
                 entries = unpack(path, service)
                 service.start_all()
+                if not has_scripts:
+                    self.assertRaisesRegex(ReplyError, "scripts are disabled", service.redis("c"),
+                                           "EVAL", "return 1", 0)
                 self.check_state(service, entries)
                 for agent in ("kv", "echo"):
                     service.check("restore", service.file, agent, agent + ".backup",

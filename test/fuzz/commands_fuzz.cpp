@@ -18,6 +18,7 @@
 #include "core/base/words.hpp"
 #include "kvs/command.hpp"
 #include "kvs/redis_commands.hpp"
+#include "kvs/script.hpp"
 #include "ovid/agent/recorder.hpp"
 
 namespace ovid::fuzz {
@@ -82,8 +83,11 @@ bool is_one_reply(std::string_view reply) {
 
 struct Replica {
   std::string execute(std::string_view message, agent::Effects& clock) {
-    agents::Transaction transaction(
-        keyspace, {.capacity = kCapacity, .level = 2, .clock = &clock, .owns_all_slots = false});
+    agents::Transaction transaction(keyspace, {.capacity = kCapacity,
+                                               .level = 2,
+                                               .clock = &clock,
+                                               .owns_all_slots = false,
+                                               .runs_scripts = !agents::script_obstacle()});
     return agents::execute_redis(Exact(message).view(), transaction);
   }
   void restart() {

@@ -10,6 +10,7 @@
 
 #include "gateways/protocol/resp_session.hpp"
 #include "kvs/redis_commands.hpp"
+#include "kvs/script.hpp"
 #include "ovid/agent/recorder.hpp"
 
 namespace ovid::fuzz {
@@ -44,8 +45,11 @@ class SmallStore final : public cluster::Calls {
     const std::string outside_before = outside();
     ++steps_;
     clock_.set_time({std::chrono::seconds(steps_), std::chrono::seconds(steps_)});
-    agents::Transaction transaction(
-        keyspace_, {.capacity = kCapacity, .level = 2, .clock = &clock_, .owns_all_slots = false});
+    agents::Transaction transaction(keyspace_, {.capacity = kCapacity,
+                                                .level = 2,
+                                                .clock = &clock_,
+                                                .owns_all_slots = false,
+                                                .runs_scripts = !agents::script_obstacle()});
     std::string reply = agents::execute_redis(message.view(), transaction);
     check(outside() == outside_before, "writes stay within their scope");
     check(keyspace_.bytes() <= kCapacity, "the capacity holds");

@@ -4,6 +4,7 @@ Importing it makes the modules in python/ importable, and gives all programs tha
 the default signal dispositions and an empty signal mask.
 """
 import ctypes
+import functools
 import os
 import pathlib
 import shutil
@@ -11,6 +12,7 @@ import signal
 import subprocess
 import sys
 import time
+import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OVID = os.path.abspath(os.environ.get("OVID", ROOT / "build" / "ovid"))
@@ -37,6 +39,19 @@ def require_programs(*programs):
     for program in programs:
         if not shutil.which(program):
             skip(f"{program} is not installed")
+
+
+@functools.cache
+def has_scripts():
+    """Whether OVID runs Lua scripts."""
+    features = subprocess.check_output([OVID, "features"], text=True)
+    return ["scripts", "yes"] in (line.split()[:2] for line in features.splitlines())
+
+
+def require_scripts():
+    """Skips the running test case in a build without Lua."""
+    if not has_scripts():
+        raise unittest.SkipTest("this build runs no Lua scripts")
 
 
 def python_with(*modules):

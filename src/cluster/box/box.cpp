@@ -9,6 +9,7 @@
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/planner.hpp"
+#include "cluster/layout/scripts.hpp"
 #include "cluster/layout/upgrade.hpp"
 #include "core/base/match.hpp"
 
@@ -77,6 +78,8 @@ void Box::start(const agent::Start& start) {
   incarnation = start.incarnation.value;
   if (settings.open_death_record) quarantine.open(settings.open_death_record());
   Layout stored = read_layout(*platform, settings.levels);
+  require_scripts(stored, settings);
+  script_obstacles_ = script_obstacles(stored.grid == 0 ? latest : stored, settings);
   generations_.emplace(static_cast<Context&>(*this), stored);
   if (stored.grid == 0) return;
   if (const std::string missing = missing_type(stored.spec); !missing.empty())
@@ -216,6 +219,8 @@ void Box::adopt(Layout next) {
   require_level("the grid", next.level, settings.levels);
   if (const std::string missing = missing_type(next.spec); !missing.empty())
     throw std::runtime_error(missing);
+  require_scripts(next, settings);
+  script_obstacles_ = script_obstacles(next, settings);
   const Version before = std::exchange(latest, std::move(next)).version;
   platform->replace(kLayoutStream, encode(latest));
   update_pledge();
@@ -365,7 +370,10 @@ void Box::tick() {
 void Box::publish(const StoreStamp& stamp) {
   Report own{settings.box, latest.grid, latest.version, drained_, fingerprint_, stamp};
   for (auto& [group, replica] : replicas_.all()) own.replicas[group] = replica.report();
+  own.script_obstacles = script_obstacles_;
   if (latest.change) own.objection = missing_type(latest.change->target);
+  if (latest.change && own.objection.empty() && !script_obstacles_.empty())
+    own.objection = script_objection(latest, *latest.change, {{self, own}});
   own.levels = settings.levels;
   own.release = settings.release;
   own.level = latest.grid != 0 ? latest.level : Level{0};
@@ -395,6 +403,8 @@ void Box::review() {
   fallback_layout_->level = common_level(up);
   for (auto& [group, plan] : fallback_layout_->groups)
     found_group(plan, fallback_layout_->version, up);
+  for (const auto& [name, agent] : settings.spec.agents)
+    decide_scripts(*fallback_layout_, name, up);
 }
 
 void Box::feed_terminal() {
@@ -502,6 +512,7 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
       if (goal.agent == agent && !up.contains(box))
         return {"box " + latest.box_name(box) +
                 " is down; start it, with an empty directory if need be"};
+  if (std::string why = script_objection(next, *next.change, up); !why.empty()) return {why};
   const bool would_switch =
       std::ranges::any_of(shards, [&](const Image& each) { return each.version < kind.version; });
   for (const auto& [group, goal] : next.change->goals) {

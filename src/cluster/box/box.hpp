@@ -96,7 +96,8 @@ class Box final : public Supervisor, private Context {
   Version drained_ = 0;
   bool needs_review_ = true;
   bool needs_report_ = true;
-  std::string obstacle_;  // to founding, as last logged
+  std::string obstacle_;                                 // to founding, as last logged
+  std::map<std::string, std::string> script_obstacles_;  // under the latest layout
   int ticks_ = 0;
   base::Time tick_at_{};
   base::Time wake_at_ = base::kNever;

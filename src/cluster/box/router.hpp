@@ -27,6 +27,9 @@ class Router final : public Calls {
   void call(base::ClientId client, std::string_view request) override;
   base::ClientId listen(std::string agent, OnNotice on_notice) override;
   void disconnect(base::ClientId client) override;
+  bool refuses_scripts(const std::string& agent) const override {
+    return box_.latest.scripts_off.contains(agent);
+  }
 
   void receive(const Notices& notices) { listeners_.receive(notices); }
   void receive(const Piece& piece);

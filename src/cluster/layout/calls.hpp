@@ -68,6 +68,8 @@ class Calls {
   virtual base::ClientId listen(std::string agent, OnNotice on_notice) = 0;
   /// No further results are delivered. Open calls may or may not take effect.
   virtual void disconnect(base::ClientId client) = 0;
+  /// Whether the agent is known to be a store that refuses scripts.
+  virtual bool refuses_scripts(const std::string& /*agent*/) const { return false; }
 };
 
 }  // namespace ovid::cluster

@@ -9,6 +9,7 @@
 #include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/fence.hpp"
 #include "cluster/layout/planner.hpp"
+#include "cluster/layout/scripts.hpp"
 #include "cluster/layout/upgrade.hpp"
 #include "core/base/check.hpp"
 
@@ -219,7 +220,10 @@ void start_placing(Layout& layout, const Reports& reports) {
     plan.boxes = goal.boxes;
     for (const BoxNumber box : plan.boxes) plan.leaving.erase(box);
   }
-  for (const auto& [name, agent] : change.target.agents) layout.spec.agents[name] = agent;
+  for (const auto& [name, agent] : change.target.agents) {
+    layout.spec.agents[name] = agent;
+    if (!continued.contains(name)) decide_scripts(layout, name, reports);
+  }
   layout.change->stage = Stage::MoveReplicas;
 }
 
@@ -291,6 +295,8 @@ void complete_change(Layout& layout) {
   std::erase_if(layout.groups,
                 [&](const auto& group) { return !layout.change->goals.contains(group.first); });
   layout.spec = layout.change->target;
+  std::erase_if(layout.scripts_off,
+                [&](const std::string& agent) { return !layout.spec.agents.contains(agent); });
   if (layout.change->has_file) layout.earlier_files.clear();
   layout.change.reset();
 }

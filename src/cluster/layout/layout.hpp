@@ -182,12 +182,14 @@ struct Layout {
   /// A move that has switched. Until the messages that the former owner had sent are acknowledged,
   /// the new owner holds back its own, so that those of one key stay in order. Excludes `move`.
   std::optional<SlotMove> handover{};
+  /// The stores that refuse scripts (scripts.hpp). An agent is here for all of its life, or never.
+  std::set<std::string> scripts_off{};
 
   static auto fields(auto& self) {
     return std::tie(self.grid, self.version, self.revision, self.spec, self.earlier_files,
                     self.groups, self.last_group, self.move, self.change, self.token, self.aborted);
   }
-  static auto added(auto& self) { return std::tie(self.level, self.handover); }
+  static auto added(auto& self) { return std::tie(self.level, self.handover, self.scripts_off); }
   bool operator==(const Layout&) const = default;
 
   GroupId controller() const;

@@ -6,5 +6,6 @@ cluster_layout_files = files(
   'level.cpp',
   'planner.cpp',
   'report.cpp',
+  'scripts.cpp',
   'upgrade.cpp',
 )

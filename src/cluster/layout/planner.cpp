@@ -12,6 +12,7 @@
 
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/fence.hpp"
+#include "cluster/layout/scripts.hpp"
 #include "core/base/text_hash.hpp"
 #include "ovid/agent/peers.hpp"
 
@@ -256,6 +257,8 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
         "boxes first, and remove the old ones in a second change"};
   std::vector<std::string> found;
   check_peer_routes(layout.spec, change.target, found);
+  if (std::string why = script_objection(layout, change, reports); !why.empty())
+    found.push_back(std::move(why));
   for (const auto& [id, plan] : layout.groups) {
     if (plan.logging == Logging::None) continue;
     if (is_dropped(layout, change, plan.agent)) {

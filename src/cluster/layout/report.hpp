@@ -124,6 +124,8 @@ struct Report {
   /// Its layout is that of an upgrade, and its store durably refuses programs without that level.
   bool pledged = false;
   bool stopping = false;  ///< it is shutting down, so others should take over what it leads
+  /// Why its program cannot run scripts, for each store that may be placed on it; see scripts.hpp.
+  std::map<std::string, std::string> script_obstacles{};
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
@@ -131,7 +133,7 @@ struct Report {
   }
   static auto added(auto& self) {
     return std::tie(self.levels, self.disk, self.partial, self.clock_offsets, self.release,
-                    self.level, self.pledged, self.stopping);
+                    self.level, self.pledged, self.stopping, self.script_obstacles);
   }
   bool operator==(const Report&) const = default;
 };

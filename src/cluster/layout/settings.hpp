@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -27,6 +28,8 @@ struct Kind {
   std::uint64_t code_hash = 0;  ///< 0: Settings::program
   /// Its reads see the time of its last step. So a new leader fires its timers before any read.
   bool expires_by_timer = false;
+  /// Set for an agent::Scripting: why this program cannot run its scripts, or nullopt if it can.
+  const std::optional<std::string>& (*script_obstacle)() = nullptr;
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;
@@ -80,6 +83,7 @@ struct Image {
   agent::StepTime time{};           ///< when it was taken; a restored group continues from there
   bool uses_time = false;           ///< the agent has asked for it
   AgentVersion version = kFirstAgentVersion;  ///< that has saved it
+  bool scripts_off = false;  ///< where it was taken; a restore keeps the setting of its target
 };
 
 /// Of one replica, since its process started.

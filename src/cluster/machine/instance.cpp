@@ -194,6 +194,8 @@ void Instance::boot(const Boot& boot, Recording& effects) {
   auto made = kind_->make(name_, attributes);
   needs_store_ = made->needs_store();
   tell_level(*made, boot.level);
+  if (auto* scripting = dynamic_cast<agent::Scripting*>(made.get()); scripting && boot.scripts_off)
+    scripting->refuse_scripts();
   tell_ownership(made.get(), served_slots_);
   std::vector<std::string_view> appended;
   const Image& image = logging_ == Logging::Inputs ? parked_ : boot.image;

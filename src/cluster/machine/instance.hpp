@@ -66,6 +66,7 @@ struct Boot {
   const Image& image;
   base::Incarnation incarnation;
   Level level = kFirstLevel;
+  bool scripts_off = false;
 
   /// The event borrows `appended`.
   agent::Start event(std::vector<std::string_view>& appended) const;

@@ -94,7 +94,10 @@ class Machine {
   /// Empty unless the group logs effects.
   const Image& disk() const { return disk_; }
   std::size_t disk_bytes() const { return disk_bytes_; }
-  Boot boot() const { return {wiring_->agent.attributes, disk_, state_.incarnation, state_.level}; }
+  bool refuses_scripts() const { return wiring_->layout.scripts_off.contains(wiring_->plan.agent); }
+  Boot boot() const {
+    return {wiring_->agent.attributes, disk_, state_.incarnation, state_.level, refuses_scripts()};
+  }
   /// See ReplicaStatus::flushed.
   bool flushed() const { return state_.channels.flushed(*wiring_); }
   /// The result of a call that the agent must not get.

@@ -50,6 +50,7 @@ Layout layout_for(const Layout& layout, GroupId group) {
   for_each_connection(layout.spec, name,
                       [&](const std::string& other, std::uint16_t) { connected.insert(other); });
   Layout part{.grid = layout.grid, .version = layout.version};
+  if (layout.scripts_off.contains(name)) part.scripts_off.insert(name);
   bool is_changing = false;
   for (const auto& [id, plan] : layout.groups) {
     const bool replaces_it = plan.restored && plan.agent == name;

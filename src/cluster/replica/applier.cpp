@@ -336,6 +336,7 @@ Image Applier::image() const {
   image.time = machine_->state().timestamp.time;
   image.uses_time = machine_->state().uses_time;
   image.version = machine_->state().version;
+  image.scripts_off = machine_->refuses_scripts();
   return image;
 }
 

@@ -7,6 +7,14 @@
 
 namespace ovid::agent {
 
+/// A second base class for an agent that can run scripts. It does, unless it is told otherwise.
+class Scripting {
+ public:
+  virtual ~Scripting() = default;
+  /// Called before Start, on all replicas alike.
+  virtual void refuse_scripts() = 0;
+};
+
 /// This process would have to run scripts, and cannot. Other replicas would not share the failure,
 /// so it ends the process instead of a step.
 struct ScriptsUnavailable : base::CannotStart {

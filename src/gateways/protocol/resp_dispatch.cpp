@@ -53,6 +53,9 @@ void RespSession::dispatch(const resp::Arguments& args) {
                     "RESET are allowed while subscribed",
                     args[0].substr(0, 128))));
   }
+  if (is(Verb::Eval, Verb::EvalSha, Verb::Script) &&
+      server_.calls.refuses_scripts(server_.settings.agent))
+    return reject(agents::kScriptsOffError);
   if (!own)
     submit(row, parser_.text(), args);
   else if (transaction_ && !is(Verb::Exec, Verb::Discard, Verb::Quit, Verb::Reset))

@@ -72,6 +72,10 @@ class CheckedCalls final : public cluster::Calls {
     calls_.disconnect(client);
   }
 
+  bool refuses_scripts(const std::string& agent) const override {
+    return calls_.refuses_scripts(agent);
+  }
+
  private:
   static constexpr base::Duration kTimeout = std::chrono::seconds(3);
 

@@ -139,9 +139,10 @@ class RedisClient final : public Client {
   base::Duration wall_time() const {
     return kSimulatedEpoch + run_.world().now().time_since_epoch();
   }
-  RedisCommand draw_queued(const Tag& tag) const {
-    return tag.keys.draw_command(context_, std::nullopt);
+  RedisCommand draw_command(const Tag& tag, std::optional<base::Duration> now) const {
+    return tag.keys.draw_command(context_, now, !calls_.refuses_scripts(server_.settings.agent));
   }
+  RedisCommand draw_queued(const Tag& tag) const { return draw_command(tag, std::nullopt); }
 
   void send(const RedisCommand& command, Expected expected) {
     unsent_ += resp::header('*', command.size());
@@ -162,7 +163,7 @@ class RedisClient final : public Client {
       else if (one_in(3))
         send_transaction(tag);
       else
-        send_alone(tag, tag.keys.draw_command(context_, wall_time()));
+        send_alone(tag, draw_command(tag, wall_time()));
     }
   }
 

@@ -81,13 +81,14 @@ std::string RedisKeys::key(std::uint64_t index) const {
 }
 
 RedisCommand RedisKeys::draw_command(const app::WorkloadContext& context,
-                                     std::optional<base::Duration> now) const {
+                                     std::optional<base::Duration> now, bool with_scripts) const {
   const app::RandomBelow& random = context.random;
   const std::uint64_t first = random(3);
   const RedisArguments with{key(first), key((first + 1) % 3),
                             "v" + context.unique() + std::string(random(50) == 0 ? 2000 : 0, 'x'),
                             std::string(1, "xyz"[random(3)])};
   RedisCommands all = commands_for(*this, with);
+  if (!with_scripts) std::erase_if(all, [](const RedisCommand& each) { return each[0] == "EVAL"; });
   all.insert(all.end(), 2, read_whole(type, with.key));
   all.push_back({random(2) == 0 ? "EXISTS" : "DEL", with.key, with.other});
   if (has_deadlines && random(2) == 0) {

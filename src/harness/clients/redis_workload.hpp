@@ -20,8 +20,8 @@ struct RedisKeys {
   static RedisKeys draw(std::size_t tag, const app::RandomBelow& random);
   std::string key(std::uint64_t index) const;
   /// `now` is what a correct wall clock shows; nullopt inside a transaction.
-  RedisCommand draw_command(const app::WorkloadContext& context,
-                            std::optional<base::Duration> now) const;
+  RedisCommand draw_command(const app::WorkloadContext& context, std::optional<base::Duration> now,
+                            bool with_scripts) const;
   /// Commands that show all that the keys hold.
   std::vector<RedisCommand> read_all() const;
 

@@ -5,6 +5,7 @@ harness_faults_files = files(
   'disk_losses.cpp',
   'message_faults.cpp',
   'planned_restarts.cpp',
+  'scriptless_boxes.cpp',
   'upgrades.cpp',
   'wrong_clocks.cpp',
 )

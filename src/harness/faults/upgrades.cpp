@@ -96,7 +96,7 @@ class UpgradeClient final : public Client {
 Upgrades::Upgrades(ServiceRun& run)
     : run_(run),
       random_(generator_of(run.seed ^ 0x6c6576656c)),
-      enabled_(cluster::kLevels.min < cluster::kLevels.max && run.scenario.randomize &&
+      enabled_(run.scenario.mix == sim::Mix::Releases && run.scenario.randomize &&
                !run.scenario.checks_progress &&
                std::ranges::count(run.scenario.faults, sim::Verb::Crash) > 0) {
   if (!enabled_) return;

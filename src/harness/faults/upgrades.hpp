@@ -1,8 +1,8 @@
 #pragma once
 
-// Mixes releases of Ovid in one grid, if this program supports more than one level and boxes may
-// crash. A box runs either this program or the previous release, which is the same without the
-// highest level. Boxes are upgraded and rolled back at random, also during `ovid upgrade`.
+// Mixes releases of Ovid in one grid, with `--mix releases` and if boxes may crash. A box runs
+// either this program or the previous release, which is the same without the highest level. Boxes
+// are upgraded and rolled back at random, also during `ovid upgrade`.
 
 #include <cstdint>
 #include <map>

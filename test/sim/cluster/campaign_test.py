@@ -21,6 +21,16 @@ def read_campaign(name):
     return campaigns[name]
 
 
+def is_skipped(program, name):
+    """Says so if the program lacks the feature that the campaign needs."""
+    feature = read_campaign(name).get("needs")
+    if not feature or re.search(rf"(?m)^{feature} +yes", subprocess.check_output(
+            [pathlib.Path(program).resolve(), "features"], text=True)):
+        return False
+    print(f"skipped: campaign {name} needs a build with {feature}")
+    return True
+
+
 def shortcomings(summary, seeds, states):
     counts = {name: int(count) for count, name in re.findall(r"^ +(\d+)  (.+)$", summary, re.M)}
     found = [f"never reached: {name}" for name in states if not counts.get(name)]
@@ -31,6 +41,8 @@ def shortcomings(summary, seeds, states):
 
 
 def main(program, name):
+    if is_skipped(program, name):
+        return 77
     quick = os.environ.get("OVID_QUICK") == "1"
     seeds = 5 if quick else 40
     campaign = read_campaign(name)

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from campaign_test import REPOSITORY, read_campaign
+from campaign_test import REPOSITORY, is_skipped, read_campaign
 
 BATCH = 20
 HANG_S = 1200
@@ -57,7 +57,8 @@ def main():
     parser.add_argument("--first-seed", type=int, default=random.randrange(1, 2**32))
     options = parser.parse_args()
     runs = [(name, program, read_campaign(name)["run"])
-            for program, name in zip(options.campaigns[::2], options.campaigns[1::2])]
+            for program, name in zip(options.campaigns[::2], options.campaigns[1::2])
+            if not is_skipped(program, name)]
     runs += [(name, options.ovid, words) for name, words in WITHOUT_SERVICE_FILE.items()]
     commands = {name: [str(pathlib.Path(program).resolve()), "sim", *words.split()]
                 for name, program, words in runs}

@@ -13,7 +13,7 @@ foreach line : import('fs').read('campaigns.ini').split('\n')
     word = name.split()[0]
     simulator = simulators.get(word, ovid)
     test('campaign ' + name, python, args: ['-B', files('campaign_test.py'), simulator, name],
-      suite: word == 'next' ? 'sim' : ['sim', 'quick'], timeout: 600)
+      suite: word in ['next', 'two'] ? 'sim' : ['sim', 'quick'], timeout: 600)
     campaigns += [simulator, name]
   endif
 endforeach

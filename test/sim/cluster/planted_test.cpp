@@ -34,6 +34,8 @@ ovid::sim::CampaignOptions campaign_of(const std::string& arguments) {
   for (std::string option; words >> option;) {
     if (option == "--progress")
       raw.progress = true;
+    else if (option == "--mix" && words >> option)
+      raw.mix = option == "releases" ? ovid::sim::Mix::Releases : ovid::sim::Mix::Features;
     else if (option == "--seconds")
       words >> raw.seconds;
     else if (option == "--fault-count")

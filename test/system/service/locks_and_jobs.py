@@ -6,6 +6,7 @@ import itertools
 import random
 import time
 
+from support import has_scripts
 from support.resp import Redis, ReplyError
 
 LEASE_S = 1.5
@@ -43,12 +44,13 @@ class LocksAndJobs:
                             raise
 
     def hold_lock(self, client, box, rng):
-        """The lease counts from the request. Every other holder lets it run out."""
+        """The lease counts from the request. Every other holder lets it run out, and without
+        scripts all do."""
         token, asked = f"{box}{next(self.numbers)}", time.monotonic()
         if not client("SET", "lock", token, "NX", "PX", int(LEASE_S * 1000)):
             return
         granted, until = time.monotonic(), asked + LEASE_S
-        releases = rng.random() < 0.5
+        releases = rng.random() < 0.5 and has_scripts()
         if releases:
             self.stopping.wait(rng.uniform(0, 0.2))
             until = min(until, time.monotonic())

@@ -14,6 +14,12 @@ foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
     suite: name in ['shutdown', 'troubleshooting'] ? quick_system : 'system')
 endforeach
+foreign_lua = shared_module('foreign_lua', 'foreign_lua.cpp', override_options: ['b_sanitize=none'],
+  dependencies: dependency('dl'))
+test('service scripts', python, args: ['-B', files('scripts_test.py')],
+  env: {'OVID': ovid.full_path(), 'OVID_FOREIGN_LUA': foreign_lua.full_path(),
+    'OVID_HAS_LUA': has_scripts.to_string()},
+  depends: [ovid, foreign_lua], suite: quick_system, timeout: 300)
 test('service damage', python, args: ['-B', files('damage_test.py')], env: system_env,
   depends: ovid, suite: 'system', timeout: 300)
 test('service backup of a full store', python, args: ['-B', files('backup_test.py'), 'UnderLoad'],

@@ -5,7 +5,7 @@ import subprocess
 import unittest
 import urllib.request
 
-from support import isolate, python_with, wait_until
+from support import isolate, python_with, require_scripts, wait_until
 from support.configurations import store_service
 from support.service import Service
 
@@ -51,12 +51,15 @@ class Applications(unittest.TestCase):
         self.check_python("django_site.py", "django", "django_redis")
 
     def test_flask_caching_and_flask_limiter(self):
+        require_scripts()
         self.check_python("flask_site.py", "flask_caching", "flask_limiter")
 
     def test_locks_and_transactions_of_redis_py(self):
+        require_scripts()
         self.check_python("locks.py")
 
     def test_celery(self):
+        require_scripts()
         self.check_python("celery_tasks.py", "celery")
 
     def test_php_sessions(self):

@@ -9,7 +9,7 @@ import collection_commands
 import redis_sessions
 import script_commands
 import string_commands
-from support import LONG, ROOT, isolate, require_programs, wait_until
+from support import LONG, ROOT, has_scripts, isolate, require_programs, require_scripts, wait_until
 from support.configurations import store_service
 from support.resp import Redis
 from support.service import Service
@@ -47,7 +47,7 @@ def random_requests(seed):
         elif chance < 0.15 or first[0][0].startswith("b"):  # nothing blocks in a transaction
             yield [plain("multi"), first, *(draw() for _ in range(rng.randrange(3))),
                    plain(rng.choice(["exec"] * 9 + ["discard"]))]
-        elif chance < 0.2:
+        elif chance < 0.2 and has_scripts():
             yield [in_script(*first)]
         else:
             yield [first]
@@ -153,11 +153,15 @@ class Differential(unittest.TestCase):
             untested = set(re.findall(r"`(\w+)`", table.lower()))
             self.assertIn("get", untested)
             for session in redis_sessions.sessions():
+                if session[0][0] == "eval" and not has_scripts():
+                    untested -= {name for name, *_ in session if name.startswith(("eval", "script"))}
+                    continue
                 with self.subTest(version=version, session=session[0]):
                     untested -= self.compare_session(session, version)
             self.assertEqual(untested, set(), "add them to redis_sessions.txt")
 
     def test_random_scripts(self):
+        require_scripts()
         for seed in SEEDS:
             rng = random.Random(seed)
             clients = self.connect("abc"[seed % 3], 2 + seed % 2)

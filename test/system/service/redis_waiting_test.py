@@ -4,7 +4,7 @@ import select
 import socket
 import unittest
 
-from support import isolate, wait_until
+from support import isolate, require_scripts, wait_until
 from support.configurations import store_service
 from support.resp import ReplyError
 from support.service import Service
@@ -180,6 +180,7 @@ class OtherGrids(unittest.TestCase):
             self.assertRaisesRegex(ReplyError, "wrong number", client, "MSET", "a", 1, "{a}")
 
     def test_with_shards_every_message_passes_through_slot_0(self):
+        require_scripts()
         script = "redis.call('set', KEYS[1], 1) return redis.call('publish', 'news', KEYS[1])"
         with Service(store_service(shards=3)) as service:
             service.start_all()

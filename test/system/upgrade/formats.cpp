@@ -28,6 +28,7 @@
 #include "kvs/command.hpp"
 #include "kvs/key_value_store.hpp"
 #include "kvs/redis_commands.hpp"
+#include "kvs/script.hpp"
 #include "operator/image_chunks.hpp"
 #include "operator/requests.hpp"
 #include "ovid/agent/effect.hpp"
@@ -249,6 +250,7 @@ void print_store() {
     for (const base::Bytes& piece : SampleStore(level).snapshot())
       pages = base::fnv1a(std::to_string(pages).append(piece.view()));
     fmt::print("store pages at level {}: {:016x}\n", level, pages);
+    if (agents::script_obstacle()) continue;
     SampleStore sample(level);
     const std::string reply = sample.call({"eval", kSampleScript, "2", "text", "list"});
     fmt::print("script at level {}: {:016x}, work {}\n", level, base::fnv1a(reply), sample.work);
@@ -260,6 +262,7 @@ void print_store() {
       fmt::print("command {}: arity {}, keys {} {} {} {} {}, flags {}, since {}\n", command.name,
                  command.arity, keys.first, keys.last, keys.step, keys.count_at,
                  static_cast<int>(keys.reach), command.flags, command.since);
+      if (agents::script_obstacle() && command.name.starts_with("eval")) continue;
       for (agent::Level level = agent::kFirstLevel; level <= cluster::kLevels.max; ++level)
         fmt::print("command {} at level {}: {:016x}\n", command.name, level,
                    behavior_of(command, level));

@@ -13,6 +13,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 DIRECTORIES = ["cluster", "operator", "app/commands/operate"]
 HEADER = "# The formats of level {}, which Ovid {} introduces. Written by formats_test.py.\n"
+# A build that cannot run scripts prints none of these.
+OF_SCRIPTS = re.compile(r"(script|command eval\w*) at level ")
 TOKEN = re.compile(r"\b(?:namespace|struct|class) ([\w:]+)[^;{(]*\{|[{}]"
                    r"|static auto (fields|added)\(auto&[^{]*\{([^}]*)\}")
 
@@ -69,15 +71,25 @@ def breaks(before, after, level):
 def main(program, option=None):
     level, facts = present_formats(pathlib.Path(program).resolve())
     version = re.search(r"version: '(.*)'", (ROOT / "meson.build").read_text())[1]
+    has_scripts = any(map(OF_SCRIPTS.match, facts))
+    if not has_scripts and option == "--write":
+        return "--write needs a build that runs scripts"
+    if not has_scripts:
+        print("skipping the results of scripts, which this build cannot run")
+
+    def read(path):
+        lines = path.read_text().splitlines()[1:]
+        return [line for line in lines if has_scripts or not OF_SCRIPTS.match(line)]
+
     earlier = HERE / f"formats/level-{level - 1}.txt"
     if earlier.exists():
-        if found := breaks(earlier.read_text().splitlines()[1:], facts, level - 1):
+        if found := breaks(read(earlier), facts, level - 1):
             return "\n".join(found)
     path, header = HERE / f"formats/level-{level}.txt", HEADER.format(level, version)
     is_open = not path.exists() or path.read_text().startswith(header)
     if option == "--write" and is_open:
         path.write_text(header + "".join(line + "\n" for line in facts))
-    recorded = path.read_text().splitlines()[1:] if path.exists() else []
+    recorded = read(path) if path.exists() else []
     if recorded == facts:
         return 0
     print(*difflib.unified_diff(recorded, facts, path.name, "this build", lineterm="", n=0),

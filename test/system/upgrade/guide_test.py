@@ -7,7 +7,7 @@ import re
 import subprocess
 import unittest
 
-from support import OVID, ROOT, TIMEOUT, isolate
+from support import OVID, ROOT, TIMEOUT, has_scripts, isolate
 from support.cluster import OPERATOR
 from support.configurations import store_service
 from support.resp import ReplyError
@@ -89,12 +89,14 @@ class Upgrade(ServiceCase):
             redis = self.service.redis(box)
             self.assertRaisesRegex(ReplyError, "not an integer", redis, "INCRBY", "word", "x")
             self.assertRaisesRegex(ReplyError, "unknown command", redis, "PREPEND", "word", "x")
+            self.assertNotIn("greetings", self.service.log(box))
+            if not has_scripts():
+                continue
             self.assertRaisesRegex(ReplyError, "Unknown Redis command", redis, "EVAL",
                                    "redis.call('incr', KEYS[1]) redis.call('prepend', KEYS[2], 1)",
                                    2, "scripts", "word")
             self.scripts += 1
             self.assertEqual(redis("GET", "scripts"), str(self.scripts))
-            self.assertNotIn("greetings", self.service.log(box))
 
     def act(self, host, line):
         if found := re.fullmatch(r"apt-get install -y --allow-downgrades \./(\w+)\.deb", line):
@@ -136,8 +138,8 @@ class Upgrade(ServiceCase):
 
     def finalize(self):
         self.assertIn("`ovid upgrade`", self.service.check("status", self.service.file))
-        self.assertRegex(self.follow("Finalizing", "new"), r"no way back(.|\n)*is at level 3")
-        self.assertEqual(self.service.levels(), (3, [3, 3, 3]))
+        self.assertRegex(self.follow("Finalizing", "new"), r"no way back(.|\n)*is at level 4")
+        self.assertEqual(self.service.levels(), (4, [4, 4, 4]))
         self.assertEqual(self.service.redis("beta")("PREPEND", "word", "b"), len("bending"))
 
     def expect_all_data(self):
@@ -155,9 +157,9 @@ class Upgrade(ServiceCase):
     def test_systemd_rolls_in_back_and_in_again_and_finalizes(self):
         self.start()
         self.assertIn("nothing to upgrade", self.service.check("upgrade", self.service.file))
-        for version, level in (("new", 3), ("old", 2), ("new", 3)):
+        for version, level in (("new", 4), ("old", 3), ("new", 4)):
             self.follow("systemd", version)
-            self.assertEqual(self.service.levels(), (2, [level] * 3))
+            self.assertEqual(self.service.levels(), (3, [level] * 3))
             for box in self.service.status()["boxes"]:
                 self.assertEqual(box["version"].endswith("+next"), version == "new")
         self.finalize()
@@ -174,7 +176,7 @@ class Upgrade(ServiceCase):
         service = self.service
         service.installed.update(alpha="new", beta="new", **{OPERATOR: "new"})
         service.start_all()
-        self.assert_fails(service, "box gamma runs Ovid .* not support level 3", "upgrade", "--yes")
+        self.assert_fails(service, "box gamma runs Ovid .* not support level 4", "upgrade", "--yes")
         service.stop("gamma")
         self.assert_fails(service, "box gamma is down", "upgrade", "--yes")
         service.installed["gamma"] = "new"
@@ -182,22 +184,22 @@ class Upgrade(ServiceCase):
         self.assert_fails(service, "no way back(.|\n)*not confirmed", "upgrade")
         service.check("upgrade", service.file, "--dry-run")
         service.installed[OPERATOR] = "old"
-        self.assert_fails(service, "this command does not support level 3", "upgrade", "--yes")
-        self.assertEqual(service.levels(), (2, [3, 3, 3]))
+        self.assert_fails(service, "this command does not support level 4", "upgrade", "--yes")
+        self.assertEqual(service.levels(), (3, [4, 4, 4]))
 
         service.installed[OPERATOR] = "new"
         service.check("upgrade", service.file, "--yes")
         service.check("backup", service.file, "kv", "-o", "kv.backup")
         service.installed.update(gamma="old", **{OPERATOR: "old"})
-        self.assert_fails(service, "the grid is at level 3", "status")
-        self.assert_fails(service, "is at level 3", "restore", "kv", "kv.backup", "--dry-run")
+        self.assert_fails(service, "the grid is at level 4", "status")
+        self.assert_fails(service, "is at level 4", "restore", "kv", "kv.backup", "--dry-run")
 
         for end in (service.stop, service.kill):
             end("gamma")
             before = service.files("gamma")
             service.start("gamma")
             self.assertEqual(service.processes["gamma"].wait(TIMEOUT), 1)
-            self.assertIn("this store is at level 3", service.log("gamma").splitlines()[-1])
+            self.assertIn("this store is at level 4", service.log("gamma").splitlines()[-1])
             service.stop("gamma")
             self.assertTrue(service.files("gamma") == before, "the old program has changed a file")
             service.installed.update(gamma="new", **{OPERATOR: "new"})
@@ -206,7 +208,7 @@ class Upgrade(ServiceCase):
 
         service.wipe("gamma")
         service.start("gamma")
-        self.assert_exits(service, "gamma", 1, "the grid is at level 3")
+        self.assert_exits(service, "gamma", 1, "the grid is at level 4")
         service.installed["gamma"] = "new"
         service.start_all()
 

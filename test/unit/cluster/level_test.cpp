@@ -125,8 +125,8 @@ TEST_F(LogOfTwoLevels, AnInputRunsAtTheLevelThatPrecedesIt) {
 }
 
 TEST_F(LogOfTwoLevels, AnUnknownLevelStopsTheBox) {
-  EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{3})); }),
-            "the log of x is at level 3, but this program supports at most level 2; upgrade Ovid");
+  EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{4})); }),
+            "the log of x is at level 4, but this program supports at most level 3; upgrade Ovid");
 }
 
 TEST(CallTable, AnInheritedPortThatIsInUseTakesBothAnswers) {

@@ -8,6 +8,7 @@
 #include "cluster/layout/codec.hpp"
 #include "cluster/replica/transfer_budget.hpp"
 #include "core/base/text_hash.hpp"
+#include "kvs/script.hpp"
 
 namespace ovid::test::scenarios {
 
@@ -327,6 +328,7 @@ OVID_SCENARIO(slow_steps_are_spread_over_turns) {
 }
 
 OVID_SCENARIO(costly_scripts_are_spread_over_turns) {
+  if (const auto& obstacle = agents::script_obstacle()) throw Skipped{*obstacle};
   ProbeGrid grid(kStore);
   const std::string script = "for i = 1, 3000000 do end return redis.call('incr', 'n')";
   const std::string request =

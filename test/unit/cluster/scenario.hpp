@@ -7,6 +7,11 @@
 
 namespace ovid::test::scenarios {
 
+/// Thrown by a scenario that this build cannot run.
+struct Skipped {
+  std::string reason;
+};
+
 /// By name. Complete when main begins.
 inline std::map<std::string, void (*)()>& all() {
   static std::map<std::string, void (*)()> scenarios;

@@ -7,7 +7,11 @@ namespace ovid::test {
 class Scenario : public testing::TestWithParam<std::pair<const std::string, void (*)()>> {};
 
 TEST_P(Scenario, Holds) {
-  EXPECT_EQ(error_of(GetParam().second), "no error");
+  try {
+    EXPECT_EQ(error_of(GetParam().second), "no error");
+  } catch (const scenarios::Skipped& skipped) {
+    GTEST_SKIP() << skipped.reason;
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Cluster, Scenario, testing::ValuesIn(scenarios::all()),

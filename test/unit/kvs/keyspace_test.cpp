@@ -19,6 +19,7 @@
 #include "kvs/command.hpp"
 #include "kvs/key_value_store.hpp"
 #include "kvs/redis_commands.hpp"
+#include "kvs/script.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -375,6 +376,7 @@ TEST(Keyspace, CommandsOnAllKeysWorkInParts) {
 }
 
 TEST(PubSub, WithShardsOnlyRequestsForSlot0MayPublish) {
+  if (script_obstacle()) GTEST_SKIP() << *script_obstacle();
   const auto script = [](const char* keys) {
     return fmt::format("eval redis.pcall(unpack(ARGV)) {} publish c m", keys);
   };

@@ -38,8 +38,9 @@ class ImageSalvager {
     if (image_ && image_->slots != chunk.slots) finish(false);
     const bool begins = !image_;
     if (begins)
-      image_ = {chunk.slots, chunk.has_checkpoint, {},           chunk.level, {},
-                chunk.time,  chunk.uses_time,      chunk.version};
+      image_ = {
+          chunk.slots,   chunk.has_checkpoint, {}, chunk.level, {}, chunk.time, chunk.uses_time,
+          chunk.version, chunk.scripts_off};
     // Chunks of version 1 are not numbered, so there a gap may belong to this image.
     const std::uint64_t expected = begins ? 0 : index_ + 1;
     if (chunk.position ? chunk.position->index != expected : after_gap) {

@@ -1,5 +1,6 @@
 #include "app/commands/operate/restore_command.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -41,6 +42,9 @@ int run_restore(const OperatorOptions& options) {
                              base::counted(backup.images.size(), "shard")));
     return 0;
   }
+  const bool had_scripts = std::ranges::any_of(backup.images, [](const cluster::Image& each) {
+    return each.level > cluster::kFirstLevel && !each.scripts_off;
+  });
   GridClient grid(options.file, options.key, ProgressLog());
   const bool resharded = grid.await<bool>([&](OperatorSession& session, auto done) {
     restore(session,
@@ -51,6 +55,11 @@ int run_restore(const OperatorOptions& options) {
     print_error(
         "warning: the data was replaced, but its resharding was aborted; `ovid apply` completes "
         "it\n");
+  if (had_scripts && grid.survey(kStatusTimeout).layout.scripts_off.contains(options.agent))
+    print_error(fmt::format(
+        "warning: the source ran scripts, but {} refuses them, because it was created on a box "
+        "that cannot run Lua\n",
+        options.agent));
   print_result(fmt::format("restored {}: {}\n", options.agent, size));
   return 0;
 }

@@ -133,6 +133,7 @@ StatusJson grid_status(GridClient& grid) {
       {"upgradable", founded && cluster::upgrade_objections(layout, survey.reports,
                                                             cluster::common_level(survey.reports))
                                     .empty()},
+      {"scripts_off", layout.scripts_off},
       {"file_applied",
        founded && layout.earlier_files.empty() && layout.spec.file == grid.service().text},
       {"change",

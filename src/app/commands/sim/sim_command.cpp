@@ -73,6 +73,8 @@ const Choices<Lab> kLabs{
 const Choices<bool> kDraw{{"all", true}, {"none", false}};
 const Choices<sim::Delivery> kNetworks{{"ordered", sim::Delivery::Ordered},
                                        {"unreliable", sim::Delivery::Unreliable}};
+const Choices<sim::Mix> kMixes{
+    {"none", sim::Mix::None}, {"releases", sim::Mix::Releases}, {"features", sim::Mix::Features}};
 /// A longer `--case` goes into a file.
 constexpr std::size_t kCaseBytesMax = 72;
 /// The size of a scenario's grid, because a scenario names nodes.
@@ -169,6 +171,7 @@ std::string_view service_option_in(const RawSim& raw) {
   if (raw.progress) return "--progress";
   if (raw.delivery != sim::Delivery::Ordered) return "--network unreliable";
   if (raw.faults == "delay") return "--faults delay";
+  if (raw.mix != sim::Mix::None) return "--mix";
   if (raw.require_replies) return "--require-replies";
   return raw.reduction.empty() ? "" : "--case";
 }
@@ -197,6 +200,7 @@ sim::Mode mode_of(const RawSim& raw, const std::vector<config::Configuration>& f
   if (files.empty()) return sim::LabMode();
   if (!files.front().is_service()) return sim::JsonMode();
   return sim::ServiceMode{.delivery = raw.delivery,
+                          .mix = raw.mix,
                           .progress = raw.progress,
                           .requires_replies = raw.require_replies,
                           .traces_links = raw.links || !raw.script.empty()};  // it names boxes
@@ -437,6 +441,7 @@ std::string command_of(const RawSim& raw) {
   append("--seconds", &RawSim::seconds, raw.seconds);
   append("--faults", &RawSim::faults, raw.faults);
   append("--network", &RawSim::delivery, word_of(kNetworks, raw.delivery));
+  append("--mix", &RawSim::mix, word_of(kMixes, raw.mix));
   append("--fault-count", &RawSim::fault_count, raw.fault_count);
   append("--draw", &RawSim::draw, word_of(kDraw, raw.draw));
   append("--agents", &RawSim::agents, word_of(kAgents, raw.agents));
@@ -461,6 +466,10 @@ void declare_service_options(CLI::App& sim, RawSim& raw) {
   add_text(
       sim, "--apply", "FILES", raw.apply,
       "service file to apply at a random moment; several, separated by commas: a random sequence");
+  add(sim, "--mix", "none|releases|features", take_choice(raw.mix, kMixes),
+      "releases: boxes also restart as the previous release of Ovid, until an operator raises the "
+      "level; features: boxes without Lua found the stores, and restart with or without it")
+      .shown_default("none");
   add_flag(sim, "--progress", raw.progress,
            "check that a store with a healthy majority answers every request within 3 s");
   add_flag(sim, "--require-replies", raw.require_replies,

@@ -33,6 +33,7 @@ struct RawSim {
   std::string reduction;    // --case
   bool no_shrink = false;
   sim::Delivery delivery = sim::Delivery::Ordered;
+  sim::Mix mix = sim::Mix::None;
   bool require_replies = false;
   int fault_count = 0;
   SimAgents agents = SimAgents::Both;
