@@ -34,6 +34,9 @@ planted_cluster = custom_target('planted_cluster', input: 'planted.txt', output:
   depend_files: plant, command: [python, '-B', plant, plant_arguments])
 cluster_planted = executable('cluster_planted', 'planted_test.cpp', planted_cluster,
   link_with: planted_search, build_by_default: false, kwargs: planted_settings)
-if get_option('long_tests') and get_option('b_sanitize') == 'none'
-  test('cluster planted', cluster_planted, workdir: meson.project_source_root(), kwargs: long_planted_test)
+if get_option('b_sanitize') == 'none'
+  test('cluster planted scripted', cluster_planted, args: '--scripted',
+    workdir: meson.project_source_root(), suite: 'sim', timeout: 600)
+  test('cluster planted', cluster_planted, workdir: meson.project_source_root(),
+    kwargs: long_planted_test)
 endif
