@@ -40,13 +40,23 @@ std::string hosting_refusal(const std::string& box, const std::string& agent,
       box, agent, obstacle);
 }
 
+/// A box refuses its stored layout before it can learn that the store has left it. An empty
+/// directory ends that, but only groups of three or more survive the loss of a replica.
+std::string advice_after_move(const Layout& layout, BoxNumber box, const std::string& store) {
+  for (const auto& [id, plan] : layout.groups)
+    if (plan.agent != store && plan.logging != Logging::None && plan.is_on(box) &&
+        plan.boxes.size() < 3)
+      return " while it runs such a build. Do not empty its directory, which " +
+             layout.group_name(id) + " needs";
+  return " and then start it with an empty directory";
+}
+
 }  // namespace
 
 std::map<std::string, std::string> script_obstacles(const Layout& layout, const Settings& box) {
   std::map<std::string, std::string> obstacles;
   for (const auto& [name, agent] : (layout.change ? layout.change->target : layout.spec).agents)
-    if (std::ranges::count(agent.boxes, box.box) > 0)
-      if (const auto obstacle = local_obstacle(agent, box)) obstacles[name] = *obstacle;
+    if (const auto obstacle = local_obstacle(agent, box)) obstacles[name] = *obstacle;
   return obstacles;
 }
 
@@ -77,9 +87,9 @@ void require_scripts(const Layout& layout, const Settings& box) {
         plan.restored ? std::ranges::count(plan.boxes, self->second) > 0 : plan.is_on(self->second);
     if (!executes || plan.agent == kController || layout.scripts_off.contains(plan.agent)) continue;
     if (const auto obstacle = local_obstacle(layout.spec.agents.at(plan.agent), box))
-      throw agent::ScriptsUnavailable(
-          hosting_refusal(box.box, plan.agent, *obstacle) +
-          " with `ovid apply` and then start it with an empty directory");
+      throw agent::ScriptsUnavailable(hosting_refusal(box.box, plan.agent, *obstacle) +
+                                      " with `ovid apply`" +
+                                      advice_after_move(layout, self->second, plan.agent));
   }
 }
 

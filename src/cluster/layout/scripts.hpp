@@ -15,7 +15,7 @@ namespace ovid::cluster {
 /// Below this level, every store runs scripts.
 inline constexpr Level kOptionalScriptsLevel = 3;
 
-/// Report::script_obstacles of this box under this layout. Tests Lua only if a store may be there.
+/// Report::script_obstacles of this box under this layout. Tests Lua only if the grid has a store.
 std::map<std::string, std::string> script_obstacles(const Layout& layout, const Settings& box);
 
 /// For an agent whose first groups have just been founded by boxes with these reports.

@@ -104,6 +104,30 @@ TEST_F(BoxesWithoutLua, OneRefusesAStoreWithScriptsAndKeepsItsData) {
   EXPECT_EQ(increment(), ":2\r\n");
 }
 
+TEST_F(BoxesWithoutLua, OneIsNotToldToEmptyADirectoryThatAnotherAgentNeeds) {
+  start("abc");
+  grid.kill("c");
+  contains(start_error("C"), "and then start it with an empty directory");
+  grid.kill("c");
+  start("c");
+  grid.spec.agents["y"] = grid.spec.agents["x"];
+  grid.spec.agents["y"].boxes = {"c"};
+  grid.spec.agents["y"].replicas = 1;
+  apply();
+  grid.run(500);
+  grid.kill("c");
+  contains(start_error("C"), "Do not empty its directory, which y needs");
+}
+
+TEST_F(BoxesWithoutLua, AChangeThatMovesAStoreToAJoinedOneIsRefused) {
+  grid.spec.agents["x"].boxes = {"a"};
+  grid.spec.agents["x"].replicas = 1;
+  start("abC");
+  grid.spec.agents["x"].boxes = {"c"};
+  contains(error_of([&] { grid.apply(); }), "box c cannot host x");
+  EXPECT_EQ(increment(), ":1\r\n");
+}
+
 TEST_F(BoxesWithoutLua, AWipedOneGetsNoDataUntilTheStoreHasLeftIt) {
   start("abc");
   EXPECT_EQ(increment(), ":1\r\n");
