@@ -63,6 +63,7 @@ class Applications(unittest.TestCase):
         self.check_python("celery_tasks.py", "celery")
 
     def test_php_sessions(self):
+        require_scripts()
         self.require("php-redis", "php", "--ri", "redis")
         self.check("php", PROGRAMS / "session.php")
 

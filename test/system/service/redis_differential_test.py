@@ -154,7 +154,7 @@ class Differential(unittest.TestCase):
             self.assertIn("get", untested)
             for session in redis_sessions.sessions():
                 if session[0][0] == "eval" and not has_scripts():
-                    untested -= {name for name, *_ in session if name.startswith(("eval", "script"))}
+                    untested -= {name for name in untested if name.startswith(("eval", "script"))}
                     continue
                 with self.subTest(version=version, session=session[0]):
                     untested -= self.compare_session(session, version)

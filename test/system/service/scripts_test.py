@@ -46,7 +46,8 @@ class Scripts(ServiceCase):
             for command in (["EVAL", INCREMENT, 1, "n"], ["EVAL_RO", "return 1", 0],
                             ["EVALSHA", "0" * 40, 0], ["SCRIPT", "LOAD", "return 1"]):
                 self.assertRaisesRegex(ReplyError, "^ERR scripts are disabled", redis, *command)
-            replies = redis.pipeline([["MULTI"], ["SET", "k", 1], ["EVAL", "return 1", 0], ["EXEC"]])
+            replies = redis.pipeline(
+                [["MULTI"], ["SET", "k", 1], ["EVAL", "return 1", 0], ["EXEC"]])
             self.assertRegex(str(replies[-1]), "^EXECABORT")
             self.assertIsNone(redis("GET", "k"))
 
