@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <string>
+#include <utility>
 
 #include <fmt/format.h>
 #include <sys/signalfd.h>
@@ -53,8 +54,16 @@ sigset_t ours() {
   return set;
 }
 
+/// Of a signal in ours(). sigabbrev_np() would need glibc 2.32.
 std::string name_of(int signal) {
-  if (const char* name = sigabbrev_np(signal)) return fmt::format("SIG{}", name);
+  constexpr std::pair<int, const char*> kNames[] = {
+      {SIGTERM, "SIGTERM"}, {SIGINT, "SIGINT"},   {SIGHUP, "SIGHUP"},   {SIGUSR1, "SIGUSR1"},
+      {SIGUSR2, "SIGUSR2"}, {SIGALRM, "SIGALRM"}, {SIGXCPU, "SIGXCPU"}, {SIGVTALRM, "SIGVTALRM"},
+      {SIGPROF, "SIGPROF"}, {SIGIO, "SIGPOLL"},   {SIGPWR, "SIGPWR"},   {SIGSTKFLT, "SIGSTKFLT"},
+  };
+  static_assert(std::size(kNames) == 3 + kNotedOnly.size());
+  for (const auto& [number, name] : kNames)
+    if (number == signal) return name;
   return fmt::format("SIGRTMIN+{}", signal - SIGRTMIN);
 }
 
