@@ -89,6 +89,7 @@ class Commands(unittest.TestCase):
             return all("good morning" in output() for _, output in others)
 
         wait_until(lambda: echo() and arrives(), "a chat message", pause=0.5)
+        self.assertNotIn("dumb terminal", echo())  # libedit has found the system's terminfo
 
     def test_top_and_metrics_show_a_running_service(self):
         self.start_store()
