@@ -13,6 +13,8 @@ namespace {
 constexpr base::Duration kElectionTimeout = std::chrono::seconds(1);
 /// How long a restarted box may take to connect to a distant voter.
 constexpr base::Duration kConnectTimeMax = std::chrono::seconds(2);
+/// A planned leader that is farther from a majority would slow down every call of its shard.
+constexpr base::Duration kTakeoverRoundTripMax = std::chrono::milliseconds(100);
 constexpr int kBackoffDoublingsMax = 3;
 /// A replica that lags more would make an election slow.
 constexpr paxos::Slot kCandidateLagMax = 64;
@@ -108,8 +110,9 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
     return std::pair(own.priority, peer.first) > std::pair(peer.second->priority, box_.self);
   });
   // A working leader is deposed only for the planned one, and only while that costs no restart.
-  const bool takes_over =
-      candidate.warm && is_preferred() && box_.now() > steady_since_ + kElectionTimeout;
+  const bool takes_over = candidate.warm && is_preferred() &&
+                          box_.now() > steady_since_ + kElectionTimeout &&
+                          box_.clocks.replies_within(own.voters, kTakeoverRoundTripMax);
   // The best candidate goes first. The others follow later, because it may not get through.
   const bool fills_vacancy = is_best || box_.now() >= latest_;
   if (!(has_leader ? takes_over : fills_vacancy)) return Action::None;
