@@ -2,6 +2,8 @@
 
 // New code for an agent while its grid runs.
 
+#include <fmt/ranges.h>
+
 #include "probe.hpp"
 #include "scenario.hpp"
 #include "version_kinds.hpp"
