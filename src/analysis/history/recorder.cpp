@@ -23,7 +23,8 @@ void Recorder::complete(std::size_t id, std::int64_t at, Value read, bool done) 
 void Recorder::fail(std::size_t id) {
   Operation& operation = history_.operations.at(id);
   operation.kind = Kind::Get;  // a read without a result constrains nothing
-  operation.value = operation.old = std::nullopt;
+  operation.value.reset();
+  operation.old.reset();
 }
 
 std::optional<std::string> Recorder::violation() const {

@@ -343,15 +343,10 @@ void Box::watch_disk() {
 /// Leaders need the clocks of their voters, and a shard's planned leader its round trips to them.
 /// The controller's leader compares all for `ovid status`.
 void Box::read_peer_clocks() {
-  const auto is_planned_leader = [this](GroupId group) {
-    const auto plan = latest.groups.find(group);
-    return plan != latest.groups.end() && !plan->second.boxes.empty() &&
-           plan->second.boxes.front() == self && count_of(plan->second.slots) < agent::kHashSlots;
-  };
   Voters boxes;
   for (auto& [group, replica] : replicas_.all())
     if (const ReplicaStatus* own = status_of(up, self, group);
-        own && (replica.term() || is_planned_leader(group)))
+        own && (replica.term() || latest.groups.at(group).prefers_leader_on(self)))
       boxes.insert(own->voters.begin(), own->voters.end());
   if (replicas_.term(latest.controller()))
     for (const auto& [box, report] : up) boxes.try_emplace(box);

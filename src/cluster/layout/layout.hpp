@@ -123,6 +123,8 @@ struct GroupPlan {
   void fence(Version version);
   bool is_on(BoxNumber box) const;
   std::set<BoxNumber> hosts() const;
+  /// The leaders of shards return to their planned boxes, which spreads the load.
+  bool prefers_leader_on(BoxNumber box) const;
 };
 using GroupPlans = std::map<GroupId, GroupPlan>;
 

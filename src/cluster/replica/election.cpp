@@ -28,11 +28,9 @@ std::uint32_t Election::priority_of(const Candidate& candidate) const {
          (candidate.led_last ? 32U : 0U) + rank + kLowestReadyPriority;
 }
 
-/// The leaders of shards return to their planned boxes, which spreads the load.
 bool Election::is_preferred() const {
-  const GroupPlan& plan = box_.latest.groups.at(group_);
-  return !plan.boxes.empty() && plan.boxes.front() == box_.self && !box_.latest.change &&
-         !box_.stopping && count_of(plan.slots) < agent::kHashSlots;
+  return box_.latest.groups.at(group_).prefers_leader_on(box_.self) && !box_.latest.change &&
+         !box_.stopping;
 }
 
 void Election::postpone() {

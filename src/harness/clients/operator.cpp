@@ -326,9 +326,9 @@ class Operator final : public Plugin {
   /// From the latest backup, or else from that of an empty store.
   void restore(const std::string& store, bool delete_data) {
     start("restore", majority_of(store), [this, store, delete_data](CommandProcess& process) {
-      const BackupChecker::Images images = backups_.contains(store)
-                                               ? backups_.at(store)
-                                               : BackupChecker::Images{{cluster::SlotSet(1)}};
+      BackupChecker::Images images(1);
+      images[0].slots.resize(1);
+      if (backups_.contains(store)) images = backups_.at(store);
       process.on_send = [this, store, images, delete_data](const app::rpc::Command& command) {
         // Held clients begin when it is too late for the command to see their writes.
         if (std::holds_alternative<app::rpc::Upload>(command)) run_.holds_clients = false;

@@ -58,6 +58,28 @@ OVID_SCENARIO(a_dead_box_is_replaced_and_leaders_spread) {
   require(leaders.size() == 3, "shards share a leader");
 }
 
+OVID_SCENARIO(a_distant_box_deposes_no_working_leader) {
+  ProbeGrid grid(kStore);
+  grid.place("abc", 3, 3);
+  grid.apply();
+  grid.settle();
+  const auto leads = [&] {
+    return std::ranges::any_of(grid.layout().groups, [&](const auto& each) {
+      return each.second.agent == "x" &&
+             leader_of(grid['a'].supervisor->reports(), each.first) == 2;
+    });
+  };
+  grid.until(leads);
+  grid.kill("c");
+  grid.run(2000);
+  grid['c'].delay = std::chrono::milliseconds(100);
+  grid.start("c");
+  grid.run(6000);
+  require(!leads(), "the distant box has taken over");
+  grid['c'].delay = {};
+  grid.until(leads);
+}
+
 OVID_SCENARIO(agents_lost_during_a_change_can_be_restored) {
   ProbeGrid grid("probe", true);
   grid.place("abd", 3);
