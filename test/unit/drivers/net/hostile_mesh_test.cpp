@@ -369,16 +369,22 @@ TEST_F(HostileMesh, RawBytesAndBrokenHandshakesDoNoHarm) {
       greeting + std::string("\x02\x7f\xff\xff\xff\xff\xff\xff\xff", 9),
       greeting + std::string("\x04\x29\x05READY\x0bSocket-Type\x00\x00\x00\x06ROUTER", 31)};
   std::vector<Tcp> open;
+  std::vector<Tcp> unversioned;  // libzmq 4.3.5 takes them for ZMTP 1.0, which has no handshake
   for (int victim = 0; victim < grid_.size(); ++victim)
     for (const std::string& opening : openings) {
       Tcp(grid_.ports().mesh(victim)).send(opening);  // ends in an orderly way
       Tcp reset(grid_.ports().mesh(victim));
       reset.send(opening);
       reset.reset();
-      open.emplace_back(grid_.ports().mesh(victim)).send(opening);  // stays open
+      (opening.empty() || opening[0] == '\xff' ? open : unversioned)
+          .emplace_back(grid_.ports().mesh(victim))
+          .send(opening);  // stays open
     }
   // Connections that stay silent are closed when the time limit for a handshake is over.
-  for (Tcp& each : open) each.rest();
+  for (Tcp& each : open) {
+    each.rest();
+    EXPECT_NE(each.line(), "(nothing)");
+  }
   everybody_speaks();
 }
 
