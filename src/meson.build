@@ -54,6 +54,7 @@ subdir('labs/chatroom')
 subdir('labs/paxos')
 subdir('labs/three_phase_commit')
 subdir('operator')
+subdir('operator/salvage')
 subdir('os')
 subdir('paxos')
 subdir('server/log')
@@ -198,7 +199,7 @@ hosting = static_library('ovid_hosting', kinds_files, kinds_agents_files, kinds_
   compat_json_files, server_service_files,
   harness_files, harness_checkers_files, harness_clients_files, harness_faults_files,
   override_options: cold, cpp_args: version_args, dependencies: net_dep)
-operator_sources = [operator_files]
+operator_sources = [operator_files, operator_salvage_files]
 operator = static_library('ovid_operator', operator_sources,
   override_options: cold, dependencies: core_dep)
 search = static_library('ovid_search', analysis_history_files, explore_files,

@@ -61,7 +61,8 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
           std::max(kind.version, cluster::kFirstAgentVersion),
           kind.code_hash,
           kind.type.name == config::kStoreProtocol,
-          kind.type.protocol == config::kStoreProtocol ? agents::script_obstacle : nullptr};
+          kind.type.protocol == config::kStoreProtocol ? agents::script_obstacle : nullptr,
+          kind.type.name == config::kStoreProtocol};
 }
 
 cluster::FindKind kind_finder(const AgentKinds& kinds) {

@@ -94,6 +94,18 @@ std::pair<std::size_t, bool> seek_entry(std::string_view entries, std::uint32_t 
   return {offset, false};
 }
 
+std::string_view checked_entries(std::string_view page) {
+  std::string_view left = page.substr(1);
+  do {
+    const PageEntry entry{left.data()};
+    if (left.size() < kEntryHeaderBytes || left.size() < entry.size() ||
+        ((entry.kind() & kHasDeadline) != 0 && entry.value_size() < kDeadlineBytes))
+      throw std::runtime_error("malformed page in a snapshot of kvs");
+    left.remove_prefix(entry.size());
+  } while (!left.empty());
+  return page.substr(1);
+}
+
 }  // namespace
 
 KeyTable::Page::Page(std::string_view entries, std::size_t reserve)
@@ -379,22 +391,23 @@ void KeyTable::share_pages(agent::SlotRange slots, char tag, base::Rope& pieces)
   }
 }
 
-void KeyTable::load_page(std::string_view bytes, const Rebase& rebase) {
-  const std::string_view entries = bytes.substr(1);
-  std::string_view left = entries;
-  do {
+void KeyTable::scan_page(std::string_view bytes, const Visitor& visit) {
+  for (std::string_view left = checked_entries(bytes); !left.empty();) {
     const PageEntry entry{left.data()};
-    if (left.size() < kEntryHeaderBytes || left.size() < entry.size() ||
-        ((entry.kind() & kHasDeadline) != 0 && entry.value_size() < kDeadlineBytes))
-      throw std::runtime_error("malformed page in a snapshot of kvs");
+    if (!visit(start_of(agent::hash_slot(entry.key())) | entry.hash(), entry.key(), entry.value()))
+      return;
     left.remove_prefix(entry.size());
-  } while (!left.empty());
+  }
+}
 
+void KeyTable::load_page(std::string_view bytes, const Rebase& rebase) {
+  const std::string_view entries = checked_entries(bytes);
   const std::uint16_t number = agent::hash_slot(PageEntry{entries.data()}.key());
   Slot& slot = slot_at(number);
   std::string strings(entries.size(), '\0');
   std::size_t size = 0;
-  for (left = entries; !left.empty(); left.remove_prefix(PageEntry{left.data()}.size())) {
+  for (std::string_view left = entries; !left.empty();
+       left.remove_prefix(PageEntry{left.data()}.size())) {
     const PageEntry entry{left.data()};
     Value value = entry.value();
     if (value.type != ValueType::String) continue;

@@ -86,6 +86,9 @@ class KeyTable {
   void share_pages(agent::SlotRange slots, char tag, base::Rope& pieces) const;
   /// Visits the keys that are no strings.
   void scan_collections(agent::SlotRange slots, const Visitor& visit) const;
+  /// Visits the entries of a page. The value of a collection has only its type and its deadline.
+  /// Throws std::runtime_error if the page is malformed.
+  static void scan_page(std::string_view bytes, const Visitor& visit);
   /// Adds the strings of a page that overlaps no other. Throws std::runtime_error if it is
   /// malformed.
   void load_page(std::string_view bytes, const Rebase& rebase = {});

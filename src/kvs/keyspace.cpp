@@ -14,6 +14,7 @@ namespace {
 
 constexpr char kProgressTag = '\1';
 constexpr char kCollectionTag = '\3';
+constexpr char kCountTag = '\4';
 constexpr unsigned kTableTag = 0x80;
 constexpr std::size_t kCollectionHeaderBytes = 4 + 3 * 8;
 constexpr std::size_t kProgressBytes = 1 + 4 * 8;
@@ -50,6 +51,29 @@ void share_collection(Database database, std::string_view key, const Value& valu
 }
 
 }  // namespace
+
+PieceHeader::PieceHeader(std::string_view piece) {
+  require_well_formed(!piece.empty());
+  if (!Keyspace::is_piece(piece)) return;
+  if (piece[0] == kCollectionTag) {
+    require_well_formed(piece.size() >= kCollectionHeaderBytes);
+    kind = Kind::Collection;
+    table = static_cast<Database>(piece[1]);
+  } else if (piece[0] == Sequence::kPageTag) {
+    kind = Kind::CollectionPage;
+  } else if (piece[0] == kProgressTag) {
+    kind = Kind::Progress;
+  } else if (piece[0] == kCountTag) {
+    require_well_formed(piece.size() > sizeof count);
+    kind = Kind::Count;
+    count = number_at<std::uint64_t>(piece, 1);
+  } else {
+    const unsigned tag = static_cast<unsigned char>(piece[0]);
+    require_well_formed(tag == 0 || (tag > kTableTag && tag <= kTableTag + kWatchTable));
+    kind = Kind::Keys;
+    table = static_cast<Database>(tag % kTableTag);
+  }
+}
 
 std::size_t Keyspace::bytes() const {
   std::size_t sum = 0;
@@ -92,8 +116,20 @@ std::optional<std::int64_t> Keyspace::until_first_deadline() const {
   return least;
 }
 
-base::Rope Keyspace::share(agent::SlotRange slots) const {
+std::uint64_t Keyspace::count(agent::SlotRange slots) const {
+  std::uint64_t keys = 0;
+  for (Database database = 0; database < kDatabases; ++database)
+    keys += table(database).count(slots).keys;
+  return keys;
+}
+
+base::Rope Keyspace::share(agent::SlotRange slots, bool with_count) const {
   base::Rope pieces;
+  if (with_count) {
+    std::string piece(1, kCountTag);
+    append_numbers(piece, count(slots));
+    pieces.push_back(base::Bytes::of(std::move(piece)));
+  }
   for (Database database = 0; database <= kWatchTable; ++database)
     table(database).share_pages(slots, static_cast<char>(database == 0 ? 0 : kTableTag + database),
                                 pieces);
@@ -104,6 +140,7 @@ base::Rope Keyspace::share(agent::SlotRange slots) const {
                            value.collection->bytes(), pieces);
           return true;
         });
+  if (with_count) pieces.push_back(pieces.front());
   return pieces;
 }
 
@@ -118,7 +155,6 @@ void Keyspace::share_progress(base::Rope& pieces) const {
 }
 
 void Keyspace::load_header(std::string_view piece, const KeyTable::Rebase& rebase) {
-  require_well_formed(piece.size() >= kCollectionHeaderBytes);
   const auto database = static_cast<Database>(piece[1]);
   const auto type = static_cast<ValueType>(piece[2]);
   const auto clock = static_cast<std::uint8_t>(piece[3]);
@@ -134,13 +170,13 @@ void Keyspace::load_header(std::string_view piece, const KeyTable::Rebase& rebas
   incoming_->value.deadline = rebase ? rebase(deadline) : deadline;
 }
 
-/// A salvaged snapshot may lack pieces. A collection that does not add up is left out.
+/// A snapshot that an earlier release has salvaged may have a collection that does not add up.
 void Keyspace::load(std::string_view piece, const KeyTable::Rebase& rebase) {
-  require_well_formed(!piece.empty());
-  const unsigned tag = static_cast<unsigned char>(piece[0]);
-  if (piece[0] == kCollectionTag) {
+  const PieceHeader header(piece);
+  require_well_formed(header.kind != PieceHeader::Kind::Text);
+  if (header.kind == PieceHeader::Kind::Collection) {
     load_header(piece, rebase);
-  } else if (piece[0] == Sequence::kPageTag) {
+  } else if (header.kind == PieceHeader::Kind::CollectionPage) {
     if (!incoming_) return;
     Sequence& collection = incoming_->value.collection;
     collection.load_page(piece);
@@ -148,9 +184,8 @@ void Keyspace::load(std::string_view piece, const KeyTable::Rebase& rebase) {
     if (collection.size() == incoming_->entries && collection.bytes() == incoming_->bytes)
       table(incoming_->database).assign(incoming_->key, incoming_->value.view());
     incoming_.reset();
-  } else if (piece[0] != kProgressTag) {
-    require_well_formed(tag == 0 || (tag > kTableTag && tag <= kTableTag + kWatchTable));
-    table(static_cast<Database>(tag % kTableTag)).load_page(piece, rebase);
+  } else if (header.kind == PieceHeader::Kind::Keys) {
+    table(header.table).load_page(piece, rebase);
   }
 }
 

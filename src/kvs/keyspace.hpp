@@ -7,9 +7,11 @@
 //   %x03            table type clock deadline entries bytes key: a collection, whose pages follow
 //   %x02            a page of that collection (sequence.hpp)
 //   %x01            elapsed-ms unix-ms draws expired-keys: in snapshots only
+//   %x04            keys: how many clients' keys there are, from kLabeledLevel on
 //
 // `table`, `type` and `clock` (0 without a deadline, or 1 + Clock) are bytes, and the other numbers
-// have 64 bits, little-endian. All keys come before the collections.
+// have 64 bits, little-endian. All keys come before the collections. The count precedes and
+// follows them, so that a salvage can tell how many are missing.
 
 #include <array>
 #include <cstddef>
@@ -29,6 +31,18 @@ inline constexpr Database kHiddenDatabase = 16;
 /// Has a string for each watched key, with a database byte and a 64-bit token for each database in
 /// which it is watched. A change of the key removes that token.
 inline constexpr Database kWatchTable = 17;
+inline constexpr std::size_t kWatchEntryBytes = 9;
+
+/// What a piece is.
+struct PieceHeader {
+  enum class Kind : std::uint8_t { Text, Keys, Collection, CollectionPage, Progress, Count };
+  /// Throws std::runtime_error if the piece is malformed.
+  explicit PieceHeader(std::string_view piece);
+
+  Kind kind = Kind::Text;
+  Database table = 0;       ///< of Keys and Collection
+  std::uint64_t count = 0;  ///< of Count
+};
 
 class Keyspace {
  public:
@@ -46,7 +60,10 @@ class Keyspace {
   /// In milliseconds from `time`. nullopt if no key has a deadline.
   std::optional<std::int64_t> until_first_deadline() const;
 
-  base::Rope share(agent::SlotRange slots) const;
+  /// Of the databases that clients can select, and including the keys that have expired.
+  std::uint64_t count(agent::SlotRange slots) const;
+
+  base::Rope share(agent::SlotRange slots, bool with_count = false) const;
   /// Appends what a snapshot has besides the keys.
   void share_progress(base::Rope& pieces) const;
   /// False for the text that NumberedStore adds to the pieces.
@@ -58,6 +75,8 @@ class Keyspace {
   void load(std::string_view piece, const KeyTable::Rebase& rebase);
   /// Loads a piece of this store's own snapshot.
   void restore(std::string_view piece);
+  /// Pieces are missing here, so the next pages may be those of another collection.
+  void skip_gap() { incoming_.reset(); }
 
   /// The latest that a logged step has seen. Keys with earlier deadlines have expired.
   StoreTime time;

@@ -17,6 +17,7 @@ kvs_files = files(
   'readable_resp.cpp',
   'redis_commands.cpp',
   'resp.cpp',
+  'salvage.cpp',
   'script.cpp',
   'script_cache.cpp',
   'sequence.cpp',
@@ -27,6 +28,7 @@ kvs_files = files(
   'store_request.cpp',
   'string_commands.cpp',
   'transaction.cpp',
+  'watch_tokens.cpp',
 )
 
 # Every target that compiles kvs_files depends on `scripting`.

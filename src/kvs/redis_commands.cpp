@@ -20,28 +20,6 @@ constexpr std::string_view kEnvelopeName = "$1\r\n#\r\n";
 constexpr std::string_view kNotOneRequest =
     "-ERR Protocol error: expected one command, or MULTI ... EXEC\r\n";
 
-/// Removes the envelope from a message, if it has a well-formed one.
-Envelope take_envelope(std::string_view& message) {
-  if (!message.substr(message.find('\n') + 1).starts_with(kEnvelopeName)) return {};
-  std::string_view rest = message;
-  resp::Arguments fields;
-  if (!resp::take_command(rest, fields) || fields.size() % 3 != 0) return {};
-  const auto database_at = [&](std::size_t index) {
-    return base::read_integer<Database>(fields[index], 0, kHiddenDatabase);
-  };
-  const auto selected = database_at(1);
-  if (!selected) return {};
-  Envelope envelope{*selected, fields[2] == "3"};
-  for (std::size_t i = 3; i < fields.size(); i += 3) {
-    const auto database = database_at(i);
-    const auto token = base::numbers::whole<std::uint64_t>(fields[i + 2]);
-    if (!database || !token) return {};
-    envelope.watched.push_back({*database, std::string(fields[i + 1]), *token});
-  }
-  message = rest;
-  return envelope;
-}
-
 /// Removes MULTI and EXEC from a transaction. False if the message is none.
 bool unwrap_transaction(std::string_view& message) {
   const std::size_t framing = resp::kMulti.size() + resp::kExec.size();
@@ -82,6 +60,27 @@ std::string merge_random_keys(const std::vector<std::string>& replies) {
 }
 
 }  // namespace
+
+Envelope take_envelope(std::string_view& message) {
+  if (!message.substr(message.find('\n') + 1).starts_with(kEnvelopeName)) return {};
+  std::string_view rest = message;
+  resp::Arguments fields;
+  if (!resp::take_command(rest, fields) || fields.size() % 3 != 0) return {};
+  const auto database_at = [&](std::size_t index) {
+    return base::read_integer<Database>(fields[index], 0, kHiddenDatabase);
+  };
+  const auto selected = database_at(1);
+  if (!selected) return {};
+  Envelope envelope{*selected, fields[2] == "3"};
+  for (std::size_t i = 3; i < fields.size(); i += 3) {
+    const auto database = database_at(i);
+    const auto token = base::numbers::whole<std::uint64_t>(fields[i + 2]);
+    if (!database || !token) return {};
+    envelope.watched.push_back({*database, std::string(fields[i + 1]), *token});
+  }
+  message = rest;
+  return envelope;
+}
 
 std::string encode_envelope(const Envelope& envelope) {
   if (envelope.database == 0 && !envelope.resp3 && envelope.watched.empty()) return {};

@@ -33,6 +33,8 @@ struct Envelope {
 };
 /// What precedes the commands. Empty for the defaults.
 std::string encode_envelope(const Envelope& envelope);
+/// Removes the envelope from a message, if it has a well-formed one.
+Envelope take_envelope(std::string_view& message);
 
 /// Of all shards together.
 struct StoreStatistics {

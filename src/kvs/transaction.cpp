@@ -20,7 +20,6 @@ constexpr std::size_t kSweepKeysMax = 4096;
 
 constexpr std::int64_t kWatchLifetimeMs = 3'600'000;
 constexpr std::size_t kWatchBytesMax = std::size_t{16} << 20;
-constexpr std::size_t kWatchEntryBytes = 9;
 
 /// The offset of a database's entry in the record of a watched key, or the record's size.
 std::size_t find_watch(std::string_view record, Database database) {

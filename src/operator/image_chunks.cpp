@@ -40,14 +40,16 @@ std::string ImageSplitter::next() {
                    .time = image_.time,
                    .uses_time = image_.uses_time,
                    .version = image_.version,
-                   .scripts_off = image_.scripts_off};
+                   .scripts_off = image_.scripts_off,
+                   .begins_value = image_.level >= agent::kLabeledLevel && !is_inside_value_};
   base::Rope consumed;  // owns the fragments until they are encoded
   for (std::size_t used = 0; used < chunk_bytes_ && value_ < image_.values.size();) {
     base::Bytes& value = image_.values[value_];
     const std::string_view part = value.view().substr(0, chunk_bytes_ - used);
     chunk.fragments.push_back({part, part.size() == value.size()});
     used += part.size() + kFragmentOverheadBytes;
-    if (part.size() == value.size()) {
+    is_inside_value_ = part.size() < value.size();
+    if (!is_inside_value_) {
       consumed.push_back(std::move(value));
       ++value_;
     } else {

@@ -48,6 +48,7 @@ struct ImageChunk {
   bool uses_time = false;
   cluster::AgentVersion version = cluster::kFirstAgentVersion;
   bool scripts_off = false;
+  bool begins_value = false;   ///< with its first fragment; never set below kLabeledLevel
   std::uint32_t checksum = 0;  ///< of the encoded fields; not one of them
 
   static auto fields(auto& self) {
@@ -55,7 +56,7 @@ struct ImageChunk {
   }
   static auto added(auto& self) {
     return std::tie(self.level, self.ports, self.position, self.time, self.uses_time, self.version,
-                    self.scripts_off);
+                    self.scripts_off, self.begins_value);
   }
 };
 
@@ -78,6 +79,7 @@ class ImageSplitter {
   std::size_t chunk_bytes_;
   ChunkPosition position_;
   std::size_t value_ = 0;
+  bool is_inside_value_ = false;
   bool finished_ = false;
 };
 

@@ -6,7 +6,9 @@
 #include <optional>
 #include <utility>
 
+#include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
+#include "kvs/salvage.hpp"
 #include "operator/changes.hpp"
 #include "operator/image_chunks.hpp"
 #include "operator/sizes.hpp"
@@ -126,6 +128,8 @@ std::uint64_t bytes_in(const std::vector<cluster::Image>& images) {
 
 void restore(OperatorSession& session, RestoreOrder order,
              std::function<void(bool resharded)> done) {
+  if (order.type == config::kStoreProtocol)
+    for (cluster::Image& image : order.images) agents::remove_client_state(image.values);
   find_grid(session,
             [run = std::make_shared<RestoreRun>(session, std::move(order), std::move(done))](
                 const Survey& survey) { run->start(survey); });

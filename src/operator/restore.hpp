@@ -24,7 +24,7 @@ struct RestoreOrder {
 std::uint64_t bytes_in(const std::vector<cluster::Image>& images);
 
 /// `done` runs once the data has been replaced, and the agent has been resharded to match its file
-/// or that resharding has been aborted.
+/// or that resharding has been aborted. A store does not get the state of its former clients.
 void restore(OperatorSession& session, RestoreOrder order,
              std::function<void(bool resharded)> done);
 

@@ -149,7 +149,8 @@ void Forwarder::flush_writes() {
     for (; can_send() && bytes < kCallBatchBytes; ++next) {
       auto& [number, call] = *next;
       base::check(number > sent_ && number > batch.after, "calls are sent in order");
-      batch.calls.push_back({number, call.routed, call.text, call.slots});
+      batch.calls.push_back({number, call.routed, call.text, call.slots,
+                             box_.labels_records() ? call.ticket.first.value + 1 : 0});
       call.transmitted = true;
       bytes += call.text.size() + kCallOverheadBytes;
       sent_ = number;

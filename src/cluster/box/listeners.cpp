@@ -19,7 +19,7 @@ bool has_deleted_group_after(const Layout& layout, GroupId known) {
 }  // namespace
 
 void Listeners::add(base::ClientId id, std::string agent, Calls::OnNotice on_notice) {
-  agents_.try_emplace(agent, Followed{.since = box_.latest.version});
+  agents_.try_emplace(agent);
   listeners_.emplace(
       id, Listener{std::move(agent), std::make_shared<Calls::OnNotice>(std::move(on_notice))});
   followed_.reset();
@@ -37,7 +37,7 @@ void Listeners::follow_layout() {
     const auto followed = agents_.find(plan.agent);
     if (followed == agents_.end() || streams_.contains(group)) continue;
     Stream& stream = streams_[group] = {.agent = plan.agent, .led_at = box_.now()};
-    if (plan.created > followed->second.since) stream.next = 0;
+    if (followed->second.has_started) stream.next = 0;
   }
   // Messages without keys go to slot 0. The notices of two owners would have no order.
   for (auto& [agent, followed] : agents_) {
@@ -95,7 +95,7 @@ void Listeners::receive(const Notices& notices) {
   Stream& stream = found->second;
   const auto expected = std::exchange(stream.next, notices.first + notices.texts.size());
   stream.request = 0;
-  has_work_ = true;
+  agents_.at(stream.agent).has_started = has_work_ = true;
   if (expected != notices.first)
     tell(stream.agent, {expected ? Notice::Kind::Gap : Notice::Kind::Start});
   for (const std::string_view text : notices.texts) tell(stream.agent, {Notice::Kind::Text, text});

@@ -43,8 +43,8 @@ class Listeners {
     base::Time asked_at{};
   };
   struct Followed {
-    GroupId first_shard = 0;  // the owner of slot 0
-    Version since = 0;        // later groups are followed from their first notice
+    GroupId first_shard = 0;   // the owner of slot 0
+    bool has_started = false;  // then further groups are followed from their first notice
     bool has_gap = false;
   };
 

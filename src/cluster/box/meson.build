@@ -7,6 +7,5 @@ cluster_box_files = files(
   'peers.cpp',
   'replicas.cpp',
   'router.cpp',
-  'salvage.cpp',
   'supervisor.cpp',
 )

@@ -30,6 +30,8 @@ struct Kind {
   bool expires_by_timer = false;
   /// Set for an agent::Scripting: why this program cannot run its scripts, or nullopt if it can.
   const std::optional<std::string>& (*script_obstacle)() = nullptr;
+  /// The built-in store. A salvage knows its pieces, and can execute its calls without some others.
+  bool is_store = false;
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;

@@ -66,6 +66,7 @@ class CallTable {
   /// What the leader sends, by session. Null on a replica that sends nothing.
   using Outbox = std::map<std::uint64_t, Results>*;
 
+  const std::map<BoxNumber, CallSession>& sessions() const { return sessions_; }
   /// Processes the header. False if the calls must be ignored.
   bool accept(const Requests& requests, Outbox out);
   /// Marks a call as executed. False for a duplicate, and while too many results are

@@ -59,9 +59,10 @@ struct Request {
   Version routed = 0;  ///< the layout that chose this group
   std::string_view text{};
   agent::SlotRange slots{};  ///< that it touches
+  std::uint64_t client = 0;  ///< tells the clients of a box apart; 0 below kLabeledLevel
 
   static auto fields(auto& self) { return std::tie(self.number, self.routed, self.text); }
-  static auto added(auto& self) { return std::tie(self.slots); }
+  static auto added(auto& self) { return std::tie(self.slots, self.client); }
 };
 
 /// Calls that one box forwards. If `incarnation` is new, this only opens a session.
@@ -173,9 +174,12 @@ struct Import {
   bool last = true;
   std::set<std::uint16_t> ports{};        ///< with `first`: of the unanswered calls for these slots
   std::optional<agent::StepTime> time{};  ///< of the exporter, if its agent uses time
+  std::uint64_t position = 0;             ///< of the first piece, from 1; 0 below kLabeledLevel
 
   static auto fields(auto& self) { return std::tie(self.move, self.pieces); }
-  static auto added(auto& self) { return std::tie(self.first, self.last, self.ports, self.time); }
+  static auto added(auto& self) {
+    return std::tie(self.first, self.last, self.ports, self.time, self.position);
+  }
 };
 
 using Entry = std::variant<Requests, Packet, Fire, TerminalInput, Expire, Restart, Import,

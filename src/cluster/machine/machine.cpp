@@ -1,6 +1,7 @@
 #include "cluster/machine/machine.hpp"
 
 #include <algorithm>
+#include <initializer_list>
 #include <limits>
 #include <utility>
 
@@ -55,7 +56,26 @@ bool needs_restart(const AgentSpec& before, const AgentSpec& after) {
          });
 }
 
+/// Operators type these names, so every release must compute them alike.
+std::uint64_t hash_of(std::initializer_list<std::uint64_t> numbers) {
+  std::uint64_t hash = 0;
+  for (const std::uint64_t number : numbers) hash = base::text_hash({}, hash ^ number);
+  return hash | 1;
+}
+
 }  // namespace
+
+std::uint64_t name_of(const Requests& requests, const Request& call) {
+  return hash_of({requests.group, requests.incarnation, requests.session, call.number});
+}
+
+std::uint64_t name_of(const Packet& packet, const Numbered& message) {
+  return hash_of({packet.group, packet.from, packet.sender.life, 0, message.number});
+}
+
+base::Incarnation successor_of(base::Incarnation incarnation) {
+  return {base::text_hash("restart", incarnation.value) | 1};
+}
 
 Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image disk)
     : wiring_(std::move(wiring)),
@@ -76,6 +96,7 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
   is_complete_ = true;
   const base::Incarnation before = state_.incarnation;
   std::visit([this](const auto& each) { this->on(each); }, entry);
+  delivering_ = 0;
   tell_reach();
   if (state_.channels.route(*wiring_) > 0)
     note(base::Severity::Warning, "dropped a message whose keys belong to several shards");
@@ -119,6 +140,7 @@ void Machine::on(const Requests& requests) {
     if (!has_room()) return;
     // Only a leader that runs ahead of the log can add the entry again.
     if (is_costly()) return state_.calls.refuse(requests.box, results());
+    delivering_ = name_of(requests, call);
     if (state_.calls.admit(requests.box, call.number, results(),
                            rules_of(state_.level).counted_result_bytes_min))
       deliver_call(requests.box, call);
@@ -160,6 +182,7 @@ void Machine::on(const Packet& packet) {
       continue;
     }
     ++state_.deliveries;
+    delivering_ = name_of(packet, message);
     if (tracer_) tracer_->from_peer(*this, packet, message);
     step(agent::Delivery{{message.port}, message.text});
   }
@@ -351,7 +374,7 @@ void Machine::restart(const std::string& why) {
   if (state_.phase != Phase::New || rules_of(state_.level).first_start_ends_sessions)
     state_.channels.reset(*wiring_);
   state_.timers.clear();
-  state_.incarnation.value = base::text_hash("restart", state_.incarnation.value) | 1;
+  state_.incarnation = successor_of(state_.incarnation);
   state_.phase = Phase::Running;
   if (step(boot())) state_.problem.clear();
 }

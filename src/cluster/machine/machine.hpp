@@ -79,6 +79,13 @@ struct Outputs {
   bool asked_time = false;           ///< in a step other than a timer's or the start
 };
 
+/// Names a logged call, or a message of another group, alike on all replicas. Never 0.
+std::uint64_t name_of(const Requests& requests, const Request& call);
+std::uint64_t name_of(const Packet& packet, const Numbered& message);
+
+/// Of an agent that restarts.
+base::Incarnation successor_of(base::Incarnation incarnation);
+
 class Machine {
  public:
   using RunStep = std::function<Step(const Input&)>;
@@ -98,6 +105,8 @@ class Machine {
   Boot boot() const {
     return {wiring_->agent.attributes, disk_, state_.incarnation, state_.level, refuses_scripts()};
   }
+  /// The name of the call or message that is being delivered, or 0.
+  std::uint64_t delivering() const { return delivering_; }
   /// See ReplicaStatus::flushed.
   bool flushed() const { return state_.channels.flushed(*wiring_); }
   /// The result of a call that the agent must not get.
@@ -148,6 +157,7 @@ class Machine {
   std::size_t effect_bytes_ = 0;
   base::Duration cost_{};
   std::uint64_t datagrams_ = 0;  // of the current step
+  std::uint64_t delivering_ = 0;
   bool is_complete_ = true;
 };
 

@@ -24,6 +24,7 @@ void Quarantine::open(std::shared_ptr<DeathRecord> kept) {
     const bool is_repeated = entry->group == died.group && entry->attributes == died.attributes;
     *entry = {died.group, died.attributes, died.step, died.handler,
               is_repeated ? entry->deaths + 1 : 1};
+    call_of(*entry) = std::exchange(record.running_call, 0);
   }
   for (Suspect& each : record.suspects)
     if (each.group != 0) suspects_[each.group] = &each;
@@ -46,13 +47,25 @@ base::Duration Quarantine::hold(GroupId group, std::uint64_t attributes, base::T
   return std::max(retry->second - now, base::Duration());
 }
 
-void Quarantine::enter(const Suspect& step) {
-  if (record_) record_->running = step;
+std::uint64_t& Quarantine::call_of(const Suspect& suspect) const {
+  return record_->calls.at(static_cast<std::size_t>(&suspect - record_->suspects.data()));
+}
+
+std::uint64_t Quarantine::fatal_call(GroupId group) const {
+  const auto found = suspects_.find(group);
+  return found == suspects_.end() ? 0 : call_of(*found->second);
+}
+
+void Quarantine::enter(const Suspect& step, std::uint64_t call) {
+  if (!record_) return;
+  record_->running = step;
+  record_->running_call = call;
 }
 
 void Quarantine::leave() {
   if (!record_) return;
   const Suspect done = std::exchange(record_->running, {});
+  record_->running_call = 0;
   const auto found = suspects_.find(done.group);
   // It is no progress to replay the log, to use the attributes before the fatal ones, or to start
   // successfully before the same timer kills the box again.

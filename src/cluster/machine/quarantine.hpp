@@ -4,6 +4,7 @@
 // After three such deaths with no progress between them, the box holds the agent back.
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -24,8 +25,13 @@ struct DeathRecord {
     std::uint64_t handler = 0;     ///< the kind of its input
     std::uint64_t deaths = 0;
   };
+  static constexpr std::size_t kSuspects = 63;
+
   Suspect running{};  ///< the step in progress
-  std::array<Suspect, 63> suspects{};
+  std::array<Suspect, kSuspects> suspects{};
+  // For each of the above, the name of its logged call, or 0.
+  std::uint64_t running_call = 0;
+  std::array<std::uint64_t, kSuspects> calls{};
 };
 
 /// Stands for the attributes of an agent whose inputs are logged. New ones do not help it, because
@@ -54,11 +60,16 @@ class Quarantine {
   base::Duration hold(GroupId group, std::uint64_t attributes, base::Time now,
                       const std::function<base::Duration(base::Duration)>& draw);
 
+  /// The name of the logged call in which the box last died for this group; 0 if there is none.
+  std::uint64_t fatal_call(GroupId group) const;
+
   /// Around each step.
-  void enter(const Suspect& step);
+  void enter(const Suspect& step, std::uint64_t call = 0);
   void leave();
 
  private:
+  std::uint64_t& call_of(const Suspect& suspect) const;
+
   std::shared_ptr<DeathRecord> record_;
   std::map<std::uint64_t, Suspect*> suspects_;  // by group; in the record
   std::map<std::uint64_t, base::Time> retry_at_;

@@ -121,7 +121,8 @@ Step Applier::step_agent(const Input& input, const Machine& machine) {
               held_back_text(box_.settings.box) + "; `ovid apply` can change its attributes"};
     }
   }
-  box_.quarantine.enter({group, attributes_, machine_->state().steps, handler_of(input)});
+  box_.quarantine.enter({group, attributes_, machine_->state().steps, handler_of(input)},
+                        machine.delivering());
   const bool is_timed = plan().logging != Logging::Inputs;
   const base::Duration began = is_timed ? box_.clocks.own().monotonic : base::Duration();
   Step step = instance_->run(input, machine.state().timestamp.time);

@@ -23,6 +23,19 @@
 
 namespace ovid::cluster {
 
+/// Whose a batch is, and what the entries before it have set up. Only a salvage reads it.
+struct BatchLabel {
+  std::uint64_t grid = 0;
+  GroupId group = 0;
+  Level level = kFirstLevel;
+  Version configured = 0;
+  agent::StepTime time{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.grid, self.group, self.level, self.configured, self.time);
+  }
+};
+
 /// Takes effect only right after its parent. A new leader may fill a slot with a no-op, and what
 /// the former leader had built on that slot is then void.
 struct Part {
@@ -31,12 +44,13 @@ struct Part {
   bool first = true;
   bool last = true;
   std::string_view bytes{};
-  std::uint64_t code_hash = 0;  ///< of the leader's agent, if the batch has its steps
+  std::uint64_t code_hash = 0;        ///< of the leader's agent, if the batch has its steps
+  std::optional<BatchLabel> label{};  ///< from kLabeledLevel on
 
   static auto fields(auto& self) {
     return std::tie(self.parent, self.id, self.first, self.last, self.bytes);
   }
-  static auto added(auto& self) { return std::tie(self.code_hash); }
+  static auto added(auto& self) { return std::tie(self.code_hash, self.label); }
 };
 
 struct LogPosition {

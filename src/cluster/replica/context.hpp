@@ -81,6 +81,8 @@ class Context : public base::RandomSource {
   std::uint64_t next() final { return base::text_hash("random number", incarnation + ++draws_); }
   base::Time now() const { return platform->now(); }
 
+  bool labels_records() const { return latest.level >= agent::kLabeledLevel; }
+
   Code code_of(const Wiring& wiring) const {
     if (wiring.plan.agent == kController) return {};
     const Kind& kind = *settings.find_kind(wiring.agent.type);

@@ -7,7 +7,6 @@ cluster_replica_files = files(
   'replica.cpp',
   'replica_store.cpp',
   'slot_move.cpp',
-  'salvaged_log.cpp',
   'term.cpp',
   'timekeeper.cpp',
   'transfer.cpp',

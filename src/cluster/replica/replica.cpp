@@ -47,7 +47,7 @@ void Replica::found(const Voters& voters, const Image& image) {
   incoming_ =
       first_snapshot(box_.latest, group_, voters, image, logged_ ? group_ : box_.incarnation);
   if (!logged_) return load(std::exchange(incoming_, {}));
-  store_.begin_snapshot(incoming_);
+  store_snapshot(incoming_);
   if (image.values.empty()) write_snapshot(kNoLimit);  // atomically with the layout
 }
 
@@ -128,8 +128,12 @@ void Replica::truncate() {
 void Replica::begin_snapshot() {
   write_decisions();
   store_.rotate(member_.journal().records_from(applier_->position().next));
-  store_.begin_snapshot(applier_->snapshot());
+  store_snapshot(applier_->snapshot());
   count_state("log replaced by a snapshot");
+}
+
+void Replica::store_snapshot(base::Rope values) {
+  store_.begin_snapshot(std::move(values), box_.labels_records() ? box_.next_nonzero() : 0);
 }
 
 /// The next program may have another version of the agent, which could not replay the log.
@@ -309,7 +313,7 @@ void Replica::receive(BoxNumber /*from*/, const Chunk& chunk) {
   if (!header || header->position.next < incoming_min_) return;
   count_state(applier_ ? "lagging replica got a snapshot" : "empty replica got a snapshot");
   incoming_ = *std::move(snapshot);
-  store_.begin_snapshot(incoming_);
+  store_snapshot(incoming_);
 }
 
 void Replica::learn(const base::Rope& commands) {
@@ -451,10 +455,22 @@ const ReplicaStatus& Replica::report() {
   else if (const auto spec = box_.latest.spec.agents.find(box_.latest.groups.at(group_).agent);
            spec != box_.latest.spec.agents.end())
     status_.code.version = box_.settings.find_kind(spec->second.type)->version;
-  if (is_held_back())
-    status_.problem =
-        held_back_text(box_.settings.box) + "; correct the program and restart the box";
+  if (is_held_back()) status_.problem = held_back_text(box_.settings.box) + held_back_remedy();
   return status_;
+}
+
+std::string Replica::held_back_remedy() const {
+  const std::string& agent = box_.latest.groups.at(group_).agent;
+  const auto spec = box_.latest.spec.agents.find(agent);
+  const std::uint64_t call = box_.quarantine.fatal_call(group_);
+  if (call == 0 || spec == box_.latest.spec.agents.end() ||
+      !box_.settings.find_kind(spec->second.type)->is_store)
+    return "; correct the program and restart the box";
+  return fmt::format(
+      "; it died in call {0:016x}. If all replicas do, stop their boxes, move the directories "
+      "aside, start the boxes empty, and run `ovid restore FILE {1} DIRECTORY... --skip-call "
+      "{0:016x}`",
+      call, agent);
 }
 
 void Replica::review() {

@@ -105,6 +105,7 @@ class Replica final : private paxos::Outside {
   void record_vote(BoxNumber from, const paxos::P2b& vote);
   std::optional<Chosen> reference_for(BoxNumber box, const paxos::Decision& decision) const;
   bool is_held_back() const;
+  std::string held_back_remedy() const;
   void replay(const std::vector<std::string_view>& journal);
   void load(base::Rope snapshot);
   void enter_epoch();
@@ -112,6 +113,7 @@ class Replica final : private paxos::Outside {
   void truncate();
   void write_snapshot(std::size_t bytes);
   void begin_snapshot();
+  void store_snapshot(base::Rope values);
   /// Whether it stops proposing, and then leading.
   bool steps_down() const { return is_exiting_ || (applier_ && gate_.has_successor(*applier_)); }
   void update_term();

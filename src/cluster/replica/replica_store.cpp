@@ -17,30 +17,35 @@ constexpr std::size_t kSnapshotPace = 4;
 
 }  // namespace
 
-void SnapshotReader::add(std::string_view chunk) {
-  for (base::FieldReader from(chunk); from.more();) {
+SnapshotChunk::SnapshotChunk(std::string_view stored) {
+  for (base::FieldReader from(stored); from.more();) {
     const std::string_view mark = from.word();
-    ended_ = mark == "end";
-    if (ended_) return;
-    const std::string_view piece = from.string();
-    if (drops_value_) {
-      drops_value_ = mark != "=";
-      partial_.clear();
-    } else if (mark == "=" && partial_.empty() && owner_) {
-      values.emplace_back(owner_, piece);
-    } else {
-      partial_ += piece;
-      if (mark == "=") values.push_back(base::Bytes::of(std::exchange(partial_, {})));
-    }
+    is_last = mark == "end";
+    if (mark == "of")
+      codec::take(from, label);
+    else if (!is_last)
+      fragments.push_back({from.string(), mark == "="});
   }
 }
 
-base::Rope ReplicaStore::read_snapshot(std::shared_ptr<void> owner) {
-  SnapshotReader reader(std::move(owner));
-  for (const std::string_view chunk : platform_.recover(snapshot(manifest_.snapshot)).appended)
-    reader.add(chunk);
-  if (!reader.ended()) throw std::runtime_error("the stored snapshot of a replica is incomplete");
-  return std::move(reader.values);
+base::Rope ReplicaStore::read_snapshot(const std::shared_ptr<void>& owner) {
+  base::Rope values;
+  std::string partial;
+  for (const std::string_view stored : platform_.recover(snapshot(manifest_.snapshot)).appended) {
+    const SnapshotChunk chunk(stored);
+    for (const auto& [bytes, ends_value] : chunk.fragments) {
+      if (ends_value && partial.empty() && owner) {
+        values.emplace_back(owner, bytes);
+        continue;
+      }
+      partial += bytes;
+      if (ends_value) values.push_back(base::Bytes::of(std::exchange(partial, {})));
+    }
+    if (!chunk.is_last) continue;
+    if (chunk.label.snapshot != 0) values.pop_back();
+    return values;
+  }
+  throw std::runtime_error("the stored snapshot of a replica is incomplete");
 }
 
 std::vector<std::string_view> ReplicaStore::read_journal() {
@@ -78,28 +83,34 @@ void ReplicaStore::rotate(std::string_view records) {
   journal_bytes_ = 0;
 }
 
-void ReplicaStore::begin_snapshot(base::Rope values) {
+void ReplicaStore::begin_snapshot(base::Rope values, std::uint64_t id) {
   platform_.replace(snapshot(!manifest_.snapshot), {});
+  if (id != 0) values.push_back(values.front());
+  next_ = {id, values.size()};
   unwritten_ = std::move(values);
-  next_value_ = 0;
   paced_bytes_ = 0;
 }
 
 std::string ReplicaStore::next_chunk(std::size_t bytes) {
-  constexpr std::size_t kLeadingValues = 2;  // header and checkpoint, which all others depend on
+  // The first chunk has only what all others depend on: the header, which must be apart from its
+  // copy, or else the header and the checkpoint.
+  const std::size_t leading_values = next_.snapshot != 0 ? 1 : 2;
   base::FieldWriter chunk;
-  for (std::size_t filled = 0; next_value_ < unwritten_->size();) {
-    base::Bytes& value = (*unwritten_)[next_value_];
+  if (next_.snapshot != 0) codec::put(chunk.word("of"), next_);
+  for (std::size_t filled = 0; next_.value < next_.values;) {
+    base::Bytes& value = (*unwritten_)[next_.value];
     if (value.size() / kUnsplitFactor > bytes) {
       chunk.word("+").string(value.view().substr(0, bytes));
       value = value.without_first(bytes);
+      next_.offset += bytes;
       return chunk.take();
     }
     chunk.word("=").string(value.view());
     filled += std::exchange(value, {}).size() + 4;
-    if (++next_value_ == kLeadingValues || filled >= std::min(bytes, kStoredChunkBytes)) break;
+    next_.offset = 0;
+    if (++next_.value == leading_values || filled >= std::min(bytes, kStoredChunkBytes)) break;
   }
-  if (next_value_ == unwritten_->size()) chunk.word("end");
+  if (next_.value == next_.values) chunk.word("end");
   return chunk.take();
 }
 
@@ -110,9 +121,9 @@ bool ReplicaStore::write_chunk(std::size_t bytes) {
     const std::string chunk = next_chunk(bytes);
     platform_.write(snapshot(!manifest_.snapshot), chunk);
     left -= std::min(left, chunk.size());
-  } while (left > 0 && next_value_ < unwritten_->size());
+  } while (left > 0 && next_.value < next_.values);
   chunk_mark_ = platform_.written();
-  return next_value_ == unwritten_->size();
+  return next_.value == next_.values;
 }
 
 void ReplicaStore::commit_snapshot() {

@@ -2,8 +2,12 @@
 
 // The durable state of one replica, in five streams of its box's store: a manifest, two snapshots
 // and two Paxos journals. A snapshot is written in the background, and the manifest switches to it
-// only when it is complete. Its chunks have the format of transfer.hpp, but are small and end with
-// a value, so that damage affects few values and recovery need not copy them.
+// only when it is complete. Its chunks are small and end with a value where possible, so that
+// damage affects few values and recovery need not copy them.
+//
+//   chunk = ["of" ChunkLabel] *(("=" / "+") string) ["end"]        ; "+": the value continues
+//
+// The first value is the header. A snapshot with labels repeats it as its last value.
 
 #include <cstddef>
 #include <cstdint>
@@ -31,23 +35,29 @@ struct Manifest {
   }
 };
 
-/// Reads the chunks of a stored snapshot.
-class SnapshotReader {
- public:
-  /// With an owner, the values borrow from the chunks where they can, and share that owner.
-  explicit SnapshotReader(std::shared_ptr<void> owner) : owner_(std::move(owner)) {}
-  void add(std::string_view chunk);
-  /// Chunks are missing here. The next value is dropped too, because it may have begun in them.
-  void gap() { drops_value_ = true; }
-  bool ended() const { return ended_; }
+/// Where a chunk belongs, from kLabeledLevel on.
+struct ChunkLabel {
+  std::uint64_t snapshot = 0;  ///< random; 0: no label
+  std::uint64_t values = 0;    ///< in the snapshot
+  std::uint64_t value = 0;     ///< the index of the one with which the chunk begins
+  std::uint64_t offset = 0;    ///< in that value
 
-  base::Rope values;
+  static auto fields(auto& self) {
+    return std::tie(self.snapshot, self.values, self.value, self.offset);
+  }
+};
 
- private:
-  std::shared_ptr<void> owner_;
-  std::string partial_;
-  bool drops_value_ = false;
-  bool ended_ = false;
+/// Borrows the stored bytes.
+struct SnapshotChunk {
+  struct Fragment {
+    std::string_view bytes;
+    bool ends_value = false;
+  };
+  explicit SnapshotChunk(std::string_view stored);
+
+  ChunkLabel label;
+  std::vector<Fragment> fragments;
+  bool is_last = false;
 };
 
 class ReplicaStore {
@@ -62,8 +72,8 @@ class ReplicaStore {
   agent::StreamId first() const { return first_; }
 
   // Only while the box starts.
-  /// See SnapshotReader for the owner.
-  base::Rope read_snapshot(std::shared_ptr<void> owner);
+  /// With an owner, the values borrow from the store where they can, and share that owner.
+  base::Rope read_snapshot(const std::shared_ptr<void>& owner);
   std::vector<std::string_view> read_journal();
 
   void append(std::string_view records);
@@ -74,7 +84,8 @@ class ReplicaStore {
   /// Begins a journal with these records, which together with the next snapshot replace all others.
   void rotate(std::string_view records);
 
-  void begin_snapshot(base::Rope values);
+  /// See ChunkLabel for the id.
+  void begin_snapshot(base::Rope values, std::uint64_t id);
   bool is_writing() const { return unwritten_.has_value(); }
   /// Writes about so many bytes if the last ones are durable, or more to stay ahead of the journal.
   /// True if the snapshot is complete.
@@ -101,7 +112,7 @@ class ReplicaStore {
   std::size_t backlog_bytes_ = 0;  // appended since that mark was set
   std::optional<base::Rope>
       unwritten_;  // the snapshot; its values are released as they are written
-  std::size_t next_value_ = 0;
+  ChunkLabel next_;
   std::size_t paced_bytes_ = 0;  // of the journal, since the last part of the snapshot
   std::uint64_t chunk_mark_ = 0;
 };

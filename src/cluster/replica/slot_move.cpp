@@ -53,7 +53,8 @@ std::string Importer::take_entry() {
   Import entry{.move = downloaded_,
                .first = next_ == 1,
                .ports = std::exchange(header_.ports, {}),
-               .time = header_.time};
+               .time = header_.time,
+               .position = box_.labels_records() ? next_ : 0};
   base::Rope taken;  // owns the pieces until they are encoded
   for (std::size_t bytes = 0;
        next_ < values_.size() && bytes < box_.settings.tuning.chunk_bytes / 2; ++next_) {

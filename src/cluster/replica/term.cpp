@@ -35,6 +35,9 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
       last_part_(applier.position().part),
       level_(applier.machine().state().level),
       configured_(applier.machine().wiring().layout),
+      label_{box.latest.grid, group_, level_,
+             applier.machine().state().phase == Phase::New ? 0 : configured_.version,
+             applier.machine().state().timestamp.time},
       recent_{applier.position().next} {
   applier.prepare_to_lead();
   if (applier.plan().logging == Logging::Effects) ahead_.emplace(applier.machine());
@@ -102,10 +105,18 @@ bool Term::takes_part_in_move() const {
   return move && (move->from == group_ || move->to == group_);
 }
 
+bool Term::expires_by_timer() const {
+  return applier_.plan().agent != kController &&
+         box_.settings.find_kind(applier_.machine().wiring().agent.type)->expires_by_timer;
+}
+
 /// A timer could change a key that has been copied, so during a move timers fire only in the batch
-/// of a new layout: after one range has switched, and before the next is exported.
+/// of a new layout: after one range has switched, and before the next is exported. Expiry goes on,
+/// because the copy of a key has its deadline. It waits only within an import, where a key arrives
+/// before the watches that its expiry must end.
 bool Term::pauses_timers() const {
-  return takes_part_in_move() || configured_.groups.at(group_).fenced;
+  return (takes_part_in_move() && !expires_by_timer()) || importer_.has_entries() ||
+         configured_.groups.at(group_).fenced;
 }
 
 void Term::receive(const Requests& requests, std::string_view message) {
@@ -250,6 +261,10 @@ bool Term::add(Batch& batch, std::string_view entry) {
   const std::string steps = transcript.take();
   batch.entries.string(entry).string(steps);
   batch.bytes += entry.size() + steps.size();
+  if (entry.starts_with(RaiseLevel::kName))
+    label_.level = std::get<RaiseLevel>(decode_stored<Entry>(entry)).level;
+  if (entry.starts_with(Configure::kName))
+    label_.configured = std::get<Configure>(decode_stored<Entry>(entry)).layout.version;
   if (!is_complete) box_.count_state("entry continued in the next batch");
   return is_complete;
 }
@@ -304,7 +319,7 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
 void Term::propose_due_timers() {
   // Any time may have passed without a leader, and a restart has set the timers anew.
   if (!timekeeper_.is_stopped() && !std::exchange(has_checked_timers_, true) &&
-      box_.settings.find_kind(applier_.machine().wiring().agent.type)->expires_by_timer) {
+      expires_by_timer()) {
     applier_.make_timers_due();
     reads_.await_timers();
   }
@@ -351,6 +366,8 @@ std::vector<std::string> Term::take_proposals() {
   if (!admitted) return {};
 
   const std::size_t waiting = pending_.size();
+  if (admitted->timestamp) label_.time = admitted->timestamp->time;
+  const auto label = box_.labels_records() ? std::optional(label_) : std::nullopt;
   const std::string bytes = next_batch(*admitted);
   timekeeper_.taken(waiting - pending_.size());
   if (box_.settings.observer) box_.settings.observer->batched(bytes, tuning.batch_bytes);
@@ -360,7 +377,7 @@ std::vector<std::string> Term::take_proposals() {
     commands.push_back(
         encode(Part{parent, last_part_, at == 0, at + tuning.chunk_bytes >= bytes.size(),
                     std::string_view(bytes).substr(at, tuning.chunk_bytes),
-                    ahead_ ? applier_.code().hash : 0}));
+                    ahead_ ? applier_.code().hash : 0, label}));
   }
   proposed_.push_back({last_part_, box_.now()});
   if (ahead_) applier_.ran_ahead(last_part_);

@@ -79,6 +79,7 @@ class Term {
   void add_own_entries();
   std::string next_batch(const Timekeeper::Admission& admitted);
   bool takes_part_in_move() const;
+  bool expires_by_timer() const;
   bool pauses_timers() const;
   void propose_due_timers();
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
@@ -108,6 +109,7 @@ class Term {
   std::uint64_t last_part_;
   Level level_;          // applied or proposed
   Layout configured_;    // the last one proposed, or else the applied one
+  BatchLabel label_;     // of the next batch
   Version skipped_ = 0;  // a later layout that has nothing new for this group
   Version routed_ = 0;   // the latest layout that has routed an input; the log must reach it
   std::optional<SwitchVersion> switch_;  // the first entry of the term, until it is proposed

@@ -11,6 +11,8 @@ namespace ovid::agent {
 using Level = std::uint16_t;
 /// Of version 0.2.0. Every log begins at this level.
 inline constexpr Level kFirstLevel = 1;
+/// From this level on, stored records carry what a salvage needs to read them without the others.
+inline constexpr Level kLabeledLevel = 3;
 
 /// A second base class for a built-in agent whose treatment of an input depends on the level. An
 /// agent that is never given one, as under a JSON configuration, stays at kFirstLevel.

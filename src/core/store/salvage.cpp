@@ -48,6 +48,11 @@ class Salvager {
     std::ranges::sort(numbers_);
     numbers_.erase(std::unique(numbers_.begin(), numbers_.end()), numbers_.end());
     for (auto& [agent, values] : found_) result.agents[agent] = with_gaps(std::move(values));
+    std::uint64_t next = has_all_moved_ ? first_new_ : 1;
+    for (const std::uint64_t number : numbers_) {
+      if (number > next) result.holes.push_back({next, number});
+      next = std::max(next, number + 1);
+    }
     return result;
   }
 

@@ -20,10 +20,17 @@ struct Salvaged {
   std::optional<std::string_view> bytes{};
 };
 
+/// Consecutive numbers of values that are lost with their headers, and so are of any agent.
+struct Hole {
+  std::uint64_t first = 0;
+  std::uint64_t end = 0;
+};
+
 /// Valid as long as the bytes of the files.
 struct Salvage {
   Identity identity{};                                    ///< empty if no segment header is intact
   std::map<AgentNumber, std::vector<Salvaged>> agents{};  ///< in the order of writing
+  std::vector<Hole> holes{};                              ///< in ascending order
 };
 
 /// Accepts any files. Transactions are not atomic here.

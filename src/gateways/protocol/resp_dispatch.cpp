@@ -263,9 +263,11 @@ std::string RespSession::record_tokens(std::string reply) {
   }
   for (std::size_t i = 1; i < args.size(); ++i) {
     const auto token = resp::take_header(rest, ':');
-    watched_.failed |= !token;
-    if (watched_.tokens.try_emplace({database_, std::string(args[i])}, token.value_or(0)).second)
-      watched_.bytes += args[i].size() + kNameOverheadBytes;
+    const auto [first, is_new] =
+        watched_.tokens.try_emplace({database_, std::string(args[i])}, token.value_or(0));
+    // So a logged transaction depends only on the client's latest WATCH of each key.
+    watched_.failed |= token != first->second;
+    if (is_new) watched_.bytes += args[i].size() + kNameOverheadBytes;
   }
   return std::string(resp::kOk);
 }

@@ -102,8 +102,11 @@ class Salvage(ServiceCase):
             fill(service, 40)
             service.stop("a")
             flip(logs(service, "a"), 7)
-            self.assertRegex(self.restore_directories(service, "a"),
-                             r"kv: 1 of \d+ log entries are missing from all directories")
+            rehearsal = service.run("restore", service.file, "kv", service.data("a"), "--dry-run")
+            for report in (rehearsal.stderr, self.restore_directories(service, "a")):
+                self.assertRegex(report, r"kv: 1 of \d+ log entries are missing from all "
+                                 "directories.*later calls may have had other results")
+                self.assertIn("entries lost: 1; calls not applied: 0; keys dropped: 0", report)
             self.assertEqual(missing(service, 40), [7])
 
     def test_damaged_snapshots_are_merged_by_key(self):
@@ -156,7 +159,19 @@ class Salvage(ServiceCase):
                                  "--delete-data")
             self.assertEqual(result.returncode, 0, result)
             self.assertEqual(result.stderr.count("is incomplete"), 2, result)
-            self.assertIn(len(missing(service, 100, 100_000)), range(2, 40))
+            dropped = len(missing(service, 100, 100_000))
+            self.assertIn(dropped, range(2, 40))
+            self.assertIn(f"calls not applied: 0; keys dropped: {dropped}\n", result.stderr)
+
+    def test_a_restore_ends_the_watches_that_the_backup_has(self):
+        with self.store("a") as service:
+            watcher = service.redis("a")
+            self.assertEqual(watcher("WATCH", "colour"), "OK")
+            service.check("backup", service.file, "kv", "-o", "kv.backup")
+            self.assertEqual(service.call("kv", "put colour red"), "ok")
+            service.check("restore", service.file, "kv", "kv.backup", "--delete-data")
+            self.assertIsNone(watcher.pipeline([["MULTI"], ["SET", "colour", 1], ["EXEC"]])[-1])
+            self.assertEqual(watcher("GET", "colour"), "blue")
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer keeps freed memory")

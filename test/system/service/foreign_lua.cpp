@@ -1,5 +1,5 @@
 // LD_PRELOAD: makes the shared Lua library differ as $FOREIGN_LUA says: in its `layout`, in a
-// `library`, or in the `work` that it reports.
+// `library`, in the `work` that it reports, or by a `crash` in math.sinh.
 
 #include <cstdlib>
 #include <string_view>
@@ -33,4 +33,9 @@ extern "C" int luaopen_math(void* state) {
 extern "C" int lua_sethook(void* state, void* hook, int mask, int count) {
   return original(lua_sethook, "lua_sethook")(state, hook, mask,
                                               differs_in("work") ? 2 * count : count);
+}
+
+extern "C" double sinh(double number) noexcept {
+  if (differs_in("crash")) std::abort();
+  return original(sinh, "sinh")(number);
 }

@@ -2,14 +2,15 @@
 $OVID_HAS_LUA says whether the build has found Lua."""
 import os
 import pathlib
+import re
 import unittest
 
-from support import OVID, isolate
+from support import OVID, TIMEOUT, isolate
 from support.cluster import OPERATOR
 from support.configurations import store_service
 from support.resp import ReplyError
 from support.service import Service
-from support.service_case import ServiceCase, apply
+from support.service_case import ServiceCase, apply, wait_for_log
 
 HAS_LUA = os.environ["OVID_HAS_LUA"] == "true"
 INCREMENT = "return redis.call('incr', KEYS[1])"
@@ -55,6 +56,31 @@ class Scripts(ServiceCase):
         with Service() as service:
             self.assertRegex(service.check("features"),
                              r"(?m)^scripts +yes" if HAS_LUA else r"(?m)^scripts +no .*without Lua")
+
+    @needs_shared_lua
+    def test_a_call_that_kills_every_replay_is_named_and_can_be_left_out(self):
+        service = self.mixed(store_service("a"), **{"a": "crash", OPERATOR: "crash"})
+        redis = service.redis("a")
+        self.assertEqual(redis("EVAL", INCREMENT, 1, "n"), 1)
+        self.assertRaises(OSError, redis, "EVAL", "return math.sinh(1)", 0)
+        for _ in range(3):
+            service.processes["a"].wait(TIMEOUT)
+            service.stop("a")
+            service.start("a")
+        wait_for_log(service, "a", "held back")
+        [name] = set(re.findall(r"restore FILE kv DIRECTORY... --skip-call (\w+)",
+                                service.log("a") + service.run("status", service.file).stdout))
+        service.stop("a")
+        saved = str(service.data("a").rename(service.directory / "saved"))
+        service.start_all()
+        self.assert_fails(service, f"--skip-call: {name}", "restore", "kv", saved, status=-6)
+        self.assert_fails(service, "has no call 0{16}", "restore", "kv", saved, "--skip-call",
+                          "0" * 16)
+        self.assert_fails(service, "16 hexadecimal digits", "restore", "kv", saved, "--skip-call",
+                          name[1:], status=2)
+        self.assert_fails(service, f"left out call {name}: EVAL.*sinh", "restore", "kv", saved,
+                          "--skip-call", name, status=0)
+        self.assertEqual(service.redis("a")("EVAL", INCREMENT, 1, "n"), 2)
 
     @needs_shared_lua
     def test_a_foreign_lua_is_refused_with_a_reason(self):

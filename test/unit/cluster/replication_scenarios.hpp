@@ -2,10 +2,9 @@
 
 // Scenarios for the rules of docs/concepts/replication.md.
 
+#include "box_files.hpp"
 #include "probe.hpp"
 #include "scenario.hpp"
-
-#include "cluster/box/salvage.hpp"
 
 namespace ovid::test::scenarios {
 
@@ -39,14 +38,8 @@ OVID_SCENARIO(a_lost_majority_stops_until_a_restore) {
   grid.wipe("ab");
   grid.start("ab");
   contains(grid.call('a', "get k"), "ovid restore");
-  cluster::SalvagedStore survivor;
-  for (const auto& [id, stream] : grid['c'].disk) {
-    auto& values = survivor.contents.agents[{id}];
-    if (stream.checkpoint) values.push_back({1, true, std::string_view(*stream.checkpoint)});
-    for (const std::string& each : stream.appended)
-      values.push_back({1, false, std::string_view(each)});
-  }
-  const auto images = cluster::salvage_agent({&survivor, 1}, "x", grid.kinds).images;
+  const BoxFiles survivor(grid['c'].disk);
+  const auto images = salvage_x(grid, {&survivor}).images;
   grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
     return box.restore("x", images, false, token);
   });

@@ -8,6 +8,7 @@
 #include "scenario.hpp"
 
 #include "cluster/machine/group_clock.hpp"
+#include "kvs/resp.hpp"
 
 namespace ovid::test::scenarios {
 
@@ -385,6 +386,31 @@ OVID_SCENARIO(a_move_and_a_backup_carry_the_remaining_time) {
   require(left > 46'000 && left < 50'500, "left: " + std::to_string(left));
   const std::chrono::milliseconds unix_time(std::stoll(target.call('b', "unix")));
   require(unix_time < TestGrid::kEpoch + std::chrono::minutes(1), "one box has set the Unix time");
+}
+
+OVID_SCENARIO(a_restore_that_reshards_revives_no_expired_key) {
+  ProbeGrid grid(kStore);
+  const auto deadline =
+      (TestGrid::kEpoch + grid.now().time_since_epoch()) / std::chrono::seconds(1);
+  const std::string key = "{3560}";  // in slot 0, which does not move
+  grid.call('a', resp::command({"SET", key, "valid", "EXAT", std::to_string(deadline + 2)}));
+  std::vector<cluster::Image> images;
+  grid['a'].supervisor->backup(grid.group('a'),
+                               [&](auto capture) { images.push_back(capture.value().image); });
+  grid.place("abc", 3, 2);
+  grid.apply();
+  grid.settle();
+  grid.run(3000);
+  grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.restore("x", images, true, token);
+  });
+  bool has_read_during_move = false;
+  while (grid.layout().change) {
+    const std::string reply = grid.call('b', resp::command({"GET", key}));
+    require(reply.find("valid") == std::string::npos, "the key is back");
+    has_read_during_move |= reply == resp::kNull && grid.layout().move;
+  }
+  require(has_read_during_move, "no read was answered during the resharding");
 }
 
 }  // namespace ovid::test::scenarios

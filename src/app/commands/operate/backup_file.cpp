@@ -27,12 +27,6 @@ constexpr std::string_view kBackupVersion = "2\n";
 constexpr std::string_view kFirstBackupVersion = "1\n";
 constexpr std::size_t kBackupRecordBytesMax = std::size_t{8} << 20;
 
-/// The line before a record. Advances the running checksum.
-std::string backup_prefix(std::string_view record, std::uint32_t& checksum) {
-  checksum = store::checksum_of(fmt::format("{} {}", checksum, store::checksum_of(record)));
-  return fmt::format("{:08x} {:08x}\n", record.size(), checksum);
-}
-
 /// Shorter at the end of the file.
 std::string read_up_to(std::ifstream& file, std::size_t count) {
   std::string bytes(count, '\0');
@@ -43,6 +37,11 @@ std::string read_up_to(std::ifstream& file, std::size_t count) {
 }
 
 }  // namespace
+
+std::string backup_prefix(std::string_view record, std::uint32_t& checksum) {
+  checksum = store::checksum_of(fmt::format("{} {}", checksum, store::checksum_of(record)));
+  return fmt::format("{:08x} {:08x}\n", record.size(), checksum);
+}
 
 BackupWriter::BackupWriter(std::string path)
     : path_(std::move(path)), partial_path_(path_ + ".partial") {

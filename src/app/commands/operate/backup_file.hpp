@@ -18,11 +18,14 @@
 
 #include "cluster/layout/settings.hpp"
 #include "drivers/disk/descriptor.hpp"
+#include "operator/salvage/report.hpp"
 
 namespace ovid::app {
 
 /// Of the line before each record.
 inline constexpr std::size_t kBackupPrefixBytes = 18;
+/// That line. Advances the running checksum.
+std::string backup_prefix(std::string_view record, std::uint32_t& checksum);
 
 struct BackupHeader {
   std::string service{};
@@ -63,6 +66,7 @@ struct Backup {
   BackupHeader header{};
   std::vector<cluster::Image> images{};
   bool is_salvaged = false;  ///< from a damaged source
+  salvage::Report report{};
 };
 
 /// Verifies the whole file and shows progress. Throws like BackupWriter.

@@ -5,6 +5,7 @@ app_commands_operate_files = files(
   'backup_salvage.cpp',
   'call_command.cpp',
   'file_differences.cpp',
+  'fatal_call.cpp',
   'operator_commands.cpp',
   'progress.cpp',
   'restore_command.cpp',

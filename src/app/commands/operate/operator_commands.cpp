@@ -1,11 +1,16 @@
 #include "app/commands/operate/operator_commands.hpp"
 
+#include <charconv>
+#include <string_view>
+
 #include "app/commands/operate/apply_command.hpp"
 #include "app/commands/operate/backup_command.hpp"
 #include "app/commands/operate/call_command.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/status_command.hpp"
 #include "app/commands/operate/upgrade_command.hpp"
+#include "core/base/shown.hpp"
+#include "core/base/words.hpp"
 #include "server/security/credentials.hpp"
 
 namespace ovid::app {
@@ -74,6 +79,8 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
   add_flag(command, "--delete-data", options.delete_data, "replace the data that the agent has");
   add_flag(command, "--salvage", options.salvage,
            "use the intact parts of a damaged backup; leave hash slots without data empty");
+  add_text(command, "--skip-call", "NAME[,NAME...]", options.skip_call,
+           "leave out a logged call that kills or hangs a kvs; `ovid status` names it");
   add_flag(command, "--dry-run", options.dry_run,
            "verify the source and start the agent from it here; do not contact the grid");
 }
@@ -83,6 +90,15 @@ std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions o
   if (options.probe != ProbeKind::None && options.box.empty()) return "--probe requires --box";
   if (options.json && !options.box.empty()) return "--json and --box are mutually exclusive";
   if (options.abort && options.dry_run) return "--abort and --dry-run are mutually exclusive";
+  for (std::string_view names = options.skip_call; !names.empty();) {
+    const auto [name, rest] = base::halves_of(names, ',');
+    const char* const end = name.data() + name.size();
+    std::uint64_t call = 0;
+    if (name.size() != 16 || std::from_chars(name.data(), end, call, 16).ptr != end)
+      return "--skip-call: `" + base::shown(name) + "` is not 16 hexadecimal digits";
+    options.skipped_calls.insert(call);
+    names = rest;
+  }
   options.kinds = kinds;
   return options;
 }

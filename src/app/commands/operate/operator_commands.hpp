@@ -3,6 +3,7 @@
 // The command lines of the commands that operate a running service.
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -33,6 +34,8 @@ struct OperatorOptions {
   std::string output{};
   std::vector<std::string> sources{};
   std::string from_agent{};
+  std::string skip_call{};
+  std::set<std::uint64_t> skipped_calls{};  ///< the same, parsed
   // apply, upgrade and restore
   bool yes = false;
   bool dry_run = false;

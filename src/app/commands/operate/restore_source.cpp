@@ -1,45 +1,41 @@
 #include "app/commands/operate/restore_source.hpp"
 
-#include <algorithm>
 #include <filesystem>
 #include <list>
 #include <optional>
 #include <stdexcept>
 #include <system_error>
-#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "app/commands/operate/backup_salvage.hpp"
+#include "app/commands/operate/fatal_call.hpp"
 #include "cli/results.hpp"
-#include "cluster/box/salvage.hpp"
 #include "compat/json/interface.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "core/store/recovery.hpp"
 #include "drivers/disk/durable_log.hpp"
 #include "drivers/disk/loaded_store.hpp"
 #include "kinds/service_spec.hpp"
 #include "operator/health.hpp"
+#include "operator/salvage/sources.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {
 
-/// The built-in store, whose canonical type is named like its protocol.
-constexpr const char* kDivisibleType = config::kStoreProtocol;
+constexpr const char* kSkipNeedsLog = "--skip-call needs the directories of a service's boxes";
 
 /// The directory of a box. The values are views into the files.
 struct Survivor {
-  disk::LoadedStore loaded;  // without contents if it is damaged
-  cluster::SalvagedStore salvaged{};
-  std::string damage{};
+  disk::LoadedStore loaded;  // gets its contents only if it is of a JSON configuration
+  salvage::Directory directory{};
 
   bool is_of_service() const {
-    const store::Salvage& found = salvaged.contents;
+    const store::Salvage& found = directory.salvaged;
     if (!found.identity.agents.empty()) return is_service_store(found.identity);
     return found.agents.lower_bound({agent::kFirstStream}) != found.agents.end();
   }
@@ -49,19 +45,17 @@ void warn_of_loss(const std::string& text) {
   print_error(fmt::format("warning: {}\n", base::on_one_line(text)));
 }
 
+void warn_of_losses(const salvage::Report& report) {
+  for (const std::string& warning : report.warnings) warn_of_loss(warning);
+}
+
 Survivor read_survivor(const disk::Folder& folder) {
   Survivor survivor{{folder.path(), read_store_files(folder, disk::Unreadable::Zeros)}};
-  const auto files = disk::views_of(survivor.loaded.files);
-  if (!store::has_store(files)) {
-    if (is_box_directory(folder.path())) survivor.damage = "the log is missing";
-  } else if (auto read = store::read(files);
-             const auto* refusal = std::get_if<store::Refusal>(&read)) {
-    if (!refusal->is_damage) disk::refuse(folder, *refusal);
-    survivor.damage = refusal->why;
-  } else {
-    survivor.loaded.contents = std::get<store::Contents>(std::move(read));
-  }
-  survivor.salvaged = {store::salvage(files), !survivor.damage.empty()};
+  salvage::Directory& read = survivor.directory =
+      salvage::read_directory(folder.path(), disk::views_of(survivor.loaded.files));
+  if (read.refusal && !read.refusal->is_damage) disk::refuse(folder, *read.refusal);
+  if (!read.refusal && !read.intact && is_box_directory(folder.path()))
+    read.refusal = {"the log is missing"};
   return survivor;
 }
 
@@ -76,8 +70,8 @@ Survivor load_survivor(const std::string& path) {
   std::string error;
   for (int attempt = 0; attempt < 3; ++attempt) try {
       Survivor survivor = read_survivor(folder);
-      if (survivor.damage.empty()) return survivor;
-      error = path + ": " + survivor.damage;
+      if (!survivor.directory.refusal) return survivor;
+      error = path + ": " + survivor.directory.refusal->why;
     } catch (const std::system_error& failure) {
       error = failure.what();
     }
@@ -117,10 +111,10 @@ store::Contents intact_prefix(const store::Salvage& salvage) {
 
 Backup salvage_json(Survivor& survivor, const OperatorOptions& options) {
   disk::LoadedStore& loaded = survivor.loaded;
-  if (!survivor.damage.empty()) {
-    loaded.contents = intact_prefix(survivor.salvaged.contents);
+  const salvage::Directory& directory = survivor.directory;
+  loaded.contents = directory.intact ? *directory.intact : intact_prefix(directory.salvaged);
+  if (directory.refusal)
     warn_of_loss(loaded.path + ": the writes from the first damaged one on are missing");
-  }
   const std::string type = target_type(options);
   const store::AgentValues values = compat::stored_values(loaded, type, options.from_agent);
   cluster::Image image{{agent::SlotRange{}}, values.checkpoint.has_value()};
@@ -131,8 +125,9 @@ Backup salvage_json(Survivor& survivor, const OperatorOptions& options) {
   return {{.type = type}, {std::move(image)}};
 }
 
-Remainder remainder_of(const std::string& type, const OperatorOptions& options) {
-  if (type == kDivisibleType) return Remainder::AnyValues;
+salvage::Remainder remainder_of(const std::string& type, const OperatorOptions& options) {
+  using salvage::Remainder;
+  if (type == config::kStoreProtocol) return Remainder::Keys;
   const auto file = read_configuration(options.file, options.kinds);
   const cluster::Spec spec = spec_of(std::get<config::Configuration>(file), options.kinds);
   return spec.agents.at(options.agent).logging == cluster::Logging::Effects ? Remainder::Prefix
@@ -144,14 +139,14 @@ Backup read_or_salvage(const std::string& path, const OperatorOptions& options) 
 } catch (const std::runtime_error& error) {
   if (!options.salvage || !std::filesystem::is_regular_file(path)) throw;
   const std::string type = target_type(options);
-  auto [backup, losses] = salvage_backup(path, remainder_of(type, options));
-  if (backup.images.empty() && losses.empty())
+  Backup backup = salvage_backup(path, remainder_of(type, options));
+  if (backup.images.empty() && backup.report.warnings.empty())
     throw base::CannotStart(path + " has no intact part of a backup");
   if (backup.header.type.empty())
     backup.header = {"(unknown)", "(unknown)", type, "an unknown time"};
   warn_of_loss(path + " is damaged; using its intact parts");
-  for (const std::string& loss : losses) warn_of_loss(loss);
-  return std::move(backup);
+  warn_of_losses(backup.report);
+  return backup;
 }
 
 Backup load_backup_source(const std::string& path, const OperatorOptions& options) {
@@ -163,50 +158,29 @@ Backup load_backup_source(const std::string& path, const OperatorOptions& option
   return backup;
 }
 
-cluster::SlotSet common_slots(const cluster::SlotSet& left, const cluster::SlotSet& right) {
-  return cluster::without(left, cluster::without(left, right));
-}
-
-/// A replica that missed the end of a move still claims slots that another shard has written to
-/// since. The image that best matches each shard of the layout takes its slots from all others.
-void prefer_latest_owners(std::vector<cluster::Image>& images, const cluster::Layout& layout,
-                          const std::string& agent) {
-  for (const auto& [id, plan] : layout.groups) {
-    if (plan.agent != agent || plan.restored || images.empty()) continue;
-    cluster::SlotSet owned = plan.slots;
-    if (layout.move && layout.move->to == id) owned = cluster::with(owned, layout.move->slots);
-    if (layout.move && layout.move->from == id)
-      owned = cluster::without(owned, {layout.move->slots});
-    const auto distance = [&owned, &planned = plan.slots](const cluster::Image& image) {
-      return std::tuple(common_slots(image.slots, owned).empty(),
-                        cluster::count_of(cluster::without(image.slots, owned)),
-                        cluster::count_of(cluster::without(planned, image.slots)));
-    };
-    const cluster::Image& best = *std::ranges::min_element(images, {}, distance);
-    for (cluster::Image& other : images)
-      if (&other != &best)
-        other.slots = cluster::without(other.slots, common_slots(best.slots, owned));
-  }
-}
-
-Backup salvage_service(const std::vector<cluster::SalvagedStore>& stores,
+Backup salvage_service(const std::vector<salvage::Directory>& directories,
                        const OperatorOptions& options) try {
   const std::string& agent = source_agent(options);
-  cluster::SalvagedAgent found =
-      cluster::salvage_agent(stores, agent, kind_finder(options.kinds), kDivisibleType);
+  const FatalCallReporter reporter;
+  salvage::SalvagedAgent found = salvage::salvage_agent(
+      directories,
+      {agent, kind_finder(options.kinds), options.skipped_calls, FatalCallReporter::record()});
   if (found.type.empty())
     throw std::runtime_error(fmt::format("no data of agent {}; see --from-agent", agent));
-  for (const std::string& loss : found.losses) warn_of_loss(loss);
-  prefer_latest_owners(found.images, found.layout, agent);
-  return {{.type = found.type}, std::move(found.images)};
+  warn_of_losses(found.report);
+  if (const cluster::SlotSet missing = salvage::missing_slots(found.images);
+      cluster::without(missing, found.retired) != missing)
+    warn_of_loss(
+        "some hash slots are only in shards that the grid has since retired or replaced, which are "
+        "not used; for that older state, list only the directories from before that change");
+  return {{.type = found.type}, std::move(found.images), false, std::move(found.report)};
 } catch (const std::runtime_error& error) {
   throw base::CannotStart(fmt::format("{}: {}", options.sources.front(), error.what()));
 }
 
-/// The images may overlap; earlier ones take precedence.
 Backup salvage_directories(const std::vector<std::string>& paths, const OperatorOptions& options) {
   std::list<Survivor> survivors;
-  std::vector<cluster::SalvagedStore> stores;
+  std::vector<salvage::Directory> stores;
   std::optional<Backup> json;  // the first intact one, or else the largest
   bool is_damaged = false;
   for (const std::string& path : paths) {
@@ -214,16 +188,17 @@ Backup salvage_directories(const std::vector<std::string>& paths, const Operator
       throw base::CannotStart(path + " is not a directory; only the last source may be a backup");
     print_error(fmt::format("reading {}\n", base::on_one_line(path)));
     Survivor& survivor = survivors.emplace_back(load_survivor(path));
-    const bool is_intact = survivor.damage.empty();
-    const bool has_identity = !survivor.salvaged.contents.identity.agents.empty();
+    const std::optional<store::Refusal>& damage = survivor.directory.refusal;
+    const bool is_intact = !damage;
+    const bool has_identity = !survivor.directory.salvaged.identity.agents.empty();
     if (is_intact && !has_identity)
       throw base::CannotStart(path +
                               " has no readable store; expected the directory of one box, such as "
                               "ovid-data/NAME/BOX");
-    if (!is_intact) warn_of_loss(path + ": " + survivor.damage + "; using its intact parts");
+    if (damage) warn_of_loss(path + ": " + damage->why + "; using its intact parts");
     is_damaged |= !is_intact;
     if (survivor.is_of_service()) {
-      stores.push_back(std::move(survivor.salvaged));
+      stores.push_back(std::move(survivor.directory));
     } else if (has_identity && (!json || json->is_salvaged)) {
       Backup found = salvage_json(survivor, options);
       found.is_salvaged = !is_intact;
@@ -234,21 +209,12 @@ Backup salvage_directories(const std::vector<std::string>& paths, const Operator
   }
   if (json && !stores.empty())
     throw base::CannotStart("the directories belong to a service and to a JSON configuration");
+  if (stores.empty() && !options.skipped_calls.empty()) throw base::CannotStart(kSkipNeedsLog);
   Backup all = json             ? *std::move(json)
                : stores.empty() ? Backup{{.type = target_type(options)}}
                                 : salvage_service(stores, options);
   all.is_salvaged = is_damaged;
   return all;
-}
-
-/// Only the slot sets are trimmed: a restored group drops the data of slots that it does not own.
-void fill_missing_slots(Backup& all, std::vector<cluster::Image> images,
-                        cluster::SlotSet& missing) {
-  for (cluster::Image& image : images) {
-    image.slots = common_slots(image.slots, missing);
-    missing = cluster::without(missing, image.slots);
-    if (!image.slots.empty()) all.images.push_back(std::move(image));
-  }
 }
 
 }  // namespace
@@ -260,10 +226,12 @@ Backup read_restore_source(const OperatorOptions& options) {
   if (has_backup) directories.pop_back();
   if (directories.empty() && !options.from_agent.empty())
     throw base::CannotStart(last + " is not a directory, as --from-agent requires");
+  if (directories.empty() && !options.skipped_calls.empty()) throw base::CannotStart(kSkipNeedsLog);
   Backup all = directories.empty() ? load_backup_source(last, options)
                                    : salvage_directories(directories, options);
-  cluster::SlotSet missing{agent::SlotRange{}};
-  fill_missing_slots(all, std::exchange(all.images, {}), missing);
+  std::vector<cluster::Image> found = std::exchange(all.images, {});
+  salvage::fill_missing_slots(all.images, std::move(found));
+  cluster::SlotSet missing = salvage::missing_slots(all.images);
   if (has_backup && !directories.empty()) {
     Backup backup = load_backup_source(last, options);
     if (backup.header.type != all.header.type)
@@ -271,7 +239,9 @@ Backup read_restore_source(const OperatorOptions& options) {
     print_error(fmt::format("taking {} of {} hash slots from the backup\n",
                             cluster::count_of(missing), agent::kHashSlots));
     if (missing.empty()) warn_of_loss("the backup is not used, even if it is newer");
-    fill_missing_slots(all, std::move(backup.images), missing);
+    if (!missing.empty()) all.report.add(backup.report);
+    salvage::fill_missing_slots(all.images, std::move(backup.images));
+    missing = salvage::missing_slots(all.images);
     all.is_salvaged |= backup.is_salvaged;
   }
   if (!missing.empty()) {
@@ -283,8 +253,10 @@ Backup read_restore_source(const OperatorOptions& options) {
                               (all.images.empty() ? "" : ", or leave them empty with --salvage"));
     warn_of_loss(lack + "; they stay empty");
     all.images.push_back({missing});
-    all.is_salvaged = true;
+    all.report.is_dropped_exact = false;
   }
+  all.is_salvaged |= all.report.has_losses() || !options.skipped_calls.empty();
+  if (all.is_salvaged) warn_of_loss(all.report.summary());
   if (directories.empty()) return all;
   warn_of_loss(
       fmt::format("{} may be missing the latest acknowledged writes, and may contain writes that "

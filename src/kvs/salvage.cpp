@@ -1,0 +1,153 @@
+#include "kvs/salvage.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "kvs/keyspace.hpp"
+
+namespace ovid::agents {
+namespace {
+
+using PieceKind = PieceHeader::Kind;
+
+/// The keys that surround gaps, and those that no gap has touched.
+class DamagedKeyspace {
+ public:
+  explicit DamagedKeyspace(std::span<const base::Rope> runs) {
+    for (const base::Rope& run : runs) {
+      if (&run != runs.data()) {
+        keys_.skip_gap();
+        follows_gap_ = true;
+      }
+      for (const base::Bytes& piece : run) add(piece);
+    }
+    pass(kAfterAllKeys);
+  }
+
+  /// Returns how many keys of clients it has taken.
+  std::uint64_t take_missing_keys(const base::Rope& donor_pieces) {
+    // The text of a JSON store has keys, which cannot be compared with pieces.
+    if (std::ranges::any_of(texts_, [](auto& text) { return !text.view().starts_with("1:0,"); }))
+      return 0;
+    Keyspace donor;
+    for (const base::Bytes& piece : donor_pieces)
+      if (Keyspace::is_piece(piece.view())) donor.restore(piece.view());
+    const std::uint64_t before = keys_.count({});
+    for (Database table = 0; table <= kWatchTable; ++table)
+      donor.table(table).scan(
+          {}, 0, [&](KeyTable::Position position, std::string_view key, const Value& value) {
+            if (!keys_.table(table).find(key) &&
+                (is_in_gap({table, position}) || collections_.contains({table, std::string(key)})))
+              keys_.table(table).assign(key, value);
+            return true;
+          });
+    keys_.draws = std::max(keys_.draws, donor.draws);
+    return keys_.count({}) - before;
+  }
+
+  void finish(agent::SlotRange slots, MendedPieces& result) const {
+    result.pieces = texts_;
+    for (base::Bytes& piece : keys_.share(slots, count_.has_value()))
+      result.pieces.push_back(std::move(piece));
+    keys_.share_progress(result.pieces);
+    result.slots = slots_;
+    result.is_dropped_exact = count_ || gaps_.empty();
+    if (count_) {
+      result.dropped = *count_ - std::min(*count_, keys_.count(slots));
+      return;
+    }
+    for (const auto& [table, key] : collections_)
+      if (table < kDatabases && !keys_.table(table).find(key)) ++result.dropped;
+  }
+
+ private:
+  /// Pages of keys are in this order.
+  using Place = std::pair<Database, KeyTable::Position>;
+  static constexpr Place kAfterAllKeys{kWatchTable + 1, 0};
+
+  void add(const base::Bytes& piece) {
+    const PieceHeader header(piece.view());
+    if (header.kind == PieceKind::Text) return texts_.push_back(piece);
+    if (header.kind == PieceKind::Keys) return add_keys(header.table, piece.view());
+    if (header.kind == PieceKind::Count) count_ = header.count;
+    if (header.kind == PieceKind::Collection || header.kind == PieceKind::CollectionPage)
+      pass(kAfterAllKeys);
+    keys_.restore(piece.view());
+  }
+
+  /// One by one, because the pages of two attempts at an import may overlap.
+  void add_keys(Database table, std::string_view page) {
+    KeyTable::scan_page(page, [&](KeyTable::Position at, std::string_view key, const Value& value) {
+      pass({table, at});
+      const std::uint16_t slot = KeyTable::slot_of(at);
+      slots_ = {slots_.end == 0 ? slot : std::min(slots_.first, slot),
+                std::max(slots_.end, static_cast<std::uint16_t>(slot + 1))};
+      if (value.type == ValueType::String)
+        keys_.table(table).assign(key, value);
+      else
+        collections_.emplace(table, key);
+      return true;
+    });
+  }
+
+  void pass(Place place) {
+    if (std::exchange(follows_gap_, false) && last_ != kAfterAllKeys)
+      gaps_.emplace_back(last_, place);
+    last_ = place;
+  }
+
+  bool is_in_gap(Place place) const {
+    return std::ranges::any_of(
+        gaps_, [&](const auto& gap) { return gap.first <= place && place <= gap.second; });
+  }
+
+  Keyspace keys_;
+  base::Rope texts_;                                        // of NumberedStore
+  std::set<std::pair<Database, std::string>> collections_;  // that the pages of keys list
+  std::vector<std::pair<Place, Place>> gaps_;
+  std::optional<std::uint64_t> count_;
+  agent::SlotRange slots_{0, 0};
+  Place last_{};
+  bool follows_gap_ = false;
+};
+
+}  // namespace
+
+MendedPieces mend_pieces(std::span<const base::Rope> runs, std::span<const base::Rope> donors,
+                         agent::SlotRange slots) {
+  DamagedKeyspace keys(runs);
+  MendedPieces result;
+  for (const base::Rope& donor : donors) result.donated.push_back(keys.take_missing_keys(donor));
+  keys.finish(slots, result);
+  return result;
+}
+
+base::Rope shift_deadlines(const base::Rope& pieces, agent::SlotRange slots, std::int64_t ms) {
+  Keyspace keys;
+  for (const base::Bytes& piece : pieces)
+    if (Keyspace::is_piece(piece.view()))
+      keys.load(piece.view(), [ms](Deadline deadline) {
+        if (deadline.clock == Clock::Elapsed) deadline.ms = saturated_sum(deadline.ms, ms);
+        return deadline;
+      });
+  base::Rope shifted = keys.share(slots);
+  keys.share_progress(shifted);
+  return shifted;
+}
+
+void remove_client_state(base::Rope& pieces) {
+  base::Rope kept;
+  Database table = 0;
+  for (base::Bytes& piece : pieces) {
+    const PieceHeader header(piece.view());
+    if (header.kind != PieceKind::CollectionPage) table = header.table;
+    if (table < kDatabases) kept.push_back(std::move(piece));
+  }
+  pieces = std::move(kept);
+}
+
+}  // namespace ovid::agents

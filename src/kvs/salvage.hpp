@@ -1,0 +1,35 @@
+#pragma once
+
+// What a restore does with the pieces of a store (keyspace.hpp), outside of any agent.
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "ovid/agent/state.hpp"
+#include "ovid/base/bytes.hpp"
+
+namespace ovid::agents {
+
+struct MendedPieces {
+  base::Rope pieces{};                   ///< a store loads them all
+  agent::SlotRange slots{0, 0};          ///< the smallest range that has all keys
+  std::uint64_t dropped = 0;             ///< keys of clients
+  bool is_dropped_exact = true;          ///< otherwise there may be more
+  std::vector<std::uint64_t> donated{};  ///< keys, for each donor
+};
+
+/// Pieces are missing between any two of the `runs`. A key is either kept with all that it holds,
+/// or left out. Those that a gap may have cost come from the first donor that has them. Keeps only
+/// `slots`. Throws std::runtime_error if a piece is malformed.
+MendedPieces mend_pieces(std::span<const base::Rope> runs, std::span<const base::Rope> donors = {},
+                         agent::SlotRange slots = {});
+
+/// The keys of these slots with their relative deadlines moved, and then the collection that is
+/// being imported, if the pieces end with one.
+base::Rope shift_deadlines(const base::Rope& pieces, agent::SlotRange slots, std::int64_t ms);
+
+/// Removes watches and the registrations of subscribers, which describe connections and not data.
+void remove_client_state(base::Rope& pieces);
+
+}  // namespace ovid::agents

@@ -1,0 +1,225 @@
+#include "operator/salvage/shard.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <span>
+#include <stdexcept>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "cluster/layout/codec.hpp"
+#include "core/base/counted.hpp"
+#include "kvs/salvage.hpp"
+#include "operator/salvage/call_replay.hpp"
+
+namespace ovid::salvage {
+namespace {
+
+constexpr paxos::Slot kEndOfLog = ~paxos::Slot{0};
+
+std::set<std::uint64_t> names_in(std::span<const Batch> batches) {
+  std::set<std::uint64_t> names;
+  for (const Batch& batch : batches)
+    for (const cluster::Entry& entry : batch.entries)
+      for (const LoggedCall& call : calls_in(entry)) names.insert(call.name);
+  return names;
+}
+
+class ShardBuilder {
+ public:
+  explicit ShardBuilder(const Rebuilding& task)
+      : task_(task), records_(task.grid.groups.at(task.group)) {}
+
+  std::optional<Shard> build() {
+    if (records_.snapshots.empty()) return std::nullopt;
+    const Snapshot& latest = records_.snapshots.front();
+    const cluster::GroupPlan& plan = latest.header.layout.groups.at(task_.group);
+    const std::string& type = latest.header.layout.spec.agents.at(plan.agent).type;
+    const cluster::Kind* kind = task_.box.settings.find_kind(type);
+    if (!kind) throw std::runtime_error("this program has no agent type " + type);
+    is_store_ = kind->is_store && plan.logging == cluster::Logging::Inputs;
+    // In intact directories, a snapshot with gaps is merely unfinished or obsolete.
+    if (is_store_ && task_.grid.is_damaged && !latest.is_whole() && !is_reached(latest))
+      return from_mended(latest);
+    if (auto shard = from_whole()) return shard;
+    if (!task_.grid.is_damaged || plan.logging != cluster::Logging::Effects) return std::nullopt;
+    return from_prefix();
+  }
+
+ private:
+  struct Replayed {
+    std::unique_ptr<cluster::Applier> applier;
+    Shard shard{};
+  };
+
+  /// Whether an intact snapshot and the log lead to this one.
+  bool is_reached(const Snapshot& later) const {
+    const auto whole = std::ranges::find_if(records_.snapshots, &Snapshot::is_whole);
+    if (whole == records_.snapshots.end()) return false;
+    std::uint64_t part = whole->header.position.part;
+    for (const Link& link : records_.log.links_from(whole->header.position)) {
+      if (link.lost > 0 || link.slot >= later.header.position.next) break;
+      part = cluster::decode_stored<cluster::Part>(link.command).id;
+    }
+    return part == later.header.position.part;
+  }
+
+  /// From the latest intact snapshot whose remaining inputs this version of the agent may replay.
+  std::optional<Shard> from_whole() {
+    std::optional<Replayed> latest;
+    for (const Snapshot& each : records_.snapshots) {
+      if (!each.is_whole()) continue;
+      Replayed next = replay(each.header, owned(each.runs[0]), false, kEndOfLog);
+      if (!next.applier->is_deferring() &&
+          (!latest || next.applier->executed() >= latest->applier->position().next))
+        return std::move(next.shard);
+      if (!latest) latest = std::move(next);
+    }
+    if (!latest) return std::nullopt;
+    const cluster::Applier& applier = *latest->applier;
+    if (!applier.has_executed())
+      throw std::runtime_error(
+          fmt::format("the log of {} has inputs that only version {} of the agent may replay; run "
+                      "this command with that version",
+                      task_.name, applier.needed_version()));
+    // The next version could not replay what this one just has.
+    latest->shard.report.warnings.push_back(fmt::format(
+        "{}: the log entries from {} on need version {} of the agent, and are left out; with a "
+        "later snapshot, that version may recover them",
+        task_.name, applier.executed(), applier.needed_version()));
+    return std::move(latest->shard);
+  }
+
+  /// What the agent had stored before the first gap.
+  std::optional<Shard> from_prefix() {
+    const auto usable = std::ranges::find_if(
+        records_.snapshots, [](const Snapshot& each) { return !each.runs[0].empty(); });
+    if (usable == records_.snapshots.end()) return std::nullopt;
+    Shard shard = replay(usable->header, owned(usable->runs[0]), false, 0).shard;
+    shard.report.drop_keys(
+        task_.name + ": no replica has an intact snapshot; all writes after the damage are missing",
+        0, false);
+    return shard;
+  }
+
+  /// The other snapshots are brought as close to this one as the log allows, and give it the keys
+  /// that it lacks.
+  Shard from_mended(const Snapshot& damaged) {
+    std::vector<Shard> donors;
+    for (const Snapshot& each : records_.snapshots)
+      if (&each != &damaged) donors.push_back(advance(each, damaged.header.position));
+    std::stable_partition(donors.begin(), donors.end(),
+                          [](auto& each) { return !each.report.has_losses(); });
+    std::vector<base::Rope> pieces;
+    for (Shard& each : donors) pieces.push_back(std::move(each.image.values));
+    const agents::MendedPieces mended = agents::mend_pieces(damaged.runs, pieces);
+    std::uint64_t doubtful = 0;
+    Report report;
+    for (std::size_t i = 0; i < donors.size(); ++i) {
+      const Report& donor = donors[i].report;
+      if (mended.donated[i] == 0 || !donor.has_losses()) continue;
+      doubtful += mended.donated[i];
+      report.lost_entries = std::max(report.lost_entries, donor.lost_entries);
+      report.unapplied_calls = std::max(report.unapplied_calls, donor.unapplied_calls);
+    }
+    std::string text = task_.name + ": no replica has an intact snapshot of the latest state";
+    if (doubtful > 0)
+      text += fmt::format("; {} from incomplete copies may have older values, or have been deleted",
+                          base::counted(doubtful, "key"));
+    if (mended.dropped > 0 || !mended.is_dropped_exact || doubtful > 0)
+      text += "; later calls may have had other results";
+    report.drop_keys(text, mended.dropped, mended.is_dropped_exact && doubtful == 0);
+    Shard shard = replay_mended(damaged, mended, kEndOfLog);
+    report.add(shard.report);
+    shard.report = std::move(report);
+    return shard;
+  }
+
+  /// Its report has losses unless it has exactly the state at `target`.
+  Shard advance(const Snapshot& from, const cluster::LogPosition& target) {
+    if (from.is_whole()) {
+      Replayed done = replay(from.header, owned(from.runs[0]), false, target.next);
+      done.shard.report.is_dropped_exact &= done.applier->position().part == target.part;
+      return std::move(done.shard);
+    }
+    Shard shard = replay_mended(from, agents::mend_pieces(from.runs), target.next);
+    shard.report.is_dropped_exact &= from.header.position.part == target.part;
+    return shard;
+  }
+
+  Shard replay_mended(const Snapshot& from, const agents::MendedPieces& mended, paxos::Slot end) {
+    cluster::SnapshotHeader header = from.header;
+    header.has_checkpoint &= !from.runs[0].empty();
+    return replay(header, owned(mended.pieces), true, end).shard;
+  }
+
+  /// Executes the slots before `end`: as a replica does for as long as nothing is missing.
+  Replayed replay(const cluster::SnapshotHeader& header, base::Rope values, bool is_mended,
+                  paxos::Slot end) {
+    values.insert(values.begin(), base::Bytes::of(cluster::encode(header)));
+    Replayed done{std::make_unique<cluster::Applier>(task_.box, task_.group, std::move(values))};
+    cluster::Applier& applier = *done.applier;
+    std::vector<Link> links = records_.log.links_from(header.position);
+    std::erase_if(links, [&](const Link& link) { return link.slot >= end; });
+    const auto gap = std::ranges::find_if(links, [](const Link& link) { return link.lost > 0; });
+    std::size_t exact = is_mended ? 0 : static_cast<std::size_t>(gap - links.begin());
+    std::vector<Batch> batches;
+    if (exact < links.size() || !task_.skips.empty())
+      batches = batches_of(links, header.position.partial);
+    for (const Batch& batch : batches)
+      for (const std::uint64_t name : names_in({&batch, 1}))
+        if (batch.is_cut || task_.skips.contains(name)) exact = std::min(exact, batch.first_link);
+    for (const Link& link : std::span(links).first(exact)) {
+      while (applier.position().next < link.slot) applier.apply({}, nullptr, true);
+      applier.apply(link.command, nullptr, true);
+    }
+    std::erase_if(batches, [&](const Batch& batch) { return batch.first_link < exact; });
+
+    // Intact directories may have entries from long after their last state.
+    const bool goes_on = is_store_ && (task_.grid.is_damaged || !task_.skips.empty());
+    done.shard =
+        goes_on && !batches.empty() ? replay_calls(task_, applier, batches) : shard_of(applier);
+    if (!goes_on) done.shard.report.unapplied_calls = names_in(batches).size();
+    if (gap != links.end()) report_gaps(links, gap->first_lost, goes_on, done.shard.report);
+    if (end == kEndOfLog && task_.grid.is_damaged && !records_.has_intact_end) {
+      done.shard.report.is_lost_exact = false;
+      done.shard.report.warnings.push_back(
+          task_.name + ": damage follows the last log entry, so later ones may be missing");
+    }
+    return done;
+  }
+
+  void report_gaps(std::span<const Link> links, paxos::Slot first, bool goes_on,
+                   Report& report) const {
+    for (const Link& link : links) report.lost_entries += link.lost;
+    report.warnings.insert(
+        report.warnings.begin(),
+        fmt::format("{}: {} of {} log entries are missing from all directories, starting at entry "
+                    "{}; their writes are lost, and {}",
+                    task_.name, report.lost_entries,
+                    links.back().slot - (links.back().command.empty() ? 1 : 0), first,
+                    goes_on ? "later calls may have had other results than their clients saw"
+                            : "no later entry is applied"));
+  }
+
+  const Rebuilding& task_;
+  const GroupRecords& records_;
+  bool is_store_ = false;
+};
+
+}  // namespace
+
+std::optional<Shard> rebuild_shard(const Rebuilding& task) {
+  return ShardBuilder(task).build();
+}
+
+std::set<std::uint64_t> logged_calls(const GroupRecords& group) {
+  if (group.snapshots.empty()) return {};
+  const cluster::LogPosition& start = group.snapshots.back().header.position;
+  return names_in(batches_of(group.log.links_from(start), start.partial));
+}
+
+}  // namespace ovid::salvage
