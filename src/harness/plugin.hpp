@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "cluster/replica/context.hpp"
 
@@ -47,11 +49,18 @@ class Plugin {
   virtual void stepped(SimulatedBox& /*box*/, const cluster::Machine& /*machine*/,
                        const cluster::Input& /*input*/, const cluster::Step& /*step*/,
                        bool /*is_read*/) {}
+  virtual void decided(cluster::GroupId /*group*/, paxos::Slot /*slot*/,
+                       std::string_view /*command*/) {}
   virtual void applied(const cluster::Machine& /*machine*/) {}
   /// The unreliable network has lost a message, perhaps before the step that sends it is traced.
   virtual void lost(std::uint64_t /*trace_id*/) {}
-  /// The agent's data is about to be replaced by a backup.
-  virtual void restored(const std::string& /*agent*/) {}
+  /// The agent's data is about to be replaced by a backup. Repeated for each attempt.
+  virtual void restoring(const std::string& /*agent*/, std::uint64_t /*token*/) {}
+  /// That restore has taken effect, at most a turn ago.
+  virtual void restored(const std::string& /*agent*/, std::uint64_t /*token*/,
+                        const std::vector<cluster::Image>& /*images*/) {}
+  /// A majority of one of the agent's groups has been wiped. That lasts until it is restored.
+  virtual void lost_majority(const std::string& /*agent*/) {}
   /// Overrides the rule that a disk is wiped only if every group keeps a majority.
   virtual std::optional<bool> permit_wipe(cluster::BoxNumber /*box*/) { return std::nullopt; }
 

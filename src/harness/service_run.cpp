@@ -8,8 +8,10 @@
 #include "core/base/text_hash.hpp"
 #include "harness/agent_trace.hpp"
 #include "harness/box_services.hpp"
+#include "harness/checkers/expiry_checker.hpp"
 #include "harness/checkers/message_checker.hpp"
 #include "harness/checkers/progress_checker.hpp"
+#include "harness/checkers/salvage_checker.hpp"
 #include "harness/clients/caller.hpp"
 #include "harness/clients/operator.hpp"
 #include "harness/clients/redis_clients.hpp"
@@ -59,6 +61,8 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
   plugins_.push_back(make_redis_waiters(*this));
+  plugins_.push_back(make_expiry_checker(*this));
+  plugins_.push_back(make_salvage_checker(*this));
   plugins_.push_back(std::make_unique<AgentNetwork>(*this));
   network_ = find<AgentNetwork>();
   if (!scenario.is_unreliable) plugins_.push_back(make_message_checker(*this));

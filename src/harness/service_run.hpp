@@ -30,9 +30,10 @@ class ServiceRun final : public Run {
 
   /// Ends the run with this violation, unless there is one already.
   void fail(std::string what) { groups.broken(std::move(what)); }
-  /// Tells all plugins. Call it before the restore is submitted.
-  void restored(const std::string& agent) {
-    for (const auto& plugin : plugins_) plugin->restored(agent);
+  /// Calls a member of all plugins.
+  template <typename Member, typename... Arguments>
+  void tell(Member member, const Arguments&... arguments) {
+    for (const auto& plugin : plugins_) ((*plugin).*member)(arguments...);
   }
   void lost(std::uint64_t trace_id) {
     for (const auto& plugin : plugins_) plugin->lost(trace_id);
@@ -117,6 +118,7 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
   }
   void decided(cluster::GroupId group, paxos::Slot slot, std::string_view command) override {
     run_.groups.decided(group, slot, command);
+    run_.tell(&Plugin::decided, group, slot, command);
   }
   void proposed(cluster::GroupId group, const cluster::Voters& voters) override {
     run_.groups.proposed(group, voters);

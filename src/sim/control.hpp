@@ -7,8 +7,10 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "core/observe/agent_event.hpp"
+#include "core/store/contents.hpp"
 #include "ovid/base/time.hpp"
 #include "sim/faults/action.hpp"
 
@@ -54,6 +56,8 @@ class Control {
   /// The handler gets each `shutdown` of a live node, and injects a crash when the node has ended.
   /// Without a call, that happens at once.
   virtual void on_shutdown(const std::function<void(const Action&)>& /*handler*/) {}
+  /// What a process would read from the node's disk now. Valid until the end of the turn.
+  virtual std::vector<store::File> files_of(base::NodeId /*node*/) { return {}; }
   /// Without a call, `disk_cut` and `disk_rollback` are mere crashes.
   virtual void restrict_losses(const PermitLoss& /*permit*/) {}
 };

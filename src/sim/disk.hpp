@@ -85,6 +85,7 @@ class Disk final : public node::Store {
   void cut_log();
   /// Whether the last file has such a tail.
   bool can_cut_log() const;
+  std::vector<store::File> files() const { return folder_.files(); }
   /// Copies the files, also those of a running process.
   void take_copy() { copy_ = folder_.copy(); }
   /// The copy becomes the disk, and the disk the copy. The process has ended.

@@ -120,6 +120,9 @@ class World final : private Processes, private Control {
   void wake_at(base::NodeId node, base::Time at) override { host(node).wake(at); }
   void note_progress() override { last_progress_ = now().time_since_epoch(); }
   void restrict_losses(const PermitLoss& permit) override { lives_.restrict_losses(permit); }
+  std::vector<store::File> files_of(base::NodeId node) override {
+    return host(node).disk().files();
+  }
   bool is_fast() const override;
   void on_shutdown(const std::function<void(const Action&)>& handler) override {
     injector_.on_shutdown = handler;

@@ -64,6 +64,7 @@ void BackupChecker::review() {
   for (const auto& [id, plan] : layout.groups)
     if (plan.agent == found->second.store && id <= found->second.last_old_group) return;
   replace(found->second);
+  run_.tell(&Plugin::restored, found->second.store, found->first, found->second.images);
   restores_.erase(found);
 }
 

@@ -73,7 +73,9 @@ class MessageChecker final : public Plugin {
     });
   }
 
-  void restored(const std::string& agent) override { restored_.insert(agent); }
+  void restoring(const std::string& agent, std::uint64_t /*token*/) override {
+    restored_.insert(agent);
+  }
 
   std::optional<std::string> pending() const override {
     for (const Message& each : under_way_)

@@ -25,7 +25,9 @@ class ProgressChecker final : public Plugin {
 
   void configure(cluster::Settings& settings) override;
   void tick(SimulatedBox& box) override;
-  void restored(const std::string& /*agent*/) override { enabled_ = false; }
+  void restoring(const std::string& /*agent*/, std::uint64_t /*token*/) override {
+    enabled_ = false;
+  }
   std::string describe() const override;
 
  private:

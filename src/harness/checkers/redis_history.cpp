@@ -111,6 +111,7 @@ RedisVerdict check_redis_history(const std::vector<RedisOperation>& operations,
 
 std::string text_of(const RedisOperation& operation) {
   std::vector<std::string> commands;
+  if (operation.is_restore) commands.emplace_back("a restore");
   for (const RedisCommand& each : operation.commands)
     commands.push_back(base::truncated(fmt::format("{}", fmt::join(each, " ")), 100));
   return fmt::format("client {}: {}{}{} -> {}", operation.connection,

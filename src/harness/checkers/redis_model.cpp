@@ -75,6 +75,7 @@ class RedisModel::Execution {
     return integer_reply(value.text->size());
   }
   Deadline after(const std::string& milliseconds) const {
+    if (operation_.is_restore) return {0, std::numeric_limits<std::int64_t>::max()};
     const std::int64_t ttl = std::stoll(milliseconds);
     return {milliseconds_of(operation_.sent_at) + ttl - tolerance_ms_, ttl + tolerance_ms_};
   }
@@ -220,6 +221,12 @@ class RedisModel::Execution {
 };
 
 std::string RedisModel::execute(const RedisOperation& operation, base::Duration tolerance) {
+  if (operation.is_restore) {
+    *this = {};
+    for (const RedisCommand& command : operation.commands)
+      Execution(*this, operation, command, {}, tolerance).run();
+    return kOkReply;
+  }
   if (operation.watch != 0 && !operation.is_transaction)
     watches_[operation.watch] = operation.commands[0][1];
   else if (operation.watch != 0 && watches_.erase(operation.watch) == 0)

@@ -34,6 +34,8 @@ struct RedisOperation {
   std::int64_t returned = 0;
   std::optional<std::string> reply{};  ///< in RESP2; nullopt: the outcome is unknown
   std::int64_t watch = 0;              ///< names a WATCH, in it and in its transaction; 0: none
+  /// A restore: it ends all watches, and the deadlines that it sets may be any.
+  bool is_restore = false;
   // By a correct wall clock:
   base::Duration sent_at{};
   base::Duration answered_at = base::Duration::max();

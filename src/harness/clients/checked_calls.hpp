@@ -2,6 +2,7 @@
 
 // The way by which simulated clients and gateway sessions call the agents of a box.
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -70,6 +71,15 @@ class CheckedCalls final : public cluster::Calls {
     if (const auto found = by_client_.find(client.value); found != by_client_.end())
       box_.open_calls -= std::exchange(found->second->requests, {}).size();
     calls_.disconnect(client);
+  }
+
+  /// Whether a request that contains this text has no result yet.
+  bool has_open_call(std::string_view text) const {
+    return std::ranges::any_of(connections_, [&](const Connection& each) {
+      return std::ranges::any_of(each.requests, [&](const auto& request) {
+        return request.first.find(text) != std::string::npos;
+      });
+    });
   }
 
   bool refuses_scripts(const std::string& agent) const override {

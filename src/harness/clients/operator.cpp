@@ -333,7 +333,7 @@ class Operator final : public Plugin {
         // Held clients begin when it is too late for the command to see their writes.
         if (std::holds_alternative<app::rpc::Upload>(command)) run_.holds_clients = false;
         if (const auto* sent = std::get_if<app::rpc::Restore>(&command)) {
-          run_.restored(store);
+          run_.tell(&Plugin::restoring, store, sent->transfer.command);
           checker_.restoring(sent->transfer.command, store, images, delete_data);
         }
       };
@@ -361,6 +361,7 @@ class Operator final : public Plugin {
       return;
     loses_majority_ = false;
     checker_.lost(store);
+    run_.tell(&Plugin::lost_majority, store);
     for (const cluster::BoxNumber box : boxes) boxes_.wipe(box, downtime);
   }
 

@@ -64,7 +64,7 @@ struct RedisStore {
   std::array<Tag*, 2> active{};
   std::int64_t moment = 0;  // the clock of the histories
   std::uint64_t connections = 0;
-  bool restored = false;  // then later replies need not follow from earlier ones
+  std::map<std::uint64_t, std::int64_t> restores;  // by token: the moment of the first attempt
 };
 
 /// The size of the first reply; 0 if it is incomplete.
@@ -250,7 +250,7 @@ class RedisClient final : public Client {
     if (done.is_final_read) done.tag->final_read = Tag::FinalRead::Done;
     done.operation.returned = ++store_.moment;
     done.operation.answered_at = wall_time();
-    if (!store_.restored) done.operation.reply = std::move(reply);
+    done.operation.reply = std::move(reply);
     record(std::move(done));
   }
 
@@ -304,8 +304,22 @@ class RedisClients final : public Plugin {
       box.add(std::make_unique<RedisClient>(run_, box, agent, store));
   }
 
-  void restored(const std::string& agent) override {
-    if (stores_.contains(agent)) stores_[agent].restored = true;
+  void restoring(const std::string& agent, std::uint64_t token) override {
+    if (stores_.contains(agent)) stores_[agent].restores.emplace(token, ++stores_[agent].moment);
+  }
+
+  void restored(const std::string& agent, std::uint64_t token,
+                const std::vector<cluster::Image>& images) override {
+    if (!stores_.contains(agent)) return;
+    RedisStore& store = stores_[agent];
+    StoreCopy copy(images);
+    for (Tag& tag : store.tags)
+      tag.history.push_back({.commands = tag.keys.rebuild_from(copy),
+                             .connection = token,
+                             .invoked = store.restores.at(token),
+                             .returned = ++store.moment,
+                             .reply = std::string(resp::kOk),
+                             .is_restore = true});
   }
 
   std::optional<std::string> pending() const override {
@@ -322,7 +336,9 @@ class RedisClients final : public Plugin {
     for (const auto& [agent, store] : stores_)
       for (const Tag& tag : store.tags) {
         const RedisVerdict outcome =
-            check_redis_history(tag.history, deadline_tolerance(run_, agent) + kRounding);
+            tag.history.size() > kRedisOperationsMax
+                ? RedisVerdict{history::Verdict::Undecided}
+                : check_redis_history(tag.history, deadline_tolerance(run_, agent) + kRounding);
         if (outcome.verdict == history::Verdict::Undecided) ++run_.coverage.states[kUndecided];
         if (outcome.verdict == history::Verdict::NotLinearizable)
           return run_.fail(fmt::format("the Redis history of {} is not linearizable: {}", agent,

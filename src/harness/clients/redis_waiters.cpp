@@ -23,11 +23,21 @@ constexpr std::string_view kJobQueue = "w:jobs";
 
 /// What the waiting clients of one store share. Jobs and messages are numbered as they are sent.
 struct Exchange {
+  /// An acknowledged job that no consumer has got, if there are more than pops may have taken.
+  std::optional<std::int64_t> lost_job() const {
+    std::size_t missing = 0;
+    for (auto job = pushed.upper_bound(restored_at); job != pushed.end(); ++job)
+      if (!taken.contains(*job) && ++missing > abandoned_pops) return *job;
+    return std::nullopt;
+  }
+
   std::int64_t sent = 0;
-  std::set<std::int64_t> taken;
+  std::set<std::int64_t> pushed;  // acknowledged jobs
+  std::multiset<std::int64_t> taken;
+  std::size_t abandoned_pops = 0;                  // whose outcome no consumer knows
   std::map<std::int64_t, std::int64_t> published;  // acknowledged messages: `sent` at that time
   bool is_drained = false;
-  bool restored = false;  // then a job may return
+  std::int64_t restored_at = 0;  // the jobs up to this one may be gone, or return
 };
 
 class WaitingClients final : public Client {
@@ -38,9 +48,14 @@ class WaitingClients final : public Client {
         shared_(shared),
         context_(run.new_context(run.id_of(agent))),
         calls_(run, box),
-        server_(calls_, {box.name, agent}) {}
+        server_(calls_, {box.name, agent}) {
+    for (const auto& [number, acknowledged_at] : shared.published) past_.insert(number);
+  }
   WaitingClients(const WaitingClients&) = delete;
-  ~WaitingClients() override { calls_.detach(); }
+  ~WaitingClients() override {
+    calls_.detach();
+    for (const Connection& consumer : consumers_) abandon(consumer);
+  }
 
   void tick() override {
     is_serving_ = box_.serves(server_.settings.agent);
@@ -55,6 +70,8 @@ class WaitingClients final : public Client {
   std::optional<std::string> pending() const override {
     if (!is_serving_) return std::nullopt;
     if (!shared_.is_drained) return "a job stays in its Redis list although clients wait for it";
+    if (const auto job = shared_.lost_job())
+      return fmt::format("job {} was acknowledged, but no Redis client has got it", *job);
     if (const auto number = first_missing(shared_.sent + 1))
       return fmt::format("a subscriber is still connected, but lacks message {}", *number);
     return std::nullopt;
@@ -83,8 +100,16 @@ class WaitingClients final : public Client {
     return output;
   }
 
+  /// Its pop may take a job, or may have.
+  void abandon(const Connection& consumer) {
+    if (consumer.is_busy && (calls_.has_open_call("BLPOP") || !consumer.session->output().empty()))
+      ++shared_.abandoned_pops;
+  }
+
   void produce() {
     const std::string reply = receive(producer_);
+    if (request_ == Request::Push && reply.starts_with(':'))
+      shared_.pushed.insert({number_ - 1, number_});
     if (request_ == Request::Publish && reply.starts_with(':'))
       shared_.published[number_] = shared_.sent;
     if (request_ == Request::Length && reply == ":0\r\n") shared_.is_drained = true;
@@ -97,7 +122,7 @@ class WaitingClients final : public Client {
       send(producer_, {"PUBLISH", "news", std::to_string(number_ = ++shared_.sent)});
     } else if (context_.random(2) == 0) {
       request_ = Request::Push;
-      shared_.sent += 2;
+      number_ = shared_.sent += 2;
       send(producer_,
            {"RPUSH", kJobQueue, std::to_string(shared_.sent - 1), std::to_string(shared_.sent)});
     }
@@ -108,12 +133,12 @@ class WaitingClients final : public Client {
     std::string_view rest = reply;
     if (resp::Arguments popped; resp::take_command(rest, popped)) {
       ++run_.coverage.states[kJobTaken];
-      if (!shared_.taken.insert(resp::parse_integer(popped[1]).value_or(0)).second &&
-          !shared_.restored)
-        run_.fail(fmt::format("job {} went to two Redis clients", popped[1]));
+      shared_.taken.insert(resp::parse_integer(popped[1]).value_or(0));
     }
+    if (reply.starts_with("-TIMEOUT")) ++shared_.abandoned_pops;
     const bool idle = run_.world().idle();
     if (!idle && context_.random(20) == 0) {
+      abandon(consumer);
       consumer.session.reset();
       consumer.is_busy = false;
     }
@@ -125,7 +150,7 @@ class WaitingClients final : public Client {
     if (subscriber_.session && subscriber_.session->finished()) subscriber_.session.reset();
     if (!subscriber_.session) {
       confirmed_at_.reset();
-      received_.clear();
+      past_.merge(std::exchange(received_, {}));
       return send(subscriber_, {"PSUBSCRIBE", "n*"});
     }
     const std::string output = receive(subscriber_);
@@ -137,6 +162,9 @@ class WaitingClients final : public Client {
     for (resp::Arguments message; resp::take_command(rest, message);) {
       ++run_.coverage.states[kMessageReceived];
       const std::int64_t number = resp::parse_integer(message[3]).value_or(0);
+      if (past_.contains(number))
+        run_.fail(
+            fmt::format("a Redis subscriber got message {}, from before it subscribed", number));
       if (!received_.insert(number).second)
         run_.fail(fmt::format("a Redis subscriber got message {} twice", number));
       if (const auto missing = first_missing(number))
@@ -164,11 +192,12 @@ class WaitingClients final : public Client {
   std::uint64_t connections_ = 0;
   Connection producer_;
   Request request_ = Request::Push;
-  std::int64_t number_ = 0;  // of the message that is being published
+  std::int64_t number_ = 0;  // of the message or the last job that is being sent
   std::array<Connection, 2> consumers_;
   Connection subscriber_;
   std::optional<std::int64_t> confirmed_at_;
   std::set<std::int64_t> received_;
+  std::set<std::int64_t> past_;  // acknowledged before this process began, or delivered by it
 };
 
 class RedisWaiters final : public Plugin {
@@ -184,8 +213,16 @@ class RedisWaiters final : public Plugin {
       box.add(std::make_unique<WaitingClients>(run_, box, agent, exchange));
   }
 
-  void restored(const std::string& agent) override {
-    if (exchanges_.contains(agent)) exchanges_[agent].restored = true;
+  void restored(const std::string& agent, std::uint64_t /*token*/,
+                const std::vector<cluster::Image>& /*images*/) override {
+    if (exchanges_.contains(agent)) exchanges_[agent].restored_at = exchanges_[agent].sent;
+  }
+
+  void finish() override {
+    for (const auto& [agent, exchange] : exchanges_)
+      for (const std::int64_t job : exchange.taken)
+        if (job > exchange.restored_at && exchange.taken.count(job) > 1)
+          return run_.fail(fmt::format("job {} went to two Redis clients", job));
   }
 
   std::string describe() const override {

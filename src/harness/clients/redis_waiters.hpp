@@ -1,8 +1,8 @@
 #pragma once
 
 // Clients of a Redis gateway that wait: consumers of a queue, and subscribers. It checks that no
-// job goes to two consumers, that none stays queued while consumers wait, and that a subscriber
-// gets every message once and in order until its connection is closed.
+// job is lost or goes to two consumers, that none stays queued while consumers wait, and that a
+// subscriber gets every later message once and in order until its connection is closed.
 
 #include <memory>
 

@@ -113,4 +113,28 @@ RedisCommands RedisKeys::read_all() const {
   return reads;
 }
 
+RedisCommands RedisKeys::rebuild_from(StoreCopy& store) const {
+  RedisCommands writes;
+  for (const std::string& name : {key(0), key(1), key(2)}) {
+    const auto each = [&](const char* command) { return store.strings({command, name}); };
+    const auto range = [&](const char* command, auto... options) {
+      return store.strings({command, name, "0", "-1", options...});
+    };
+    if (type == Type::String)
+      for (const std::string& value : each("MGET")) writes.push_back({"SET", name, value});
+    if (type == Type::List)
+      for (const std::string& value : range("LRANGE")) writes.push_back({"RPUSH", name, value});
+    if (type == Type::Set)
+      for (const std::string& member : each("SMEMBERS")) writes.push_back({"SADD", name, member});
+    const std::vector<std::string> pairs = type == Type::Hash        ? each("HGETALL")
+                                           : type == Type::SortedSet ? range("ZRANGE", "WITHSCORES")
+                                                                     : std::vector<std::string>();
+    for (std::size_t i = 0; i + 1 < pairs.size(); i += 2)
+      writes.push_back(type == Type::Hash ? RedisCommand{"HSET", name, pairs[i], pairs[i + 1]}
+                                          : RedisCommand{"ZINCRBY", name, pairs[i + 1], pairs[i]});
+    if (!store.reply({"PTTL", name}).starts_with(":-")) writes.push_back({"PEXPIRE", name, "0"});
+  }
+  return writes;
+}
+
 }  // namespace ovid::harness

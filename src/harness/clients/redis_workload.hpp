@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "harness/checkers/redis_model.hpp"
+#include "harness/checkers/store_copy.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::harness {
@@ -24,6 +25,8 @@ struct RedisKeys {
                             bool with_scripts) const;
   /// Commands that show all that the keys hold.
   std::vector<RedisCommand> read_all() const;
+  /// Commands that give empty keys what they hold in this store.
+  std::vector<RedisCommand> rebuild_from(StoreCopy& store) const;
 
   std::size_t tag = 0;
   Type type = Type::String;
