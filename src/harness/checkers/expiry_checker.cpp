@@ -18,15 +18,27 @@ namespace {
 constexpr const char* kKeyExpired = "untouched key expired";
 constexpr std::chrono::seconds kExpiryDelayMax{4};
 
+/// One box probes at a time, because any write with a deadline advances the store's time.
+struct Probing {
+  const Client* prober = nullptr;
+  bool is_done = false;
+};
+
 class ExpiryProbe final : public Client {
  public:
-  ExpiryProbe(ServiceRun& run, SimulatedBox& box, std::string agent, bool& is_done)
-      : run_(run), box_(box), agent_(std::move(agent)), is_done_(is_done), calls_(run, box) {}
+  ExpiryProbe(ServiceRun& run, SimulatedBox& box, std::string agent, Probing& shared)
+      : run_(run), box_(box), agent_(std::move(agent)), shared_(shared), calls_(run, box) {}
   ExpiryProbe(const ExpiryProbe&) = delete;
-  ~ExpiryProbe() override { calls_.detach(); }
+  ~ExpiryProbe() override {
+    calls_.detach();
+    resign();
+  }
 
   void tick() override {
-    if (is_done_ || is_waiting_ || !run_.world().idle() || !box_.serves(agent_)) return;
+    if (!box_.serves(agent_)) return resign();
+    if (shared_.is_done || is_waiting_ || !run_.world().idle()) return;
+    if (!shared_.prober) shared_.prober = this;
+    if (shared_.prober != this) return;
     if (!client_)
       client_ = calls_.connect(agent_, [this](const auto& result) { returned(result); }, {});
     if (set_at_ && was_disturbed()) set_at_.reset();
@@ -34,15 +46,19 @@ class ExpiryProbe final : public Client {
     sent_at_ = run_.world().now();
     is_waiting_ = true;
     calls_.call(*client_, set_at_ ? resp::command({"GET", key})
-                                  : resp::command({"SET", key, "1", "PX", "10"}));
+                                  : resp::command({"SET", key, "1", "PX", "700"}));
   }
 
   std::optional<std::string> pending() const override {
-    if (is_done_ || !box_.serves(agent_)) return std::nullopt;
+    if (shared_.is_done || !box_.serves(agent_)) return std::nullopt;
     return "a key of " + agent_ + " has not expired";
   }
 
  private:
+  void resign() {
+    if (shared_.prober == this) shared_.prober = nullptr;
+  }
+
   bool was_disturbed() const {
     return run_.groups.layout().change || run_.groups.layout().version != version_ ||
            std::ranges::any_of(run_.scenario.boxes, [this](const auto& box) {
@@ -58,17 +74,18 @@ class ExpiryProbe final : public Client {
       version_ = run_.groups.layout().version;
     } else if (result.text == resp::kNull || result.text.starts_with("-OOM")) {
       if (set_at_) ++run_.coverage.states[kKeyExpired];
-      is_done_ = true;
+      shared_.is_done = true;
     } else if (set_at_ && sent_at_ > *set_at_ + kExpiryDelayMax && !was_disturbed()) {
-      run_.fail(fmt::format("{} serves a key {} s after its deadline, without any fault", agent_,
-                            kExpiryDelayMax.count()));
+      run_.fail(
+          fmt::format("{} serves a key {} s after it was set to expire in 0.7 s, without any fault",
+                      agent_, kExpiryDelayMax.count()));
     }
   }
 
   ServiceRun& run_;
   SimulatedBox& box_;
   const std::string agent_;
-  bool& is_done_;
+  Probing& shared_;
   CheckedCalls calls_;
   std::optional<base::ClientId> client_;
   bool is_waiting_ = false;
@@ -80,18 +97,18 @@ class ExpiryProbe final : public Client {
 class ExpiryChecker final : public Plugin {
  public:
   explicit ExpiryChecker(ServiceRun& run) : run_(run) {
-    for (const std::string& agent : redis_stores(run)) is_done_[agent] = false;
-    if (!is_done_.empty()) run.coverage.states[kKeyExpired];
+    for (const std::string& agent : redis_stores(run)) stores_[agent];
+    if (!stores_.empty()) run.coverage.states[kKeyExpired];
   }
 
   void started(SimulatedBox& box) override {
-    for (auto& [agent, is_done] : is_done_)
-      box.add(std::make_unique<ExpiryProbe>(run_, box, agent, is_done));
+    for (auto& [agent, shared] : stores_)
+      box.add(std::make_unique<ExpiryProbe>(run_, box, agent, shared));
   }
 
  private:
   ServiceRun& run_;
-  std::map<std::string, bool> is_done_;  // by agent
+  std::map<std::string, Probing> stores_;  // by agent
 };
 
 }  // namespace

@@ -59,8 +59,8 @@ class WaitingClients final : public Client {
 
   void tick() override {
     is_serving_ = box_.serves(server_.settings.agent);
+    server_.begin_turn(run_.world().now());  // a gateway listens before its box has a layout
     if (!is_serving_) return;
-    server_.begin_turn(run_.world().now());
     produce();
     for (Connection& consumer : consumers_) consume(consumer);
     subscribe();
