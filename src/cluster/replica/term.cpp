@@ -282,6 +282,7 @@ bool Term::is_connecting() {
 
 std::string Term::next_batch(const Timekeeper::Admission& admitted) {
   const std::size_t batch_bytes = box_.settings.tuning.batch_bytes;
+  const Version configured = label_.configured;
   Batch batch;
   if (switch_) {
     add(batch, tagged(*std::exchange(switch_, std::nullopt)));
@@ -301,6 +302,8 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
       }
     } else if (batch.bytes >= batch_bytes || batch.cost >= kStepsCostMax) {
       break;
+    } else if (entry.starts_with(Requests::kName) && label_.configured != configured) {
+      break;  // so that damage to a layout, which boxes store too, costs no call
     } else if (entry.starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
       delayed_.push_back(std::move(entry));
       continue;

@@ -142,8 +142,8 @@ void print_records() {
   Schema schema;
   schema.describe<cluster::Message>("message");
   schema.describe<cluster::Entry>("entry");
-  schema.each<cluster::BoxIdentity, cluster::Manifest, cluster::SnapshotHeader, cluster::Part,
-              cluster::Step, cluster::MoveHeader, app::rpc::Request, app::ImageChunk,
+  schema.each<cluster::BoxIdentity, cluster::Manifest, cluster::ChunkLabel, cluster::SnapshotHeader,
+              cluster::Part, cluster::Step, cluster::MoveHeader, app::rpc::Request, app::ImageChunk,
               app::BackupHeader>("root");
 }
 
