@@ -127,7 +127,8 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
       command(
           "restore",
           {"FILE AGENT SOURCE... [options]", "restore an agent from a backup or a data directory",
-           "--from-agent --delete-data --dry-run --key", "examples/store.toml kv kv.backup"},
+           "--from-agent --delete-data --salvage --skip-call --dry-run --key",
+           "examples/store.toml kv kv.backup"},
           declare_restore, options),
   };
 }

@@ -467,7 +467,7 @@ std::string Replica::held_back_remedy() const {
       !box_.settings.find_kind(spec->second.type)->is_store)
     return "; correct the program and restart the box";
   return fmt::format(
-      "; it died in call {0:016x}. If all replicas do, stop their boxes, move the directories "
+      "; it died in call {0:016x}. If no majority is left, stop its boxes, move the directories "
       "aside, start the boxes empty, and run `ovid restore FILE {1} DIRECTORY... --skip-call "
       "{0:016x}`",
       call, agent);

@@ -30,6 +30,7 @@ class Salvager {
     const std::optional<Mark> mark = mark_in(files);
     if (mark) salts_.insert(mark->salt);
     drop_foreign_segments(mark.value_or(Mark()).salt);
+    if (mark) marked_ = low_half(mark->transaction);
   }
 
   Salvage run() {
@@ -48,6 +49,7 @@ class Salvager {
     std::ranges::sort(numbers_);
     numbers_.erase(std::unique(numbers_.begin(), numbers_.end()), numbers_.end());
     for (auto& [agent, values] : found_) result.agents[agent] = with_gaps(std::move(values));
+    result.has_end = has_end_;
     std::uint64_t next = has_all_moved_ ? first_new_ : 1;
     for (const std::uint64_t number : numbers_) {
       if (number > next) result.holes.push_back({next, number});
@@ -101,6 +103,8 @@ class Salvager {
                                        is_intact ? std::optional(bytes) : std::nullopt});
       numbers_.push_back(header->number);
       in_first_transaction &= !header->last;
+      has_end_ |=
+          marked_ && header->last && static_cast<std::int32_t>(header->transaction - *marked_) >= 0;
       at.offset += bytes_on_disk(header->bytes);
     }
     has_all_moved_ &= !in_first_transaction;
@@ -142,7 +146,9 @@ class Salvager {
   std::map<AgentNumber, std::vector<Salvaged>> found_;
   std::vector<std::uint64_t> numbers_;  // of all value headers
   std::uint64_t first_new_ = 1;  // this and all later values were written to the present segments
-  bool has_all_moved_ = true;    // no header is lost of a live value with a lower number
+  std::optional<std::uint32_t> marked_;  // the transaction
+  bool has_end_ = false;
+  bool has_all_moved_ = true;  // no header is lost of a live value with a lower number
 };
 
 }  // namespace

@@ -31,6 +31,7 @@ struct Salvage {
   Identity identity{};                                    ///< empty if no segment header is intact
   std::map<AgentNumber, std::vector<Salvaged>> agents{};  ///< in the order of writing
   std::vector<Hole> holes{};                              ///< in ascending order
+  bool has_end = false;  ///< the last transaction that the mark knows is there, or a later one
 };
 
 /// Accepts any files. Transactions are not atomic here.

@@ -27,17 +27,15 @@ Values values_after(const store::Salvage& from, int stream, std::uint64_t number
           found->second.end()};
 }
 
-bool shows_damage(const store::Salvage& from) {
-  return !from.holes.empty() || std::ranges::any_of(from.agents, [](const auto& stream) {
-    return std::ranges::any_of(stream.second, [](const auto& each) { return !each.bytes; });
-  });
+bool is_cut(const Directory& directory) {
+  return directory.refusal && !directory.salvaged.has_end;
 }
 
 /// The records of one directory.
 class DirectorySorter {
  public:
   explicit DirectorySorter(const Directory& directory)
-      : from_(directory.salvaged), is_cut_(directory.refusal && !shows_damage(from_)) {
+      : from_(directory.salvaged), is_cut_(is_cut(directory)) {
     for (const store::Salvaged& each : values_after(from_, cluster::kLayoutStream, 0)) {
       if (!each.bytes) continue;
       const auto& layout =
@@ -193,8 +191,11 @@ std::vector<GridRecords> sort_records(std::span<const Directory> directories, Re
     for (Snapshot& each : sorted.snapshots)
       grid.groups[each.header.state.life].snapshots.push_back(std::move(each));
     for (const auto& [group, journal] : sorted.journals) grid.groups[group].log.add(journal);
-    for (const auto& [group, is_intact] : sorted.has_intact_end)
-      grid.groups[group].has_intact_end |= is_intact;
+    grid.is_cut |= is_cut(directory);
+    for (const auto& [group, is_intact] : sorted.has_intact_end) {
+      grid.groups[group].intact_ends += is_intact ? 1 : 0;
+      grid.groups[group].has_damaged_end |= !is_intact;
+    }
     for (const auto& [group, records] : sorted.doubtful)
       grid.groups[group].log.add_doubtful(records);
   }

@@ -2,6 +2,7 @@
 
 // Sorts the intact records of boxes' directories by the grid and the group that they belong to.
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -29,7 +30,8 @@ Directory read_directory(std::string name, std::span<const store::File> files);
 struct GroupRecords {
   std::vector<Snapshot> snapshots{};  ///< the latest first
   SalvagedLog log{};
-  bool has_intact_end = false;  ///< in some directory, no damage follows its last entry
+  std::size_t intact_ends = 0;  ///< directories in which no damage follows its last entry
+  bool has_damaged_end = false;
 };
 
 using Layouts = std::map<cluster::Version, cluster::Layout>;
@@ -41,6 +43,7 @@ struct GridRecords {
   std::set<cluster::Version> stored{};  ///< the last layout of each directory
   std::map<cluster::GroupId, GroupRecords> groups{};
   bool is_damaged = false;
+  bool is_cut = false;  ///< a directory has lost its end, and any group that was created there
 };
 
 /// In the order of their first directories. Leaves out and reports what cannot be told whose it is.

@@ -31,11 +31,12 @@ std::set<std::uint64_t> names_in(std::span<const Batch> batches) {
 class ShardBuilder {
  public:
   explicit ShardBuilder(const Rebuilding& task)
-      : task_(task), records_(task.grid.groups.at(task.group)) {}
+      : task_(task), records_(task.grid.groups.at(task.group)), snapshots_(records_.snapshots) {}
 
   std::optional<Shard> build() {
-    if (records_.snapshots.empty()) return std::nullopt;
-    const Snapshot& latest = records_.snapshots.front();
+    if (snapshots_.empty() && task_.grid.is_damaged) recreate_first_snapshot();
+    if (snapshots_.empty()) return std::nullopt;
+    const Snapshot& latest = snapshots_.front();
     const cluster::GroupPlan& plan = latest.header.layout.groups.at(task_.group);
     const std::string& type = latest.header.layout.spec.agents.at(plan.agent).type;
     const cluster::Kind* kind = task_.box.settings.find_kind(type);
@@ -55,10 +56,27 @@ class ShardBuilder {
     Shard shard{};
   };
 
+  /// A group that no restore has created begins empty. That is of use while most of its log is
+  /// there.
+  void recreate_first_snapshot() {
+    const auto founded = std::ranges::find_if(task_.grid.layouts, [&](const auto& each) {
+      return each.second.groups.contains(task_.group);
+    });
+    if (founded == task_.grid.layouts.end()) return;
+    const cluster::GroupPlan& plan = founded->second.groups.at(task_.group);
+    const std::vector<Link> links = records_.log.links_from({});
+    if (plan.restored || plan.founders.empty() || links.empty() || links[0].lost >= links.size())
+      return;
+    const base::Rope values =
+        cluster::first_snapshot(founded->second, task_.group, plan.founders, {}, task_.group);
+    first_ = {cluster::decode_stored<cluster::SnapshotHeader>(values[0].view()), Runs(1)};
+    snapshots_ = {&first_, 1};
+  }
+
   /// Whether an intact snapshot and the log lead to this one.
   bool is_reached(const Snapshot& later) const {
-    const auto whole = std::ranges::find_if(records_.snapshots, &Snapshot::is_whole);
-    if (whole == records_.snapshots.end()) return false;
+    const auto whole = std::ranges::find_if(snapshots_, &Snapshot::is_whole);
+    if (whole == snapshots_.end()) return false;
     std::uint64_t part = whole->header.position.part;
     for (const Link& link : records_.log.links_from(whole->header.position)) {
       if (link.lost > 0 || link.slot >= later.header.position.next) break;
@@ -70,7 +88,7 @@ class ShardBuilder {
   /// From the latest intact snapshot whose remaining inputs this version of the agent may replay.
   std::optional<Shard> from_whole() {
     std::optional<Replayed> latest;
-    for (const Snapshot& each : records_.snapshots) {
+    for (const Snapshot& each : snapshots_) {
       if (!each.is_whole()) continue;
       Replayed next = replay(each.header, owned(each.runs[0]), false, kEndOfLog);
       if (!next.applier->is_deferring() &&
@@ -96,8 +114,8 @@ class ShardBuilder {
   /// What the agent had stored before the first gap.
   std::optional<Shard> from_prefix() {
     const auto usable = std::ranges::find_if(
-        records_.snapshots, [](const Snapshot& each) { return !each.runs[0].empty(); });
-    if (usable == records_.snapshots.end()) return std::nullopt;
+        snapshots_, [](const Snapshot& each) { return !each.runs[0].empty(); });
+    if (usable == snapshots_.end()) return std::nullopt;
     Shard shard = replay(usable->header, owned(usable->runs[0]), false, 0).shard;
     shard.report.drop_keys(
         task_.name + ": no replica has an intact snapshot; all writes after the damage are missing",
@@ -109,7 +127,7 @@ class ShardBuilder {
   /// that it lacks.
   Shard from_mended(const Snapshot& damaged) {
     std::vector<Shard> donors;
-    for (const Snapshot& each : records_.snapshots)
+    for (const Snapshot& each : snapshots_)
       if (&each != &damaged) donors.push_back(advance(each, damaged.header.position));
     std::stable_partition(donors.begin(), donors.end(),
                           [](auto& each) { return !each.report.has_losses(); });
@@ -184,10 +202,13 @@ class ShardBuilder {
         goes_on && !batches.empty() ? replay_calls(task_, applier, batches) : shard_of(applier);
     if (!goes_on) done.shard.report.unapplied_calls = names_in(batches).size();
     if (gap != links.end()) report_gaps(links, gap->first_lost, goes_on, done.shard.report);
-    if (end == kEndOfLog && task_.grid.is_damaged && !records_.has_intact_end) {
+    if (end == kEndOfLog && task_.grid.is_damaged &&
+        (task_.grid.is_cut || records_.has_damaged_end) &&
+        2 * records_.intact_ends <= applier.position().voters.size()) {
       done.shard.report.is_lost_exact = false;
-      done.shard.report.warnings.push_back(
-          task_.name + ": damage follows the last log entry, so later ones may be missing");
+      done.shard.report.warnings.push_back(task_.name +
+                                           ": the end of the log is damaged, so later writes, "
+                                           "reshardings and restores may be missing");
     }
     return done;
   }
@@ -207,6 +228,8 @@ class ShardBuilder {
 
   const Rebuilding& task_;
   const GroupRecords& records_;
+  std::span<const Snapshot> snapshots_;
+  Snapshot first_{};  // if it had to be recreated
   bool is_store_ = false;
 };
 

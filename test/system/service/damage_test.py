@@ -109,6 +109,17 @@ class Salvage(ServiceCase):
                 self.assertIn("entries lost: 1; calls not applied: 0; keys dropped: 0", report)
             self.assertEqual(missing(service, 40), [7])
 
+    def test_no_cut_of_all_logs_is_reported_as_without_loss(self):
+        with self.store(shards=2) as service:
+            self.filled(service, 60)
+            service.stop(*"abc")
+            directories = [service.data(box) for box in "abc"]
+            for number in range(50, 10, -4):
+                for log in (logs(service, box)[0] for box in "abc"):
+                    os.truncate(log, log.read_bytes().index(f"<{number}>".encode()))
+                result = service.run("restore", service.file, "kv", *directories, "--dry-run")
+                self.assertRegex(result.stderr, "entries lost: (an unknown number|at least)")
+
     def test_damaged_snapshots_are_merged_by_key(self):
         with self.store() as service:
             self.filled(service, 250, 100_000)

@@ -281,6 +281,7 @@ TEST_P(Salvage, ALostSnapshotRecordCostsOnlyWholeKeys) {
       if (!is_labeled() && base.images.empty()) {  // only a labeled snapshot has two headers
         EXPECT_EQ(base.report.warnings,
                   std::vector<std::string>{"x: no replica has a usable snapshot"});
+        EXPECT_EQ(without(*files_, record, in_header).images.size(), all.empty() ? 1U : 0U);
         continue;
       }
       ASSERT_EQ(base.images.size(), 1U);
@@ -290,6 +291,18 @@ TEST_P(Salvage, ALostSnapshotRecordCostsOnlyWholeKeys) {
       expect_contents(without(*files_, record, in_header),
                       store_->model(keyspace_of(base.images[0]), ""));
     }
+}
+
+TEST_P(Salvage, ALogFromTheBeginningNeedsNoSnapshot) {
+  for (const auto& [stream, values] : files_->read().salvaged.agents)
+    for (const store::Salvaged& each : values)
+      if (std::ranges::count(store_->snapshot(), each.bytes) > 0)
+        BoxFiles::flip(*each.bytes, false);
+  const salvage::SalvagedAgent found = salvage_x(*store_, {&*files_});
+  if (std::get<1>(GetParam()))
+    EXPECT_TRUE(found.images.empty());
+  else
+    expect_contents(found, store_->model({}, ""));
 }
 
 TEST_P(Salvage, ALostManifestOrLayoutCostsNothing) {

@@ -1,5 +1,6 @@
 #include "app/commands/operate/restore_source.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <list>
 #include <optional>
@@ -8,6 +9,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "app/commands/operate/backup_salvage.hpp"
 #include "app/commands/operate/fatal_call.hpp"
@@ -165,9 +167,13 @@ Backup salvage_service(const std::vector<salvage::Directory>& directories,
   salvage::SalvagedAgent found = salvage::salvage_agent(
       directories,
       {agent, kind_finder(options.kinds), options.skipped_calls, FatalCallReporter::record()});
-  if (found.type.empty())
-    throw std::runtime_error(fmt::format("no data of agent {}; see --from-agent", agent));
   warn_of_losses(found.report);
+  const bool is_damaged = std::ranges::any_of(
+      directories, [](const salvage::Directory& each) { return each.refusal.has_value(); });
+  if (found.type.empty())
+    throw std::runtime_error(fmt::format(
+        "no data of agent {}; {}see --from-agent", agent,
+        is_damaged ? "the records that name it may be among the damaged ones, or else " : ""));
   if (const cluster::SlotSet missing = salvage::missing_slots(found.images);
       cluster::without(missing, found.retired) != missing)
     warn_of_loss(
@@ -175,7 +181,7 @@ Backup salvage_service(const std::vector<salvage::Directory>& directories,
         "not used; for that older state, list only the directories from before that change");
   return {{.type = found.type}, std::move(found.images), false, std::move(found.report)};
 } catch (const std::runtime_error& error) {
-  throw base::CannotStart(fmt::format("{}: {}", options.sources.front(), error.what()));
+  throw base::CannotStart(fmt::format("{}: {}", fmt::join(options.sources, ", "), error.what()));
 }
 
 Backup salvage_directories(const std::vector<std::string>& paths, const OperatorOptions& options) {
