@@ -102,7 +102,10 @@ void Window::grow(base::Duration round_trip) {
   // At its limit, the shortest round trip may be less than the path's, which understates the room.
   const bool fits = round_trip < shortest_ + shortest_ / kFullPart || one_more <= room ||
                     shortest_ >= shortest_max();
+  // Up to a record of the window was unused, which a small factor would take away at every step.
+  const std::size_t before = bytes_;
   scale(fits ? std::max(one_more, factor) : factor);
+  bytes_ = std::max(bytes_, before);
 }
 
 void Window::shrink(base::Duration round_trip, double factor) {

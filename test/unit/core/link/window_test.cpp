@@ -255,5 +255,22 @@ TEST(Window, GrowsOnlyIfItIsFull) {
   EXPECT_EQ(window.bytes(), Window().bytes());
 }
 
+TEST(Window, DoesNotDwindleOnAPathThatHasBecomeLongerByAlmostItsQueue) {
+  Window window;
+  const auto step = [&window](Duration round_trip, std::size_t unused) {
+    const std::size_t in_flight = window.bytes() - unused;
+    for (int flight = 0; flight < 2; ++flight) {
+      window.sent(in_flight, true);
+      window.full(in_flight);
+      window.returned(round_trip, 0);
+    }
+  };
+  step(1ms, 0);
+  const std::size_t before = window.bytes();
+  ASSERT_GT(before, 8 * wire::kRecordBytesMax);
+  for (int i = 0; i < 20; ++i) step(75ms, wire::kRecordBytesMax - 1);
+  EXPECT_GE(window.bytes(), before);
+}
+
 }  // namespace
 }  // namespace ovid::link
