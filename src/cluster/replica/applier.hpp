@@ -29,7 +29,7 @@ struct BatchLabel {
   GroupId group = 0;
   Level level = kFirstLevel;
   Version configured = 0;
-  agent::StepTime time{};
+  std::optional<agent::StepTime> time{};  ///< unless the batch has a Timestamp
 
   static auto fields(auto& self) {
     return std::tie(self.grid, self.group, self.level, self.configured, self.time);
@@ -45,7 +45,7 @@ struct Part {
   bool last = true;
   std::string_view bytes{};
   std::uint64_t code_hash = 0;        ///< of the leader's agent, if the batch has its steps
-  std::optional<BatchLabel> label{};  ///< from kLabeledLevel on
+  std::optional<BatchLabel> label{};  ///< of a first part, from kLabeledLevel on
 
   static auto fields(auto& self) {
     return std::tie(self.parent, self.id, self.first, self.last, self.bytes);

@@ -369,18 +369,21 @@ std::vector<std::string> Term::take_proposals() {
   if (!admitted) return {};
 
   const std::size_t waiting = pending_.size();
-  if (admitted->timestamp) label_.time = admitted->timestamp->time;
-  const auto label = box_.labels_records() ? std::optional(label_) : std::nullopt;
+  BatchLabel label = label_;
+  if (admitted->timestamp) {
+    label_.time = admitted->timestamp->time;
+    label.time.reset();
+  }
   const std::string bytes = next_batch(*admitted);
   timekeeper_.taken(waiting - pending_.size());
   if (box_.settings.observer) box_.settings.observer->batched(bytes, tuning.batch_bytes);
   std::vector<std::string> commands;
   for (std::size_t at = 0; at == 0 || at < bytes.size(); at += tuning.chunk_bytes) {
     const std::uint64_t parent = std::exchange(last_part_, box_.next());
-    commands.push_back(
-        encode(Part{parent, last_part_, at == 0, at + tuning.chunk_bytes >= bytes.size(),
-                    std::string_view(bytes).substr(at, tuning.chunk_bytes),
-                    ahead_ ? applier_.code().hash : 0, label}));
+    commands.push_back(encode(Part{
+        parent, last_part_, at == 0, at + tuning.chunk_bytes >= bytes.size(),
+        std::string_view(bytes).substr(at, tuning.chunk_bytes), ahead_ ? applier_.code().hash : 0,
+        at == 0 && box_.labels_records() ? std::optional(label) : std::nullopt}));
   }
   proposed_.push_back({last_part_, box_.now()});
   if (ahead_) applier_.ran_ahead(last_part_);

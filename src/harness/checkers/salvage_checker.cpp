@@ -15,7 +15,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cluster/layout/codec.hpp"
+#include "core/base/fields.hpp"
 #include "harness/checkers/disk_copy.hpp"
 #include "harness/checkers/store_copy.hpp"
 #include "harness/clients/checked_calls.hpp"
@@ -123,6 +123,7 @@ class SalvageChecker final : public Plugin {
     const cluster::GroupPlans& plans = run_.groups.layout().groups;
     if (plans.contains(group) && plans.at(group).agent == agent_ && !command.empty())
       logs_[group].try_emplace(slot, command);
+    has_unlabeled_ |= run_.groups.layout().level < agent::kLabeledLevel && !logs_.empty();
   }
 
   void lost_majority(const std::string& agent) override { appends_.is_lost |= agent == agent_; }
@@ -242,10 +243,13 @@ class SalvageChecker final : public Plugin {
     for (const auto& [group, log] : logs_) {
       if (!run_.groups.layout().groups.contains(group)) continue;
       for (const auto& [slot, command] : log) {
-        const auto part = cluster::decode_stored<cluster::Part>(command);
-        if (part.first || batches.empty()) batches.emplace_back();
+        // Not as a cluster::Part, which a pretended next release extends.
+        base::FieldReader part(command);
+        for (int field = 0; field < 3; ++field) part.word();  // the brace, the parent and the id
+        if (part.number() != 0 || batches.empty()) batches.emplace_back();
+        part.word();
         batches.back().parts.emplace_back(command);
-        batches.back().bytes += part.bytes;
+        batches.back().bytes += part.string();
       }
     }
     return batches;
@@ -275,7 +279,7 @@ class SalvageChecker final : public Plugin {
     if (found.report.lost_entries > 0) ++run_.coverage.states[kEntrySalvaged];
     const Lists lists = lists_in(found.images);
     // An import has whole keys. Without labels, a gap in one may be anywhere.
-    const bool loses_keys = has(lost, "import {") || !has_labels(*victim);
+    const bool loses_keys = has(lost, "import {") || has_unlabeled_;
     if (loses_keys && (found.report.dropped_keys > 0 || !found.report.is_dropped_exact)) return;
     for (const auto& [element, at] : appends_.elements)
       if (std::ranges::count(lists[at.list], element) == 0 &&
@@ -297,15 +301,13 @@ class SalvageChecker final : public Plugin {
   static bool has(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;
   }
-  static bool has_labels(const Logged& batch) {
-    return cluster::decode_stored<cluster::Part>(batch.parts[0]).label.has_value();
-  }
 
   ServiceRun& run_;
   const app::RandomBelow random_;
   std::string agent_;  // empty if this seed checks nothing
   Appends appends_;
   std::map<cluster::GroupId, std::map<paxos::Slot, std::string>> logs_;
+  bool has_unlabeled_ = false;
   std::deque<Copies> copies_;
   std::string sources_;  // of the check that is running
 };

@@ -209,7 +209,7 @@ class CallReplay {
     const auto next = logged_layouts_.upper_bound(configured_);
     Version reached = next == logged_layouts_.end() ? ~Version{0} : *next - 1;  // at most
     if (batch.label) {
-      advance({.time = batch.label->time, .is_fresh = true});
+      if (batch.label->time) advance({.time = *batch.label->time, .is_fresh = true});
       reached = batch.label->configured;
       catch_up(reached);
     }

@@ -258,11 +258,11 @@ std::vector<Batch> batches_of(std::span<const Link> links, std::string partial) 
     if (part.first) {
       partial.clear();
       next.first_link = i;
+      next.label = part.label;
+      // Programs that write braces raise a log above the first level before anything else.
+      next.level = part.label ? part.label->level : links[i].command.starts_with('{') ? 2 : 1;
     }
     partial += part.bytes;
-    next.label = part.label;
-    // Programs that write braces raise a log above the first level before anything else.
-    next.level = part.label ? part.label->level : links[i].command.starts_with('{') ? 2 : 1;
     if (part.last) finish(false);
   }
   return batches;

@@ -28,6 +28,15 @@ std::set<std::uint64_t> names_in(std::span<const Batch> batches) {
   return names;
 }
 
+void end_before(paxos::Slot end, std::vector<Link>& links) {
+  const auto later = std::ranges::lower_bound(links, end, {}, &Link::slot);
+  if (later == links.end()) return;
+  const Link first = *later;
+  links.erase(later, links.end());
+  if (first.lost > 0 && first.first_lost < end)
+    links.push_back({end, {}, std::min(first.lost, end - first.first_lost), first.first_lost});
+}
+
 class ShardBuilder {
  public:
   explicit ShardBuilder(const Rebuilding& task)
@@ -181,7 +190,7 @@ class ShardBuilder {
     Replayed done{std::make_unique<cluster::Applier>(task_.box, task_.group, std::move(values))};
     cluster::Applier& applier = *done.applier;
     std::vector<Link> links = records_.log.links_from(header.position);
-    std::erase_if(links, [&](const Link& link) { return link.slot >= end; });
+    end_before(end, links);
     const auto gap = std::ranges::find_if(links, [](const Link& link) { return link.lost > 0; });
     std::size_t exact = is_mended ? 0 : static_cast<std::size_t>(gap - links.begin());
     std::vector<Batch> batches;

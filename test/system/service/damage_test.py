@@ -116,7 +116,8 @@ class Salvage(ServiceCase):
             directories = [service.data(box) for box in "abc"]
             for number in range(50, 10, -4):
                 for log in (logs(service, box)[0] for box in "abc"):
-                    os.truncate(log, log.read_bytes().index(f"<{number}>".encode()))
+                    if (at := log.read_bytes().find(f"<{number}>".encode())) > 0:
+                        os.truncate(log, at)
                 result = service.run("restore", service.file, "kv", *directories, "--dry-run")
                 self.assertRegex(result.stderr, "entries lost: (an unknown number|at least)")
 

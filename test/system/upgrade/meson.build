@@ -1,14 +1,14 @@
-# The pretended next release. Only `cluster` and `kvs` are compiled again, so the headers that it
-# changes must not declare anything whose layout another library depends on.
+# The pretended next release. Only `cluster`, `kvs` and `operator` are compiled again, so the headers
+# that it changes must not declare anything whose layout another library depends on.
 next_headers = files(
   '../../../src/cluster/machine/entry.hpp',
   '../../../src/cluster/machine/machine.hpp',
   '../../../src/cluster/replica/applier.hpp',
 )
 next_sources = custom_target('next_sources', input: 'next_release.txt',
-  output: ['next_cluster.cpp', 'next_kvs.cpp'], depend_files: plant,
+  output: ['next_cluster.cpp', 'next_kvs.cpp', 'next_operator.cpp'], depend_files: plant,
   command: [python, '-B', plant, '@INPUT@', '@OUTPUT0@', next_headers, cluster_sources,
-    '--', '@OUTPUT1@', kvs_files])
+    '--', '@OUTPUT1@', kvs_files, '--', '@OUTPUT2@', operator_sources])
 ovid_next = executable('ovid_next', 'next_main.cpp', next_sources,
   cpp_args: ['-w', '-include', meson.current_source_dir() / 'old_release.hpp'],
   override_options: cold + ['unity=off'], link_args: test_linker,

@@ -2,11 +2,10 @@
 
 // New code for an agent while its grid runs.
 
-#include <fmt/ranges.h>
-
 #include "probe.hpp"
 #include "scenario.hpp"
 #include "version_kinds.hpp"
+#include <fmt/ranges.h>
 
 #include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/controller.hpp"
