@@ -30,6 +30,8 @@ constexpr int kUntestedMax = 16;
 constexpr double kTestFactor = 0.25;
 /// A round trip shorter than the shortest one counts as one of so many.
 constexpr int kShorterWeight = 4;
+/// So many round trips in a row, with less than half a window in flight, show the path's length.
+constexpr int kLightRoundTrips = 8;
 
 double ratio(base::Duration a, base::Duration b) {
   return static_cast<double>(a.count()) / static_cast<double>(b.count());
@@ -66,12 +68,25 @@ void Window::returned(base::Duration round_trip, std::size_t in_flight) {
   least_ = std::min(least_, round_trip);
   const std::uint64_t acknowledged = sent_ - in_flight;
   const std::uint64_t were_in_flight = sent_ - std::exchange(acknowledged_, acknowledged);
+  if (were_in_flight < bytes_ / 2)
+    follow_path(round_trip);
+  else
+    light_count_ = 0;
   if (!mark_ || acknowledged <= *mark_ || were_in_flight < bytes_ / 2) return;
   total_ += round_trip;
   ++count_;
   if (acknowledged < *mark_ + bytes_ / kMeasuredPart) return;
   mark_.reset();
   adjust(total_ / count_);
+}
+
+/// A path that has become longer by almost kQueue looks like one whose queue is right. No step then
+/// tests it, and each loses the unused part of a record, until only one record is left.
+void Window::follow_path(base::Duration round_trip) {
+  least_light_ = light_count_ == 0 ? round_trip : std::min(least_light_, round_trip);
+  if (++light_count_ < kLightRoundTrips) return;
+  light_count_ = 0;
+  if (least_light_ > shortest_ + kQueue / 2) shortest_ = std::min(least_light_, shortest_max());
 }
 
 void Window::adjust(base::Duration round_trip) {
@@ -102,10 +117,7 @@ void Window::grow(base::Duration round_trip) {
   // At its limit, the shortest round trip may be less than the path's, which understates the room.
   const bool fits = round_trip < shortest_ + shortest_ / kFullPart || one_more <= room ||
                     shortest_ >= shortest_max();
-  // Up to a record of the window was unused, which a small factor would take away at every step.
-  const std::size_t before = bytes_;
   scale(fits ? std::max(one_more, factor) : factor);
-  bytes_ = std::max(bytes_, before);
 }
 
 void Window::shrink(base::Duration round_trip, double factor) {

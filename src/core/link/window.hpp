@@ -15,13 +15,14 @@
 //
 // Each step waits until messages that were sent under the present window have come back; so no step
 // adds more than 75 ms of queue. A round trip that was made while the window was not half full says
-// nothing about a full one and does not count. Round trips also grow when processors are busy, and
-// then a smaller window would help nobody. So a window that shrinks is a test: if the round trip
-// does not follow, the wait is not a queue of this window, it becomes part of the "shortest" round
-// trip, and the window is restored; likewise if the wait was over anyway, as after a lost packet. A
-// "shortest" round trip that has become longer in this way is tested again from time to time. Over
-// a network it does not become longer by more than 150 ms: peers that share a line would take each
-// other's queues for the length of the path, and send ever more.
+// nothing about a full one, and only shows if the path has become longer. Round trips also grow
+// when processors are busy, and then a smaller window would help nobody. So a window that shrinks
+// is a test: if the round trip does not follow, the wait is not a queue of this window, it becomes
+// part of the "shortest" round trip, and the window is restored; likewise if the wait was over
+// anyway, as after a lost packet. A "shortest" round trip that has become longer in this way is
+// tested again from time to time. Over a network it does not become longer by more than 150 ms:
+// peers that share a line would take each other's queues for the length of the path, and send ever
+// more.
 
 #include <chrono>
 #include <cstddef>
@@ -76,6 +77,7 @@ class Window {
     base::Duration round_trip{};
   };
 
+  void follow_path(base::Duration round_trip);
   void adjust(base::Duration round_trip);
   void grow(base::Duration round_trip);
   void shrink(base::Duration round_trip, double factor);
@@ -98,6 +100,8 @@ class Window {
   base::Duration shortest_{};            // as the steps take it; 0: not known
   base::Duration least_{};               // of all that were measured
   int untested_ = 0;                     // steps since the last test
+  base::Duration least_light_{};  // of the last round trips with less than half a window in flight
+  int light_count_ = 0;           // of these
   std::optional<Test> test_{};
 };
 

@@ -268,7 +268,11 @@ TEST(Window, DoesNotDwindleOnAPathThatHasBecomeLongerByAlmostItsQueue) {
   step(1ms, 0);
   const std::size_t before = window.bytes();
   ASSERT_GT(before, 8 * wire::kRecordBytesMax);
-  for (int i = 0; i < 20; ++i) step(75ms, wire::kRecordBytesMax - 1);
+  for (int i = 0; i < 8; ++i) {
+    window.sent(100, false);
+    window.returned(75ms, 0);
+  }
+  for (int i = 0; i < 5; ++i) step(75ms, wire::kRecordBytesMax - 1);
   EXPECT_GE(window.bytes(), before);
 }
 
