@@ -43,6 +43,18 @@ class ServiceFixtures(unittest.TestCase):
                                   "--delete-data")
                 self.check_state(service, entries)
 
+    def test_unopened_directories_restore(self):
+        for path in sorted(HERE.glob("*/service.tar.xz")):
+            with (self.subTest(path.parent.name), Service() as old,
+                  Service(configurations.store_service("a")) as service):
+                entries = unpack(path, old)
+                service.start_all()
+                result = service.run("restore", service.file, "kv", *map(old.data, "cab"))
+                self.assertEqual(result.returncode, 0, result)
+                self.assertNotIn("entries lost", result.stderr)
+                redis = service.redis("a")
+                self.assertEqual([key for key in entries if redis("GET", key) != entries[key]], [])
+
     def test_stores_of_json_configurations_restore(self):
         for name in ("kvs", "kvs-full", "replicated-truncated", "roster-and-version-2"):
             with self.subTest(name), Service(configurations.store_service("a")) as service:
