@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <memory>
 #include <span>
 #include <stdexcept>
@@ -135,11 +136,19 @@ class ShardBuilder {
   /// The other snapshots are brought as close to this one as the log allows, and give it the keys
   /// that it lacks.
   Shard from_mended(const Snapshot& damaged) {
+    // By how many entries may be wrong: those that are lost, or were executed without some keys.
+    std::multimap<std::pair<std::uint64_t, bool>, Shard> ranked;
+    for (const Snapshot& each : snapshots_) {
+      if (&each == &damaged) continue;
+      Shard donor = advance(each, damaged.header.position);
+      const std::uint64_t span = damaged.header.position.next - each.header.position.next;
+      const bool has_arrived = each.is_whole() && donor.report.is_dropped_exact;
+      const bool skips_gaps = each.is_whole() && donor.report.lost_entries > 0;
+      const std::uint64_t wrong = has_arrived || skips_gaps ? donor.report.lost_entries : span;
+      ranked.emplace(std::pair(wrong, !each.is_whole()), std::move(donor));
+    }
     std::vector<Shard> donors;
-    for (const Snapshot& each : snapshots_)
-      if (&each != &damaged) donors.push_back(advance(each, damaged.header.position));
-    std::stable_partition(donors.begin(), donors.end(),
-                          [](auto& each) { return !each.report.has_losses(); });
+    for (auto& [rank, donor] : ranked) donors.push_back(std::move(donor));
     std::vector<base::Rope> pieces;
     for (Shard& each : donors) pieces.push_back(std::move(each.image.values));
     const agents::MendedPieces mended = agents::mend_pieces(damaged.runs, pieces);
