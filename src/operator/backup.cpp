@@ -32,7 +32,7 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
   void start(const Survey& survey) {
     if (const std::string error = find_leaders(survey); !error.empty())
       throw base::CannotStart(error);
-    if (survey.layout.spec.agents.at(agent_).logging == cluster::Logging::None)
+    if (!survey.layout.spec.agents.at(agent_).is_durable())
       throw base::CannotStart(agent_ + " has no durable state to back up");
     attempt(survey);
   }

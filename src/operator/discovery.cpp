@@ -55,7 +55,7 @@ bool Discovery::may_serve() const {
   if (state_ == State::Removed) return !layout.spec.boxes.contains(self_.box);
   // Only an agent without a log can move without the consent of its former box.
   return state_ != State::Rejected || std::ranges::none_of(layout.groups, [](const auto& group) {
-           return group.second.logging == cluster::Logging::None;
+           return !group.second.is_durable();
          });
 }
 

@@ -61,7 +61,7 @@ std::string GridHealth::group_outage(cluster::GroupId group) const {
                        group == layout.controller() ? "`ovid apply` or `ovid restore` rebuilds it"
                                                     : "recover it with `ovid restore`");
   const auto* latest = cluster::most_advanced(reports, group);
-  if (latest && layout.groups.at(group).logging != cluster::Logging::None) {
+  if (latest && layout.groups.at(group).is_durable()) {
     const std::vector<cluster::BoxNumber> voters = cluster::boxes_of(latest->voters);
     const auto blocked = cluster::blocked_boxes(reports, voters);
     const auto up = std::ranges::count_if(

@@ -100,7 +100,7 @@ void Forwarder::review() {
   const auto leader = leadership_of(box_.up, group_);
   if (std::exchange(leader_, leader) == leader) return;
   // Such a group forgets its sessions when its box restarts.
-  if (box_.latest.groups.at(group_).logging == Logging::None) enter_session(0, false);
+  if (!box_.latest.groups.at(group_).is_durable()) enter_session(0, false);
   if (leader && !writes_.empty() && writes_.begin()->second.transmitted)
     box_.count_state("call sent again after a failover");
   start_over();

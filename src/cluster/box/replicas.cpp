@@ -42,7 +42,7 @@ void Replicas::update(Version before, std::uint64_t store) {
     // A store founds a group at most once. Any later replica is a new member, without a vote.
     const bool founds = plan.created > before && plan.founders.contains(box_.self) &&
                         plan.founders.at(box_.self) == store;
-    if (plan.logging == Logging::None)
+    if (!plan.is_durable())
       create(group, store).found({{box_.self, store}}, {});
     else if (founds && (!plan.restored || token == layout.token))
       create(group, store)

@@ -84,7 +84,7 @@ std::string awaited_messages(const Layout& layout, const Reports& reports) {
     const ReplicaStatus* status = most_advanced(reports, id);
     if (status && (status->leads || status->follows))
       return "waiting for " + layout.group_name(id) + " to deliver its messages";
-    if (plan.logging != Logging::None && (hands_over || (plan.fenced && plan.slots.empty())))
+    if (plan.is_durable() && (hands_over || (plan.fenced && plan.slots.empty())))
       return "waiting for a majority of " + layout.group_name(id) +
              ", which may have undelivered messages; start its boxes, with empty directories if "
              "their data is gone";
@@ -374,7 +374,7 @@ Layout abort_change(Layout layout) {
     return layout;
   }
   for (auto& [id, plan] : layout.groups) {
-    if (!layout.change->placing.contains(id) || plan.logging == Logging::None) continue;
+    if (!layout.change->placing.contains(id) || !plan.is_durable()) continue;
     plan.leaving = plan.hosts();
     plan.boxes.clear();
   }

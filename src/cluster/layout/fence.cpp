@@ -9,7 +9,7 @@ namespace ovid::cluster {
 
 void fence_agent(Layout& layout, const std::string& agent, Version version) {
   for (auto& [id, plan] : layout.groups)
-    if (plan.agent == agent && plan.logging != Logging::None) plan.fence(version);
+    if (plan.agent == agent && plan.is_durable()) plan.fence(version);
 }
 
 bool has_majority(const Layout& layout, const Reports& reports, GroupId group) {
@@ -34,7 +34,7 @@ std::string majority_remedy(const Reports& reports, GroupId group) {
 }
 
 std::string fence_objection(const Layout& layout, const Reports& reports, GroupId group) {
-  if (layout.groups.at(group).logging == Logging::None || has_majority(layout, reports, group) ||
+  if (!layout.groups.at(group).is_durable() || has_majority(layout, reports, group) ||
       is_lost(layout, reports, group))
     return {};
   return "a majority of " + layout.group_name(group) +
@@ -43,7 +43,7 @@ std::string fence_objection(const Layout& layout, const Reports& reports, GroupI
 
 std::string awaited_fence(const Layout& layout, const Reports& reports) {
   for (const auto& [id, plan] : layout.groups) {
-    if (!plan.fenced || plan.logging == Logging::None || is_lost(layout, reports, id)) continue;
+    if (!plan.fenced || !plan.is_durable() || is_lost(layout, reports, id)) continue;
     const ReplicaStatus* status = most_advanced(reports, id);
     // A late founder starts from its box's latest layout, which no log may have yet.
     if (status && status->settled && status->configured >= plan.resharded) continue;

@@ -69,6 +69,9 @@ struct AgentSpec {
                     self.logging);
   }
   bool operator==(const AgentSpec&) const = default;
+
+  /// Whether its state is stored, and so outlasts the processes of its boxes.
+  bool is_durable() const { return logging != Logging::None; }
 };
 
 /// What a service file asks for.
@@ -119,6 +122,8 @@ struct GroupPlan {
   static auto added(auto& self) { return std::tie(self.last_move, self.fenced); }
   bool operator==(const GroupPlan&) const = default;
 
+  /// See AgentSpec::is_durable.
+  bool is_durable() const { return logging != Logging::None; }
   /// In the layout of this version.
   void fence(Version version);
   bool is_on(BoxNumber box) const;

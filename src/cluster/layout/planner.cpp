@@ -72,8 +72,7 @@ void plan_shards(const Layout& layout, const std::string& name, const AgentSpec&
     });
     plan.boxes.resize(std::min<std::size_t>(plan.boxes.size(), agent.replicas));
     // A group without a log has nothing to hand over, so a new one takes its place.
-    if (plan.logging == Logging::None && (agent.logging != Logging::None || plan.boxes.empty()))
-      continue;
+    if (!plan.is_durable() && (agent.is_durable() || plan.boxes.empty())) continue;
     shards.push_back(&(change.goals[id] = plan));
   }
   const Logging logging = shards.empty() ? agent.logging : shards.front()->logging;
@@ -222,7 +221,7 @@ std::vector<std::string> describe(const Layout& layout, const Change& change) {
                         : fmt::format("create {} on {}", result.group_name(id), boxes));
   }
   for (const auto& [from, plan] : layout.groups) {
-    if (plan.logging == Logging::None || is_dropped(layout, change, plan.agent)) continue;
+    if (!plan.is_durable() || is_dropped(layout, change, plan.agent)) continue;
     for (const auto& [to, goal] : change.goals) {
       const std::size_t slots = count_of(plan.slots) - count_of(without(plan.slots, goal.slots));
       if (from != to && goal.agent == plan.agent && slots > 0)
@@ -234,8 +233,7 @@ std::vector<std::string> describe(const Layout& layout, const Change& change) {
     if (!change.goals.contains(id))
       steps.push_back(fmt::format(
           "remove {}{} from {}", layout.group_name(id),
-          plan.logging != Logging::None && is_dropped(layout, change, plan.agent) ? " and its data"
-                                                                                  : "",
+          plan.is_durable() && is_dropped(layout, change, plan.agent) ? " and its data" : "",
           box_list(layout, plan)));
   for (const auto& [name, number] : layout.spec.boxes)
     if (!change.target.boxes.contains(name)) steps.push_back("remove box " + name);
@@ -260,7 +258,7 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
   if (std::string why = script_objection(layout, change, reports); !why.empty())
     found.push_back(std::move(why));
   for (const auto& [id, plan] : layout.groups) {
-    if (plan.logging == Logging::None) continue;
+    if (!plan.is_durable()) continue;
     if (is_dropped(layout, change, plan.agent)) {
       if (!delete_data)
         found.push_back(
@@ -301,7 +299,7 @@ std::vector<std::string> objections_to_restore(const Layout& layout, const std::
                                                const std::vector<SlotSet>& shards) {
   if (layout.change) return {kChangeRunning};
   if (!layout.spec.agents.contains(agent)) return {"the grid has no agent " + agent};
-  if (layout.spec.agents.at(agent).logging == Logging::None) return {agent + " stores no data"};
+  if (!layout.spec.agents.at(agent).is_durable()) return {agent + " stores no data"};
   SlotSet missing(1);
   std::size_t slots = 0;
   for (const SlotSet& each : shards) {

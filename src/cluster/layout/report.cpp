@@ -114,7 +114,7 @@ bool is_held_back(const ReplicaStatus* status) {
 
 bool is_lost(const Layout& layout, const Reports& reports, GroupId group) {
   const auto plan = layout.groups.find(group);
-  if (plan == layout.groups.end() || plan->second.logging == Logging::None) return false;
+  if (plan == layout.groups.end() || !plan->second.is_durable()) return false;
   const ReplicaStatus* best = most_advanced(reports, group);
   const Voters& voters = best ? best->voters : plan->second.founders;
   const auto is_new = [&](BoxNumber box) {

@@ -44,8 +44,7 @@ std::string hosting_refusal(const std::string& box, const std::string& agent,
 /// directory ends that, but only groups of three or more survive the loss of a replica.
 std::string advice_after_move(const Layout& layout, BoxNumber box, const std::string& store) {
   for (const auto& [id, plan] : layout.groups)
-    if (plan.agent != store && plan.logging != Logging::None && plan.is_on(box) &&
-        plan.boxes.size() < 3)
+    if (plan.agent != store && plan.is_durable() && plan.is_on(box) && plan.boxes.size() < 3)
       return " while it runs such a build. Do not empty its directory, which " +
              layout.group_name(id) + " needs";
   return " and then start it with an empty directory";

@@ -33,7 +33,7 @@ Replica::Replica(Context& box, ReplicaStore store)
     : box_(box),
       store_(std::move(store)),
       group_(store_.manifest().group),
-      logged_(box.latest.groups.at(group_).logging != Logging::None),
+      logged_(box.latest.groups.at(group_).is_durable()),
       member_({{box.self}, {{box.self}}}, paxos::Propose::Leader,
               {.page_bytes = box.settings.tuning.chunk_bytes,
                .batch_bytes = 0,

@@ -355,7 +355,7 @@ std::vector<std::string> Term::take_proposals() {
   if (!pauses_timers()) propose_due_timers();
   const bool has_room =
       reads_.serve() && !closed_ &&
-      proposed_.size() < (applier_.plan().logging == Logging::None ? 1 : tuning.pipeline_slots);
+      proposed_.size() < (applier_.plan().is_durable() ? tuning.pipeline_slots : 1);
   if (has_room) add_own_entries();
   if (reads_.take_asked_time()) timekeeper_.expect_use();
   timekeeper_.poll(pending_.size(), has_room, proposed_.empty());

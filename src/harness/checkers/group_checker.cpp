@@ -107,7 +107,7 @@ void GroupChecker::stepped(const cluster::Machine& machine, const cluster::Input
   if (step.end == cluster::Step::End::Failure && !step.failure.ends_with(kExpectedException))
     return broken(
         fmt::format("agent {} at \"{}\": {}", name, cluster::text_of(input), step.failure));
-  if (machine.state().steps == 1 && !is_read && wiring.plan.logging != cluster::Logging::None) {
+  if (machine.state().steps == 1 && !is_read && wiring.plan.is_durable()) {
     if (group.first_layout != 0 && group.first_layout != wiring.layout.version)
       broken("replicas of " + name + " started from different layouts");
     group.first_layout = wiring.layout.version;
@@ -135,7 +135,7 @@ void GroupChecker::stepped(const cluster::Machine& machine, const cluster::Input
 }
 
 bool GroupChecker::survives(GroupId group, const cluster::GroupPlan& plan, BoxNumber victim) {
-  if (plan.logging == cluster::Logging::None || !plan.is_on(victim)) return true;
+  if (!plan.is_durable() || !plan.is_on(victim)) return true;
   std::vector<cluster::Voters> memberships = groups_[group].memberships;
   if (groups_[group].settled_epoch == 0) memberships.push_back(plan.founders);
   cluster::Voters& planned = memberships.emplace_back();

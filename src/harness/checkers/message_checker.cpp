@@ -158,7 +158,7 @@ class MessageChecker final : public Plugin {
       } else if (const auto slot =
                      is_certain ? slot_of(wiring, target.agent, send.text) : std::nullopt) {
         under_way_.push_back({id, base::shown(send.text), wiring.group, cause, target.agent, *slot,
-                              !run_.world().idle(), wiring.plan.logging == cluster::Logging::None});
+                              !run_.world().idle(), !wiring.plan.is_durable()});
       }
     }
   }

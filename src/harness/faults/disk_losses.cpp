@@ -94,8 +94,7 @@ class DiskLosses final : public Plugin {
     for (const cluster::Spec& spec : run_.scenario.specs)
       for (const auto& [name, agent] : spec.agents)
         for (const std::string& host : agent.boxes)
-          if (agent.replicas == 1 && agent.logging != cluster::Logging::None &&
-              run_.scenario.boxes.at(host) == box)
+          if (agent.replicas == 1 && agent.is_durable() && run_.scenario.boxes.at(host) == box)
             return true;
     return false;
   }
