@@ -60,7 +60,7 @@ std::string agent_with_moving_slots(const Context& box) {
   if (!layout.move) return {};
   for (const GroupId group : {layout.controller(), layout.move->from, layout.move->to}) {
     const auto leader = leader_of(box.up, group);
-    if (!leader || !status_of(box.up, *leader, group)->problem.empty() ||
+    if (!leader || status_of(box.up, *leader, group)->cause != Cause::None ||
         box.up.at(*leader).disk == DiskHealth::Blocked)
       return {};
   }

@@ -6,6 +6,7 @@
 //   `added`. Both lists are written in order, between braces: `{ 7 3:abc { 1 2 } }`.
 // - A reader skips the members that it does not know. Those that the writer did not know keep their
 //   defaults. So members are only ever appended to `added`.
+// - If a record has a function `decoded`, that derives what the writer has left out.
 // - Level 1 wrote `fields` alone, without braces.
 // - A pair, or any structure of two members without `fields`, has no braces and cannot grow.
 // - An alternative of a variant is tagged with its `kName`.
@@ -143,6 +144,7 @@ void take_record(base::FieldReader& from, T& value) {
   };
   std::apply([&](auto&... each) { (take_added(each), ...); }, added_members(value));
   if (is_open && !from.skip('}')) skip_record(from);
+  if constexpr (requires { value.decoded(); }) value.decoded();
 }
 
 template <typename T>

@@ -145,7 +145,7 @@ std::string awaited_slots(const Layout& layout, const Reports& reports) {
              majority_remedy(reports, group);
     const auto box = leader_of(reports, group);
     const ReplicaStatus* leader = box ? status_of(reports, *box, group) : nullptr;
-    if (leader && !leader->problem.empty())
+    if (leader && leader->cause != Cause::None)
       return fmt::format("{} {}; `ovid apply --abort` ends the change", layout.group_name(group),
                          leader->problem);
   }
@@ -437,7 +437,7 @@ std::optional<Layout> advance(const Layout& layout, const Reports& reports,
       return abort_change(layout);
     if (!plan.restored) continue;
     const ReplicaStatus* status = most_advanced(reports, id);
-    if (is_lost(layout, reports, id) || (status && status->problem.starts_with(kCannotStart)))
+    if (is_lost(layout, reports, id) || (status && status->cause == Cause::CannotStart))
       return abort_change(layout);
   }
   if (!awaited(layout, reports).empty()) return std::nullopt;

@@ -109,7 +109,7 @@ bool has_flushed(const Layout& layout, const Reports& reports, GroupId group) {
 }
 
 bool is_held_back(const ReplicaStatus* status) {
-  return status && status->epoch == 0 && !status->problem.empty();
+  return status && status->cause == Cause::HeldBack;
 }
 
 bool is_lost(const Layout& layout, const Reports& reports, GroupId group) {

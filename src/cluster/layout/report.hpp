@@ -11,14 +11,11 @@
 #include <tuple>
 #include <vector>
 
+#include "cluster/layout/cause.hpp"
 #include "cluster/layout/layout.hpp"
 #include "paxos/values.hpp"
 
 namespace ovid::cluster {
-
-/// How the problem of a stopped agent begins.
-inline constexpr const char* kCannotStart = "cannot start: ";
-inline constexpr const char* kSwitching = "is switching to version ";
 
 /// The agent's code on one replica.
 struct CodeStatus {
@@ -65,6 +62,7 @@ struct ReplicaStatus {
   bool flushed = false;          ///< no message is left that a fence or a handover waits for
   bool connected = false;        ///< each session with another group has begun, or has timed out
   CodeStatus code{};
+  Cause cause = Cause::None;  ///< of `problem`
 
   bool is_ready() const { return priority >= kLowestReadyPriority; }
   static auto fields(auto& self) {
@@ -74,6 +72,7 @@ struct ReplicaStatus {
                     self.problem);
   }
   static auto added(auto& self) { return std::tie(self.flushed, self.connected, self.code); }
+  void decoded() { cause = cause_of_text(problem); }
   bool operator==(const ReplicaStatus&) const = default;
 
   bool votes(BoxNumber box) const { return voters.contains(box) && voters.at(box) == id; }

@@ -93,7 +93,7 @@ class Instance::Recording final : public agent::Effects, public agent::CostMeter
   }
   bool ended() const { return step_.end != Step::End::Normal; }
   void fail(std::string why) {
-    if (!ended()) step_ = {{}, Step::End::Failure, std::move(why)};
+    if (!ended()) step_ = Step::failed(Cause::Other, std::move(why));
   }
 
   void send(const agent::Destination& to, std::string_view contents) override {

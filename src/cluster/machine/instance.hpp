@@ -17,6 +17,7 @@
 #include <variant>
 #include <vector>
 
+#include "cluster/layout/cause.hpp"
 #include "cluster/layout/settings.hpp"
 #include "cluster/machine/entry.hpp"
 #include "core/agent/callers.hpp"
@@ -52,9 +53,15 @@ struct Step {
   std::string failure{};  ///< the exception or the breach of the contract
   bool asked_time = false;
   std::chrono::microseconds cost{};  ///< see agent::CostMeter
+  Cause cause = Cause::None;         ///< of `failure`
 
   static auto fields(auto& self) { return std::tie(self.operations, self.end, self.failure); }
   static auto added(auto& self) { return std::tie(self.asked_time, self.cost); }
+  void decoded() { cause = cause_of_text(failure); }
+
+  static Step failed(Cause why, std::string text) {
+    return {.end = End::Failure, .failure = std::move(text), .cause = why};
+  }
 
   /// Leaves out notes and checkpoints, which may differ between replicas.
   std::uint64_t digest(std::uint64_t seed = 0) const;

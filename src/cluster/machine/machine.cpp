@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "cluster/layout/report.hpp"
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
@@ -106,7 +105,7 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
   }
   base::check(is_new || wiring_->layout.version >= configured, "layouts are applied in order");
   base::check(is_new || state_.phase != Phase::New, "a group is new only once");
-  base::check(state_.phase != Phase::Stopped || !state_.problem.empty(), "a stop has a reason");
+  base::check(state_.phase != Phase::Stopped || state_.cause != Cause::None, "a stop has a reason");
   if (out_ && state_.incarnation != before && !std::holds_alternative<Packet>(entry))
     for (const auto& [peer, name] : wiring_->peers) out_->packets.insert(peer);
   return is_complete_;
@@ -300,6 +299,7 @@ void Machine::on(const SwitchVersion& next) {
   state_.version = next.version;
   if (state_.phase == Phase::New) return;
   state_.phase = Phase::Stopped;
+  state_.cause = Cause::Switching;
   state_.problem = fmt::format("{}{}", kSwitching, next.version);
   note(base::Severity::Info, fmt::format("switching to version {}", next.version));
 }
@@ -357,6 +357,7 @@ bool Machine::step(const Input& input) {
   const std::string why = done.end == Step::End::Failure ? done.failure : "crashed";
   if (std::holds_alternative<Boot>(input)) {
     state_.phase = Phase::Stopped;
+    state_.cause = Cause::CannotStart;
     const std::string problem = kCannotStart + why;
     if (std::exchange(state_.problem, problem) != problem) note(base::Severity::Error, problem);
   } else if (done.end == Step::End::CrashWhenSent) {
@@ -376,7 +377,9 @@ void Machine::restart(const std::string& why) {
   state_.timers.clear();
   state_.incarnation = successor_of(state_.incarnation);
   state_.phase = Phase::Running;
-  if (step(boot())) state_.problem.clear();
+  if (!step(boot())) return;
+  state_.cause = Cause::None;
+  state_.problem.clear();
 }
 
 /// That is how such an agent ends its box at the end of the input.

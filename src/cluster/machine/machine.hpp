@@ -59,6 +59,7 @@ struct MachineState {
   Timestamp timestamp{};                ///< its time never decreases
   bool uses_time = false;               ///< a step has asked for it
   AgentVersion version = kFirstAgentVersion;  ///< the only one that may step; never decreases
+  Cause cause = Cause::None;                  ///< of `problem`
 
   static auto fields(auto& self) {
     return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
@@ -69,6 +70,7 @@ struct MachineState {
     return std::tie(self.level, self.importing, self.inherited, self.notices, self.timestamp,
                     self.uses_time, self.version);
   }
+  void decoded() { cause = cause_of_text(problem); }
 };
 
 /// What committed entries ask the leader to do.

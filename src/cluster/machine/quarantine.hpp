@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "cluster/layout/cause.hpp"
 #include "cluster/layout/layout.hpp"
 #include "ovid/base/time.hpp"
 
@@ -37,8 +38,6 @@ struct DeathRecord {
 /// Stands for the attributes of an agent whose inputs are logged. New ones do not help it, because
 /// its log is replayed with the old ones.
 inline constexpr std::uint64_t kLoggedAttributes = 0;
-
-inline constexpr const char* kHeldBack = "is held back on box ";
 
 inline std::string held_back_text(const std::string& box) {
   return kHeldBack + box + ", which has repeatedly died or hung in its steps, and will retry later";

@@ -83,7 +83,7 @@ bool Applier::needs_snapshot_at_exit() const {
   return plan().logging == Logging::Inputs && has_executed_ && !is_leveled();
 }
 
-std::string Applier::try_start() {
+Problem Applier::try_start() {
   const Wiring& wiring = machine_->wiring();
   const MachineState& state = machine_->state();
   // A switch is followed by the latest layout, which may have attributes for the new version.
@@ -91,7 +91,8 @@ std::string Applier::try_start() {
   const config::Attributes& attributes =
       (latest == box_.latest.spec.agents.end() ? wiring.agent : latest->second).attributes;
   const std::uint64_t suspect = base::text_hash(encode(attributes), code_.version);
-  if (box_.hold(wiring.group, suspect) > base::Duration()) return held_back_text(box_.settings.box);
+  if (box_.hold(wiring.group, suspect) > base::Duration())
+    return {Cause::HeldBack, held_back_text(box_.settings.box)};
   const bool logs_inputs = plan().logging == Logging::Inputs;
   Instance trial(plan(), box_.settings.find_kind(wiring.agent.type), [](std::string_view) {});
   if (logs_inputs) trial.load(instance_->snapshot());
@@ -99,9 +100,10 @@ std::string Applier::try_start() {
   const Step step = trial.run(Boot{attributes, machine_->disk(), state.incarnation, state.level},
                               state.timestamp.time);
   box_.quarantine.leave();
-  if (step.end != Step::End::Normal) return step.failure.empty() ? "crashed" : step.failure;
+  if (step.end != Step::End::Normal)
+    return {Cause::CannotStart, step.failure.empty() ? "crashed" : step.failure};
   if (logs_inputs != (dynamic_cast<const agent::Snapshotting*>(trial.agent()) != nullptr))
-    return "only one of the two versions is Snapshotting";
+    return {Cause::CannotStart, "only one of the two versions is Snapshotting"};
   return {};
 }
 
@@ -116,9 +118,8 @@ Step Applier::step_agent(const Input& input, const Machine& machine) {
     is_held_back_ = box_.hold(group, attributes_) > base::Duration();
     if (is_held_back_) {
       instance_->discard();
-      return {{},
-              Step::End::Failure,
-              held_back_text(box_.settings.box) + "; `ovid apply` can change its attributes"};
+      return Step::failed(Cause::HeldBack, held_back_text(box_.settings.box) +
+                                               "; `ovid apply` can change its attributes");
     }
   }
   box_.quarantine.enter({group, attributes_, machine_->state().steps, handler_of(input)},
@@ -191,7 +192,7 @@ bool Applier::defer(paxos::Slot slot, std::string_view text, const SwitchVersion
   // Code that cannot start where the leader's could must not go on from there alone.
   if (!is_deferring() && has_logged_version() &&
       (!next || next->code_hash == code_.hash || machine_->state().phase == Phase::New ||
-       try_start().empty()))
+       try_start().cause == Cause::None))
     return false;
   if (!is_deferring()) {
     needed_version_ = logged_version_;
@@ -237,7 +238,7 @@ Step Applier::follow(const Input& input, base::FieldReader& transcript, bool run
   Step logged;
   codec::take(transcript, logged);
   if (!transcript.ok()) throw std::runtime_error("the log of " + plan().agent + " lacks a step");
-  if (logged.failure.starts_with(kHeldBack)) {  // the leader has not run this step either
+  if (logged.cause == Cause::HeldBack) {  // the leader has not run this step either
     if (runs_agent) instance_->discard();
     return logged;
   }

@@ -148,7 +148,7 @@ class Applier {
   bool follows_other_code() const { return follows_other_code_; }
   std::uint64_t lineage() const { return execution_.lineage; }
   /// Starts a temporary agent from the saved state, without effects. Returns why that failed.
-  std::string try_start();
+  Problem try_start();
 
   // For the leader.
   /// The agent has already taken the steps of the batch that ends with this part.

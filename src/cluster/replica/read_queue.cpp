@@ -106,7 +106,7 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
                        step.operations[0].kind == Operation::Kind::Send &&
                        step.operations[0].id == port.value;
   if (step.end != Step::End::Failure && (!replies || step.end != Step::End::Normal))
-    step = {{}, Step::End::Failure, "must reply to a read-only call, and do nothing else"};
+    step = Step::failed(Cause::Other, "must reply to a read-only call, and do nothing else");
   if (box_.settings.observer) box_.settings.observer->stepped(machine, input, step, true);
   if (Tracer* tracer = applier_.tracer())
     tracer->read(machine, applier_.instance().agent(), from, input, step);

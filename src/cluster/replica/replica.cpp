@@ -447,6 +447,8 @@ void Replica::update_status() {
              .connected = state.channels.connected(),
              .code = gate_.status(*applier_)};
   if (status_.problem.empty()) status_.problem = applier_->move_problem();
+  status_.cause = state.cause;
+  if (state.cause == Cause::None && !status_.problem.empty()) status_.cause = Cause::Other;
 }
 
 const ReplicaStatus& Replica::report() {
@@ -455,7 +457,10 @@ const ReplicaStatus& Replica::report() {
   else if (const auto spec = box_.latest.spec.agents.find(box_.latest.groups.at(group_).agent);
            spec != box_.latest.spec.agents.end())
     status_.code.version = box_.settings.find_kind(spec->second.type)->version;
-  if (is_held_back()) status_.problem = held_back_text(box_.settings.box) + held_back_remedy();
+  if (is_held_back()) {
+    status_.cause = Cause::HeldBack;
+    status_.problem = held_back_text(box_.settings.box) + held_back_remedy();
+  }
   return status_;
 }
 

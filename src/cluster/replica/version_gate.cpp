@@ -40,27 +40,27 @@ void VersionGate::try_start(Applier& applier, bool about_to_lead) {
   // A group that has never started has no earlier version that could go on.
   if (state.version >= applier.code().version || state.phase == Phase::New) {
     tried_.reset();
-    return failure_.clear();
+    failure_ = {};
+    return;
   }
   const std::pair input(state.steps, box_.latest.version);
-  const bool is_new = tried_ != input || failure_.find(kHeldBack) != std::string::npos;
-  if (tried_ && !(is_new && (failure_.empty() ? about_to_lead : box_.now() >= retry_at_))) return;
+  const bool is_new = tried_ != input || failure_.cause == Cause::HeldBack;
+  if (tried_ && !(is_new && (has_failed() ? box_.now() >= retry_at_ : about_to_lead))) return;
   tried_ = input;
   retry_at_ = box_.now() + kTrialInterval;
-  const std::string why = applier.try_start();
-  if (why.empty()) return failure_.clear();
+  const Problem before = std::exchange(failure_, applier.try_start());
+  if (!has_failed()) return;
   box_.count_state("new version cannot start");
-  const std::string failure = fmt::format(
+  failure_.text = fmt::format(
       "version {} cannot start from the state that version {} has saved: {}",
-      applier.code().version, state.version, base::truncated(why, kTrialFailureBytesMax));
-  if (std::exchange(failure_, failure) != failure) applier.note(base::Severity::Error, failure);
+      applier.code().version, state.version, base::truncated(failure_.text, kTrialFailureBytesMax));
+  if (failure_.text != before.text) applier.note(base::Severity::Error, failure_.text);
 }
 
 bool VersionGate::is_due(const Applier& applier) const {
   const AgentVersion own = applier.code().version;
   const Voters& voters = applier.position().voters;
-  if (own <= applier.logged_version() || !failure_.empty() || !voters.contains(box_.self))
-    return false;
+  if (own <= applier.logged_version() || has_failed() || !voters.contains(box_.self)) return false;
   if (!tried_ && applier.machine().state().phase != Phase::New) return false;
   const std::size_t others = count_peers(applier, [own](const ReplicaStatus& peer) {
     return peer.code.version >= own && peer.code.failure.empty();
@@ -77,7 +77,7 @@ CodeStatus VersionGate::status(const Applier& applier) const {
           .lineage = applier.lineage(),
           .is_durable = is_durable(),
           .is_due = is_due(applier),
-          .failure = failure_};
+          .failure = failure_.text};
 }
 
 bool VersionGate::may_lead(const Applier& applier) const {
@@ -105,7 +105,7 @@ bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
     return peer.code.version == code.version && peer.code.hash != code.hash && peer.is_ready();
   };
   if (leads && applier.plan().logging == Logging::Effects && !applier.follows_other_code() &&
-      applier.machine().state().problem.starts_with(kCannotStart) &&
+      applier.machine().state().cause == Cause::CannotStart &&
       count_peers(applier, has_other_code) > 0)
     yields_until_ = box_.now() + kYieldFor;
   return box_.now() < yields_until_;
@@ -143,9 +143,9 @@ std::optional<BoxNumber> VersionGate::donor(const Applier& applier, const LogTai
   }
   // Before a switch, the snapshot must follow the last input of the old version.
   const bool is_switching = !leader && code.version > applier.logged_version() &&
-                            (is_due(applier) || !failure_.empty() ||
+                            (is_due(applier) || has_failed() ||
                              count_peers(applier, [](auto& peer) { return peer.code.is_due; }) > 0);
-  const bool has_failed_on_old_state = !failure_.empty() && !has_installed_;
+  const bool has_failed_on_old_state = has_failed() && !has_installed_;
   const bool is_full = applier.deferred_bytes() >
                        std::max(box_.settings.tuning.snapshot_bytes, applier.state_bytes());
   if (!applier.has_logged_version() && !is_switching && !has_failed_on_old_state && !is_full)

@@ -40,6 +40,7 @@ class VersionGate {
   template <typename Predicate>
   std::size_t count_peers(const Applier& applier, Predicate holds) const;
   bool should_adopt(const Applier& applier, const LogTail& tail, BoxNumber leader) const;
+  bool has_failed() const { return failure_.cause != Cause::None; }
   bool is_due(const Applier& applier) const;
   bool is_durable() const { return box_.platform->durable() >= installed_mark_; }
 
@@ -47,7 +48,7 @@ class VersionGate {
   const GroupId group_;
   std::optional<std::pair<std::uint64_t, Version>> tried_;  // the agent's steps, and the layout
   base::Time retry_at_{};
-  std::string failure_;
+  Problem failure_;                     // of the last trial
   base::Time adopt_at_ = base::kNever;  // the leader's snapshot
   base::Time yields_until_{};
   bool has_installed_ = false;

@@ -24,7 +24,7 @@ void GroupChecker::saw_layout(const cluster::Layout& layout) {
 void GroupChecker::saw_report(BoxNumber box, const cluster::Report& report) {
   reports_[box] = report;
   for (const auto& [id, status] : report.replicas) {
-    if (!status.problem.empty() && !status.problem.starts_with(cluster::kSwitching) &&
+    if (status.cause != cluster::Cause::None && status.cause != cluster::Cause::Switching &&
         layout_.groups.contains(id))
       broken(layout_.group_name(id) + " " + status.problem);
     Group& group = groups_[id];

@@ -155,6 +155,8 @@ void print_encodings() {
              cluster::kIdentityStream, cluster::kLayoutStream, cluster::ReplicaStore::kStreams,
              cluster::kFirstReplicaStream);
   fmt::print("codec: {}\n", cluster::tagged(cluster::Notices{1, 2, 3, {"a b", ""}}));
+  fmt::print("prefixes of causes: '{}', '{}', '{}'\n", cluster::kHeldBack, cluster::kCannotStart,
+             cluster::kSwitching);
   const Ballot low{1, {2}};
   const Ballot high{3, {4}};
   for (const Message& message :

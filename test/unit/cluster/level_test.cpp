@@ -54,6 +54,24 @@ TEST(Codec, ATruncatedRecordIsMalformed) {
   EXPECT_FALSE(decode<OldInner>("{ 1 } }"));
 }
 
+TEST(Codec, ARecordWithoutACauseGetsItFromItsText) {
+  using cluster::Cause;
+  const std::map<std::string, Cause> causes{
+      {"", Cause::None},
+      {"is held back on box a, which has died", Cause::HeldBack},
+      {"cannot start: is held back on box a", Cause::CannotStart},
+      {"is switching to version 2", Cause::Switching},
+      {"threw: cannot start: no", Cause::Other}};
+  for (const auto& [text, cause] : causes) {
+    const std::string step = "{ 0 3 " + encode(text) + " }";
+    EXPECT_EQ(decode<cluster::Step>(step).value().cause, cause) << text;
+    const std::string status = encode(cluster::ReplicaStatus{.problem = text});
+    EXPECT_EQ(decode<cluster::ReplicaStatus>(status).value().cause, cause) << text;
+    const std::string state = encode(cluster::MachineState{.problem = text});
+    EXPECT_EQ(decode<cluster::MachineState>(state).value().cause, cause) << text;
+  }
+}
+
 /// Records the level at which it got each call.
 class LevelProbe final : public agent::Agent, public agent::Snapshotting, public agent::Leveled {
  public:

@@ -68,7 +68,8 @@ TEST(Fence, AGroupThatIsHeldBackIsRefusedWithItsOwnRemedy) {
   cluster::Reports reports = grid['a'].supervisor->reports();
   EXPECT_EQ(cluster::fence_objection(grid.layout(), reports, group), "");
   for (auto& [box, report] : reports)
-    report.replicas[group] = {.id = report.replicas.at(group).id, .problem = "is held back"};
+    report.replicas[group] = {.id = report.replicas.at(group).id,
+                              .cause = cluster::Cause::HeldBack};
   test::contains(cluster::fence_objection(grid.layout(), reports, group), "held back on box a");
 }
 
