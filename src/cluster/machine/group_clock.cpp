@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/check.hpp"
+
 namespace ovid::cluster {
 namespace {
 
@@ -80,6 +82,34 @@ Timestamp fresh_timestamp(const Timestamp& last, const ClockRound& round, const 
   }
   add_indirect_anchors(next, round, voters);
   return next;
+}
+
+const Timestamp& TimestampChain::append_fresh(const Applied& applied, ClockRound round,
+                                              base::Duration unix_time, const Voters& voters) {
+  base::check(accepts_fresh(applied.is_drained), "no pending step can drop the anchors");
+  Timestamp before = latest(applied.timestamp);
+  if (state_ == State::Empty && before.anchors.contains(before.leader)) {
+    OrderedReading& ordered = predecessor_[before.leader];
+    for (const auto& [box, anchor] : before.anchors)
+      (box == before.leader ? ordered.reading : ordered.earlier[box]) = anchor.reading;
+  }
+  round.ordered.insert(predecessor_.begin(), predecessor_.end());
+  round.ordered[round.leader] = {round.ended, round.readings};
+  before.time.unix_time = std::max(before.time.unix_time, unix_time);
+  // This origin lets a group without a log continue after a restart.
+  if (!applied.uses_time && before.time.elapsed == base::Duration())
+    round.reached = before.time.elapsed = before.time.unix_time;
+  last_fresh_ = fresh_timestamp(before, round, voters);
+  state_ = State::Fresh;
+  base::check(last_fresh_.time.elapsed >= applied.timestamp.time.elapsed,
+              "a fresh timestamp continues the applied one");
+  return last_fresh_;
+}
+
+Timestamp TimestampChain::append_stale(const ClockReadings& readings, const Voters& voters) {
+  base::check(state_ != State::Empty, "the first timestamp of a term is fresh");
+  state_ = State::Stale;
+  return {.time = majority_time(last_fresh_, readings, voters)};
 }
 
 }  // namespace ovid::cluster

@@ -70,4 +70,36 @@ struct ClockRound {
 /// deadline that begins at this or an earlier timestamp end early.
 Timestamp fresh_timestamp(const Timestamp& last, const ClockRound& round, const Voters& voters);
 
+/// The timestamps that one term proposes. The invariant: a fresh timestamp counts from the anchors
+/// that the machine will have when it applies it. A step that asks for a stale time drops them, and
+/// the leader learns of that only by applying the step.
+class TimestampChain {
+ public:
+  /// Of the last timestamp. Only append_fresh() and append_stale() change it.
+  enum class State : std::uint8_t { Empty, Fresh, Stale };
+  /// What the leader's machine has applied.
+  struct Applied {
+    const Timestamp& timestamp;
+    bool uses_time = false;
+    bool is_drained = false;  ///< that includes every batch of this term
+  };
+
+  State state() const { return state_; }
+  /// The last timestamp whose anchors were known to be valid.
+  const Timestamp& latest(const Timestamp& applied) const {
+    return state_ == State::Fresh ? last_fresh_ : applied;
+  }
+  bool accepts_fresh(bool is_drained) const { return state_ == State::Fresh || is_drained; }
+  /// Precondition: accepts_fresh(). `unix_time` is what a majority is known to have reached.
+  const Timestamp& append_fresh(const Applied& applied, ClockRound round, base::Duration unix_time,
+                                const Voters& voters);
+  /// From readings of any age. Precondition: the chain is not empty.
+  Timestamp append_stale(const ClockReadings& readings, const Voters& voters);
+
+ private:
+  State state_ = State::Empty;
+  Timestamp last_fresh_;
+  std::map<BoxNumber, OrderedReading> predecessor_;  // the leader that this term took over from
+};
+
 }  // namespace ovid::cluster

@@ -5,6 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include "core/base/check.hpp"
+
 namespace ovid::cluster {
 namespace {
 
@@ -20,37 +22,48 @@ constexpr base::Duration kWallStepMin = std::chrono::seconds(1);
 
 }  // namespace
 
-void Timekeeper::expect_use() {
-  in_use_until_ = box_.now() + kInUseFor;
-}
-
-void Timekeeper::expect_step() {
-  needs_round_ = needs_round_ || box_.now() < in_use_until_ ||
-                 (state().uses_time && box_.now() >= round_at_ + kTimestampReuse &&
-                  box_.clocks.replies_within(voters(), kTimestampReuse));
-}
-
-agent::StepTime Timekeeper::estimate() const {
-  return majority_time(state().timestamp, box_.clocks.latest(), voters());
-}
-
-/// A group without rounds renews its anchors after a voter has restarted, or the wall clocks have
-/// been set forward. Otherwise a failover could lose time, or a restart could count the step.
-void Timekeeper::tick() {
-  if (box_.now() < round_at_ + kTick || !rounds_.empty() || !state().uses_time) return;
-  const std::map<BoxNumber, ClockAnchor>& anchors = state().timestamp.anchors;
+/// Anchors are renewed after a voter has restarted, or the wall clocks have been set forward.
+/// Otherwise a failover could lose time, or a restart could count the step.
+void Timekeeper::AnchorRenewal::review(const Timestamp& applied, const ClockReadings& latest,
+                                       const Voters& voters) {
+  const auto& anchors = applied.anchors;
   std::uint64_t unanchored = 0;
   std::size_t stepped = 0;
-  for (const auto& [box, now] : box_.clocks.latest()) {
-    if (!voters().contains(box)) continue;
+  for (const auto& [box, now] : latest) {
+    if (!voters.contains(box)) continue;
     const ClockReading then = anchors.contains(box) ? anchors.at(box).reading : ClockReading();
     if (then.incarnation != now.incarnation)
       unanchored += now.incarnation;
     else if ((now.wall - then.wall) - (now.monotonic - then.monotonic) > kWallStepMin)
       ++stepped;
   }
-  needs_anchors_ |= std::exchange(anchors_sought_, unanchored) != unanchored && unanchored != 0;
-  needs_anchors_ |= 2 * stepped > voters().size();
+  is_due |= std::exchange(sought, unanchored) != unanchored && unanchored != 0;
+  is_due |= 2 * stepped > voters.size();
+}
+
+void Timekeeper::AwaitedFollowers::record(std::set<BoxNumber> replied, base::Duration delay) {
+  const bool are_kept = !boxes.empty() && std::ranges::includes(replied, boxes);
+  if (!are_kept) boxes = std::move(replied);
+  waited = are_kept && delay > base::Duration() ? waited + delay : base::Duration();
+}
+
+void Timekeeper::expect_use() {
+  demand_.in_use_until = box_.now() + kInUseFor;
+}
+
+void Timekeeper::expect_step() {
+  demand_.is_wanted = demand_.is_wanted || box_.now() < demand_.in_use_until ||
+                      (state().uses_time && box_.now() >= demand_.last_round + kTimestampReuse &&
+                       box_.clocks.replies_within(voters(), kTimestampReuse));
+}
+
+agent::StepTime Timekeeper::estimate() const {
+  return majority_time(state().timestamp, box_.clocks.latest(), voters());
+}
+
+void Timekeeper::tick() {
+  if (box_.now() >= demand_.last_round + kTick && rounds_.empty() && state().uses_time)
+    renewal_.review(state().timestamp, box_.clocks.latest(), voters());
 }
 
 /// A group that is being restored begins with one voter, whose clocks nobody could outvote.
@@ -64,27 +77,27 @@ void Timekeeper::poll(std::size_t pending, bool has_room, bool is_drained) {
   deadline_ = base::kNever;
   if (is_stopped()) return rounds_.clear();
   const bool lacks_anchors =
-      state().uses_time && (needs_anchors_ || (is_drained && state().timestamp.anchors.empty()));
-  if (rounds_.empty() && (lacks_anchors || (!last_ && pending > 0))) needs_round_ = true;
-  const bool may_begin = needs_round_ && rounds_.size() < kRoundsMax;
-  if (may_begin && (box_.now() >= round_at_ + kRoundInterval || (rounds_.empty() && has_room))) {
+      state().uses_time && (renewal_.is_due || (is_drained && state().timestamp.anchors.empty()));
+  const bool is_first_batch = !has_timestamp() && pending > 0;
+  if (rounds_.empty() && (lacks_anchors || is_first_batch)) demand_.is_wanted = true;
+  const bool may_begin = demand_.is_wanted && rounds_.size() < kRoundsMax;
+  const base::Time next_round = demand_.last_round + kRoundInterval;
+  if (may_begin && (box_.now() >= next_round || (rounds_.empty() && has_room))) {
     const ClockReading own = box_.clocks.own();
     rounds_.push_back({box_.clocks.begin_round(voters()), own, box_.now(),
-                       follows_fresh_ ? last_->time.elapsed : state().timestamp.time.elapsed,
-                       pending});
-    round_at_ = box_.now();
-    needs_round_ = false;
+                       chain_.latest(state().timestamp).time.elapsed, pending});
+    demand_.last_round = box_.now();
+    demand_.is_wanted = false;
   } else if (may_begin) {
-    deadline_ = round_at_ + kRoundInterval;
+    deadline_ = next_round;
   }
   for (Round& round : rounds_)
-    if (!round.is_complete && !(round.is_complete = is_complete(round))) break;
+    if (!round.is_complete && !try_complete(round)) break;
 }
 
-/// A majority suffices, but the time loses what the anchors of its members lag. So a round briefly
-/// waits for the same followers as before, until they have cost kTick in a row. The first round of
-/// a term waits for all, as does one that only renews the anchors, or has to outvote a slow clock.
-bool Timekeeper::is_complete(Round& round) {
+/// The first round of a term waits for all voters, as does one that only renews the anchors, or has
+/// to outvote a slow clock.
+bool Timekeeper::awaits_all(const Round& round) const {
   ClockReadings readings = box_.clocks.since(round.number);
   const auto agreeing = std::ranges::count_if(readings, [this](const auto& each) {
     return voters().contains(each.first) && box_.clocks.agrees_with(each.first);
@@ -92,79 +105,71 @@ bool Timekeeper::is_complete(Round& round) {
   readings[box_.self] = box_.clocks.own();
   const bool loses_time =
       majority_time(state().timestamp, readings, voters()).elapsed + kTick < estimate().elapsed;
-  const bool wants_all =
-      !last_ || round.entries == 0 || 2 * (agreeing + 1) <= std::ssize(voters()) || loses_time;
+  return !has_timestamp() || round.entries == 0 || 2 * (agreeing + 1) <= std::ssize(voters()) ||
+         loses_time;
+}
+
+/// A majority suffices, but the time loses what the anchors of its members lag. So a round briefly
+/// waits for the same followers as before, until they have cost kTick in a row.
+bool Timekeeper::try_complete(Round& round) {
+  const ClockReadings readings = box_.clocks.since(round.number);
+  const bool wants_all = awaits_all(round);
   std::set<BoxNumber> replied;
   bool expects_more = false;
   for (const auto& [box, id] : voters()) {
     if (box == box_.self) continue;
     if (readings.contains(box))
       replied.insert(box);
-    else if (box_.up.contains(box) && (wants_all || awaited_.contains(box)))
+    else if (box_.up.contains(box) && (wants_all || awaited_.boxes.contains(box)))
       expects_more = state().uses_time;
   }
   if (2 * (replied.size() + 1) <= voters().size()) return false;
   if (!round.majority_at) round.majority_at = box_.now();
-  const base::Time limit = (wants_all ? round.began : *round.majority_at - waited_) + kTick;
+  const base::Time limit = (wants_all ? round.began : *round.majority_at - awaited_.waited) + kTick;
   if (expects_more && box_.now() < limit) {
     deadline_ = std::min(deadline_, limit);
     return false;
   }
-  const bool keeps_followers = !awaited_.empty() && std::ranges::includes(replied, awaited_);
-  if (!keeps_followers) awaited_ = std::move(replied);
-  const base::Duration delay = box_.now() - *round.majority_at;
-  waited_ = keeps_followers && delay > base::Duration() ? waited_ + delay : base::Duration();
-  return true;
-}
-
-ClockRound Timekeeper::readings_of(const Round& round) const {
-  ClockRound all{
-      box_.clocks.since(round.number), box_.self, round.own, box_.clocks.own(), round.reached,
-      box_.clocks.ordered(voters())};
-  all.ordered.insert(predecessor_.begin(), predecessor_.end());
-  all.ordered[box_.self] = {all.ended, all.readings};
-  return all;
+  awaited_.record(std::move(replied), box_.now() - *round.majority_at);
+  return round.is_complete = true;
 }
 
 std::optional<Timekeeper::Admission> Timekeeper::admit(std::size_t pending, bool is_drained) {
   if (is_stopped()) return Admission{pending};
-  if (rounds_.empty() && !needs_round_) return Admission{pending, stale_timestamp()};
+  if (rounds_.empty() && !demand_.is_wanted) return Admission{pending, stale_timestamp()};
   while (rounds_.size() > 1 && rounds_[1].is_complete) rounds_.pop_front();
-  // Whether a step has asked for a stale time is known only once it is applied.
-  if (rounds_.empty() || !rounds_.front().is_complete || (!follows_fresh_ && !is_drained))
+  if (rounds_.empty() || !rounds_.front().is_complete || !chain_.accepts_fresh(is_drained))
     return std::nullopt;
 
   const Round& round = rounds_.front();
-  Timestamp before = follows_fresh_ ? *last_ : state().timestamp;
-  if (!last_ && before.anchors.contains(before.leader)) {
-    OrderedReading& ordered = predecessor_[before.leader];
-    for (const auto& [box, anchor] : before.anchors)
-      (box == before.leader ? ordered.reading : ordered.earlier[box]) = anchor.reading;
-  }
-  ClockRound readings = readings_of(round);
-  before.time.unix_time = std::max(before.time.unix_time, estimate().unix_time);
-  // This origin lets a group without a log continue after a restart.
-  if (!state().uses_time && before.time.elapsed == base::Duration())
-    readings.reached = before.time.elapsed = before.time.unix_time;
-  last_ = fresh_timestamp(before, readings, voters());
-  follows_fresh_ = true;
-  stamped_at_ = box_.now();
-  needs_anchors_ = false;
-  if (round.entries > 0) anchors_sought_ = 0;
-  return Admission{round.entries, last_};
+  ClockRound readings{.readings = box_.clocks.since(round.number),
+                      .leader = box_.self,
+                      .began = round.own,
+                      .ended = box_.clocks.own(),
+                      .reached = round.reached,
+                      .ordered = box_.clocks.ordered(voters())};
+  const TimestampChain::Applied applied{state().timestamp, state().uses_time, is_drained};
+  demand_.last_timestamp = box_.now();
+  renewal_.is_due = false;
+  if (round.entries > 0) renewal_.sought = 0;
+  return Admission{round.entries, chain_.append_fresh(applied, std::move(readings),
+                                                      estimate().unix_time, voters())};
 }
 
 void Timekeeper::taken(std::size_t entries) {
+  base::check(rounds_.empty() || entries <= rounds_.front().entries,
+              "a fresh timestamp covers only entries that arrived before its round");
   for (Round& round : rounds_) round.entries -= std::min(round.entries, entries);
   while (!rounds_.empty() && rounds_.front().entries == 0) rounds_.pop_front();
 }
 
+/// Nullopt if the batch may share the timestamp of the one before.
 std::optional<Timestamp> Timekeeper::stale_timestamp() {
-  if (!last_ ||
-      (!std::exchange(follows_fresh_, false) && box_.now() < stamped_at_ + kTimestampReuse))
-    return std::nullopt;
-  stamped_at_ = box_.now();
-  return Timestamp{.time = majority_time(*last_, box_.clocks.latest(), voters())};
+  const bool is_recent = chain_.state() == TimestampChain::State::Stale &&
+                         box_.now() < demand_.last_timestamp + kTimestampReuse;
+  if (!has_timestamp() || is_recent) return std::nullopt;
+  demand_.last_timestamp = box_.now();
+  return chain_.append_stale(box_.clocks.latest(), voters());
 }
 
 }  // namespace ovid::cluster

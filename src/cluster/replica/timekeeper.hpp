@@ -2,11 +2,20 @@
 
 // Decides when a leader reads the voters' clocks, and gives its batches their timestamps. Only
 // inputs whose steps are likely to ask for the time wait for readings (docs/internals/time.md).
+//
+// A round of readings passes through these states:
+//
+//   wanted     set by expect_step() and expect_timer(), or by poll() for the sake of anchors
+//   begun      by poll(); it covers the entries that are pending at that moment
+//   complete   by poll(), once a majority and the awaited followers have replied
+//   gone       by taken(), once its entries are proposed, or by admit() if a later one is complete
+//
+// While there is a round, every batch waits for one and gets a fresh timestamp. TimestampChain
+// keeps deadlines from ending early. The heuristics affect only latency, and how late the time is.
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <optional>
 #include <set>
 
@@ -24,7 +33,7 @@ class Timekeeper {
   /// An entry is pending that makes the agent take a step.
   void expect_step();
   /// The same for a timer.
-  void expect_timer() { needs_round_ |= state().uses_time; }
+  void expect_timer() { demand_.is_wanted |= state().uses_time; }
   void tick();
   /// Begins a round for the pending entries if they need one. `has_room`: for another batch.
   void poll(std::size_t pending, bool has_room, bool is_drained);
@@ -56,27 +65,45 @@ class Timekeeper {
     bool is_complete = false;
   };
 
+  /// Heuristic: when steps get a new round, or a new timestamp without one.
+  struct Demand {
+    bool is_wanted = false;     // a round, until it begins
+    base::Time in_use_until{};  // every step wants one
+    base::Time last_round{};
+    base::Time last_timestamp{};
+  };
+
+  /// Heuristic: when a group without steps gets a round, to renew its anchors.
+  struct AnchorRenewal {
+    bool is_due = false;       // until the next fresh timestamp
+    std::uint64_t sought = 0;  // the sum of the incarnations for which it was last tried
+
+    void review(const Timestamp& applied, const ClockReadings& latest, const Voters& voters);
+  };
+
+  /// Heuristic: whom a round waits for after a majority has replied.
+  struct AwaitedFollowers {
+    std::set<BoxNumber> boxes{};  // whose readings have set the time lately
+    base::Duration waited{};      // for them, since they last were the first to reply
+
+    void record(std::set<BoxNumber> replied, base::Duration delay);
+  };
+
   const MachineState& state() const { return applier_.machine().state(); }
   const Voters& voters() const { return applier_.position().voters; }
-  bool is_complete(Round& round);
-  ClockRound readings_of(const Round& round) const;
+  bool has_timestamp() const { return chain_.state() != TimestampChain::State::Empty; }
+  bool awaits_all(const Round& round) const;
+  bool try_complete(Round& round);
   std::optional<Timestamp> stale_timestamp();
 
   Context& box_;
   const Applier& applier_;
-  std::optional<Timestamp> last_;  // the last fresh one that this term has proposed
-  bool follows_fresh_ = false;     // the last batch had it
-  std::deque<Round> rounds_;       // while there are any, every batch waits for one
-  std::map<BoxNumber, OrderedReading> predecessor_;  // the leader that this term took over from
-  std::set<BoxNumber> awaited_;  // the followers whose readings have set the time lately
-  base::Duration waited_{};      // for them, since they last were the first to reply
-  base::Time round_at_{};        // when the latest round began
-  base::Time stamped_at_{};      // when the time was last chosen
-  base::Time in_use_until_{};
-  base::Time deadline_ = base::kNever;
-  bool needs_round_ = false;
-  bool needs_anchors_ = false;
-  std::uint64_t anchors_sought_ = 0;  // the incarnations for which that was last tried
+  TimestampChain chain_;
+  std::deque<Round> rounds_;            // oldest first
+  base::Time deadline_ = base::kNever;  // of the next poll()
+  Demand demand_;
+  AnchorRenewal renewal_;
+  AwaitedFollowers awaited_;
 };
 
 }  // namespace ovid::cluster
