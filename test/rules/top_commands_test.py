@@ -114,7 +114,8 @@ class CheckTest(CommandsTest):
         calls = self.calls()
         self.assertIn("-Dlong_tests=true", calls[0])
         self.assertIn(self.stage(
-            "long", "--setup all --suite long --no-suite planted --no-suite timed"), calls)
+            "long", "--setup all --suite long --no-suite planted --no-suite timed "
+                    "--no-suite upgrade"), calls)
         self.assertEqual(calls[-2:], ["ninja -C build-asan",
                                       self.stage("sanitizers", "--no-rebuild", "build-asan")])
 
@@ -128,6 +129,11 @@ class CheckTest(CommandsTest):
                                 "--test-args --seconds 5880 --first-seed 7")])
         self.run_command("check", "--all", CHECK_MINUTES="1")
         self.assertIn("--seconds 60 --first-seed", self.calls()[-1])
+
+    def test_all_upgrades_from_the_previous_release(self) -> None:
+        self.run_command("check", "--all")
+        self.assertIn(self.stage("upgrade", "--no-rebuild --setup all --suite upgrade"),
+                      self.calls())
 
     def test_each_run_of_all_has_other_seeds(self) -> None:
         first, second = (re.findall(r"first seed +(\d+)", self.run_command("check", "--all"))

@@ -1,5 +1,8 @@
 """The ways in which a workload reaches the store. A client has at most one open request, and
 never repeats it. `receive` returns the fields that the reply adds to the operation."""
+import contextlib
+import itertools
+import random
 import select
 import subprocess
 
@@ -135,3 +138,31 @@ class RedisClient:
         if self.connection:
             self.connection.close()
         self.connection, self.greeted = None, False
+
+
+class RepeatingClients:
+    """For each box and each of a subclass's `steps()`, a Redis client that repeats the step and
+    reconnects. Each of `tasks()` runs in a thread of its own until `stopping` is set."""
+
+    def __init__(self, cluster, gateways, stopping, seed):
+        self.cluster, self.gateways, self.stopping, self.seed = cluster, gateways, stopping, seed
+        self.numbers = itertools.count()
+
+    def tasks(self):
+        return [lambda box=box, step=step: self.repeat(box, step) for box in self.gateways
+                for step in self.steps()]
+
+    def connect(self, box):
+        with self.cluster.on_machine(box):
+            return Redis(*self.gateways[box], timeout=15)
+
+    def repeat(self, box, step):
+        rng = random.Random(f"{self.seed} {box} {step.__name__}")
+        while not self.stopping.wait(0.1):
+            with contextlib.suppress(OSError), self.connect(box) as client:
+                while not self.stopping.wait(rng.uniform(0, 0.1)):
+                    try:
+                        step(client, box, rng)
+                    except ReplyError as error:
+                        if str(error).split()[0] not in RedisClient.ERRORS:
+                            raise

@@ -1,47 +1,26 @@
 """The workload of `chaos.py locks`: clients of all boxes contend for a lock, and pass jobs through
 a queue. All run on one machine, so they share a monotonic clock."""
 import collections
-import contextlib
-import itertools
-import random
 import time
 
+from clients import RepeatingClients
 from support import has_scripts
-from support.resp import Redis, ReplyError
+from support.resp import ReplyError
 
 LEASE_S = 1.5
 RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"
 QUEUE = "{jobs}queue"
 
 
-class LocksAndJobs:
-    """Each of `tasks()` runs in a thread of its own until `stopping` is set."""
-
-    def __init__(self, cluster, gateways, stopping, seed):
-        self.cluster, self.gateways, self.stopping, self.seed = cluster, gateways, stopping, seed
-        self.numbers = itertools.count()
+class LocksAndJobs(RepeatingClients):
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
         self.holdings = []  # (from, until, token)
         self.pushes = {}  # by job: True if acknowledged, False if refused, None if unknown
         self.taken = []  # (job, list)
 
-    def tasks(self):
-        return [lambda box=box, step=step: self.repeat(box, step) for box in self.gateways
-                for step in (self.hold_lock, self.push_job, self.take_job)]
-
-    def connect(self, box):
-        with self.cluster.on_machine(box):
-            return Redis(*self.gateways[box], timeout=15)
-
-    def repeat(self, box, step):
-        rng = random.Random(f"{self.seed} {box} {step.__name__}")
-        while not self.stopping.wait(0.1):
-            with contextlib.suppress(OSError), self.connect(box) as client:
-                while not self.stopping.wait(rng.uniform(0, 0.1)):
-                    try:
-                        step(client, box, rng)
-                    except ReplyError as error:
-                        if str(error).split()[0] not in ("CLUSTERDOWN", "NOTEXECUTED", "TIMEOUT"):
-                            raise
+    def steps(self):
+        return self.hold_lock, self.push_job, self.take_job
 
     def hold_lock(self, client, box, rng):
         """The lease counts from the request. Every other holder lets it run out, and without

@@ -194,8 +194,12 @@ class RollingRestart(ServiceNemesis):
         self.outages = []
 
     def restart_next(self):
-        box, began = self.boxes[len(self.outages) % len(self.boxes)], time.monotonic_ns()
-        self._stop([box], signal.SIGTERM, "terminations")
+        self.restart_box(self.boxes[len(self.outages) % len(self.boxes)],
+                         lambda box: self._stop([box], signal.SIGTERM, "terminations"))
+
+    def restart_box(self, box, stop):
+        began = time.monotonic_ns()
+        stop(box)
         time.sleep(self.interval())
         self.settle()
         self.outages.append((box, began, time.monotonic_ns()))

@@ -7,11 +7,11 @@ import re
 import subprocess
 import unittest
 
+from releases import MixedService
 from support import OVID, ROOT, TIMEOUT, has_scripts, isolate
 from support.cluster import OPERATOR
 from support.configurations import store_service
 from support.resp import ReplyError
-from support.service import Service
 from support.service_case import ServiceCase
 
 PROGRAMS = {"old": OVID, "new": os.path.abspath(os.environ["OVID_NEXT"])}
@@ -29,25 +29,14 @@ ovid() { echo y | "$OVID" "$@"; }
 """
 
 
-class Store(Service):
-    """Each box, and the operator, has its own version installed."""
-
+class Store(MixedService):
     file = "store.toml"
 
     def __init__(self):
-        super().__init__()
-        self.installed = dict.fromkeys([*BOXES, OPERATOR], "old")
         settings = store_service()
         for table in (settings["boxes"], settings["gateways"]["redis"]["listen"]):
             table.update({name: table.pop(letter) for name, letter in zip(BOXES, "abc")})
-        self.configure(settings, self.file)
-
-    def command(self, name, arguments):
-        return [PROGRAMS[self.installed[name]], *arguments]
-
-    def levels(self):
-        status = self.status()
-        return status["level"], [box["max_level"] for box in status["boxes"]]
+        super().__init__(settings, PROGRAMS)
 
     def files(self, box):
         return {path: path.read_bytes() for path in self.data(box).rglob("*") if path.is_file()}

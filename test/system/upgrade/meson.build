@@ -20,6 +20,11 @@ test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade
 test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
   suite: 'sim', timeout: 900)
 
+# Its first run builds the previous release.
+test('upgrade previous release', python, args: ['-B', files('previous_release_test.py')],
+  env: {'OVID': ovid.full_path()}, depends: ovid, suite: ['long', 'upgrade'], is_parallel: false,
+  timeout: 1800)
+
 # The build directory holds the headers of the next release, which this program must not see.
 formats = executable('formats', 'formats.cpp', override_options: test_options,
   implicit_include_directories: false,

@@ -1,0 +1,65 @@
+"""The program of the previous release, and a service whose boxes run different programs."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+from support import OVID, ROOT, require_programs, skip
+from support.cluster import OPERATOR
+from support.service import Service
+
+PREVIOUS = "04cb7be606f2d463e6955d8d50a78b135ceb4434"  # 0.3.0
+
+
+class MixedService(Service):
+    """Each box, and the operator, has one of `programs` installed; at first the "old" one."""
+
+    def __init__(self, settings, programs):
+        super().__init__()
+        self.programs = programs
+        self.installed = dict.fromkeys([*settings["boxes"], OPERATOR], "old")
+        self.configure(settings, self.file)
+
+    def command(self, name, arguments):
+        return [self.programs[self.installed[name]], *arguments]
+
+    def levels(self):
+        """The level of the grid, and the highest one of each box."""
+        status = self.status()
+        return status["level"], [box["max_level"] for box in status["boxes"]]
+
+
+def succeeds(*command):
+    return subprocess.run(command, capture_output=True).returncode == 0
+
+
+def build(commit, program):
+    """Builds only `ovid`, and keeps nothing else."""
+    environment = {name: value for name, value in os.environ.items()
+                   if name != "MALLOC_PERTURB_"}  # Meson sets it, and it slows the compiler
+    with tempfile.TemporaryDirectory() as source:
+        for command in (["git", "-C", ROOT, "archive", "--output", f"{source}/source.tar", commit],
+                        ["tar", "-xf", "source.tar"],
+                        ["meson", "setup", "build", "-Dtests=disabled", "-Dpython=disabled"],
+                        ["ninja", "-C", "build", "ovid"]):
+            subprocess.run(command, cwd=source, env=environment, check=True)
+        program.parent.mkdir(parents=True, exist_ok=True)
+        os.replace(shutil.copy(f"{source}/build/ovid", f"{program}.partial"), program)
+
+
+def previous_release():
+    """$OVID_PREVIOUS, or else a build that is cached in the directory of $OVID. Skips the test
+    program if the history lacks the release."""
+    if given := os.environ.get("OVID_PREVIOUS"):
+        if not shutil.which(program := os.path.abspath(given)):
+            raise SystemExit(f"OVID_PREVIOUS: {program} is not an executable file")
+        return program
+    program = pathlib.Path(OVID).parent / "releases" / PREVIOUS[:8] / "ovid"
+    if not (program.exists() and succeeds(program, "--version")):  # its libraries may be gone
+        require_programs("git", "tar", "meson", "ninja")
+        if not succeeds("git", "-C", ROOT, "cat-file", "-e", PREVIOUS + "^{commit}"):
+            skip(f"commit {PREVIOUS[:8]} is not in this checkout; use a full clone, or set "
+                 "OVID_PREVIOUS to its program")
+        build(PREVIOUS, program)
+    return str(program)
