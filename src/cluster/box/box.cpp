@@ -27,10 +27,10 @@ constexpr int kQuietTicks = 5;
 Box::Box(Settings given)
     : Context(std::move(given)),
       fingerprint_(fingerprint_of(settings.spec)),
-      peers_(*this, [this](BoxNumber to, std::string_view text) {
+      peers_(*this, up_, [this](BoxNumber to, std::string_view text) {
         effects_->send(agent::Address{{to}, place_}, text);
       }) {
-  latest.spec = settings.spec;
+  latest_.spec = settings.spec;
 }
 
 void Box::step(const agent::Event& event, agent::Effects& effects) {
@@ -84,7 +84,7 @@ void Box::start(const agent::Start& start) {
   if (stored.grid == 0) return;
   if (const std::string missing = missing_type(stored.spec); !missing.empty())
     throw std::runtime_error(missing);
-  latest = std::move(stored);
+  latest_ = std::move(stored);
   update_pledge();  // an older program may have stored the layout
   warn_of_file();
   replicas_.recover();
@@ -134,7 +134,8 @@ void Box::perform(agent::Effect effect) {
 }
 
 void Box::post_durably(BoxNumber to, std::string message) {
-  held_.push_back({platform->written(), to, std::move(message)});
+  held_.push_back({{}, to, std::move(message)});
+  held_.back().writes.arm(*platform);
 }
 
 void Box::receive(BoxNumber from, std::string_view text) {
@@ -221,15 +222,14 @@ void Box::adopt(Layout next) {
     throw std::runtime_error(missing);
   require_scripts(next, settings);
   script_obstacles_ = script_obstacles(next, settings);
-  const Version before = std::exchange(latest, std::move(next)).version;
+  const Version before = std::exchange(latest_, std::move(next)).version;
   platform->replace(kLayoutStream, encode(latest));
   update_pledge();
-  layout_mark_ = platform->written();
+  layout_written_.arm(*platform);
   if (before == 0) warn_of_file();
   peers_.review();
   generations_->review();
-  if (platform->durable() >= fallback_mark_)
-    peers_.spread_layout();  // before any call that it routes
+  if (fallback_written_.passed()) peers_.spread_layout();  // before any call that it routes
   replicas_.update(before, generations_->store());
   for (auto& [group, replica] : replicas_.all())
     if (Term* term = replica.term()) term->configure(latest);
@@ -268,12 +268,12 @@ void Box::shut_down(std::function<bool()> has_requests) {
 }
 
 void Box::continue_shutdown() {
-  if (!shutdown_mark_) {
+  if (!applied_at_shutdown_.is_armed()) {
     for (auto& [group, replica] : replicas_.all()) replica.write_decisions();
-    shutdown_mark_ = platform->written();
+    applied_at_shutdown_.arm(*platform);
   }
   if (drain_until_ != base::kNever) {
-    const bool is_synced = platform->durable() >= *shutdown_mark_;
+    const bool is_synced = applied_at_shutdown_.passed();
     const bool is_drained = is_synced && !router_.has_calls() && parked.empty() &&
                             !(has_requests_ && has_requests_()) &&
                             std::ranges::all_of(replicas_.all(), [](const auto& each) {
@@ -296,13 +296,11 @@ void Box::continue_shutdown() {
 bool Box::work(const StoreStamp& stamp) {
   if (fallback_layout_) {
     platform->replace(kLayoutStream, encode(latest));
-    fallback_mark_ = platform->written();
+    fallback_written_.arm(*platform);
     adopt(*std::exchange(fallback_layout_, std::nullopt));
   }
-  if (platform->durable() < fallback_mark_) return false;
-  const auto can_release = [&] {
-    return !held_.empty() && held_.front().mark <= platform->durable();
-  };
+  if (!fallback_written_.passed()) return false;
+  const auto can_release = [&] { return !held_.empty() && held_.front().writes.passed(); };
   for (; can_release(); held_.pop_front()) post(held_.front().to, std::move(held_.front().message));
   router_.flush();
   receive_local();
@@ -310,8 +308,7 @@ bool Box::work(const StoreStamp& stamp) {
     if (const Layout* decided = replica->layout(); decided && decided->version > latest.version)
       adopt(*decided);
   // A change waits neither for a box that is down, nor for a disk that is blocked.
-  const bool has_layout =
-      platform->durable() >= layout_mark_ || disk_.health() == DiskHealth::Blocked;
+  const bool has_layout = layout_written_.passed() || disk_.health() == DiskHealth::Blocked;
   if (drained_ < latest.version && has_layout && router_.drained()) {
     drained_ = latest.version;
     needs_report_ = true;
@@ -379,7 +376,7 @@ void Box::publish(const StoreStamp& stamp) {
   own.levels = settings.levels;
   own.release = settings.release;
   own.level = latest.grid != 0 ? latest.level : Level{0};
-  own.pledged = generations_->pledge() != 0 && platform->durable() >= layout_mark_;
+  own.pledged = generations_->pledge() != 0 && layout_written_.passed();
   own.disk = disk_.health();
   own.stopping = stopping;
   if (replicas_.term(latest.controller())) own.clock_offsets = clocks.offsets();

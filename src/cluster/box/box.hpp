@@ -45,7 +45,7 @@ class Box final : public Supervisor, private Context {
 
  private:
   struct Held {
-    std::uint64_t mark;
+    Barrier writes;
     BoxNumber to;
     std::string message;
   };
@@ -90,9 +90,9 @@ class Box final : public Supervisor, private Context {
   std::deque<std::string> typed_;  // entries for the interactive agent
   // Decided by this box alone, because there is no controller: at founding, or to rebuild it.
   std::optional<Layout> fallback_layout_;
-  std::uint64_t layout_mark_ = 0;
-  // No log has the fallback layout, so no peer may see it before the store is durable up to here.
-  std::uint64_t fallback_mark_ = 0;
+  Barrier layout_written_;
+  // No log has the fallback layout, so no peer may see it before this has passed.
+  Barrier fallback_written_;
   Version drained_ = 0;
   bool needs_review_ = true;
   bool needs_report_ = true;
@@ -102,8 +102,8 @@ class Box final : public Supervisor, private Context {
   base::Time tick_at_{};
   base::Time wake_at_ = base::kNever;
   std::function<bool()> has_requests_;
-  base::Time drain_until_ = base::kNever;       // set during the first phase of a shutdown
-  std::optional<std::uint64_t> shutdown_mark_;  // covers what was applied when the shutdown began
+  base::Time drain_until_ = base::kNever;  // set during the first phase of a shutdown
+  Barrier applied_at_shutdown_;            // the decisions until then
   bool may_exit_ = false;
 };
 

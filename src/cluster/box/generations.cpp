@@ -28,13 +28,13 @@ Generations::Generations(Context& box, const Layout& stored)
       identity_.sightings[{peer->second, seen.store, box.self}] = {seen.generation};
   stamp_ = {identity_.store, box.incarnation};
   write();
-  start_mark_ = mark_;
+  first_write_ = last_write_;
 }
 
 void Generations::write() {
-  has_new_data_ |= mark_ > 0 && box_.platform->written() > mark_;
+  has_new_data_ |= last_write_.has_later_writes();
   box_.platform->replace(kIdentityStream, encode(identity_));
-  mark_ = box_.platform->written();
+  last_write_.arm(*box_.platform);
   has_changed_ = false;
 }
 
@@ -43,8 +43,8 @@ void Generations::set_pledge(Level level) {
 }
 
 const StoreStamp* Generations::stamp() {
-  if (!rolled_back()) return box_.platform->durable() >= start_mark_ ? &stamp_ : nullptr;
-  if (box_.platform->durable() < mark_) return nullptr;
+  if (!rolled_back()) return first_write_.passed() ? &stamp_ : nullptr;
+  if (!last_write_.passed()) return nullptr;
   throw std::runtime_error(fmt::format(
       "the data directory of box {} is an older copy, or another copy of it has run elsewhere: box "
       "{} has seen a later state of it. Stop any other process of this box. Start it with the "
@@ -154,10 +154,10 @@ void Generations::compare(const SightingKey& key, const Generation& seen) {
 
 void Generations::tick() {
   if (++ticks_ % kGenerationTicks != 0) return;
-  if (std::exchange(has_new_data_, false) || box_.platform->written() > mark_) {
+  if (std::exchange(has_new_data_, false) || last_write_.has_later_writes()) {
     for (auto& [peer, session] : sessions_) session.due = true;
     has_changed_ |= !sessions_.empty();
-    mark_ = box_.platform->written();
+    last_write_.arm(*box_.platform);
   }
   must_persist_ |= has_changed_;
 }

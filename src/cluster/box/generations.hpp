@@ -18,6 +18,7 @@
 #include <set>
 
 #include "cluster/box/box_store.hpp"
+#include "cluster/replica/barrier.hpp"
 
 namespace ovid::cluster {
 
@@ -70,8 +71,8 @@ class Generations {
   BoxIdentity identity_;
   StoreStamp stamp_;
   std::map<BoxNumber, Session> sessions_;
-  std::uint64_t start_mark_ = 0;
-  std::uint64_t mark_ = 0;     // of the last write
+  Barrier first_write_;
+  Barrier last_write_;
   bool has_unsent_ = false;    // in some session
   bool has_changed_ = false;   // a sighting is not written
   bool must_persist_ = false;  // in this turn

@@ -30,7 +30,7 @@ Report changes_since(const Report& before, Report now) {
 
 void Peers::down(BoxNumber peer) {
   sessions_.erase(peer);
-  box_.up.erase(peer);
+  reports_.erase(peer);
 }
 
 bool Peers::is_member(BoxNumber peer, const Report& report) const {
@@ -63,9 +63,9 @@ void Peers::hear(BoxNumber peer, Report report) {
         "ignoring box " + base::shown(report.box) +
             ": its data belongs to another grid; check the data directories of both boxes"});
   if (is_member(peer, report))
-    box_.up[peer] = report;
+    reports_[peer] = report;
   else
-    box_.up.erase(peer);
+    reports_.erase(peer);
   known = std::move(report);
 }
 
@@ -108,7 +108,7 @@ void Peers::complete(BoxNumber peer, Report& report) {
 }
 
 void Peers::publish(const Report& own) {
-  Report& published = box_.up[box_.self];
+  Report& published = reports_[box_.self];
   std::string update;
   if (published != own) {
     update = tagged(changes_since(published, own));

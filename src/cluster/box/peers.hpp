@@ -19,7 +19,9 @@ namespace ovid::cluster {
 class Peers {
  public:
   using Send = std::function<void(BoxNumber, std::string_view)>;
-  Peers(Context& box, Send send) : box_(box), send_(std::move(send)) {}
+  /// Maintains `reports`, which is what Context::up shows.
+  Peers(Context& box, Reports& reports, Send send)
+      : box_(box), reports_(reports), send_(std::move(send)) {}
 
   void up(BoxNumber peer) { sessions_[peer] = {}; }
   void down(BoxNumber peer);
@@ -60,6 +62,7 @@ class Peers {
   bool is_member(BoxNumber peer, const Report& report) const;
 
   Context& box_;
+  Reports& reports_;
   Send send_;
   std::map<BoxNumber, Session> sessions_;
 };

@@ -67,6 +67,8 @@ struct Code {
 class Context : public base::RandomSource {
  public:
   explicit Context(Settings given) : settings(std::move(given)) {}
+  Context(const Context&) = delete;
+  Context& operator=(const Context&) = delete;
 
   /// To any box, this one included. Dropped if the box is down.
   virtual void post(BoxNumber to, std::string message) = 0;
@@ -107,12 +109,16 @@ class Context : public base::RandomSource {
   std::uint64_t incarnation = 0;
   bool stopping = false;       ///< see Supervisor::shut_down
   base::Duration turn_cost{};  ///< of the steps since the end of the turn began
-  Layout latest;
-  Reports up;
+  const Layout& latest = latest_;
+  const Reports& up = up_;  ///< of the boxes that are up, this one included
   TransferBudget transfers;
   ParkedReplies parked;
   Quarantine quarantine;
   BoxClocks clocks{*this};
+
+ protected:
+  Layout latest_;
+  Reports up_;
 
  private:
   std::uint64_t draws_ = 0;

@@ -11,13 +11,6 @@ constexpr std::size_t kSlotOverheadBytes = 128;
 
 }  // namespace
 
-void LogTail::reset(paxos::Slot first, std::uint64_t digest) {
-  first_ = first;
-  positions_ = {{0, digest}};
-  bytes_ = 0;
-  agrees_.clear();
-}
-
 void LogTail::add(std::size_t bytes, std::uint64_t digest) {
   positions_.push_back({bytes + kSlotOverheadBytes, digest});
   bytes_ += positions_.back().bytes;

@@ -16,9 +16,9 @@ namespace ovid::cluster {
 
 class LogTail {
  public:
-  LogTail(Context& box, GroupId group) : box_(box), group_(group) {}
+  LogTail(Context& box, GroupId group, paxos::Slot first, std::uint64_t digest)
+      : box_(box), group_(group), first_(first), positions_{{0, digest}} {}
 
-  void reset(paxos::Slot first, std::uint64_t digest);
   void add(std::size_t bytes, std::uint64_t digest);
   paxos::Slot first() const { return first_; }
   /// The first slot that is not applied.
@@ -44,7 +44,7 @@ class LogTail {
 
   Context& box_;
   GroupId group_;
-  paxos::Slot first_ = paxos::kFirstSlot;
+  paxos::Slot first_;
   std::deque<Applied> positions_;  // before first_, and after each slot
   std::size_t bytes_ = 0;
   std::map<BoxNumber, std::pair<paxos::Slot, bool>> agrees_;  // the last comparison with each voter

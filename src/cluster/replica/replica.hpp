@@ -1,32 +1,39 @@
 #pragma once
 
-// One member of a group on one box. It connects Paxos to the box's store and peers, and keeps up
-// with the group by log or by snapshot.
+// One member of a group on one box: its lifecycle, and the order in which its parts act.
+//
+//   Empty   ---load(): the first snapshot, its own or a peer's, is written---> Running
+//   Empty   ---recover()---> Running, or Dormant if its agent is held back
+//   Dormant ---tick(): the hold has expired---> Running
+//   Running ---load(): a peer's snapshot is written---> Running
+//
+// A running replica leads while it has a Term: from update_term() to end_term(). CatchUp and
+// Shutdown have states of their own. See docs/internals/replication-protocol.md.
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
+#include "cluster/replica/barrier.hpp"
+#include "cluster/replica/catch_up.hpp"
 #include "cluster/replica/election.hpp"
 #include "cluster/replica/log_tail.hpp"
 #include "cluster/replica/replica_store.hpp"
+#include "cluster/replica/replicated_log.hpp"
+#include "cluster/replica/status_reporter.hpp"
 #include "cluster/replica/term.hpp"
-#include "cluster/replica/transfer.hpp"
 #include "cluster/replica/version_gate.hpp"
-#include "paxos/member.hpp"
 
 namespace ovid::cluster {
 
-class Replica final : private paxos::Outside {
+class Replica {
  public:
-  /// Without a call of found() or recover(), it waits for a snapshot from a peer. A group without a
-  /// log never touches the store.
+  /// Without a call of found() or recover(), it waits for a snapshot from a peer.
   Replica(Context& box, ReplicaStore store);
   void found(const Voters& voters, const Image& image);
   void recover();
@@ -47,11 +54,8 @@ class Replica final : private paxos::Outside {
   base::Time deadline() const;
 
   /// For a box that is stopping: nothing is left to hand over, or to commit as the leader.
-  bool is_handed_over() const {
-    return !election_.awaits_successor(status_) && (!term_ || term_->is_idle());
-  }
-  /// Decisions need no sync for safety, so they usually wait for the next vote or tick.
-  void write_decisions() { member_.journal().write(*this); }
+  bool is_handed_over() const;
+  void write_decisions() { log_.write_decisions(); }
   /// The last phase of a shutdown. Called in every turn; the box exits once all return true.
   bool prepare_exit();
 
@@ -59,113 +63,86 @@ class Replica final : private paxos::Outside {
   const GroupMetrics& metrics() const { return metrics_; }
   agent::StreamId first_stream() const { return store_.first(); }
   /// Null unless it leads.
-  Term* term() { return term_ ? &*term_ : nullptr; }
+  Term* term();
   /// The layout that its log has reached; null while it has no state.
-  const Layout* layout() const { return applier_ ? &applier_->machine().wiring().layout : nullptr; }
+  const Layout* layout() const;
 
  private:
-  /// What it has read from the store, and not replayed because its agent is held back.
+  /// It has no state, and does not vote.
+  struct Empty {};
+
+  /// It holds what it has read from the store, and does not vote.
   struct Dormant {
     base::Rope snapshot;
     std::vector<std::string> journal;
   };
 
-  /// The latest run of consecutive slots that a voter has accepted from this replica.
-  struct Votes {
-    paxos::Ballot ballot{};
-    paxos::Slot first = 0;
-    paxos::Slot end = 0;
+  struct Running {
+    Running(Context& box, GroupId group, base::Rope snapshot);
+    const LogPosition& position() const { return applier.position(); }
+
+    Applier applier;            ///< never ahead of the learner
+    LogTail tail;               ///< ends where the applier is; the learner has all its slots
+    std::optional<Term> term;   ///< only while its ballot is active, and in one epoch
+    bool is_replaying = false;  ///< during replay()
   };
 
-  /// What elections, routing or the controller wait for. Other changes wait for the next tick.
-  struct UrgentStatus {
-    paxos::Slot epoch = 0;
-    bool settled = false;
-    std::uint64_t round = 0;  ///< of the highest ballot
-    paxos::Leader::Phase phase = paxos::Leader::Phase::Passive;
-    bool leads = false;
-    Version configured = 0;
-    Version imported = 0;
-    bool flushed = false;
-    bool used = false;  ///< guards the data against a restore
-    std::uint32_t priority = 0;
-    bool follows = false;
-    CodeStatus code{};
-
-    bool operator==(const UrgentStatus&) const = default;
+  /// The snapshot before a planned exit. prepare_exit() goes through the phases in order.
+  struct Shutdown {
+    enum class Phase : std::uint8_t { Resigning, Writing, Syncing };
+    Phase phase = Phase::Resigning;
+    base::Time resign_at = base::kNever;  ///< then, even with uncommitted batches
+    Barrier snapshot{};
   };
 
-  void send(const std::vector<paxos::MemberId>& to, const paxos::Message& message) override;
-  void keep(std::string_view records) override;
-  void keep_only(std::string_view records) override { keep(records); }
-  void set(paxos::Alarm alarm, base::Duration min, base::Duration max) override;
-  void apply(paxos::Slot /*slot*/, const paxos::Command& /*command*/) override { apply_decided(); }
-  void count_state(std::string_view name) override { box_.count_state(name); }
+  Running* running() { return std::get_if<Running>(&state_); }
+  const Running* running() const { return std::get_if<Running>(&state_); }
+  /// Null until its first snapshot is durable. Until then it reports no state.
+  Running* durable() { return first_snapshot_.passed() ? running() : nullptr; }
 
-  void record_vote(BoxNumber from, const paxos::P2b& vote);
-  std::optional<Chosen> reference_for(BoxNumber box, const paxos::Decision& decision) const;
+  // Lifecycle.
   bool is_held_back() const;
-  std::string held_back_remedy() const;
-  void replay(const std::vector<std::string_view>& journal);
   void load(base::Rope snapshot);
-  void enter_epoch();
-  void apply_decided();
-  void truncate();
-  void write_snapshot(std::size_t bytes);
-  void begin_snapshot();
-  void store_snapshot(base::Rope values);
-  /// Whether it stops proposing, and then leading.
-  bool steps_down() const { return is_exiting_ || (applier_ && gate_.has_successor(*applier_)); }
-  void update_term();
-  void end_term();
+  void replay(Running& run, const std::vector<std::string_view>& journal);
+
+  // Applying the log.
+  void apply_decided(Running& run);
+  void enter_epoch(Running& run);
+  void truncate(Running& run);
   void catch_up();
-  base::Rope applied_slots(const Fetch& fetch) const;
-  void learn(const base::Rope& commands);
-  bool is_ballot_pending() const;
-  void greet_voters();
-  bool is_campaign_stale() const;
-  void update_status();
-  void check_invariants() const;
-  bool has_durable_state() const {
-    return applier_ && box_.platform->durable() >= first_snapshot_mark_;
+
+  // Snapshots.
+  bool is_snapshot_due(const Running& run) const;
+  void begin_snapshot(Running& run);
+  void store_snapshot(base::Rope values);
+  void write_snapshot(std::size_t bytes);
+
+  // Leadership.
+  void run_election(Running& run);
+  void update_term(Running& run);
+  void end_term();
+  /// Whether it stops proposing, and then leading.
+  bool steps_down(const Running& run) const {
+    return shutdown_ || gate_.has_successor(run.applier);
   }
-  bool shares_epoch(BoxNumber box, ReplicaId id, std::uint64_t epoch) const;
+
+  StatusReporter::Parts parts_of(const Running& run) const;
+  void check_invariants(const Running& run) const;
 
   Context& box_;
   ReplicaStore store_;
   const GroupId group_;
-  const bool logged_;
-  paxos::Member member_;
-  base::Timers<paxos::Alarm> alarms_;
-  std::optional<Applier> applier_;  // never ahead of the learner
-  std::optional<Term> term_;        // only while its ballot is active, and in one epoch
-  LogTail tail_;                    // ends where the applier is; the learner has all its slots
-  std::optional<Dormant> dormant_;  // never together with an applier
-  Election election_;
-  VersionGate gate_{box_, group_};
-  Uploads uploads_;
-  MoveRelay relay_{box_, group_};
-  std::optional<Download> download_;       // of a snapshot
-  std::optional<Download> log_download_;   // never at the same time
-  base::Rope incoming_;                    // a snapshot that is loaded once it is written
-  paxos::Slot incoming_min_ = 0;           // the journal may lack the slots after an older one
-  std::uint64_t campaign_mark_ = 0;        // its latest ballot is durable from this mark on
-  std::uint64_t first_snapshot_mark_ = 0;  // it reports no state until that is durable
-  std::set<std::pair<BoxNumber, std::uint64_t>> greeted_;  // connected voters, and their epoch
-  std::map<BoxNumber, Votes> votes_;                       // of this epoch
-  bool is_exiting_ = false;
-  base::Time resign_at_ = base::kNever;  // then, even with uncommitted batches
-  bool has_begun_last_snapshot_ = false;
-  std::optional<std::uint64_t> exit_mark_;  // that snapshot is durable from this mark on
-  bool recovering_ = false;
-  bool asked_ = false;  // for a transfer, since the last tick
-  paxos::Slot beat_at_ = 0;
-  paxos::Slot campaign_first_ = 0;    // the first slot of the latest phase 1
-  std::optional<Leadership> leader_;  // the last one
-  std::string divergence_;
-  ReplicaStatus status_;
-  UrgentStatus announced_;
   GroupMetrics metrics_;
+  ReplicatedLog log_;
+  std::variant<Empty, Dormant, Running> state_;
+  Barrier first_snapshot_;
+  CatchUp catch_up_{box_, group_};
+  std::optional<Shutdown> shutdown_;
+  Election election_{box_, group_};
+  VersionGate gate_{box_, group_};
+  Uploads uploads_{box_};
+  MoveRelay relay_{box_, group_};
+  StatusReporter reporter_;
 };
 
 }  // namespace ovid::cluster

@@ -62,8 +62,8 @@ void ReplicaStore::append(std::string_view records) {
   platform_.write(journal(manifest_.journal), records);
   journal_bytes_ += records.size();
   paced_bytes_ += records.size();
-  if (platform_.durable() >= backlog_mark_) {
-    backlog_mark_ = platform_.written();
+  if (backlog_.passed()) {
+    backlog_.arm(platform_);
     backlog_bytes_ = 0;
   }
   backlog_bytes_ += records.size();
@@ -71,7 +71,7 @@ void ReplicaStore::append(std::string_view records) {
 
 bool ReplicaStore::is_backlogged() const {
   constexpr std::size_t kBacklogBytesMax = std::size_t{32} << 20;
-  return backlog_bytes_ > kBacklogBytesMax && platform_.durable() < backlog_mark_;
+  return backlog_bytes_ > kBacklogBytesMax && !backlog_.passed();
 }
 
 void ReplicaStore::rotate(std::string_view records) {
@@ -115,14 +115,14 @@ std::string ReplicaStore::next_chunk(std::size_t bytes) {
 }
 
 bool ReplicaStore::write_chunk(std::size_t bytes) {
-  if (!unwritten_ || platform_.durable() < chunk_mark_) return false;
+  if (!unwritten_ || !last_chunk_.passed()) return false;
   std::size_t left = std::max(bytes, kSnapshotPace * std::exchange(paced_bytes_, 0));
   do {
     const std::string chunk = next_chunk(bytes);
     platform_.write(snapshot(!manifest_.snapshot), chunk);
     left -= std::min(left, chunk.size());
   } while (left > 0 && next_.value < next_.values);
-  chunk_mark_ = platform_.written();
+  last_chunk_.arm(platform_);
   return next_.value == next_.values;
 }
 

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/replica/barrier.hpp"
 #include "cluster/replica/context.hpp"
 
 namespace ovid::cluster {
@@ -108,13 +109,13 @@ class ReplicaStore {
   agent::StreamId first_;
   Manifest manifest_;
   std::size_t journal_bytes_ = 0;
-  std::uint64_t backlog_mark_ = 0;
-  std::size_t backlog_bytes_ = 0;  // appended since that mark was set
+  Barrier backlog_;
+  std::size_t backlog_bytes_ = 0;  // appended since it was armed
   std::optional<base::Rope>
       unwritten_;  // the snapshot; its values are released as they are written
   ChunkLabel next_;
   std::size_t paced_bytes_ = 0;  // of the journal, since the last part of the snapshot
-  std::uint64_t chunk_mark_ = 0;
+  Barrier last_chunk_;
 };
 
 }  // namespace ovid::cluster

@@ -30,8 +30,7 @@ std::size_t VersionGate::count_peers(const Applier& applier, Predicate holds) co
 }
 
 void VersionGate::installed() {
-  has_installed_ = true;
-  installed_mark_ = box_.platform->written();
+  installed_.arm(*box_.platform);
   retry_at_ = {};
 }
 
@@ -75,7 +74,7 @@ CodeStatus VersionGate::status(const Applier& applier) const {
           .needed = applier.needed_version(),
           .deferred = applier.is_deferring() ? applier.executed() : 0,
           .lineage = applier.lineage(),
-          .is_durable = is_durable(),
+          .is_durable = installed_.passed(),
           .is_due = is_due(applier),
           .failure = failure_.text};
 }
@@ -91,7 +90,7 @@ bool VersionGate::may_lead(const Applier& applier) const {
     return peer.code.version >= own && peer.code.is_durable &&
            peer.executed() >= applier.position().next;
   });
-  return is_durable() && 2 * (holders + 1) > applier.position().voters.size();
+  return installed_.passed() && 2 * (holders + 1) > applier.position().voters.size();
 }
 
 bool VersionGate::has_successor(const Applier& applier) const {
@@ -145,7 +144,7 @@ std::optional<BoxNumber> VersionGate::donor(const Applier& applier, const LogTai
   const bool is_switching = !leader && code.version > applier.logged_version() &&
                             (is_due(applier) || has_failed() ||
                              count_peers(applier, [](auto& peer) { return peer.code.is_due; }) > 0);
-  const bool has_failed_on_old_state = has_failed() && !has_installed_;
+  const bool has_failed_on_old_state = has_failed() && !installed_.is_armed();
   const bool is_full = applier.deferred_bytes() >
                        std::max(box_.settings.tuning.snapshot_bytes, applier.state_bytes());
   if (!applier.has_logged_version() && !is_switching && !has_failed_on_old_state && !is_full)

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cluster/replica/applier.hpp"
+#include "cluster/replica/barrier.hpp"
 #include "cluster/replica/log_tail.hpp"
 
 namespace ovid::cluster {
@@ -42,7 +43,6 @@ class VersionGate {
   bool should_adopt(const Applier& applier, const LogTail& tail, BoxNumber leader) const;
   bool has_failed() const { return failure_.cause != Cause::None; }
   bool is_due(const Applier& applier) const;
-  bool is_durable() const { return box_.platform->durable() >= installed_mark_; }
 
   Context& box_;
   const GroupId group_;
@@ -51,8 +51,7 @@ class VersionGate {
   Problem failure_;                     // of the last trial
   base::Time adopt_at_ = base::kNever;  // the leader's snapshot
   base::Time yields_until_{};
-  bool has_installed_ = false;
-  std::uint64_t installed_mark_ = 0;
+  Barrier installed_;  // the latest snapshot from a peer
 };
 
 }  // namespace ovid::cluster

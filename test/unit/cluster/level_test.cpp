@@ -96,7 +96,7 @@ class LogOfTwoLevels : public testing::Test, protected cluster::Context {
 
   LogOfTwoLevels() : Context({"a", {}, [this](const std::string&) { return &kind_; }}) {
     platform = &disk_;
-    latest = cluster::initial_layout(
+    latest_ = cluster::initial_layout(
         {"s",
          {{"a", 0}},
          {{"x", {.type = "x", .boxes = {"a"}, .logging = cluster::Logging::Inputs}}}});

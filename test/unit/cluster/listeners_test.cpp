@@ -21,9 +21,9 @@ class ListeningBox final : public Context, private agent::Platform {
   ListeningBox() : Context({}) {
     platform = this;
     self = 1;
-    latest = {.grid = 1, .version = 1, .last_group = kShard};
-    latest.groups[kShard] = {.agent = "kv", .slots = {agent::SlotRange{}}};
-    up[kLeader].replicas[kShard].leads = true;
+    latest_ = {.grid = 1, .version = 1, .last_group = kShard};
+    latest_.groups[kShard] = {.agent = "kv", .slots = {agent::SlotRange{}}};
+    up_[kLeader].replicas[kShard].leads = true;
     peers.up(kLeader);
     listeners.add({1}, "kv", [this](const Notice& notice) {
       if (notice.kind == Notice::Kind::Gap) ++gaps;
@@ -31,16 +31,17 @@ class ListeningBox final : public Context, private agent::Platform {
   }
 
   void follow(Version version, GroupId last_group) {
-    latest.version = version;
-    latest.last_group = last_group;
+    latest_.version = version;
+    latest_.last_group = last_group;
     listeners.review();
     listeners.flush();
   }
 
+  using Context::up_;
   std::vector<std::string> sent;
   int gaps = 0;
   base::Time time{};
-  Peers peers{*this, [this](BoxNumber, std::string_view text) { sent.emplace_back(text); }};
+  Peers peers{*this, up_, [this](BoxNumber, std::string_view text) { sent.emplace_back(text); }};
   Listeners listeners{*this};
 
  private:
@@ -59,10 +60,10 @@ class ListeningBox final : public Context, private agent::Platform {
 
 TEST(Listeners, ARequestIsRepeatedOnceWithItsIdAfterTheLeaderHasAdoptedLayouts) {
   ListeningBox box;
-  box.up[box.self].box = "a";
+  box.up_[box.self].box = "a";
   box.follow(1, ListeningBox::kShard);
   for (Version version = 2; version < 5; ++version) {
-    box.up[ListeningBox::kLeader].version = version;
+    box.up_[ListeningBox::kLeader].version = version;
     box.follow(1, ListeningBox::kShard);
   }
   for (int i = 0; i < 3; ++i) {
@@ -70,7 +71,7 @@ TEST(Listeners, ARequestIsRepeatedOnceWithItsIdAfterTheLeaderHasAdoptedLayouts) 
     box.follow(1, ListeningBox::kShard);
   }
   box.peers.flush();
-  const std::vector<std::string> expected{tagged(box.up[box.self]),
+  const std::vector<std::string> expected{tagged(box.up.at(box.self)),
                                           tagged(Listen{ListeningBox::kShard, 1}),
                                           tagged(Listen{ListeningBox::kShard, 1})};
   EXPECT_EQ(box.sent, expected);
@@ -82,10 +83,10 @@ TEST(Listeners, ARequestWaitsForTheFirstReportAndReachesAPeerThatHasJustConnecte
   box.listeners.flush();
   box.peers.flush();
   EXPECT_TRUE(box.sent.empty());
-  box.up[box.self].box = "a";
+  box.up_[box.self].box = "a";
   box.listeners.flush();
   box.peers.flush();
-  const std::vector<std::string> expected{tagged(box.up[box.self]),
+  const std::vector<std::string> expected{tagged(box.up.at(box.self)),
                                           tagged(Listen{ListeningBox::kShard, 1})};
   EXPECT_EQ(box.sent, expected);
 }
