@@ -32,7 +32,7 @@ std::string rehearse_start(const Spec& spec, const std::string& agent,
   GroupPlan plan{agent, 1, wanted.logging};
   for (const Image& image : images) {
     Instance instance(plan, find_kind(wanted.type), [](std::string_view) {});
-    if (plan.logging == Logging::Inputs) instance.load(image);
+    instance.load(image);
     Step step = instance.run(Boot{wanted.attributes, image, {1}, image.level}, image.time);
     for (const agent::SlotRange foreign : without(SlotSet(1), image.slots))
       if (step.end == Step::End::Normal) step = instance.run(Drop{foreign}, image.time);

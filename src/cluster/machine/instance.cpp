@@ -143,9 +143,8 @@ class Instance::Recording final : public agent::Effects, public agent::CostMeter
   void store(Op kind, std::string_view value) {
     if (const auto breach = node::breach_of_keep(value.size(), instance_.needs_store_))
       fail(*breach);
-    if (instance_.logging_ == Logging::None)
-      fail("needs a store now; run `ovid apply` to give it one");
-    if (instance_.logging_ != Logging::Effects || ended()) return;
+    if (!instance_.is_durable_) fail("needs a store now; run `ovid apply` to give it one");
+    if (instance_.holds_state_ || ended()) return;
     if (kind == Op::Checkpoint)  // only the last one of a step counts
       std::erase_if(step_.operations, [&](const Operation& each) { return each.kind == kind; });
     add({kind, 0, std::string(value)});
@@ -174,7 +173,7 @@ Step Instance::run(const Input& input, agent::StepTime time) {
                },
                input);
   } catch (const std::bad_alloc&) {
-    if (logging_ == Logging::Inputs) throw;
+    if (holds_state_) throw;
     effects.fail("ran out of memory");
   } catch (const agent::ScriptsUnavailable&) {
     throw;
@@ -187,7 +186,7 @@ Step Instance::run(const Input& input, agent::StepTime time) {
 }
 
 void Instance::boot(const Boot& boot, Recording& effects) {
-  if (logging_ == Logging::Inputs) load(snapshot());
+  if (holds_state_) load(snapshot());
   discard();
   config::Attributes attributes = boot.attributes;
   attributes.set("ovid.shard", std::int64_t{shard_});
@@ -198,7 +197,7 @@ void Instance::boot(const Boot& boot, Recording& effects) {
     scripting->refuse_scripts();
   tell_ownership(made.get(), served_slots_);
   std::vector<std::string_view> appended;
-  const Image& image = logging_ == Logging::Inputs ? parked_ : boot.image;
+  const Image& image = holds_state_ ? parked_ : boot.image;
   made->step(Boot{boot.attributes, image, boot.incarnation}.event(appended), effects);
   if (effects.ended()) return;
   agent_ = std::move(made);

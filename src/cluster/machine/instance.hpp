@@ -94,7 +94,8 @@ class Instance {
       : name_(plan.agent),
         shard_(plan.shard),
         kind_(kind),
-        logging_(plan.logging),
+        is_durable_(plan.is_durable()),
+        holds_state_(plan.logging == Logging::Inputs),
         count_state_(std::move(count_state)) {}
 
   /// Whether the agent exists. If not, only a Boot may be run.
@@ -111,7 +112,9 @@ class Instance {
   /// Throws if the agent does.
   base::Rope export_slots(agent::SlotRange slots) const;
 
-  // With Logging::Inputs the state is here, and Boot::image is ignored.
+  /// With Logging::Inputs the state is here, and Boot::image is ignored. Otherwise what is loaded
+  /// is ignored.
+  bool holds_state() const { return holds_state_; }
   void load(Image image);
   Image snapshot() const;
   std::size_t state_bytes() const;
@@ -124,13 +127,14 @@ class Instance {
   const std::string name_;
   const std::uint16_t shard_;
   const Kind* const kind_;
-  const Logging logging_;
+  const bool is_durable_;
+  const bool holds_state_;
   const CountState count_state_;
   std::unique_ptr<agent::Agent> agent_;
   const agent::Prefetching* prefetching_ = nullptr;  // the same agent, while it exists
   bool needs_store_ = false;
   SlotSet served_slots_{agent::SlotRange{}};
-  Image parked_;  // Logging::Inputs: the state while there is no agent
+  Image parked_;  // the state while there is no agent
   std::size_t parked_bytes_ = 0;
 };
 

@@ -48,7 +48,7 @@ bool ReadQueue::serve() {
   }
   const Machine& machine = applier_.machine();
   while (!waiting_.empty() && waiting_.front().round <= confirmed_) {
-    if (applier_.is_ahead()) return false;
+    if (applier_.executor().is_ahead()) return false;
     const Phase phase = machine.state().phase;
     if (phase != Phase::Stopped && (phase != Phase::Running || !applier_.warm())) break;
     if (waiting_.front().routed > applier_.configured()) break;
@@ -79,7 +79,7 @@ void ReadQueue::answer(const Waiting& batch) {
   const base::Duration cost_max = box_.turn_cost + kStepsCostMax;
   done.results.reserve(reads.calls.size());
   for (const Request& call : reads.calls) {
-    applier_.instance().prefetch(std::span(reads.calls).subspan(done.results.size()));
+    applier_.executor().instance().prefetch(std::span(reads.calls).subspan(done.results.size()));
     bytes += done.results.emplace_back(call.number, read(batch.from, call)).second.text.size();
     if (bytes > kReadResultBytes || box_.turn_cost >= cost_max || !applier_.warm()) break;
   }
@@ -88,13 +88,14 @@ void ReadQueue::answer(const Waiting& batch) {
 }
 
 Result ReadQueue::read(BoxNumber from, const Request& call) {
+  Executor& executor = applier_.executor();
   const Machine& machine = applier_.machine();
   if (auto refusal = machine.refusal(call)) return *std::move(refusal);
-  base::check(applier_.warm() && !applier_.is_ahead(), "a read sees only committed steps");
+  base::check(applier_.warm() && !executor.is_ahead(), "a read sees only committed steps");
   agent::Port port{agent::kFirstCallPort};
   while (machine.wiring().reserved_ports.contains(port.value)) ++port.value;
   const Input input = agent::Delivery{port, call.text};
-  Step step = applier_.step_agent(input);
+  Step step = executor.step_agent(input, machine);
   if (step.asked_time) {  // only the log may show what time has caused
     asked_time_ = true;
     box_.count_state("read sent through the log for the time");
@@ -108,10 +109,10 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
   if (step.end != Step::End::Failure && (!replies || step.end != Step::End::Normal))
     step = Step::failed(Cause::Other, "must reply to a read-only call, and do nothing else");
   if (box_.settings.observer) box_.settings.observer->stepped(machine, input, step, true);
-  if (Tracer* tracer = applier_.tracer())
-    tracer->read(machine, applier_.instance().agent(), from, input, step);
+  if (Tracer* tracer = executor.tracer())
+    tracer->read(machine, executor.instance().agent(), from, input, step);
   if (step.end == Step::End::Normal) return {Outcome::Replied, std::move(step.operations[0].text)};
-  if (applier_.plan().logging != Logging::Inputs) applier_.instance().discard();
+  executor.read_failed();
   return {Outcome::NotExecuted, applier_.plan().agent + " " + step.failure};
 }
 

@@ -39,8 +39,7 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
              applier.machine().state().phase == Phase::New ? 0 : configured_.version,
              applier.machine().state().timestamp.time},
       recent_{applier.position().next} {
-  applier.prepare_to_lead();
-  if (applier.plan().logging == Logging::Effects) ahead_.emplace(applier.machine());
+  ahead_ = applier.prepare_to_lead();
   if (!applier.has_logged_version()) switch_ = {applier.code().version, applier.code().hash};
   raise_level();
   const Phase phase = applier.machine().state().phase;
@@ -147,7 +146,7 @@ std::optional<base::Rope> Term::export_move(Version move) try {
   const auto& fenced = applier_.machine().wiring().layout.move;
   if (!fenced || fenced->id != move || latest().wiring().layout.move != fenced || !applier_.warm())
     return std::nullopt;
-  base::Rope values = applier_.instance().export_slots(fenced->slots);
+  base::Rope values = applier_.executor().instance().export_slots(fenced->slots);
   MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
   header.version = applier_.code().version;
   if (latest().state().uses_time) header.time = latest().state().timestamp.time;
@@ -248,17 +247,9 @@ void Term::tick() {
 
 bool Term::add(Batch& batch, std::string_view entry) {
   base::check(!closed_, "a change of voters is the last entry of a term");
-  base::FieldWriter transcript;
-  const auto run = [&](const Input& input) {
-    Step step = applier_.step_agent(input, *ahead_);
-    if (Tracer* tracer = applier_.tracer())
-      tracer->describe(*ahead_, applier_.instance().agent(), input, step);
-    codec::put(transcript, step);
-    batch.cost += step.cost;
-    return step;
-  };
-  const bool is_complete = !ahead_ || ahead_->apply(decode_stored<Entry>(entry), run, nullptr);
-  const std::string steps = transcript.take();
+  const auto [steps, cost, is_complete] =
+      ahead_ ? ahead_->run(decode_stored<Entry>(entry)) : RunAhead::Transcript();
+  batch.cost += cost;
   batch.entries.string(entry).string(steps);
   batch.bytes += entry.size() + steps.size();
   if (entry.starts_with(RaiseLevel::kName))
@@ -386,7 +377,7 @@ std::vector<std::string> Term::take_proposals() {
         at == 0 && box_.labels_records() ? std::optional(label) : std::nullopt}));
   }
   proposed_.push_back({last_part_, box_.now()});
-  if (ahead_) applier_.ran_ahead(last_part_);
+  if (ahead_) ahead_->proposed(last_part_);
   return commands;
 }
 

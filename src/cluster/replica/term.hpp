@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "cluster/replica/effects_executor.hpp"
 #include "cluster/replica/read_queue.hpp"
 #include "cluster/replica/slot_move.hpp"
 #include "cluster/replica/timekeeper.hpp"
@@ -69,7 +71,7 @@ class Term {
     base::Duration cost{};
   };
 
-  const Machine& latest() const { return ahead_ ? *ahead_ : applier_.machine(); }
+  const Machine& latest() const { return ahead_ ? ahead_->machine() : applier_.machine(); }
   void enqueue(std::string entry);
   /// For an entry that its sender repeats. Dropped while too much is pending.
   void offer(std::string_view entry, Version routed, bool has_inputs);
@@ -92,7 +94,7 @@ class Term {
   Applier& applier_;
   GroupMetrics& metrics_;
   const GroupId group_;
-  std::optional<Machine> ahead_;  // Logging::Effects: the machine after all proposed batches
+  std::unique_ptr<RunAhead> ahead_;  // null unless the log holds effects
   ReadQueue reads_;
   Transmitter transmitter_;
   Importer importer_;

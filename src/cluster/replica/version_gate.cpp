@@ -47,7 +47,7 @@ void VersionGate::try_start(Applier& applier, bool about_to_lead) {
   if (tried_ && !(is_new && (has_failed() ? box_.now() >= retry_at_ : about_to_lead))) return;
   tried_ = input;
   retry_at_ = box_.now() + kTrialInterval;
-  const Problem before = std::exchange(failure_, applier.try_start());
+  const Problem before = std::exchange(failure_, applier.executor().try_start());
   if (!has_failed()) return;
   box_.count_state("new version cannot start");
   failure_.text = fmt::format(
@@ -84,7 +84,7 @@ bool VersionGate::may_lead(const Applier& applier) const {
   if (applier.is_deferring() || own < applier.logged_version()) return false;
   if (own == applier.logged_version()) return true;
   if (!is_due(applier)) return false;
-  if (applier.plan().logging != Logging::Inputs) return true;
+  if (!applier.executor().replays_inputs()) return true;
   // A replica with a later version has executed nothing, so its state is that of its snapshot.
   const std::size_t holders = count_peers(applier, [&](const ReplicaStatus& peer) {
     return peer.code.version >= own && peer.code.is_durable &&
@@ -103,7 +103,7 @@ bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
   const auto has_other_code = [code = applier.code()](const ReplicaStatus& peer) {
     return peer.code.version == code.version && peer.code.hash != code.hash && peer.is_ready();
   };
-  if (leads && applier.plan().logging == Logging::Effects && !applier.follows_other_code() &&
+  if (leads && applier.executor().has_own_transcripts() &&
       applier.machine().state().cause == Cause::CannotStart &&
       count_peers(applier, has_other_code) > 0)
     yields_until_ = box_.now() + kYieldFor;
@@ -128,7 +128,7 @@ bool VersionGate::should_adopt(const Applier& applier, const LogTail& tail,
 }
 
 std::optional<BoxNumber> VersionGate::donor(const Applier& applier, const LogTail& tail) {
-  if (applier.plan().logging != Logging::Inputs) return std::nullopt;
+  if (!applier.executor().replays_inputs()) return std::nullopt;
   const Code code = applier.code();
   const auto leader = leader_of(box_.up, group_);
   if (!applier.is_deferring()) {
@@ -145,7 +145,7 @@ std::optional<BoxNumber> VersionGate::donor(const Applier& applier, const LogTai
                             (is_due(applier) || has_failed() ||
                              count_peers(applier, [](auto& peer) { return peer.code.is_due; }) > 0);
   const bool has_failed_on_old_state = has_failed() && !installed_.is_armed();
-  const bool is_full = applier.deferred_bytes() >
+  const bool is_full = applier.executor().deferred_bytes() >
                        std::max(box_.settings.tuning.snapshot_bytes, applier.state_bytes());
   if (!applier.has_logged_version() && !is_switching && !has_failed_on_old_state && !is_full)
     return std::nullopt;

@@ -88,7 +88,7 @@ class CallReplay {
  public:
   CallReplay(const Rebuilding& task, cluster::Applier& applier, std::span<const Batch> batches)
       : task_(task),
-        store_(applier.instance()),
+        store_(applier.executor().instance()),
         senders_(applier.machine(), batches),
         shard_(shard_of(applier)),
         incarnation_(applier.machine().state().incarnation),

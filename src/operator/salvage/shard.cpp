@@ -108,7 +108,7 @@ class ShardBuilder {
     }
     if (!latest) return std::nullopt;
     const cluster::Applier& applier = *latest->applier;
-    if (!applier.has_executed())
+    if (!applier.executor().has_executed())
       throw std::runtime_error(
           fmt::format("the log of {} has inputs that only version {} of the agent may replay; run "
                       "this command with that version",

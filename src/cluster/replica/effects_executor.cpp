@@ -1,0 +1,73 @@
+#include "cluster/replica/effects_executor.hpp"
+
+#include <stdexcept>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cluster/layout/codec.hpp"
+
+namespace ovid::cluster {
+
+void EffectsExecutor::begin_batch(const LoggedBatch& batch) {
+  const bool has_run = is_ahead() && ahead_.front() == batch.last_part;
+  if (has_run) {
+    ahead_.pop_front();
+  } else if (is_ahead()) {
+    ahead_.clear();
+    if (tracer()) tracer()->forget();
+    instance().discard();
+  }
+  runs_agent_ = !has_run && !batch.is_recovered;
+  follows_other_code_ = batch.code_hash != code().hash;
+}
+
+Step EffectsExecutor::step(const Input& input, base::FieldReader& transcript) {
+  Step logged;
+  codec::take(transcript, logged);
+  if (!transcript.ok())
+    throw std::runtime_error("the log of " + machine().wiring().plan.agent + " lacks a step");
+  if (!runs_agent_ || !has_logged_version()) return logged;
+  // The leader has not run a step that is held back. After a step of other code, the state would
+  // differ from that of an agent that resumes from what this other code has saved.
+  if (logged.cause == Cause::HeldBack || (follows_other_code_ && !has_volatile_state())) {
+    instance().discard();
+    return logged;
+  }
+  if (!instance().warm() && !std::holds_alternative<Boot>(input)) return logged;
+  const Step own = DirectExecutor::step(input, transcript);
+  if (is_held_back() || own.digest() == logged.digest()) return logged;
+  instance().discard();
+  if (divergence_.empty() && !follows_other_code_) {
+    divergence_ = fmt::format(
+        "is not deterministic: at step {} (\"{}\"), the replica on box {} {}",
+        machine().state().steps, text_of(input), box().settings.box,
+        own.failure.empty() ? "had other effects than the leader" : "alone " + own.failure);
+    note(base::Severity::Error, divergence_);
+  }
+  return logged;
+}
+
+std::unique_ptr<RunAhead> EffectsExecutor::begin_term() {
+  if (!std::exchange(ahead_, {}).empty()) instance().discard();
+  DirectExecutor::begin_term();
+  return std::make_unique<RunAhead>(*this);
+}
+
+RunAhead::Transcript RunAhead::run(const Entry& entry) {
+  Transcript done;
+  base::FieldWriter steps;
+  const auto run_step = [&](const Input& input) {
+    Step step = executor_.step_agent(input, machine_);
+    if (Tracer* tracer = executor_.tracer())
+      tracer->describe(machine_, executor_.instance().agent(), input, step);
+    codec::put(steps, step);
+    done.cost += step.cost;
+    return step;
+  };
+  done.is_complete = machine_.apply(entry, run_step, nullptr);
+  done.steps = steps.take();
+  return done;
+}
+
+}  // namespace ovid::cluster

@@ -1,0 +1,60 @@
+#pragma once
+
+// Logging::Effects. The leader's agent takes its steps before they are decided, and the log holds
+// their transcripts. Those count on every replica; a follower's agent takes the same steps only to
+// keep its volatile state.
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+
+#include "cluster/replica/executor.hpp"
+
+namespace ovid::cluster {
+
+class EffectsExecutor final : public DirectExecutor {
+ public:
+  using DirectExecutor::DirectExecutor;
+
+  void begin_batch(const LoggedBatch& batch) override;
+  Step step(const Input& input, base::FieldReader& transcript) override;
+  std::unique_ptr<RunAhead> begin_term() override;
+  bool is_ahead() const override { return !ahead_.empty(); }
+  bool has_own_transcripts() const override { return !follows_other_code_; }
+  std::string divergence() const override { return divergence_; }
+
+  /// The agent has already taken the steps of the batch that ends with this part.
+  void ran_ahead(std::uint64_t part) { ahead_.push_back(part); }
+
+ private:
+  std::deque<std::uint64_t> ahead_;  // the last parts of batches that the agent has run early
+  bool runs_agent_ = false;          // in the current batch
+  bool follows_other_code_ = false;  // other code has taken the steps of the current batch
+  std::string divergence_;
+};
+
+/// A leader's machine after all the batches that it has proposed. Owned by the Term, which the
+/// executor outlives.
+class RunAhead {
+ public:
+  struct Transcript {
+    std::string steps{};
+    base::Duration cost{};
+    bool is_complete = true;  ///< see Machine::apply
+  };
+
+  explicit RunAhead(EffectsExecutor& executor)
+      : executor_(executor), machine_(executor.machine()) {}
+
+  const Machine& machine() const { return machine_; }
+  Transcript run(const Entry& entry);
+  /// The entries since the last call make up the batch that ends with this part.
+  void proposed(std::uint64_t part) { executor_.ran_ahead(part); }
+
+ private:
+  EffectsExecutor& executor_;
+  Machine machine_;
+};
+
+}  // namespace ovid::cluster
