@@ -13,6 +13,7 @@
 
 #include "cluster/layout/cause.hpp"
 #include "cluster/layout/layout.hpp"
+#include "cluster/layout/priority.hpp"
 #include "paxos/values.hpp"
 
 namespace ovid::cluster {
@@ -36,10 +37,6 @@ struct CodeStatus {
   bool operator==(const CodeStatus&) const = default;
 };
 
-/// The lowest priority of a candidate that can lead at once. One that lags or is stopping has
-/// priority 1.
-inline constexpr std::uint32_t kLowestReadyPriority = 2;
-
 struct ReplicaStatus {
   ReplicaId id = 0;
   /// The first log slot of the present membership. 0: the replica has no durable state yet.
@@ -51,7 +48,7 @@ struct ReplicaStatus {
   paxos::Ballot ballot{};      ///< the highest that it knows
   bool leads = false;
   bool follows = false;          ///< it is connected to a leader
-  std::uint32_t priority = 0;    ///< as a candidate; 0: it cannot lead now
+  std::uint32_t priority = 0;    ///< see ElectionPriority::to_wire()
   Version configured = 0;        ///< its log has all that concerns it, up to this layout
   Version imported = 0;          ///< the last SlotMove whose data it has
   std::uint64_t bytes = 0;       ///< of the agent's durable state
@@ -64,7 +61,8 @@ struct ReplicaStatus {
   CodeStatus code{};
   Cause cause = Cause::None;  ///< of `problem`
 
-  bool is_ready() const { return priority >= kLowestReadyPriority; }
+  bool is_eligible() const { return ElectionPriority::from_wire(priority).is_eligible(); }
+  bool is_ready() const { return ElectionPriority::from_wire(priority).is_ready(); }
   static auto fields(auto& self) {
     return std::tie(self.id, self.epoch, self.voters, self.settled, self.retained, self.applied,
                     self.ballot, self.leads, self.follows, self.priority, self.configured,

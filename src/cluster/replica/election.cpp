@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
-#include <map>
 #include <utility>
 #include <vector>
+
+#include "core/base/check.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -21,28 +22,40 @@ constexpr paxos::Slot kCandidateLagMax = 64;
 
 }  // namespace
 
-std::uint32_t Election::priority_of(const Candidate& candidate) const {
-  const std::vector<BoxNumber>& boxes = box_.latest.groups.at(group_).boxes;
-  const auto rank = static_cast<std::uint32_t>(boxes.end() - std::ranges::find(boxes, box_.self));
-  return (candidate.campaigning ? 128U : 0U) + (candidate.warm ? 64U : 0U) +
-         (candidate.led_last ? 32U : 0U) + rank + kLowestReadyPriority;
+Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate) {
+  const Survey seen = survey(own);
+  update_status(own, seen, candidate);
+  update_timers(own, seen);
+  const Action action = decide(own, seen, candidate);
+  if (action == Action::Campaign) back_off();
+  return action;
 }
 
-bool Election::is_preferred() const {
-  return box_.latest.groups.at(group_).prefers_leader_on(box_.self) && !box_.latest.change &&
-         !box_.stopping;
+bool Election::awaits_successor(const ReplicaStatus& own) const {
+  const bool has_candidate = std::ranges::any_of(survey(own).peers, [this](const auto& peer) {
+    return peer.second.is_ready() && !is_stopping(box_.up, peer.first);
+  });
+  return has_candidate && has_staying_majority(own) &&
+         leader_of(box_.up, group_).value_or(box_.self) == box_.self;
 }
 
-void Election::postpone() {
-  latest_ = box_.now() + box_.between(kElectionTimeout, 2 * kElectionTimeout) * (1 << campaigns_);
-}
-
-/// Unless the healthier voters are a majority, every commit and every election needs a slow disk
-/// anyway. A leader waits a little, because disks that slow down together are not noticed together.
-bool Election::yields_to_disks(const ReplicaStatus& own, std::size_t healthier) {
-  const bool is_worse = 2 * healthier > own.voters.size();
-  worse_since_ = is_worse ? std::min(worse_since_, box_.now()) : base::kNever;
-  return is_worse && (!own.leads || box_.now() > worse_since_ + kElectionTimeout);
+Election::Survey Election::survey(const ReplicaStatus& own) const {
+  Survey seen;
+  std::size_t healthier = 0;
+  for (const auto& [box, id] : own.voters) {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    if (box == box_.self || !peer || peer->id != id) continue;
+    seen.peers[box] = ElectionPriority::from_wire(peer->priority);
+    (is_stopping(box_.up, box) ? seen.stopping_peer_leads : seen.staying_peer_leads) |= peer->leads;
+    seen.peer_follows |= peer->follows;
+    seen.lags |= peer->applied > own.applied + kCandidateLagMax;
+    if (peer->is_ready() && box_.up.at(box).disk < box_.up.at(box_.self).disk) ++healthier;
+  }
+  seen.sees_majority = 2 * (seen.peers.size() + 1) > own.voters.size();
+  seen.sees_all = seen.peers.size() + 1 >= own.voters.size();
+  // Unless the healthier voters are a majority, every commit needs a slow disk anyway.
+  seen.has_worse_disk = 2 * healthier > own.voters.size();
+  return seen;
 }
 
 bool Election::has_staying_majority(const ReplicaStatus& own) const {
@@ -53,70 +66,87 @@ bool Election::has_staying_majority(const ReplicaStatus& own) const {
   return 2 * staying > std::ssize(own.voters);
 }
 
-bool Election::awaits_successor(const ReplicaStatus& own) const {
-  bool has_candidate = false;
-  for (const auto& [box, id] : own.voters) {
-    const ReplicaStatus* peer = status_of(box_.up, box, group_);
-    if (box == box_.self || !peer || peer->id != id || is_stopping(box_.up, box)) continue;
-    has_candidate |= peer->is_ready();
-  }
-  return has_candidate && has_staying_majority(own) &&
-         leader_of(box_.up, group_).value_or(box_.self) == box_.self;
+void Election::update_status(ReplicaStatus& own, const Survey& seen,
+                             const Candidate& candidate) const {
+  const ElectionPriority priority = priority_of(own, seen, candidate);
+  own.priority = priority.to_wire();
+  base::check(ElectionPriority::from_wire(own.priority) == priority, "peers see the same priority");
+  own.follows = seen.staying_peer_leads;
 }
 
-Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate) {
-  std::map<BoxNumber, const ReplicaStatus*> peers;
-  bool lags = false;
-  bool has_leader = own.leads;
-  bool leader_stops = false;
-  std::size_t healthier = 0;  // voters with a better disk that can lead at once
-  own.follows = false;
-  for (const auto& [box, id] : own.voters) {
-    const ReplicaStatus* peer = status_of(box_.up, box, group_);
-    if (box == box_.self || !peer || peer->id != id) continue;
-    peers[box] = peer;
-    (is_stopping(box_.up, box) ? leader_stops : own.follows) |= peer->leads;
-    has_leader |= own.follows || peer->follows;
-    lags |= peer->applied > own.applied + kCandidateLagMax;
-    if (peer->is_ready() && box_.up.at(box).disk < box_.up.at(box_.self).disk) ++healthier;
-  }
-  const bool stands_back = yields_to_disks(own, healthier);
-  const bool eligible = candidate.fit && !stands_back && own.votes(box_.self) &&
-                        2 * (peers.size() + 1) > own.voters.size();
-  own.priority = !eligible ? 0 : lags || box_.stopping ? 1 : priority_of(candidate);
-  // A box that keeps restarting would otherwise win every election and never serve a distant voter.
-  if (peers.size() + 1 < own.voters.size() && box_.now() < started_at_ + kConnectTimeMax)
-    own.priority = std::min(own.priority, kLowestReadyPriority);
-  // A stopping leader goes on until a better voter deposes it, if the group can do without it.
-  has_leader |= leader_stops && (!own.is_ready() || !has_staying_majority(own));
+/// A leader waits a little, because disks that slow down together are not noticed together.
+bool Election::yields_to_better_disks(const ReplicaStatus& own, const Survey& seen) const {
+  return seen.has_worse_disk && (!own.leads || box_.now() - kElectionTimeout > worse_disk_since_);
+}
 
-  eligible_since_ = eligible ? std::min(eligible_since_, box_.now()) : base::kNever;
-  const bool new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;
+ElectionPriority Election::priority_of(const ReplicaStatus& own, const Survey& seen,
+                                       const Candidate& candidate) const {
+  using Readiness = ElectionPriority::Readiness;
+  if (!candidate.fit || !own.votes(box_.self) || !seen.sees_majority ||
+      yields_to_better_disks(own, seen))
+    return {Readiness::Ineligible};
+  if (seen.lags || box_.stopping) return {Readiness::LastResort};
+  // A box that keeps restarting would otherwise win every election and never serve a distant voter.
+  if (!seen.sees_all && box_.now() < started_at_ + kConnectTimeMax) return {Readiness::Ready};
+  const std::vector<BoxNumber>& boxes = box_.latest.groups.at(group_).boxes;
+  return {.readiness = Readiness::Ready,
+          .campaigning = candidate.campaigning,
+          .warm = candidate.warm,
+          .led_last = candidate.led_last,
+          .rank = static_cast<std::uint32_t>(boxes.end() - std::ranges::find(boxes, box_.self))};
+}
+
+void Election::update_timers(const ReplicaStatus& own, const Survey& seen) {
+  const base::Time now = box_.now();
+  const bool has_new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;
+  worse_disk_since_ = seen.has_worse_disk ? std::min(worse_disk_since_, now) : base::kNever;
+  eligible_since_ = own.is_eligible() ? std::min(eligible_since_, now) : base::kNever;
+  if (has_new_ballot || seen.lags || !own.follows || !seen.sees_all) steady_since_ = now;
   if (own.leads || own.follows) {
     campaigns_ = 0;
-    earliest_ = {};
+    backoff_until_ = {};
   }
-  if (has_leader || new_ballot || !eligible || latest_ == base::kNever) postpone();
-  if (new_ballot || lags || !own.follows || peers.size() + 1 < own.voters.size())
-    steady_since_ = box_.now();
-  if (!eligible) return candidate.campaigning ? Action::Resign : Action::None;
-  if (candidate.campaigning || box_.now() < earliest_) return Action::None;
+  // It runs out only in a vacancy that this replica could fill, and in which nobody campaigns.
+  if (has_leader(own, seen) || has_new_ballot || !own.is_eligible() ||
+      defers_until_ == base::kNever)
+    defers_until_ = now + box_.between(kElectionTimeout, 2 * kElectionTimeout) * (1 << campaigns_);
+}
 
-  const bool is_best = std::ranges::all_of(peers, [&](const auto& peer) {
+Election::Action Election::decide(const ReplicaStatus& own, const Survey& seen,
+                                  const Candidate& candidate) const {
+  if (!own.is_eligible()) return candidate.campaigning ? Action::Resign : Action::None;
+  if (candidate.campaigning || box_.now() < backoff_until_) return Action::None;
+  const bool starts = has_leader(own, seen) ? takes_over(own, candidate) : fills_vacancy(own, seen);
+  return starts ? Action::Campaign : Action::None;
+}
+
+/// A stopping leader goes on until a better voter deposes it, if the group can do without it.
+bool Election::has_leader(const ReplicaStatus& own, const Survey& seen) const {
+  if (own.leads || seen.staying_peer_leads || seen.peer_follows) return true;
+  return seen.stopping_peer_leads && (!own.is_ready() || !has_staying_majority(own));
+}
+
+/// The best candidate goes first. The others follow later, because it may not get through.
+bool Election::fills_vacancy(const ReplicaStatus& own, const Survey& seen) const {
+  const auto priority = ElectionPriority::from_wire(own.priority);
+  const bool is_best = std::ranges::all_of(seen.peers, [&](const auto& peer) {
     // A peer that has just started may be about to report a higher priority.
-    if (peer.second->priority == 0) return box_.now() > eligible_since_ + kTick / 2;
-    return std::pair(own.priority, peer.first) > std::pair(peer.second->priority, box_.self);
+    if (!peer.second.is_eligible()) return box_.now() > eligible_since_ + kTick / 2;
+    return priority == peer.second ? box_.self < peer.first : priority > peer.second;
   });
-  // A working leader is deposed only for the planned one, and only while that costs no restart.
-  const bool takes_over = candidate.warm && is_preferred() &&
-                          box_.now() > steady_since_ + kElectionTimeout &&
-                          box_.clocks.replies_within(own.voters, kTakeoverRoundTripMax);
-  // The best candidate goes first. The others follow later, because it may not get through.
-  const bool fills_vacancy = is_best || box_.now() >= latest_;
-  if (!(has_leader ? takes_over : fills_vacancy)) return Action::None;
-  earliest_ = box_.now() + box_.between({}, kTick) * ((1 << campaigns_) - 1);
+  return is_best || box_.now() >= defers_until_;
+}
+
+/// A working leader is deposed only for the planned one, and only while that costs no restart.
+bool Election::takes_over(const ReplicaStatus& own, const Candidate& candidate) const {
+  return candidate.warm && box_.latest.groups.at(group_).prefers_leader_on(box_.self) &&
+         !box_.latest.change && !box_.stopping && box_.now() > steady_since_ + kElectionTimeout &&
+         box_.clocks.replies_within(own.voters, kTakeoverRoundTripMax);
+}
+
+void Election::back_off() {
+  backoff_until_ = box_.now() + box_.between({}, kTick) * ((1 << campaigns_) - 1);
   campaigns_ = std::min(campaigns_ + 1, kBackoffDoublingsMax);
-  return Action::Campaign;
 }
 
 }  // namespace ovid::cluster

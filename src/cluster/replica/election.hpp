@@ -3,10 +3,17 @@
 // Decides when a replica campaigns. Links detect failures and reports say who leads, so an idle
 // group sends nothing, and a replica that returns does not depose a working leader. Safety never
 // depends on any of this.
+//
+// Each review takes three steps:
+//   measure  survey() reads the other voters' reports, and changes nothing.
+//   update   update_status() sets what this replica reports, and update_timers() the fields below.
+//   decide   decide() changes nothing. A campaign then starts the backoff.
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 
+#include "cluster/layout/priority.hpp"
 #include "cluster/replica/context.hpp"
 
 namespace ovid::cluster {
@@ -29,22 +36,43 @@ class Election {
   bool awaits_successor(const ReplicaStatus& own) const;
 
  private:
-  std::uint32_t priority_of(const Candidate& candidate) const;
-  bool is_preferred() const;
+  /// The group as this replica sees it. Peers are the other voters that are up.
+  struct Survey {
+    std::map<BoxNumber, ElectionPriority> peers{};
+    bool sees_majority = false;  // counting itself
+    bool sees_all = false;
+    bool staying_peer_leads = false;
+    bool stopping_peer_leads = false;
+    bool peer_follows = false;    // so there is a leader, though perhaps out of reach
+    bool lags = false;            // far behind a peer
+    bool has_worse_disk = false;  // than a majority of the voters, which are ready to lead
+  };
+
+  Survey survey(const ReplicaStatus& own) const;
   bool has_staying_majority(const ReplicaStatus& own) const;
-  bool yields_to_disks(const ReplicaStatus& own, std::size_t healthier);
-  void postpone();
+
+  void update_status(ReplicaStatus& own, const Survey& seen, const Candidate& candidate) const;
+  bool yields_to_better_disks(const ReplicaStatus& own, const Survey& seen) const;
+  ElectionPriority priority_of(const ReplicaStatus& own, const Survey& seen,
+                               const Candidate& candidate) const;
+  void update_timers(const ReplicaStatus& own, const Survey& seen);
+
+  Action decide(const ReplicaStatus& own, const Survey& seen, const Candidate& candidate) const;
+  bool has_leader(const ReplicaStatus& own, const Survey& seen) const;
+  bool fills_vacancy(const ReplicaStatus& own, const Survey& seen) const;
+  bool takes_over(const ReplicaStatus& own, const Candidate& candidate) const;
+  void back_off();
 
   Context& box_;
-  GroupId group_;
-  base::Time started_at_;
-  paxos::Ballot ballot_;
-  base::Time earliest_{};             // of the next campaign
-  base::Time latest_ = base::kNever;  // when it stops waiting for a better candidate
-  base::Time steady_since_{};         // all voters have been up under one leader
-  base::Time eligible_since_ = base::kNever;
-  base::Time worse_since_ = base::kNever;  // its disk is worse than those of a majority
-  int campaigns_ = 0;                      // since there was a leader
+  const GroupId group_;
+  const base::Time started_at_;
+  paxos::Ballot ballot_;                        // at the previous review
+  base::Time worse_disk_since_ = base::kNever;  // kNever while it is not worse
+  base::Time eligible_since_ = base::kNever;    // kNever while it is not eligible
+  base::Time steady_since_{};                   // all voters have been up under one leader
+  base::Time defers_until_ = base::kNever;      // to better candidates, in a vacancy
+  base::Time backoff_until_{};                  // no campaign starts earlier
+  int campaigns_ = 0;                           // since there was a leader; they double both waits
 };
 
 }  // namespace ovid::cluster

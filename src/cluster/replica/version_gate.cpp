@@ -123,7 +123,7 @@ bool VersionGate::should_adopt(const Applier& applier, const LogTail& tail,
   return voters.size() - voters.count(box_.self) ==
          count_peers(applier, [code = applier.code()](const ReplicaStatus& peer) {
            return peer.code.version == code.version && peer.code.hash == code.hash &&
-                  peer.priority > 0;
+                  peer.is_eligible();
          });
 }
 
