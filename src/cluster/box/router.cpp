@@ -1,8 +1,8 @@
 #include "cluster/box/router.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -14,7 +14,6 @@
 namespace ovid::cluster {
 namespace {
 
-constexpr base::Duration kProgressTimeout = std::chrono::milliseconds(2300);
 #ifdef OVID_SANITIZED
 constexpr bool kIsSanitized = true;
 #else
@@ -71,8 +70,9 @@ std::string agent_with_moving_slots(const Context& box) {
 
 base::ClientId Router::connect(std::string agent, OnResult on_result, base::Duration timeout) {
   const base::ClientId id{++last_client_};
-  clients_.emplace(id, Client{std::move(agent), std::make_shared<OnResult>(std::move(on_result)),
-                              timeout, std::pmr::deque<Call>(memory_for(sizeof(Call)))});
+  clients_.emplace(
+      id, Client{std::move(agent), std::make_shared<OnResult>(std::move(on_result)), timeout,
+                 std::pmr::deque<RoutedCall>(memory_for(sizeof(RoutedCall)))});
   return id;
 }
 
@@ -87,13 +87,14 @@ void Router::mark_changed(base::ClientId id, Client& client) {
 
 void Router::call(base::ClientId id, std::string_view request) {
   Client& client = clients_.at(id);
-  Call& call = client.calls.emplace_back(
-      Call{std::pmr::string(request, memory_for(request.size())), box_.now()});
+  RoutedCall& call =
+      client.calls.emplace_back(std::pmr::string(request, memory_for(request.size())), box_.now());
   if (box_.settings.trace) trace(id, client, client.calls.size() - 1, nullptr);
-  if (call.request.size() > agent::kContentsBytesMax)
-    call.result = {Outcome::NotExecuted,
-                   fmt::format("the request exceeds {} bytes", agent::kContentsBytesMax)};
-  if (closed_) call.result = {Outcome::NotExecuted, shutdown_text(box_)};
+  if (closed_)
+    call.finish({Outcome::NotExecuted, shutdown_text(box_)});
+  else if (request.size() > agent::kContentsBytesMax)
+    call.finish({Outcome::NotExecuted,
+                 fmt::format("the request exceeds {} bytes", agent::kContentsBytesMax)});
   mark_changed(id, client);
 }
 
@@ -105,10 +106,9 @@ base::ClientId Router::listen(std::string agent, OnNotice on_notice) {
 
 void Router::disconnect(base::ClientId client) {
   listeners_.remove(client);
-  std::erase_if(downloads_, [&](const auto& each) { return each.second.ticket.first == client; });
+  downloads_.cancel(client);
   if (const auto gone = clients_.extract(client))
-    for (const Call& call : gone.mapped().calls)
-      if (call.group != 0) forwarders_.at(call.group).withdraw(call.number);
+    for (const RoutedCall& call : gone.mapped().calls) withdraw(call);
 }
 
 void Router::trace(base::ClientId id, const Client& client, std::size_t position,
@@ -130,11 +130,14 @@ Forwarder* Router::forwarder(GroupId group) {
   return found == forwarders_.end() ? nullptr : &found->second;
 }
 
+Forwarder::OnResult Router::result_handler() {
+  return [this](Ticket ticket, Result result) { complete(ticket, std::move(result)); };
+}
+
 Forwarder& Router::ensure_forwarder(GroupId group) {
-  const auto on_result = [this](Forwarder::Ticket done, Result result) {
-    complete(done, std::move(result));
-  };
-  return forwarders_.try_emplace(group, box_, group, on_result, *memory_for(0)).first->second;
+  if (Forwarder* const existing = forwarder(group)) return *existing;
+  return forwarders_.try_emplace(group, box_, group, result_handler(), *memory_for(0))
+      .first->second;
 }
 
 const Kind* Router::kind_of(const Client& client) const {
@@ -163,9 +166,9 @@ base::Time Router::deadline() const {
 bool Router::drained() const {
   return std::ranges::all_of(clients_, [&](const auto& each) {
     const Client& client = each.second;
-    return client.writes == 0 || client.routed == box_.latest.version ||
-           std::ranges::none_of(client.calls, [&](const Call& call) {
-             return call.group != 0 && box_.latest.is_departing(call.group);
+    return !client.order.has_writes() || !client.order.is_behind(box_.latest.version) ||
+           std::ranges::none_of(client.calls, [&](const RoutedCall& call) {
+             return call.forwarded() && box_.latest.is_departing(call.forwarded()->group);
            });
   });
 }
@@ -176,15 +179,13 @@ bool Router::has_calls() const {
 
 void Router::close() {
   closed_ = true;
-  downloads_.clear();
+  downloads_.cancel_all();
   for (auto& [id, client] : clients_)
     for (std::size_t i = 0; i < client.calls.size(); ++i) {
-      const Call& call = client.calls[i];
-      if (call.result) continue;
-      const bool is_sent =
-          call.pulling || (call.group != 0 && forwarders_.at(call.group).withdraw(call.number));
+      const RoutedCall& call = client.calls[i];
+      if (call.is_finished()) continue;
       complete({id, client.first + i},
-               {is_sent ? Outcome::Unknown : Outcome::NotExecuted, shutdown_text(box_)});
+               {withdraw(call) ? Outcome::Unknown : Outcome::NotExecuted, shutdown_text(box_)});
     }
 }
 
@@ -195,10 +196,10 @@ void Router::flush() {
     if (found != clients_.end()) found->second.is_changed = false;
     // The callback may disconnect any client.
     for (; found != clients_.end() && !found->second.calls.empty() &&
-           found->second.calls.front().result;
+           found->second.calls.front().is_finished();
          found = clients_.find(id)) {
       Client& client = found->second;
-      Result result = *std::move(client.calls.front().result);
+      Result result = client.calls.front().take_result();
       if (box_.settings.trace) trace(id, client, 0, &result);
       client.calls.pop_front();
       ++client.first;
@@ -211,212 +212,171 @@ void Router::flush() {
   for (auto& [group, each] : forwarders_) each.flush();
 }
 
-/// A shard that redirects a call for one slot also redirects the later ones of the same layout that
-/// touch this slot. So order is kept if a client's calls use a new layout only once all earlier
-/// ones are back, and if none follows a call for several slots that may be redirected.
 void Router::dispatch(base::ClientId id, Client& client) {
-  if (client.reads + client.writes > 0 && client.routed != box_.latest.version) return;
+  if (client.order.is_behind(box_.latest.version)) return;
   const Kind* kind = kind_of(client);
   for (std::size_t i = 0; i < std::min(client.calls.size(), kClientWindow); ++i) {
-    Call& call = client.calls[i];
-    if (call.result) continue;
-    try {
-      if (!kind)
-        finish(call, {Outcome::NotExecuted, unknown_agent(box_.latest, client.agent)});
-      else if (call.group == 0 && !call.pulling && !send({id, client.first + i}, client, *kind))
-        return;
-    } catch (const std::exception& error) {
-      finish(call,
-             {Outcome::NotExecuted, std::string("cannot split the request: ") + error.what()});
+    RoutedCall& call = client.calls[i];
+    if (call.is_waiting()) {
+      try {
+        if (kind)
+          send({id, client.first + i}, client, *kind);
+        else
+          call.finish({Outcome::NotExecuted, unknown_agent(box_.latest, client.agent)});
+      } catch (const std::exception& error) {
+        call.finish(
+            {Outcome::NotExecuted, std::string("cannot split the request: ") + error.what()});
+      }
+      if (call.is_finished()) mark_changed(id, client);
     }
-    if (call.result)
-      mark_changed(id, client);
-    else if (call.exclusive)
-      return;
+    if (call.is_waiting() || (call.exclusive && !call.is_finished())) return;
   }
 }
 
-/// Slots move in ascending order, and a part that a move catches up with is redirected. So a call
-/// for all slots begins above the moving ones, and after a redirect further above them.
-Assignment Router::next_part(const std::string& agent, const Call& call) const {
-  const Layout& layout = box_.latest;
-  const agent::Split split = call.scope->split;
-  if (split == agent::Split::Never) return layout.owner(agent, call.scope->slots);
-  const SlotSet left = without({call.scope->slots}, call.parts->done);
-  if (!layout.move || layout.groups.at(layout.move->from).agent != agent)
-    return layout.owner(agent, left.front());
-  const SlotSet served = without(left, {layout.move->slots});
-  const bool is_cursor = split == agent::Split::First;
-  if (served.empty() || (is_cursor && served.front().first != left.front().first))
-    return layout.owner(agent, left.front());  // it waits
-  Assignment part = layout.owner(agent, is_cursor ? served.front() : served.back());
-  const agent::SlotRange moving = layout.move->slots;
-  if (!is_cursor && call.redirected != 0 && overlap(call.slots, moving) &&
-      part.slots.first == moving.end) {
-    const int moved = moving.end - call.slots.first;  // during the last attempt
-    part.slots.first =
-        static_cast<std::uint16_t>(std::min(moving.end + 2 * moved, part.slots.end - 1));
-  }
-  return part;
-}
-
-bool Router::send(Forwarder::Ticket ticket, Client& client, const Kind& kind) {
-  Call& call = client.calls[ticket.second - client.first];
+Assignment Router::next_owner(const Client& client, RoutedCall& call, const Kind& kind) const {
   if (!call.scope) call.scope = scope_of(&kind, call.request);
-  const agent::Scope& scope = *call.scope;
-  if (scope.split != agent::Split::Never && !call.parts) call.parts = std::make_unique<Parts>();
-  const Assignment owner = next_part(client.agent, call);
-  if (owner.slots != scope.slots && scope.split == agent::Split::Never) {
-    finish(call, {Outcome::CrossShard, "the request spans several shards of " + client.agent});
-    return true;
-  }
-  // Otherwise each window of a long pipeline would wait for its own timeout.
-  if (box_.now() < client.failing_until &&
+  if (call.scope->split == agent::Split::Never)
+    return box_.latest.owner(client.agent, call.scope->slots);
+  if (!call.parts) call.parts = std::make_unique<CallParts>(*call.scope);
+  return call.parts->next(box_.latest, client.agent,
+                          call.redirected != 0 ? std::optional(call.slots) : std::nullopt);
+}
+
+void Router::send(Ticket ticket, Client& client, const Kind& kind) {
+  RoutedCall& call = client.at(ticket);
+  const Assignment owner = next_owner(client, call, kind);
+  const bool is_part = owner.slots != call.scope->slots;
+  if (is_part && !call.parts)
+    return call.finish(
+        {Outcome::CrossShard, "the request spans several shards of " + client.agent});
+  if (client.fail_fast.is_active(box_.now()) &&
       (!leader_of(box_.up, owner.group) ||
-       box_.now() < client.stuck_until[owner.moving ? 0 : owner.group])) {
-    if (client.calls.size() > 1) client.failing_until = box_.now() + kTick;
-    finish(call, {Outcome::NotExecuted, unavailability(box_, owner.group, client.agent)});
-    return true;
+       client.fail_fast.is_stuck(owner.moving ? 0 : owner.group, box_.now()))) {
+    if (client.calls.size() > 1) client.fail_fast.extend(box_.now());
+    return call.finish({Outcome::NotExecuted, unavailability(box_, owner.group, client.agent)});
   }
   // A read behind open writes goes through the log, and a write waits for open reads.
-  call.as_read = scope.read_only && !call.needs_log && client.writes == 0;
+  const bool as_read = call.scope->read_only && !call.needs_log && !client.order.has_writes();
+  const bool awaits_reads = !as_read && client.order.has_reads();
   // Opening a session takes a commit, which need not wait for the move.
   if (const auto& move = box_.latest.move;
-      owner.moving && !call.as_read && move && move->from == owner.group)
+      owner.moving && !as_read && move && move->from == owner.group)
     ensure_forwarder(move->to).open_session();
-  if (owner.moving || call.redirected >= box_.latest.version || (!call.as_read && client.reads > 0))
-    return false;
+  if (owner.moving || call.redirected >= box_.latest.version || awaits_reads) return;
 
-  const bool is_part = owner.slots != scope.slots;
-  if (is_part) call.parts->current = kind.traits.narrow(call.request, owner.slots);
+  const std::string_view text =
+      is_part ? call.parts->narrow(kind, call.request, owner.slots) : call.request;
   call.slots = owner.slots;
   call.exclusive = is_part || (call.slots.end - call.slots.first > 1 &&
                                is_losing_slots(box_.latest, owner.group));
-  Forwarder& via = ensure_forwarder(owner.group);
-  call.group = owner.group;
-  call.number = via.add(ticket, is_part ? std::string_view(call.parts->current) : call.request,
-                        call.slots, call.as_read);
-  base::check(client.reads + client.writes == 0 || client.routed == box_.latest.version,
-              "the open calls of a client share one layout");
-  ++(call.as_read ? client.reads : client.writes);
-  base::check(client.reads == 0 || client.writes == 0, "reads and writes do not overtake");
-  client.routed = box_.latest.version;
-  return true;
+  const std::uint64_t number = ensure_forwarder(owner.group).add(ticket, text, call.slots, as_read);
+  call.forward({owner.group, number, as_read});
+  client.order.add(as_read, box_.latest.version);
 }
 
-void Router::complete(Forwarder::Ticket ticket, Result result) {
+bool Router::withdraw(const RoutedCall& call) {
+  const RoutedCall::Forwarded* const sent = call.forwarded();
+  return sent ? forwarders_.at(sent->group).withdraw(sent->number) : call.is_downloading();
+}
+
+void Router::complete(Ticket ticket, Result result) {
   Client& client = clients_.at(ticket.first);
-  Call& call = client.calls[ticket.second - client.first];
+  RoutedCall& call = client.at(ticket);
   mark_changed(ticket.first, client);
-  const GroupId group = std::exchange(call.group, 0);
-  if (group != 0) --(call.as_read ? client.reads : client.writes);
-  base::check(!call.result && client.reads >= 0 && client.writes >= 0, "a call ends once");
-  if (result.outcome == Outcome::Redirected) {
-    call.redirected = client.routed;
-    return box_.count_state("call redirected");
+  if (call.forwarded()) client.order.remove(call.forwarded()->as_read);
+  switch (result.outcome) {
+    case Outcome::Redirected:
+      call.redirected = client.order.routed();
+      call.wait();
+      return box_.count_state("call redirected");
+    case Outcome::NeedsLog:
+      return repeat_through_log(client, ticket.second - client.first);
+    case Outcome::Parked:
+      call.download();
+      return downloads_.start(ticket, result);
+    case Outcome::Replied:
+      client.progress_at = box_.now();
+      if (call.scope->split == agent::Split::All && call.slots != call.scope->slots)
+        return complete_part(client, call, std::move(result.text));
+      break;
+    case Outcome::NotExecuted:
+    case Outcome::Unknown:
+    case Outcome::CrossShard:
+      break;
   }
-  if (result.outcome == Outcome::NeedsLog)
-    return repeat_through_log(client, ticket.second - client.first, group);
-  call.pulling = result.outcome == Outcome::Parked;
-  if (call.pulling) {
-    const Pull first = decode<Pull>(result.text).value_or(Pull{});
-    downloads_.emplace(first.id, Download{ticket, first.box, box_.now()});
-    return box_.post(first.box, tagged(first));
-  }
-  if (result.outcome == Outcome::Replied) client.progress_at = box_.now();
-  if (result.outcome != Outcome::Replied || call.slots == call.scope->slots ||
-      call.scope->split != agent::Split::All)
-    return finish(call, std::move(result));
-  Parts& parts = *call.parts;
-  parts.replies[call.slots.first] = std::move(result.text);
-  parts.done = with(parts.done, call.slots);
+  call.finish(std::move(result));
+}
+
+void Router::complete_part(const Client& client, RoutedCall& call, std::string reply) {
+  call.parts->add_reply(call.slots, std::move(reply));
+  if (!call.parts->is_complete()) return call.wait();
   const Kind* kind = kind_of(client);
-  if (!covers(parts.done, call.scope->slots)) return;
-  if (!kind) return finish(call, {Outcome::Unknown, unknown_agent(box_.latest, client.agent)});
-  std::vector<std::string> replies;
-  for (auto& [first, reply] : parts.replies) replies.push_back(std::move(reply));
+  if (!kind) return call.finish({Outcome::Unknown, unknown_agent(box_.latest, client.agent)});
   try {
-    finish(call, {Outcome::Replied, kind->traits.merge(call.request, replies)});
+    call.finish({Outcome::Replied, call.parts->merge(*kind, call.request)});
   } catch (const std::exception& error) {
-    finish(call, {Outcome::Unknown, std::string("cannot merge the replies: ") + error.what()});
+    call.finish({Outcome::Unknown, std::string("cannot merge the replies: ") + error.what()});
   }
 }
 
 /// The client's later reads of that group are repeated too, so that they see no earlier state.
-void Router::repeat_through_log(Client& client, std::size_t index, GroupId group) {
-  client.calls[index].needs_log = true;
+void Router::repeat_through_log(Client& client, std::size_t index) {
+  RoutedCall& call = client.calls[index];
+  base::check(call.forwarded() != nullptr, "only a group asks for the log");
+  const GroupId group = call.forwarded()->group;
+  call.needs_log = true;
+  call.wait();
   for (std::size_t i = index + 1; i < std::min(client.calls.size(), kClientWindow); ++i) {
-    Call& later = client.calls[i];
-    if (later.group != group) continue;
-    forwarders_.at(group).withdraw(later.number);
-    later.group = 0;
-    --client.reads;
+    RoutedCall& later = client.calls[i];
+    if (!later.forwarded() || later.forwarded()->group != group) continue;
+    withdraw(later);
+    client.order.remove(later.forwarded()->as_read);
+    later.wait();
   }
 }
 
 void Router::receive(const Piece& piece) {
-  const auto found = downloads_.find(piece.id);
-  if (found == downloads_.end()) return;
-  Download& download = found->second;
-  download.text += piece.bytes;
-  download.heard_at = box_.now();
-  // The calls that wait behind this one are not stuck.
-  for (Call& call : clients_.at(download.ticket.first).calls)
-    if (call.group == 0) call.started = box_.now();
-  if (piece.last || piece.bytes.empty()) return end_download(piece.id, piece.last);
-  box_.post(download.box, tagged(Pull{download.box, piece.id, download.text.size()}));
+  if (const auto client = downloads_.receive(piece)) restart_timers(clients_.at(*client));
 }
 
-void Router::end_download(std::uint64_t id, bool is_complete) {
-  Download download = std::move(downloads_.extract(id).mapped());
-  complete(download.ticket, is_complete
-                                ? Result{Outcome::Replied, std::move(download.text)}
-                                : Result{Outcome::Unknown, "the reply was lost in transit"});
+void Router::restart_timers(Client& client) {
+  for (RoutedCall& call : client.calls)
+    if (!call.forwarded()) call.timer.restart(box_.now());
 }
 
-void Router::finish(Call& call, Result result) {
-  const bool reads = call.scope && call.scope->read_only;
-  if (result.outcome == Outcome::NotExecuted && call.parts && !call.parts->replies.empty())
-    result.outcome = Outcome::Unknown;
-  if (result.outcome == Outcome::Unknown && reads) result.outcome = Outcome::NotExecuted;
-  call.result = std::move(result);
-}
-
-void Router::expire(Forwarder::Ticket ticket, Client& client, bool is_moving) {
-  Call& call = client.calls[ticket.second - client.first];
-  if (call.result || call.pulling) return;
-  if (is_moving && call.group == 0) call.moving_at = box_.now();
-  Forwarder* const via = forwarder(call.group);
+void Router::expire(Ticket ticket, Client& client, bool is_moving) {
+  RoutedCall& call = client.at(ticket);
+  if (call.is_finished() || call.is_downloading()) return;
+  const base::Time now = box_.now();
+  if (is_moving && call.is_waiting()) call.timer.note_moving(now);
+  const GroupId group = call.forwarded() ? call.forwarded()->group : 0;
+  const Forwarder* const via = forwarder(group);
   if (via) client.progress_at = std::max(client.progress_at, via->heard_at());
-  const bool is_stuck = box_.now() > std::max({call.started, call.moving_at,
-                                               via ? via->heard_at() : client.progress_at}) +
-                                         kProgressTimeout;
   // A long poll must not keep a change from ending.
   const bool delays_change =
-      via && box_.latest.is_departing(call.group) && box_.latest.change->stage == Stage::Retire;
+      via && box_.latest.is_departing(group) && box_.latest.change->stage == Stage::Retire;
   const base::Duration timeout =
       delays_change ? std::min(client.timeout, kReplyTimeout) : client.timeout;
-  if (!is_stuck && box_.now() <= call.started + timeout) return;
-  if (is_stuck && client.calls.size() > 1) client.failing_until = box_.now() + kTick;
-  const std::string why = is_stuck
-                              ? unavailability(box_, call.group, client.agent)
-                              : client.agent + (via && via->is_executed(call.number)
-                                                    ? " got the request, but did not reply in time"
-                                                    : " did not reply in time");
-  if (is_stuck) client.stuck_until[call.group] = client.failing_until;
-  // The calls that have waited behind this one may be for a healthy shard.
-  for (Call& later : client.calls)
-    if (via && later.group == 0) later.started = box_.now();
-  complete(ticket,
-           {via && via->withdraw(call.number) ? Outcome::Unknown : Outcome::NotExecuted, why});
+
+  std::string why;
+  if (call.timer.is_stuck(now, via ? via->heard_at() : client.progress_at)) {
+    if (client.calls.size() > 1) client.fail_fast.extend(now);
+    client.fail_fast.mark_stuck(group);
+    why = unavailability(box_, group, client.agent);
+  } else if (call.timer.is_overdue(now, timeout)) {
+    why = client.agent + (via && via->is_executed(call.forwarded()->number)
+                              ? " got the request, but did not reply in time"
+                              : " did not reply in time");
+  } else {
+    return;
+  }
+  if (via) restart_timers(client);  // the calls behind it may be for a healthy shard
+  complete(ticket, {withdraw(call) ? Outcome::Unknown : Outcome::NotExecuted, std::move(why)});
 }
 
 void Router::tick() {
   listeners_.review();
-  for (auto next = downloads_.begin(); next != downloads_.end();) {
-    const auto& [id, download] = *next++;
-    if (box_.now() > download.heard_at + kProgressTimeout) end_download(id, false);
-  }
+  downloads_.tick();
   for (auto& [group, each] : forwarders_) each.tick();
   const std::string moving = agent_with_moving_slots(box_);
   for (auto& [id, client] : clients_)

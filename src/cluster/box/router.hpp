@@ -2,6 +2,10 @@
 
 // Routes the calls of a box's clients to shards. A call goes to another shard only after the first
 // has committed its refusal, so it executes at most once although sessions do not move with slots.
+//
+// routed_call.hpp lists the states of a call. The router moves calls between them, and leaves the
+// rules to CallOrder, CallParts (splitting), ReplyDownloads (large replies), and CallTimer and
+// FailFast (timeouts).
 
 #include <cstddef>
 #include <cstdint>
@@ -9,13 +13,15 @@
 #include <map>
 #include <memory>
 #include <memory_resource>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "cluster/box/call_order.hpp"
 #include "cluster/box/forwarder.hpp"
 #include "cluster/box/listeners.hpp"
+#include "cluster/box/reply_downloads.hpp"
+#include "cluster/box/routed_call.hpp"
 
 namespace ovid::cluster {
 
@@ -52,66 +58,43 @@ class Router final : public Calls {
  private:
   static constexpr std::size_t kPooledBytesMax = 1024;
 
-  /// Of a call that spans shards, which get their parts one after the other.
-  struct Parts {
-    std::string current{};
-    SlotSet done{};
-    std::map<std::uint16_t, std::string> replies{};  // by first slot
-  };
-  struct Call {
-    std::pmr::string request;
-    base::Time started;
-    base::Time moving_at{};  // when it last waited while a move was making progress
-    std::optional<agent::Scope> scope{};
-    Version redirected = 0;  // wait for a later layout
-    bool needs_log = false;  // although it is read-only
-    std::optional<Result> result{};
-    // While a forwarder has it:
-    GroupId group = 0;
-    std::uint64_t number = 0;
-    bool as_read = false;
-    agent::SlotRange slots{};
-    bool exclusive = false;          // later calls wait for its result
-    bool pulling = false;            // its reply, which is parked
-    std::unique_ptr<Parts> parts{};  // unless its scope has Split::Never
-  };
+  using Ticket = Forwarder::Ticket;
   struct Client {
+    RoutedCall& at(Ticket ticket) { return calls[ticket.second - first]; }
+
     std::string agent;
     std::shared_ptr<OnResult> on_result;
     base::Duration timeout;
-    std::pmr::deque<Call> calls;
-    std::uint64_t first = 0;  // the position of calls.front()
-    bool is_changed = false;  // listed in changed_
-    int reads = 0;            // that forwarders have; either reads or writes
-    int writes = 0;
-    Version routed = 0;  // of all those
-    base::Time progress_at{};
-    base::Time failing_until{};  // until then, calls do not wait for an election
-    // Nor for a group on which one has timed out although it has a leader. 0: for moving slots.
-    std::map<GroupId, base::Time> stuck_until{};
-  };
-  struct Download {
-    Forwarder::Ticket ticket;
-    BoxNumber box;
-    base::Time heard_at;
-    std::string text{};
+    std::pmr::deque<RoutedCall> calls;  // only the first kClientWindow are forwarded
+    std::uint64_t first = 0;            // the position of calls.front()
+    bool is_changed = false;            // listed in changed_
+    CallOrder order{};
+    base::Time progress_at{};  // when a group last responded to it
+    FailFast fail_fast{};
   };
 
   /// The call at this position begins, or has this result.
   void trace(base::ClientId id, const Client& client, std::size_t position, const Result* result);
   std::pmr::memory_resource* memory_for(std::size_t bytes);
   void mark_changed(base::ClientId id, Client& client);
+  Forwarder::OnResult result_handler();
   Forwarder& ensure_forwarder(GroupId group);
   const Kind* kind_of(const Client& client) const;
+
   void dispatch(base::ClientId id, Client& client);
-  Assignment next_part(const std::string& agent, const Call& call) const;
-  /// False if the call has to wait.
-  bool send(Forwarder::Ticket ticket, Client& client, const Kind& kind);
-  void complete(Forwarder::Ticket ticket, Result result);
-  void end_download(std::uint64_t id, bool is_complete);
-  void repeat_through_log(Client& client, std::size_t index, GroupId group);
-  static void finish(Call& call, Result result);
-  void expire(Forwarder::Ticket ticket, Client& client, bool is_moving);
+  Assignment next_owner(const Client& client, RoutedCall& call, const Kind& kind) const;
+  /// Forwards or finishes a waiting call, or leaves it waiting.
+  void send(Ticket ticket, Client& client, const Kind& kind);
+  /// Whether the call may take effect all the same.
+  bool withdraw(const RoutedCall& call);
+
+  /// Ends the present attempt of a call, which need not end the call.
+  void complete(Ticket ticket, Result result);
+  void complete_part(const Client& client, RoutedCall& call, std::string reply);
+  void repeat_through_log(Client& client, std::size_t index);
+  void expire(Ticket ticket, Client& client, bool is_moving);
+  /// For the calls that are held up by another one, and so are not stuck themselves.
+  void restart_timers(Client& client);
 
   Context& box_;
   // For open calls. They come and go by the hundred, and malloc would scatter them over the gaps in
@@ -120,7 +103,7 @@ class Router final : public Calls {
   std::map<base::ClientId, Client> clients_;
   std::vector<base::ClientId> changed_;
   std::map<GroupId, Forwarder> forwarders_;
-  std::map<std::uint64_t, Download> downloads_;  // by the id of the parked reply
+  ReplyDownloads downloads_{box_, result_handler()};
   Listeners listeners_{box_};
   std::uint64_t last_client_ = 0;
   Version reviewed_ = 0;
