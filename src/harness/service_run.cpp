@@ -109,6 +109,8 @@ cluster::Settings ServiceRun::settings_of(const std::string& box, cluster::Obser
   // So that queues reach their bound. That delays calls.
   if (scenario.randomize && !scenario.checks_progress && seed % 4 == 0)
     settings.tuning.queue_bytes = 2048;
+  // These seeds have slow steps; see SimulatedBox::cost_of.
+  if (scenario.randomize && seed % 8 == 0) settings.tuning.snapshot_cost = cluster::kStepsCostMax;
   for (const auto& plugin : plugins_) plugin->configure(settings);
   return settings;
 }

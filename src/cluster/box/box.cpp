@@ -237,6 +237,8 @@ void Box::adopt(Layout next) {
   needs_review_ = needs_report_ = true;
 }
 
+/// A turn has three phases, each of which ends once its steps have cost kStepsCostMax: receiving,
+/// the rounds of work(), and backlogs.
 void Box::end_turn() {
   const StoreStamp* stamp = generations_->stamp();
   if (!stamp) {  // the sync brings another turn
@@ -251,6 +253,9 @@ void Box::end_turn() {
   bool has_work = true;
   for (int round = 0; has_work && round < kRoundsPerTurn && turn_cost < kStepsCostMax; ++round)
     has_work = work(*stamp);
+  turn_cost = {};
+  if (replicas_.apply_backlogs()) has_work = needs_review_ = true;
+  turn_cost = {};
   if (stopping) continue_shutdown();
   generations_->persist();
   base::Time next = has_work ? now() : std::min({tick_at_, drain_until_, router_.deadline()});

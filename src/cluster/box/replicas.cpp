@@ -52,6 +52,17 @@ void Replicas::update(Version before, std::uint64_t store) {
   }
 }
 
+bool Replicas::apply_backlogs() {
+  bool has_applied = false;
+  auto each = replicas_.upper_bound(last_to_apply_);
+  for (std::size_t left = replicas_.size(); left > 0 && box_.turn_cost < kStepsCostMax; --left) {
+    if (each == replicas_.end()) each = replicas_.begin();
+    last_to_apply_ = each->first;
+    has_applied |= (each++)->second.apply_backlog();
+  }
+  return has_applied;
+}
+
 Replica* Replicas::find(GroupId group) {
   const auto found = replicas_.find(group);
   return found == replicas_.end() ? nullptr : &found->second;

@@ -24,6 +24,10 @@ class Replicas {
     staged_ = {token, std::move(shards)};
   }
 
+  /// Applies slots that had to wait, until the turn has used its budget. The replica that exhausts
+  /// it goes last in the next turn. False if no replica had any.
+  bool apply_backlogs();
+
   Replica* find(GroupId group);
   /// Null unless the group's leader is here.
   Term* term(GroupId group);
@@ -36,6 +40,7 @@ class Replicas {
   Context& box_;
   std::map<GroupId, Replica> replicas_;
   std::pair<std::uint64_t, std::vector<Image>> staged_;
+  GroupId last_to_apply_ = 0;
 };
 
 }  // namespace ovid::cluster

@@ -3,6 +3,7 @@
 // What a program gives to the supervisor of a box, and the values that it gets back.
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -41,6 +42,8 @@ struct Tuning {
   std::size_t chunk_bytes = std::size_t{256} << 10;  ///< of a log slot; transfers use a quarter
   /// A snapshot replaces at least this much log, and at least its own size.
   std::size_t snapshot_bytes = std::size_t{8} << 20;
+  /// Or logged inputs that cost more than this to execute, plus an amount for the state's size.
+  base::Duration snapshot_cost = std::chrono::seconds(1);
   std::size_t retained_bytes = std::size_t{8} << 20;  ///< of log in memory, for lagging replicas
   std::size_t move_bytes = std::size_t{512} << 10;    ///< of slots that are unavailable together
   std::size_t pipeline_slots = 2;

@@ -23,17 +23,32 @@ std::optional<CatchUp::Donor> CatchUp::best_donor(const Applier* applier) const 
   return best;
 }
 
-void CatchUp::start(const Applier* applier, const paxos::Learner& learner,
-                    std::optional<BoxNumber> better) {
+bool CatchUp::may_ask() {
   base::check(is_idle(), "a replica fetches one thing at a time");
-  const paxos::Slot next = applier ? applier->position().next : 0;
-  std::optional<Donor> donor = best_donor(applier);
-  if (better && (!donor || donor->has_log)) donor = {*better, 0, false};
-  if (!donor || std::exchange(has_asked_, true)) return;
-  if (!donor->has_log) {
-    state_.emplace<FetchingSnapshot>(box_, donor->box, Fetch{group_, group_}).oldest = next;
+  return !std::exchange(has_asked_, true);
+}
+
+void CatchUp::start() {
+  if (const auto donor = best_donor(nullptr); donor && may_ask())
+    state_.emplace<FetchingSnapshot>(box_, donor->box, Fetch{group_, group_});
+}
+
+void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const ReplayCost& cost,
+                    std::optional<BoxNumber> better) {
+  const paxos::Slot next = applier.position().next;
+  const std::optional<Donor> donor = best_donor(&applier);
+  if (donor && !donor->has_log) better = donor->box;
+  if (donor && !better && cost.exceeds_snapshot(donor->applied - next, applier.state_bytes()) &&
+      !VersionGate::is_setback(applier, *status_of(box_.up, donor->box, group_))) {
+    box_.count_state("snapshot preferred to a costly log");
+    better = donor->box;
+  }
+  if (better) {
+    if (may_ask())
+      state_.emplace<FetchingSnapshot>(box_, *better, Fetch{group_, group_}).oldest = next;
     return;
   }
+  if (!donor || next < learner.next() || !may_ask()) return;
   // Decisions keep arriving meanwhile, so only the gap before them is needed.
   const auto known = learner.decided().upper_bound(next);
   const paxos::Slot end =

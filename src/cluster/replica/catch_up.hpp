@@ -1,7 +1,7 @@
 #pragma once
 
-// Fetches from a peer what a replica lacks: log slots if the peer still has them, or else a
-// snapshot.
+// Fetches from a peer what a replica lacks: log slots if the peer still has them and they cost
+// less to execute, or else a snapshot.
 //
 //   Idle ---start()---> FetchingLog ---receive(), drop_failed()--------------> Idle
 //   Idle ---start()---> FetchingSnapshot ---drop_failed(), cancel_snapshot()-> Idle
@@ -13,6 +13,7 @@
 #include <variant>
 
 #include "cluster/replica/applier.hpp"
+#include "cluster/replica/replay_cost.hpp"
 #include "cluster/replica/transfer.hpp"
 #include "paxos/learner.hpp"
 
@@ -37,10 +38,12 @@ class CatchUp {
   /// Whether a snapshot is about to replace the replica's state.
   bool awaits_snapshot() const { return is_fetching_snapshot() || is_installing(); }
 
-  /// Asks the best donor, if there is one, at most once until allow_request(). `applier` is null
-  /// for an empty replica. The snapshot of `better` is wanted even if the replica does not lag.
-  void start(const Applier* applier, const paxos::Learner& learner,
+  /// Asks the best donor, if there is one, at most once until allow_request().
+  /// The snapshot of `better` is wanted even if the replica does not lag.
+  void start(const Applier& applier, const paxos::Learner& learner, const ReplayCost& cost,
              std::optional<BoxNumber> better);
+  /// The same for an empty replica.
+  void start();
   void allow_request() { has_asked_ = false; }
   Received receive(const Chunk& chunk);
   void drop_failed();
@@ -70,6 +73,7 @@ class CatchUp {
   };
 
   std::optional<Donor> best_donor(const Applier* applier) const;
+  bool may_ask();
 
   Context& box_;
   const GroupId group_;

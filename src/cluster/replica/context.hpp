@@ -108,7 +108,7 @@ class Context : public base::RandomSource {
   BoxNumber self = 0;
   std::uint64_t incarnation = 0;
   bool stopping = false;       ///< see Supervisor::shut_down
-  base::Duration turn_cost{};  ///< of the steps since the end of the turn began
+  base::Duration turn_cost{};  ///< of the steps in the current phase; see Box::end_turn
   const Layout& latest = latest_;
   const Reports& up = up_;  ///< of the boxes that are up, this one included
   TransferBudget transfers;

@@ -1,6 +1,7 @@
 #include "cluster/replica/replica.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <memory>
 #include <utility>
 
@@ -15,20 +16,19 @@ using LeaderPhase = paxos::Leader::Phase;
 constexpr std::size_t kWholeSnapshot = std::size_t{1} << 60;
 /// Nothing else needs the disk then.
 constexpr std::size_t kExitSnapshotPartBytes = std::size_t{8} << 20;
-/// A new journal begins with the slots that are not applied, so there must be few.
-constexpr paxos::Slot kUnappliedSlotsMax = 64;
 
 }  // namespace
 
 Replica::Running::Running(Context& box, GroupId group, base::Rope snapshot)
     : applier(box, group, std::move(snapshot)),
-      tail(box, group, position().next, applier.machine().state().digest) {}
+      tail(box, group, position().next, applier.machine().state().digest),
+      cost(box.settings.tuning.snapshot_cost) {}
 
 Replica::Replica(Context& box, ReplicaStore store)
     : box_(box),
       store_(std::move(store)),
       group_(store_.manifest().group),
-      log_(box, store_, [this] { apply_decided(std::get<Running>(state_)); }),
+      log_(box, store_, [this](paxos::Slot slot) { on_decision(slot); }),
       reporter_(box, group_, store_.manifest().replica) {}
 
 Term* Replica::term() {
@@ -70,15 +70,20 @@ bool Replica::is_held_back() const {
   return !running() && box_.hold(group_, kLoggedAttributes) > base::Duration();
 }
 
+/// Ordinary slots are applied as they are read, so that the journal is never in memory as a whole.
+/// Slots that cost more than their size suggests are left as a backlog.
 void Replica::replay(Running& run, const std::vector<std::string_view>& journal) {
-  run.is_replaying = true;
+  run.is_reading_journal = true;
+  run.recovered_end = std::numeric_limits<paxos::Slot>::max();
   log_.skip_to(run.position().next);
+  base::Duration turn_cost_max = box_.turn_cost + kStepsCostMax;
   for (const std::string_view records : journal) {
     log_.recover(records);
-    apply_decided(run);
+    turn_cost_max += 2 * ReplayCost::of_bytes(records.size());
+    apply_decided(run, turn_cost_max);
     truncate(run);
   }
-  run.is_replaying = false;
+  run.is_reading_journal = false;
   enter_epoch(run);
 }
 
@@ -107,6 +112,7 @@ bool Replica::prepare_exit() {
   if (!run || !run->applier.needs_snapshot_at_exit() ||
       box_.up.at(box_.self).disk == DiskHealth::Blocked)
     return true;
+  if (run->position().next < run->recovered_end) return false;
   // A single voter is sure to commit what it has proposed; others may never get the votes.
   if (!shutdown_)
     shutdown_.emplace(Shutdown{.resign_at = run->position().voters.size() > 1 ? box_.now() + kTick
@@ -130,23 +136,50 @@ bool Replica::prepare_exit() {
   return phase == Shutdown::Phase::Syncing && shutdown_->snapshot.passed();
 }
 
-void Replica::apply_decided(Running& run) {
+bool Replica::has_backlog(const Running& run) const {
+  return run.position().next < log_.learner().next() && run.position().epoch <= log_.epoch();
+}
+
+/// Behind a backlog the slot waits for apply_backlog(), where the replicas of a box take turns.
+void Replica::on_decision(paxos::Slot slot) {
+  auto& run = std::get<Running>(state_);
+  if (run.term || slot == run.position().next) apply_decided(run);
+}
+
+bool Replica::apply_backlog() {
+  Running* run = running();
+  if (!run || !has_backlog(*run)) return false;
+  box_.count_state("slots applied in a later turn");
+  apply_decided(*run);
+  return true;
+}
+
+void Replica::apply_decided(Running& run, base::Duration turn_cost_max) {
+  while (has_backlog(run) && (run.term || box_.turn_cost < turn_cost_max)) apply_next(run);
+}
+
+void Replica::apply_next(Running& run) {
   const LogPosition& at = run.position();
-  while (at.next < log_.learner().next() && at.epoch <= log_.epoch()) {
-    const paxos::Command& command = *log_.learner().decision(at.next);
-    if (log_.is_stored() && box_.settings.observer)
-      box_.settings.observer->decided(group_, at.next, command);
-    if (at.next >= log_.leader().next() && run.term) log_.resign();  // a later leader's decision
-    run.term ? run.term->commit(command) : run.applier.apply(command, nullptr, run.is_replaying);
-    run.tail.add(command.size(), run.applier.machine().state().digest);
-    // During a replay the journal itself says where each epoch began.
-    if (at.epoch == at.next && !run.is_replaying) enter_epoch(run);
-  }
+  const paxos::Command& command = *log_.learner().decision(at.next);
+  if (log_.is_stored() && box_.settings.observer)
+    box_.settings.observer->decided(group_, at.next, command);
+  if (at.next >= log_.leader().next() && run.term) log_.resign();  // a later leader's decision
+  const base::Duration counted = box_.turn_cost;
+  const base::Duration began = box_.clocks.own().monotonic;
+  run.term ? run.term->commit(command)
+           : run.applier.apply(command, nullptr, at.next < run.recovered_end);
+  // Steps on logged inputs are not timed, and most agents report no cost for them.
+  box_.turn_cost = std::max(box_.turn_cost, counted + box_.clocks.own().monotonic - began);
+  if (run.applier.executor().replays_inputs()) run.cost.add_slot(box_.turn_cost - counted);
+  run.tail.add(command.size(), run.applier.machine().state().digest);
+  // While it is read, the journal itself says where each epoch began.
+  if (at.epoch == at.next && !run.is_reading_journal) enter_epoch(run);
 }
 
 void Replica::enter_epoch(Running& run) {
   end_term();
   log_.enter_epoch(run.position());
+  run.recovered_end = std::min(run.recovered_end, log_.learner().next());
   catch_up_.allow_request();
 }
 
@@ -164,21 +197,23 @@ void Replica::catch_up() {
   if (run) {
     auto better = run->tail.outvoted_by();
     if (!better && !run->term) better = gate_.donor(run->applier, run->tail);
-    catch_up_.start(&run->applier, log_.learner(), better);
+    catch_up_.start(run->applier, log_.learner(), run->cost, better);
   } else if (std::holds_alternative<Empty>(state_) && !is_held_back()) {
-    catch_up_.start(nullptr, log_.learner(), std::nullopt);
+    catch_up_.start();
   }
 }
 
 bool Replica::is_snapshot_due(const Running& run) const {
   if (store_.is_writing() || catch_up_.is_fetching_snapshot() || shutdown_) return false;
-  return store_.journal_bytes() >
-             std::max(box_.settings.tuning.snapshot_bytes, run.applier.state_bytes()) &&
-         log_.learner().end() < run.position().next + kUnappliedSlotsMax;
+  const std::size_t bytes = run.applier.state_bytes();
+  const bool is_long =
+      store_.journal_bytes() > std::max(box_.settings.tuning.snapshot_bytes, bytes);
+  return (is_long || run.cost.warrants_snapshot(bytes)) && log_.can_rotate(run.position().next);
 }
 
 void Replica::begin_snapshot(Running& run) {
   log_.rotate(run.position().next);
+  run.cost.begin_snapshot();
   store_snapshot(run.applier.snapshot());
   box_.count_state("log replaced by a snapshot");
 }
@@ -254,10 +289,13 @@ void Replica::run_election(Running& run) {
     reporter_.update(parts_of(run));
     const bool may_lead = (run.term || (gate_.may_lead(run.applier) && !steps_down(run))) &&
                           !gate_.yields_to_other_code(run.applier, run.term.has_value());
-    action = election_.review(
-        reporter_.status(),
-        {log_.leader().phase() != LeaderPhase::Passive, reporter_.last_leader() == box_.self,
-         run.applier.warm(), may_lead && !catch_up_.awaits_snapshot() && !store_.is_backlogged()});
+    const bool is_campaigning = log_.leader().phase() != LeaderPhase::Passive;
+    // A candidate may get a backlog from its own campaign.
+    const bool keeps_up = (is_campaigning || !has_backlog(run)) && !catch_up_.awaits_snapshot() &&
+                          !store_.is_backlogged();
+    action =
+        election_.review(reporter_.status(), {is_campaigning, reporter_.last_leader() == box_.self,
+                                              run.applier.warm(), may_lead && keeps_up});
     if (action == Election::Action::Campaign) log_.campaign();
     if (action == Election::Action::Resign) log_.resign();
   }
@@ -267,7 +305,7 @@ void Replica::update_term(Running& run) {
   const paxos::Leader& leader = log_.leader();
   const LogPosition& at = run.position();
   if (leader.phase() != LeaderPhase::Active) return end_term();
-  if (run.term || at.next < leader.recovered_end()) return;
+  if (run.term || has_backlog(run) || at.next < leader.recovered_end()) return;
   // A reelected leader first proposes what its last term left, which would void new batches.
   if (at.next < leader.next()) return;
   if (at.next > leader.next()) return log_.resign();
@@ -357,6 +395,7 @@ void Replica::check_invariants(const Running& run) const {
   base::check(log_.learner().first() <= at.next, "only applied slots are truncated");
   if (!run.term) return;
   base::check(at.voters.contains(box_.self), "the leader is a voter");
+  base::check(log_.is_current(at) && !has_backlog(run), "a leader has applied all that it knows");
   base::check(at.next >= log_.leader().recovered_end(), "a term begins after recovery");
 }
 

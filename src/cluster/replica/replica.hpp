@@ -52,6 +52,8 @@ class Replica {
   /// Does what is due. True if the other boxes should learn of its status at once.
   bool turn();
   base::Time deadline() const;
+  /// Applies, within the budget of the turn, decided slots that had to wait. False if none did.
+  bool apply_backlog();
 
   /// For a box that is stopping: nothing is left to hand over, or to commit as the leader.
   bool is_handed_over() const;
@@ -81,10 +83,12 @@ class Replica {
     Running(Context& box, GroupId group, base::Rope snapshot);
     const LogPosition& position() const { return applier.position(); }
 
-    Applier applier;            ///< never ahead of the learner
-    LogTail tail;               ///< ends where the applier is; the learner has all its slots
-    std::optional<Term> term;   ///< only while its ballot is active, and in one epoch
-    bool is_replaying = false;  ///< during replay()
+    Applier applier;           ///< never ahead of the learner, and behind it only without a term
+    LogTail tail;              ///< ends where the applier is; the learner has all its slots
+    std::optional<Term> term;  ///< only while its ballot is active, and in one epoch
+    ReplayCost cost;
+    paxos::Slot recovered_end = 0;    ///< the slots before it come from its own journal
+    bool is_reading_journal = false;  ///< during replay()
   };
 
   /// The snapshot before a planned exit. prepare_exit() goes through the phases in order.
@@ -106,7 +110,11 @@ class Replica {
   void replay(Running& run, const std::vector<std::string_view>& journal);
 
   // Applying the log.
-  void apply_decided(Running& run);
+  bool has_backlog(const Running& run) const;
+  void on_decision(paxos::Slot slot);
+  /// Applies slots until the turn has cost so much. A leader applies all.
+  void apply_decided(Running& run, base::Duration turn_cost_max = kStepsCostMax);
+  void apply_next(Running& run);
   void enter_epoch(Running& run);
   void truncate(Running& run);
   void catch_up();

@@ -12,6 +12,7 @@ namespace {
 
 /// The size of a page of log slots.
 constexpr std::size_t kLogPageChunks = 4;
+constexpr std::size_t kRotatedBytesMax = std::size_t{16} << 20;
 /// Snapshots replace the journal, so Paxos writes no checkpoint.
 constexpr std::size_t kNoCheckpoint = std::size_t{1} << 60;
 /// Added to the retransmission timeouts of Paxos. A session loses nothing, so on a long path
@@ -20,7 +21,8 @@ constexpr base::Duration kResendDelay = std::chrono::seconds(1);
 
 }  // namespace
 
-ReplicatedLog::ReplicatedLog(Context& box, ReplicaStore& store, std::function<void()> on_decision)
+ReplicatedLog::ReplicatedLog(Context& box, ReplicaStore& store,
+                             std::function<void(paxos::Slot)> on_decision)
     : box_(box),
       store_(store),
       group_(store.manifest().group),
@@ -30,6 +32,16 @@ ReplicatedLog::ReplicatedLog(Context& box, ReplicaStore& store, std::function<vo
               {.page_bytes = box.settings.tuning.chunk_bytes,
                .batch_bytes = 0,
                .checkpoint_bytes = kNoCheckpoint}) {}
+
+bool ReplicatedLog::can_rotate(paxos::Slot first) const {
+  const auto& decided = learner().decided();
+  std::size_t bytes = 0;
+  for (auto each = decided.lower_bound(first); each != decided.end(); ++each) {
+    bytes += each->second.size() + sizeof(paxos::PValue);
+    if (bytes > kRotatedBytesMax) return false;
+  }
+  return true;
+}
 
 void ReplicatedLog::rotate(paxos::Slot first) {
   write_decisions();
@@ -105,7 +117,8 @@ bool ReplicatedLog::shares_epoch(BoxNumber box, ReplicaId id, std::uint64_t epoc
   const auto votes = [&](BoxNumber each, ReplicaId as) {
     return at.voters.contains(each) && at.voters.at(each) == as;
   };
-  return epoch == at.epoch && votes(box, id) && votes(box_.self, store_.manifest().replica);
+  return epoch == at.epoch && is_current(at) && votes(box, id) &&
+         votes(box_.self, store_.manifest().replica);
 }
 
 bool ReplicatedLog::receive(BoxNumber from, const Consensus& message, const LogPosition& at) {
@@ -115,7 +128,7 @@ bool ReplicatedLog::receive(BoxNumber from, const Consensus& message, const LogP
       base::Match{
           [](const paxos::Ask&) { return false; },
           [](const paxos::Told&) { return false; },
-          [&](const paxos::Decision&) { return message.epoch == at.epoch; },
+          [&](const paxos::Decision&) { return message.epoch == at.epoch && is_current(at); },
           [&](const auto&) { return shares_epoch(from, message.sender, message.epoch, at); },
       },
       letter->message);
@@ -127,7 +140,7 @@ bool ReplicatedLog::receive(BoxNumber from, const Consensus& message, const LogP
 
 /// A replica that has lost or replaced the command fetches the slot, like any that it has missed.
 bool ReplicatedLog::receive(BoxNumber from, const Chosen& chosen, const LogPosition& at) {
-  if (chosen.epoch != at.epoch || store_.is_backlogged()) return false;
+  if (chosen.epoch != at.epoch || !is_current(at) || store_.is_backlogged()) return false;
   const paxos::Command* const command = member_.acceptor().find(chosen.ballot, chosen.slot);
   if (!command || base::text_hash(*command) != chosen.hash) return false;
   count_state("decision learned without its command");

@@ -24,8 +24,9 @@ namespace ovid::cluster {
 
 class ReplicatedLog final : private paxos::Outside {
  public:
-  /// Borrows the box and the store. Calls `on_decision` when the decided prefix has grown.
-  ReplicatedLog(Context& box, ReplicaStore& store, std::function<void()> on_decision);
+  /// Borrows the box and the store. Calls `on_decision` for each slot that joins the decided
+  /// prefix.
+  ReplicatedLog(Context& box, ReplicaStore& store, std::function<void(paxos::Slot)> on_decision);
 
   /// False for a group without a log, which never touches the store.
   bool is_stored() const { return is_stored_; }
@@ -35,11 +36,16 @@ class ReplicatedLog final : private paxos::Outside {
   const paxos::Ballot& highest_ballot() const { return member_.highest(); }
   /// The epoch of the acceptor.
   paxos::Slot epoch() const { return member_.journal().epoch(); }
+  /// False for a position that lags behind an epoch that the acceptor has entered. The acceptor has
+  /// forgotten its votes of that position's epoch, and the learner its void decisions.
+  bool is_current(const LogPosition& at) const { return at.epoch == epoch(); }
 
   // The journal.
   void recover(std::string_view records) { member_.recover(records); }
   /// Decisions need no sync for safety, so they usually wait for the next vote or tick.
   void write_decisions() { member_.journal().write(*this); }
+  /// Whether the slots from `first` on are few enough for rotate().
+  bool can_rotate(paxos::Slot first) const;
   /// Begins a new journal with the slots from `first` on.
   void rotate(paxos::Slot first);
   /// Forgets the slots before this one.
@@ -88,7 +94,7 @@ class ReplicatedLog final : private paxos::Outside {
   void keep(std::string_view records) override;
   void keep_only(std::string_view records) override { keep(records); }
   void set(paxos::Alarm alarm, base::Duration min, base::Duration max) override;
-  void apply(paxos::Slot /*slot*/, const paxos::Command& /*command*/) override { on_decision_(); }
+  void apply(paxos::Slot slot, const paxos::Command& /*command*/) override { on_decision_(slot); }
   void count_state(std::string_view name) override { box_.count_state(name); }
 
   void record_vote(BoxNumber from, const paxos::P2b& vote);
@@ -100,7 +106,7 @@ class ReplicatedLog final : private paxos::Outside {
   ReplicaStore& store_;
   const GroupId group_;
   const bool is_stored_;
-  const std::function<void()> on_decision_;
+  const std::function<void(paxos::Slot)> on_decision_;
   paxos::Member member_;
   base::Timers<paxos::Alarm> alarms_;
   Campaign campaign_;                                      // the latest

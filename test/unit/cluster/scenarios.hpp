@@ -3,6 +3,7 @@
 // Fills scenarios::all(). At first the leader of "x" is on box a.
 
 #include "change_scenarios.hpp"
+#include "cost_scenarios.hpp"
 #include "progress_scenarios.hpp"
 #include "replication_scenarios.hpp"
 #include "resharding_scenarios.hpp"
