@@ -31,6 +31,14 @@ groups:
         annotations:
           summary: Group {{ $labels.group }} has no leader
 
+      - alert: AgentFailing
+        expr: max without (node) (ovid_agent_failing) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The agent of group {{ $labels.group }} is failing; see `ovid status`
+
       - alert: DiskSlow
         expr: max without (group) (ovid_disk_state) == 1
         for: 1m

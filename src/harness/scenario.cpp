@@ -11,7 +11,8 @@ namespace {
 
 cluster::Spec simulated_spec(const Scenario& scenario, const config::Configuration& file) {
   cluster::Spec spec = app::spec_of(file, *scenario.kinds);
-  spec.file.clear();  // so that comments do not affect a seed
+  spec.file.clear();          // so that comments do not affect a seed
+  spec.max_versions.clear();  // no operator would raise them
   for (auto& [name, number] : spec.boxes) number = scenario.boxes.at(name);
   return spec;
 }

@@ -26,6 +26,7 @@ cluster::Spec spec_of(const config::Configuration& service, const AgentKinds& ki
              .attributes = plan.attributes,
              .replicas = static_cast<std::uint16_t>(plan.replicas),
              .shards = static_cast<std::uint16_t>(plan.shards)};
+    if (plan.max_version > 0) spec.max_versions[plan.name] = plan.max_version;
     for (const std::size_t box : plan.boxes) agent.boxes.push_back(service.boxes[box].name);
     for (const auto& [route, targets] : plan.routes)
       for (const config::Target& target : targets)
@@ -50,19 +51,26 @@ bool has_callers(const config::Configuration& service, config::PhysicalId agent,
 }
 
 cluster::Kind cluster_kind(const AgentKind& kind) {
-  return {[make = kind.make](const std::string& name, config::Attributes attributes) {
-            attributes.set(kServiceAgentAttribute, name);
-            return make(attributes);
-          },
-          kind.traits,
-          kind.talks_to_person,
-          false,
-          kind.type.name == config::kStoreProtocol ? agents::store_slots : nullptr,
-          std::max(kind.version, cluster::kFirstAgentVersion),
-          kind.code_hash,
-          kind.type.name == config::kStoreProtocol,
-          kind.type.protocol == config::kStoreProtocol ? agents::script_obstacle : nullptr,
-          kind.type.name == config::kStoreProtocol};
+  cluster::Kind made{
+      [make = kind.make](const std::string& name, config::Attributes attributes) {
+        attributes.set(kServiceAgentAttribute, name);
+        return make(attributes);
+      },
+      kind.traits,
+      kind.talks_to_person,
+      false,
+      kind.type.name == config::kStoreProtocol ? agents::store_slots : nullptr,
+      std::max(kind.version, cluster::kFirstAgentVersion),
+      kind.code_hash,
+      kind.type.name == config::kStoreProtocol,
+      kind.type.protocol == config::kStoreProtocol ? agents::script_obstacle : nullptr,
+      kind.type.name == config::kStoreProtocol};
+  for (const config::VirtualId route : kind.type.destinations) {
+    std::string& shown = made.required_routes[route.value] = std::to_string(route.value);
+    for (const auto& [name, id] : kind.type.route_names)
+      if (id == route) shown = name;
+  }
+  return made;
 }
 
 cluster::FindKind kind_finder(const AgentKinds& kinds) {

@@ -74,10 +74,20 @@ std::string GridHealth::group_outage(cluster::GroupId group) const {
   if (std::string why = cluster::version_outage(layout, reports, group); !why.empty()) return why;
   if (latest && !latest->problem.empty())
     return fmt::format("{} has no leader: {}", name, latest->problem);
+  if (latest && latest->code.version == latest->code.logged && !latest->code.failure.empty())
+    return fmt::format("{} has no leader: {}", name, latest->code.failure);
   return name + " has no leader; a majority of its replicas must be up and connected" +
          (group == layout.controller() ? ". Start the missing boxes; if their hosts are gone, "
                                          "start them under their old names with empty directories"
                                        : "");
+}
+
+std::string GridHealth::agent_failure(cluster::GroupId group) const {
+  // Only the leader knows of failed reads, but one of the previous release reports nothing.
+  const auto leader = cluster::leader_of(reports, group);
+  const auto* replica = leader ? cluster::status_of(reports, *leader, group) : nullptr;
+  if (!replica || replica->failing.empty()) replica = cluster::most_advanced(reports, group);
+  return replica ? replica->failing : "";
 }
 
 std::string GridHealth::agent_outage(const std::string& agent) const {

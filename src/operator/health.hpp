@@ -25,6 +25,8 @@ struct GridHealth {
   std::string founding_obstacle() const;
   std::string unknown_agent(const std::string& agent) const;
   std::string group_outage(cluster::GroupId group) const;
+  /// How the group's agent fails, although it runs.
+  std::string agent_failure(cluster::GroupId group) const;
   /// Empty as long as one of its shards has a leader.
   std::string agent_outage(const std::string& agent) const;
   std::string readiness_obstacle(cluster::BoxNumber box) const;

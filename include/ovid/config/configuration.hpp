@@ -68,6 +68,7 @@ struct AgentPlan {
   std::vector<std::size_t> boxes{};  ///< those that may host it, at least `replicas`
   int replicas = 1;
   int shards = 1;
+  std::uint32_t max_version = 0;  ///< of its code, to which it may switch; 0: any
   bool operator==(const AgentPlan&) const = default;
 };
 

@@ -212,6 +212,11 @@ void Metrics::add_groups(std::vector<Family>& families) const {
   add({"ovid_state_bytes", "Size of the agent's durable state"}, &GroupFigures::bytes);
   add({"ovid_disk_state", "The disk of the replica's box: 0 healthy, 1 slow, 2 blocked"},
       &GroupFigures::disk);
+  add({"ovid_agent_failing", "1 if the agent keeps failing, or cannot run on the replica"},
+      &GroupFigures::failing);
+  add({"ovid_failed_steps_total", "Steps of the agent that have failed, on the leader",
+       MetricType::Counter},
+      &GroupFigures::failed_steps);
   add({"ovid_leader_changes_total", "Leader changes that the replica has seen",
        MetricType::Counter},
       &GroupFigures::leader_changes);

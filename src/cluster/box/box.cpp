@@ -99,6 +99,19 @@ std::string Box::missing_type(const Spec& spec) const {
   return {};
 }
 
+std::string Box::removed_route(const Report& own) const {
+  for (const auto& [group, status] : own.replicas) {
+    const std::string& agent = latest.groups.at(group).agent;
+    if (agent == kController || is_dropped(latest, *latest.change, agent)) continue;
+    const Kind& kind = *settings.find_kind(latest.spec.agents.at(agent).type);
+    if (kind.version != status.code.logged || !missing_route(latest.spec, agent, kind).empty())
+      continue;
+    if (const std::string why = missing_route(latest.change->target, agent, kind); !why.empty())
+      return fmt::format("{} on {}: {}, which the file removes", agent, settings.box, why);
+  }
+  return {};
+}
+
 /// It is durable before the next report that claims it, like the identity and the layout.
 void Box::update_pledge() {
   const bool pledges = latest.is_upgrading() && latest.change->level <= settings.levels.max;
@@ -376,6 +389,7 @@ void Box::publish(const StoreStamp& stamp) {
   for (auto& [group, replica] : replicas_.all()) own.replicas[group] = replica.report();
   own.script_obstacles = script_obstacles_;
   if (latest.change) own.objection = missing_type(latest.change->target);
+  if (latest.change && own.objection.empty()) own.objection = removed_route(own);
   if (latest.change && own.objection.empty() && !script_obstacles_.empty())
     own.objection = script_objection(latest, *latest.change, {{self, own}});
   own.levels = settings.levels;
@@ -509,6 +523,8 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
   const Kind& kind = *settings.find_kind(latest.spec.agents.at(agent).type);
   if (const std::string why = version_refusal(shards, agent, kind); !why.empty())
     return {"box " + settings.box + ": " + why};
+  if (const std::string why = missing_route(latest.spec, agent, kind); !why.empty())
+    return {"box " + settings.box + " cannot restore: " + why};
   const Layout next =
       begin_restore(latest, agent, slots, {{self, generations_->store()}}, delete_data, token);
   for (const auto& [group, goal] : next.change->goals)

@@ -64,6 +64,8 @@ class Box final : public Supervisor, private Context {
   void update_pledge();
   void warn_of_file();
   std::string missing_type(const Spec& spec) const;
+  /// Why an agent that runs here would drop messages after the change; empty if none would.
+  std::string removed_route(const Report& own) const;
   void end_turn();
   /// False once there is nothing more to do in this turn.
   bool work(const StoreStamp& stamp);

@@ -51,6 +51,11 @@ std::string version_outage(const Layout& layout, const Reports& reports, GroupId
         name, needed, box);
   if (voters([](const auto& each) { return each.code.is_due; }) > 0)
     return fmt::format("{} has no leader while it switches to a new version", name);
+  if (2 * voters([](const auto& each) { return each.code.is_held; }) > latest->voters.size())
+    return fmt::format(
+        "{} is stopped: `max_version` holds the switch, and none of its running boxes has version "
+        "{}; start that version on one of them, or raise `max_version` with `ovid apply`",
+        name, needed);
   return fmt::format(
       "{} is stopped: it runs version {}, which none of its running boxes has; start that version "
       "on one of them, or a working later version on a majority",
@@ -81,14 +86,22 @@ std::vector<std::string> version_problems(const Layout& layout, const Reports& r
   return problems;
 }
 
-std::set<std::string> version_warnings(const Layout& layout, const Reports& reports) {
+std::set<std::string> version_warnings(const Layout& layout, const Reports& reports,
+                                       std::string_view leveled_type) {
   std::set<std::string> warnings;
   for (const auto& [group, plan] : layout.groups) {
+    if (plan.agent == kController || layout.spec.agents.at(plan.agent).type == leveled_type)
+      continue;
     std::map<AgentVersion, std::pair<std::string, std::uint64_t>> first;  // box and hash
     for (const auto& [box, replica] : running_replicas(layout, reports, group)) {
       const CodeStatus& code = replica->code;
       const AgentVersion running = most_advanced(reports, group)->code.logged;
-      if (code.version > running && code.failure.empty() && !code.is_due)
+      if (code.is_held)
+        warnings.insert(fmt::format(
+            "{}: box {} has version {}, but `max_version` holds the switch; keep version {} on a "
+            "box until you raise it",
+            plan.agent, box, code.version, running));
+      else if (code.version > running && code.failure.empty() && !code.is_due)
         warnings.insert(fmt::format(
             "{}: box {} has version {}; version {} runs until a majority of the replicas has it",
             plan.agent, box, code.version, running));
@@ -103,6 +116,17 @@ std::set<std::string> version_warnings(const Layout& layout, const Reports& repo
     }
   }
   return warnings;
+}
+
+std::string missing_route(const Spec& spec, const std::string& agent, const Kind& kind) {
+  for (const auto& [route, name] : kind.required_routes)
+    if (!spec.agents.at(agent).routes.contains(route))
+      return fmt::format("version {} needs the route `{}`", kind.version, name);
+  return {};
+}
+
+bool is_held(const Layout& layout, const std::string& agent, AgentVersion version) {
+  return version > layout.max_version(agent).value_or(version);
 }
 
 std::string awaited_version(const Layout& layout, const Reports& reports,
@@ -127,6 +151,8 @@ bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNu
 
 std::string founder_refusal(const Layout& layout, const Reports& reports, const std::string& agent,
                             const std::vector<BoxNumber>& boxes, AgentVersion version) {
+  if (is_held(layout, agent, version))
+    return fmt::format("it has version {} of {}, which is above `max_version`", version, agent);
   const auto is_older = [&](BoxNumber box) {
     return std::ranges::any_of(layout.groups, [&](const auto& group) {
       const ReplicaStatus* status = status_of(reports, box, group.first);

@@ -4,6 +4,7 @@
 
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/layout/report.hpp"
@@ -18,15 +19,21 @@ std::string version_outage(const Layout& layout, const Reports& reports, GroupId
 bool is_stranded(const Layout& layout, const Reports& reports, GroupId group);
 /// New versions that cannot start, and switches that are under way.
 std::vector<std::string> version_problems(const Layout& layout, const Reports& reports);
-/// Boxes whose code differs from what their group runs, or from each other's.
-std::set<std::string> version_warnings(const Layout& layout, const Reports& reports);
+/// Boxes whose code differs from what their group runs, or from each other's. Agents of
+/// `leveled_type` behave alike in all programs, so their code is not compared.
+std::set<std::string> version_warnings(const Layout& layout, const Reports& reports,
+                                       std::string_view leveled_type);
+/// Why this code would drop messages as that agent of `spec`; empty if it has all its routes.
+std::string missing_route(const Spec& spec, const std::string& agent, const Kind& kind);
+/// Whether the operator holds the agent below this version.
+bool is_held(const Layout& layout, const std::string& agent, AgentVersion version);
 /// Slots move only between shards that run the same version. Empty if all shards of the agent do.
 std::string awaited_version(const Layout& layout, const Reports& reports, const std::string& agent);
 /// False if all of these boxes are known to have other code than this version.
 bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNumber>& boxes,
                   AgentVersion version);
 /// Why a box with this version must not found the groups of a restore: it would switch them alone,
-/// although most of `boxes` have older code. Empty if it may.
+/// although the switch is held, or most of `boxes` have older code. Empty if it may.
 std::string founder_refusal(const Layout& layout, const Reports& reports, const std::string& agent,
                             const std::vector<BoxNumber>& boxes, AgentVersion version);
 /// Empty unless a later version than that of the kind has saved one of these images.

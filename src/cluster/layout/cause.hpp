@@ -28,12 +28,13 @@ inline constexpr const char* kHeldBack = "is held back on box ";
 inline constexpr const char* kCannotStart = "cannot start: ";
 inline constexpr const char* kSwitching = "is switching to version ";
 
-/// Only for decoding a record that was written without its cause.
-inline Cause cause_of_text(std::string_view text) {
+/// The cause of a decoded record. A program of level 1 or 2 writes only the text.
+inline Cause decoded_cause(Cause written, std::string_view text) {
+  if (written != Cause::None || text.empty()) return written;
   if (text.starts_with(kHeldBack)) return Cause::HeldBack;
   if (text.starts_with(kCannotStart)) return Cause::CannotStart;
   if (text.starts_with(kSwitching)) return Cause::Switching;
-  return text.empty() ? Cause::None : Cause::Other;
+  return Cause::Other;
 }
 
 }  // namespace ovid::cluster

@@ -224,6 +224,7 @@ void start_placing(Layout& layout, const Reports& reports) {
     layout.spec.agents[name] = agent;
     if (!continued.contains(name)) decide_scripts(layout, name, reports);
   }
+  layout.spec.max_versions = change.target.max_versions;
   layout.change->stage = Stage::MoveReplicas;
 }
 

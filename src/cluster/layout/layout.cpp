@@ -69,6 +69,14 @@ Assignment Layout::owner(std::string_view agent, agent::SlotRange slots) const {
   return {};
 }
 
+std::optional<AgentVersion> Layout::max_version(const std::string& agent) const {
+  std::optional<AgentVersion> lowest;
+  for (const Spec* each : {&spec, change ? &change->target : &spec})
+    if (const auto found = each->max_versions.find(agent); found != each->max_versions.end())
+      lowest = std::min(found->second, lowest.value_or(found->second));
+  return lowest;
+}
+
 bool Layout::is_restoring(std::string_view agent) const {
   return change && std::ranges::any_of(groups, [&](const auto& each) {
            return each.second.restored && each.second.agent == agent;

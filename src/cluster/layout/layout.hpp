@@ -36,6 +36,8 @@ using Version = std::uint64_t;
 /// Of the code of an agent. Every group begins at the first.
 using AgentVersion = std::uint32_t;
 inline constexpr AgentVersion kFirstAgentVersion = 1;
+/// From this level on, a service file may hold the switch to a new version.
+inline constexpr Level kMaxVersionLevel = 3;
 
 /// The agent name of the controller group. No file can use it.
 inline constexpr const char* kController = "(controller)";
@@ -81,8 +83,11 @@ struct Spec {
   std::map<std::string, BoxNumber> boxes{};
   std::map<std::string, AgentSpec> agents{};
   std::string file{};  ///< its text, for addresses, keys and gateways
+  /// The agents that must not switch to a higher version. Empty below kMaxVersionLevel.
+  std::map<std::string, AgentVersion> max_versions{};
 
   static auto fields(auto& self) { return std::tie(self.name, self.boxes, self.agents, self.file); }
+  static auto added(auto& self) { return std::tie(self.max_versions); }
   bool operator==(const Spec&) const = default;
 };
 
@@ -204,6 +209,8 @@ struct Layout {
   Assignment owner(std::string_view agent, agent::SlotRange slots) const;
   /// Then it serves nothing, because its data is about to be replaced.
   bool is_restoring(std::string_view agent) const;
+  /// The highest version that the agent may switch to. A change lowers it from its first step on.
+  std::optional<AgentVersion> max_version(const std::string& agent) const;
   bool is_upgrading() const { return change && change->level != 0; }
   /// Whether the running change deletes the group.
   bool is_departing(GroupId group) const { return change && !change->goals.contains(group); }

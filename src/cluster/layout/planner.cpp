@@ -108,6 +108,23 @@ void check_peer_routes(const Spec& now, const Spec& then, std::vector<std::strin
             peer.name(), old.mapped().value, peer.route.value));
 }
 
+/// A majority that has not heard of a lower limit could switch regardless.
+void check_max_versions(const Layout& layout, const Spec& target, const Reports& reports,
+                        std::vector<std::string>& found) {
+  if (!target.max_versions.empty() && layout.level < kMaxVersionLevel)
+    found.push_back(fmt::format(
+        "`max_version` needs level {}, but the grid is at level {}; run `ovid upgrade` first",
+        kMaxVersionLevel, layout.level));
+  for (const auto& [id, plan] : layout.groups) {
+    const auto wanted = target.max_versions.find(plan.agent);
+    if (wanted == target.max_versions.end()) continue;
+    const auto limit = layout.max_version(plan.agent);
+    if ((!limit || wanted->second < *limit) && !has_majority(layout, reports, id))
+      found.push_back(layout.group_name(id) +
+                      " has no majority, so its version cannot be held; start its boxes");
+  }
+}
+
 /// The replica transformation: fills each group from the least loaded boxes, spreads leaders, and
 /// keeps the instances of a set apart.
 void place_replicas(const std::map<std::string, AgentSpec>& agents, Change& change) {
@@ -176,6 +193,8 @@ void describe_agent(const std::string& name, const AgentSpec& now, const AgentSp
 std::uint64_t fingerprint_of(const Spec& spec) {
   std::uint64_t hash = base::text_hash(spec.name + encode(spec.agents));
   for (const auto& [name, number] : spec.boxes) hash = base::text_hash(name, hash);
+  // Without them it equals that of a program of level 2.
+  if (!spec.max_versions.empty()) hash = base::text_hash(encode(spec.max_versions), hash);
   return hash;
 }
 
@@ -240,6 +259,10 @@ std::vector<std::string> describe(const Layout& layout, const Change& change) {
   for (const auto& [name, agent] : layout.spec.agents)
     if (!is_dropped(layout, change, name))
       describe_agent(name, agent, change.target.agents.at(name), steps);
+  for (const auto& [name, agent] : change.target.agents)
+    if (const auto limit = result.max_version(name); limit != layout.max_version(name))
+      steps.push_back(limit ? fmt::format("let {} switch to no version above {}", name, *limit)
+                            : fmt::format("let {} switch to any version", name));
   return steps;
 }
 
@@ -255,6 +278,7 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
         "boxes first, and remove the old ones in a second change"};
   std::vector<std::string> found;
   check_peer_routes(layout.spec, change.target, found);
+  check_max_versions(layout, change.target, reports, found);
   if (std::string why = script_objection(layout, change, reports); !why.empty())
     found.push_back(std::move(why));
   for (const auto& [id, plan] : layout.groups) {

@@ -28,12 +28,14 @@ struct CodeStatus {
   std::uint64_t lineage = 0;   ///< digests are comparable only if this is equal
   bool is_durable = true;      ///< its latest snapshot from a peer
   bool is_due = false;         ///< it sees a majority with its version, and waits to switch to it
-  std::string failure{};       ///< why its version cannot start from the saved state
+  std::string failure{};  ///< why its code cannot start from the saved state, or with the routes
+  bool is_held = false;   ///< its layout does not allow a switch to its version
 
   static auto fields(auto& self) {
     return std::tie(self.version, self.hash, self.logged, self.needed, self.deferred, self.lineage,
                     self.is_durable, self.is_due, self.failure);
   }
+  static auto added(auto& self) { return std::tie(self.is_held); }
   bool operator==(const CodeStatus&) const = default;
 };
 
@@ -60,6 +62,7 @@ struct ReplicaStatus {
   bool connected = false;        ///< each session with another group has begun, or has timed out
   CodeStatus code{};
   Cause cause = Cause::None;  ///< of `problem`
+  std::string failing{};      ///< see FailureStreaks::text
 
   bool is_eligible() const { return ElectionPriority::from_wire(priority).is_eligible(); }
   bool is_ready() const { return ElectionPriority::from_wire(priority).is_ready(); }
@@ -69,10 +72,15 @@ struct ReplicaStatus {
                     self.imported, self.bytes, self.deliveries, self.digest, self.confirmed,
                     self.problem);
   }
-  static auto added(auto& self) { return std::tie(self.flushed, self.connected, self.code); }
-  void decoded() { cause = cause_of_text(problem); }
+  static auto added(auto& self) {
+    return std::tie(self.flushed, self.connected, self.code, self.cause, self.failing);
+  }
+  void decoded() { cause = decoded_cause(cause, problem); }
   bool operator==(const ReplicaStatus&) const = default;
 
+  bool is_failing() const {
+    return !failing.empty() || (cause != Cause::None && cause != Cause::Switching);
+  }
   bool votes(BoxNumber box) const { return voters.contains(box) && voters.at(box) == id; }
   /// The first log slot that its state and its counters do not reflect.
   std::uint64_t executed() const { return code.deferred > 0 ? code.deferred : applied; }

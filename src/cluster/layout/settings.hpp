@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -33,6 +34,7 @@ struct Kind {
   const std::optional<std::string>& (*script_obstacle)() = nullptr;
   /// The built-in store. A salvage knows its pieces, and can execute its calls without some others.
   bool is_store = false;
+  std::map<std::uint16_t, std::string> required_routes{};  ///< with their names
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;
@@ -96,8 +98,9 @@ struct GroupMetrics {
   static constexpr std::array<std::int64_t, 8> kCommitBucketsUs{
       250, 1000, 2500, 10'000, 25'000, 100'000, 250'000, 1'000'000};
   std::uint64_t leader_changes = 0;
-  std::uint64_t commits = 0;     ///< batches that it has proposed and applied
-  base::Duration commit_time{};  ///< their sum
+  std::uint64_t failed_steps = 0;  ///< while it has led
+  std::uint64_t commits = 0;       ///< batches that it has proposed and applied
+  base::Duration commit_time{};    ///< their sum
   std::array<std::uint64_t, kCommitBucketsUs.size()> commits_within{};  ///< cumulative
 };
 

@@ -56,13 +56,14 @@ struct Step {
   Cause cause = Cause::None;         ///< of `failure`
 
   static auto fields(auto& self) { return std::tie(self.operations, self.end, self.failure); }
-  static auto added(auto& self) { return std::tie(self.asked_time, self.cost); }
-  void decoded() { cause = cause_of_text(failure); }
+  static auto added(auto& self) { return std::tie(self.asked_time, self.cost, self.cause); }
+  void decoded() { cause = decoded_cause(cause, failure); }
 
   static Step failed(Cause why, std::string text) {
     return {.end = End::Failure, .failure = std::move(text), .cause = why};
   }
 
+  bool is_discarded() const { return end == End::Crash || end == End::Failure; }
   /// Leaves out notes and checkpoints, which may differ between replicas.
   std::uint64_t digest(std::uint64_t seed = 0) const;
 };

@@ -263,7 +263,10 @@ void Machine::on(const Configure& configure) {
     return state_.channels.rewire(nullptr, *wiring_, state_.life);
   }
   state_.channels.rewire(before.get(), *wiring_, state_.life);
-  if (needs_restart(before->agent, wiring_->agent)) restart("was reconfigured");
+  if (needs_restart(before->agent, wiring_->agent)) {
+    state_.failures = {};
+    restart("was reconfigured");
+  }
   follow_slots();
 
   const std::optional<SlotMove>& handover = wiring_->layout.handover;
@@ -297,6 +300,7 @@ void Machine::on(const RaiseLevel& raise) {
 void Machine::on(const SwitchVersion& next) {
   base::check(next.version > state_.version, "the version of an agent only rises");
   state_.version = next.version;
+  state_.failures = {};
   if (state_.phase == Phase::New) return;
   state_.phase = Phase::Stopped;
   state_.cause = Cause::Switching;
@@ -352,8 +356,11 @@ bool Machine::step(const Input& input) {
     perform(std::move(each));
   }
   if (tracer_) tracer_->end(done);
+  if (const auto* event = std::get_if<agent::Event>(&input))
+    state_.failures.record(FailureStreaks::source_of(*event), done);
   if (done.end == Step::End::Normal) return true;
 
+  if (out_ && done.is_discarded()) ++out_->failed_steps;
   const std::string why = done.end == Step::End::Failure ? done.failure : "crashed";
   if (std::holds_alternative<Boot>(input)) {
     state_.phase = Phase::Stopped;

@@ -17,6 +17,7 @@
 
 #include "cluster/machine/call_table.hpp"
 #include "cluster/machine/channels.hpp"
+#include "cluster/machine/failure_streaks.hpp"
 #include "cluster/machine/instance.hpp"
 #include "cluster/machine/tracer.hpp"
 
@@ -60,6 +61,7 @@ struct MachineState {
   bool uses_time = false;               ///< a step has asked for it
   AgentVersion version = kFirstAgentVersion;  ///< the only one that may step; never decreases
   Cause cause = Cause::None;                  ///< of `problem`
+  FailureStreaks failures{};                  ///< of this version, with these attributes
 
   static auto fields(auto& self) {
     return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
@@ -68,9 +70,9 @@ struct MachineState {
   }
   static auto added(auto& self) {
     return std::tie(self.level, self.importing, self.inherited, self.notices, self.timestamp,
-                    self.uses_time, self.version);
+                    self.uses_time, self.version, self.cause, self.failures);
   }
-  void decoded() { cause = cause_of_text(problem); }
+  void decoded() { cause = decoded_cause(cause, problem); }
 };
 
 /// What committed entries ask the leader to do.
@@ -79,6 +81,7 @@ struct Outputs {
   std::set<GroupId> packets;         ///< peers that need one now
   std::vector<agent::Effect> local;  ///< for the log and the terminal of the box
   bool asked_time = false;           ///< in a step other than a timer's or the start
+  std::uint64_t failed_steps = 0;
 };
 
 /// Names a logged call, or a message of another group, alike on all replicas. Never 0.

@@ -1,6 +1,7 @@
 cluster_machine_files = files(
   'call_table.cpp',
   'channels.cpp',
+  'failure_streaks.cpp',
   'group_clock.cpp',
   'instance.cpp',
   'machine.cpp',

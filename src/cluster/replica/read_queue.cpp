@@ -111,7 +111,9 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
   if (box_.settings.observer) box_.settings.observer->stepped(machine, input, step, true);
   if (Tracer* tracer = executor.tracer())
     tracer->read(machine, executor.instance().agent(), from, input, step);
+  failures_.record(FailureStreaks::Source::Read, step);
   if (step.end == Step::End::Normal) return {Outcome::Replied, std::move(step.operations[0].text)};
+  ++metrics_.failed_steps;
   executor.read_failed();
   return {Outcome::NotExecuted, applier_.plan().agent + " " + step.failure};
 }

@@ -23,8 +23,8 @@ class ReadQueue {
  public:
   using OnImage = std::function<void(std::optional<Image>)>;
 
-  ReadQueue(Context& box, Applier& applier, Confirm identity)
-      : box_(box), applier_(applier), asked_(identity) {}
+  ReadQueue(Context& box, Applier& applier, Confirm identity, GroupMetrics& metrics)
+      : box_(box), applier_(applier), metrics_(metrics), asked_(identity) {}
 
   /// `message` is the encoding of `reads`.
   void add(BoxNumber from, const Reads& reads, std::string_view message);
@@ -45,6 +45,8 @@ class ReadQueue {
   void cancel();
   /// Whether a read has asked for the time since the last call.
   bool take_asked_time() { return std::exchange(asked_time_, false); }
+  /// Reads are not logged, so the machine does not know of their failures.
+  const FailureStreaks& failures() const { return failures_; }
 
  private:
   struct Waiting {
@@ -60,12 +62,14 @@ class ReadQueue {
 
   Context& box_;
   Applier& applier_;
+  GroupMetrics& metrics_;
   Confirm asked_;
   std::set<BoxNumber> confirming_;    // the round of asked_
   std::uint64_t confirmed_ = 0;       // the round of asked_, or the one before
   std::deque<Waiting> waiting_;       // in the order of their rounds
   std::uint64_t timers_awaited_ = 0;  // up to this serial
   bool asked_time_ = false;
+  FailureStreaks failures_;
 };
 
 }  // namespace ovid::cluster

@@ -329,7 +329,7 @@ void Replica::end_term() {
 
 StatusReporter::Parts Replica::parts_of(const Running& run) const {
   base::check(first_snapshot_.passed(), "a replica reports only durable state");
-  return {run.applier, run.tail, log_, gate_.status(run.applier), run.term.has_value()};
+  return {run.applier, run.tail, log_, gate_.status(run.applier), run.term ? &*run.term : nullptr};
 }
 
 const ReplicaStatus& Replica::report() {

@@ -18,7 +18,7 @@ void StatusReporter::update(const Parts& parts) {
              .retained = parts.tail.first(),
              .applied = at.next,
              .ballot = parts.log.is_ballot_pending() ? status_.ballot : parts.log.highest_ballot(),
-             .leads = parts.leads,
+             .leads = parts.term != nullptr,
              .follows = status_.follows,
              .priority = status_.priority,
              .configured = applier.configured(),
@@ -34,6 +34,9 @@ void StatusReporter::update(const Parts& parts) {
   if (status_.problem.empty()) status_.problem = applier.move_problem();
   status_.cause = state.cause;
   if (state.cause == Cause::None && !status_.problem.empty()) status_.cause = Cause::Other;
+  if (!applier.is_deferring()) status_.failing = state.failures.text();
+  if (parts.term && status_.failing.empty())
+    status_.failing = parts.term->reads().failures().text();
 }
 
 void StatusReporter::update_empty() {
@@ -67,7 +70,7 @@ bool StatusReporter::take_urgent_change(const Parts& parts) {
                       .settled = parts.applier.settled(),
                       .round = parts.log.highest_ballot().round,
                       .phase = parts.log.leader().phase(),
-                      .leads = parts.leads,
+                      .leads = parts.term != nullptr,
                       .configured = machine.wiring().layout.version,
                       .imported = machine.state().imported,
                       .flushed = machine.flushed(),

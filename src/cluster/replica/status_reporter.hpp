@@ -10,6 +10,7 @@
 #include "cluster/replica/applier.hpp"
 #include "cluster/replica/log_tail.hpp"
 #include "cluster/replica/replicated_log.hpp"
+#include "cluster/replica/term.hpp"
 
 namespace ovid::cluster {
 
@@ -21,7 +22,7 @@ class StatusReporter {
     const LogTail& tail;
     const ReplicatedLog& log;
     CodeStatus code;
-    bool leads;
+    const Term* term;  ///< null unless it leads
   };
 
   StatusReporter(Context& box, GroupId group, ReplicaId id)

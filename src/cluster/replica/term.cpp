@@ -27,7 +27,7 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
       applier_(applier),
       metrics_(metrics),
       group_(identity.group),
-      reads_(box, applier, identity),
+      reads_(box, applier, identity, metrics),
       transmitter_(box, applier.machine()),
       importer_(box, applier.machine()),
       timekeeper_(box, applier),
@@ -177,6 +177,7 @@ void Term::release() {
   if (!std::exchange(has_outputs_, false)) return;
   send_notices();
   Outputs outputs = std::exchange(outputs_, {});
+  metrics_.failed_steps += outputs.failed_steps;
   for (auto& [session, results] : outputs.results) {
     results.group = group_;
     for (auto& [number, result] : results.results) box_.park_if_large(results.box, result);

@@ -37,6 +37,7 @@ class Term {
   void receive(const Chunk& chunk) { importer_.receive(chunk); }
   void receive(BoxNumber from, const Listen& listen);
   ReadQueue& reads() { return reads_; }
+  const ReadQueue& reads() const { return reads_; }
   const Timekeeper& timekeeper() const { return timekeeper_; }
   /// The slots of a move, once they are fenced here.
   std::optional<base::Rope> export_move(Version move);

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/layout/agent_versions.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::cluster {
@@ -34,7 +35,29 @@ void VersionGate::installed() {
   retry_at_ = {};
 }
 
+std::string VersionGate::awaited_route(const Applier& applier) const {
+  const Spec& spec = box_.latest.spec;
+  const auto agent = spec.agents.find(applier.plan().agent);
+  if (agent == spec.agents.end() || applier.code().version < applier.logged_version()) return {};
+  return missing_route(spec, agent->first, *box_.settings.find_kind(agent->second.type));
+}
+
+bool VersionGate::is_switch_held(const Applier& applier) const {
+  const AgentVersion own = applier.code().version;
+  return own > applier.logged_version() && is_held(box_.latest, applier.plan().agent, own);
+}
+
+void VersionGate::fail(const Applier& applier, Problem problem) {
+  if (problem.text != failure_.text) applier.note(base::Severity::Error, problem.text);
+  failure_ = std::move(problem);
+}
+
 void VersionGate::try_start(Applier& applier, bool about_to_lead) {
+  if (const std::string route = awaited_route(applier); !route.empty()) {
+    tried_.reset();
+    return fail(applier,
+                {Cause::CannotStart, route + "; add it to the file, and run `ovid apply`"});
+  }
   const MachineState& state = applier.machine().state();
   // A group that has never started has no earlier version that could go on.
   if (state.version >= applier.code().version || state.phase == Phase::New) {
@@ -47,22 +70,27 @@ void VersionGate::try_start(Applier& applier, bool about_to_lead) {
   if (tried_ && !(is_new && (has_failed() ? box_.now() >= retry_at_ : about_to_lead))) return;
   tried_ = input;
   retry_at_ = box_.now() + kTrialInterval;
-  const Problem before = std::exchange(failure_, applier.executor().try_start());
-  if (!has_failed()) return;
+  Problem trial = applier.executor().try_start();
+  if (trial.cause == Cause::None) {
+    failure_ = {};
+    return;
+  }
   box_.count_state("new version cannot start");
-  failure_.text = fmt::format(
-      "version {} cannot start from the state that version {} has saved: {}",
-      applier.code().version, state.version, base::truncated(failure_.text, kTrialFailureBytesMax));
-  if (failure_.text != before.text) applier.note(base::Severity::Error, failure_.text);
+  trial.text = fmt::format("version {} cannot start from the state that version {} has saved: {}",
+                           applier.code().version, state.version,
+                           base::truncated(trial.text, kTrialFailureBytesMax));
+  fail(applier, std::move(trial));
 }
 
 bool VersionGate::is_due(const Applier& applier) const {
   const AgentVersion own = applier.code().version;
   const Voters& voters = applier.position().voters;
-  if (own <= applier.logged_version() || has_failed() || !voters.contains(box_.self)) return false;
+  if (own <= applier.logged_version() || has_failed() || is_switch_held(applier) ||
+      !voters.contains(box_.self))
+    return false;
   if (!tried_ && applier.machine().state().phase != Phase::New) return false;
   const std::size_t others = count_peers(applier, [own](const ReplicaStatus& peer) {
-    return peer.code.version >= own && peer.code.failure.empty();
+    return peer.code.version >= own && peer.code.failure.empty() && !peer.code.is_held;
   });
   return 2 * (others + 1) > voters.size();
 }
@@ -76,13 +104,14 @@ CodeStatus VersionGate::status(const Applier& applier) const {
           .lineage = applier.lineage(),
           .is_durable = installed_.passed(),
           .is_due = is_due(applier),
-          .failure = failure_.text};
+          .failure = failure_.text,
+          .is_held = is_switch_held(applier)};
 }
 
 bool VersionGate::may_lead(const Applier& applier) const {
   const AgentVersion own = applier.code().version;
   if (applier.is_deferring() || own < applier.logged_version()) return false;
-  if (own == applier.logged_version()) return true;
+  if (own == applier.logged_version()) return !has_failed();
   if (!is_due(applier)) return false;
   if (!applier.executor().replays_inputs()) return true;
   // A replica with a later version has executed nothing, so its state is that of its snapshot.

@@ -21,7 +21,8 @@ class VersionGate {
   /// The replica has installed a peer's snapshot, which is durable with all that is written so far.
   void installed();
   /// Tries a newer version on the saved state, unless the last result is still good enough. One
-  /// that is `about_to_lead` needs the result for its present state.
+  /// that is `about_to_lead` needs the result for its present state. Code that lacks a route in
+  /// the box's layout fails without a trial, whether it is newer or not.
   void try_start(Applier& applier, bool about_to_lead);
   CodeStatus status(const Applier& applier) const;
 
@@ -42,6 +43,10 @@ class VersionGate {
   std::size_t count_peers(const Applier& applier, Predicate holds) const;
   bool should_adopt(const Applier& applier, const LogTail& tail, BoxNumber leader) const;
   bool has_failed() const { return failure_.cause != Cause::None; }
+  void fail(const Applier& applier, Problem problem);
+  /// Empty unless this code could lead, and the box's layout lacks one of its routes.
+  std::string awaited_route(const Applier& applier) const;
+  bool is_switch_held(const Applier& applier) const;
   bool is_due(const Applier& applier) const;
 
   Context& box_;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <limits>
 #include <map>
 #include <optional>
 #include <set>
@@ -80,7 +81,7 @@ class AgentSection {
         complaints_(mistakes, table.key),
         section_(table, "",
                  {"type", "attrs", "routes", "box", "boxes", "replicas", "shards", "instances",
-                  "connect"},
+                  "connect", "max_version"},
                  complaints_) {}
 
   void read(const ServiceTypes* types, const Names& boxes) {
@@ -89,6 +90,7 @@ class AgentSection {
     instances_ = section_.count("instances", kInstancesMax);
     if (section_.find("instances") && plan_.shards > 1)
       section_.reject("shards", "conflicts with `instances`", "only one of them");
+    read_max_version();
     read_placement(boxes);
     read_connections();
     if (types)
@@ -121,6 +123,16 @@ class AgentSection {
  private:
   void report(const std::vector<WiringError>& errors) const {
     for (const WiringError& each : errors) section_.reject(each.key, each.problem, each.expected);
+  }
+
+  void read_max_version() {
+    constexpr std::int64_t kMax = std::numeric_limits<cluster::AgentVersion>::max();
+    const Json* value = section_.find("max_version");
+    if (!value) return;
+    if (const std::int64_t version = value->whole.value_or(0); version >= 1 && version <= kMax)
+      plan_.max_version = static_cast<cluster::AgentVersion>(version);
+    else
+      complaints_.add_unfit(*value, value->key, fmt::format("an integer, 1 to {}", kMax));
   }
 
   void read_placement(const Names& boxes) {

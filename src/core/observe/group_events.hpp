@@ -28,7 +28,9 @@ struct GroupFigures {
   std::uint64_t commits = 0;
   base::Duration commit_time{};                              ///< of all commits
   std::array<std::uint64_t, kCommitBounds.size()> within{};  ///< commits, cumulative
-  std::uint64_t disk = 0;  ///< of its box: 0 healthy, 1 slow, 2 blocked
+  std::uint64_t disk = 0;          ///< of its box: 0 healthy, 1 slow, 2 blocked
+  bool failing = false;            ///< `ovid status` reports a problem of the agent
+  std::uint64_t failed_steps = 0;  ///< while it has led
 
   std::string_view role() const { return leads ? "leader" : votes ? "follower" : "learner"; }
   template <typename F>
@@ -39,6 +41,7 @@ struct GroupFigures {
     f("within_250us", within[0]), f("within_1ms", within[1]), f("within_2500us", within[2]);
     f("within_10ms", within[3]), f("within_25ms", within[4]), f("within_100ms", within[5]);
     f("within_250ms", within[6]), f("within_1s", within[7]), f("disk", disk);
+    f("failing", failing), f("failed_steps", failed_steps);
   }
   bool operator==(const GroupFigures&) const = default;
 };

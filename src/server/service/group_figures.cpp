@@ -29,7 +29,9 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
                                       .commits = metrics.commits,
                                       .commit_time = metrics.commit_time,
                                       .within = metrics.commits_within,
-                                      .disk = static_cast<std::uint64_t>(reports.at(self).disk)});
+                                      .disk = static_cast<std::uint64_t>(reports.at(self).disk),
+                                      .failing = replica->is_failing(),
+                                      .failed_steps = metrics.failed_steps});
   }
 }
 

@@ -70,6 +70,11 @@ class AlertsTest(unittest.TestCase):
         self.assert_firing(isolated, "NoLeader")
         self.assert_firing(isolated + [series("ovid_has_leader", "1x10", node="b", group="kv")])
 
+    def test_an_agent_that_keeps_failing_is_reported_once(self):
+        for values, alerts in (("0x10", ()), ("1x4 0x5", ()), ("0x4 1x5", ("AgentFailing",))):
+            replicas = [series("ovid_agent_failing", values, node=box, group="x") for box in "ab"]
+            self.assert_firing(grid() + replicas, *alerts)
+
     def test_a_slow_or_blocked_disk_is_reported(self):
         for values, alerts in (("0x10", ()), ("0x4 1x5", ("DiskSlow",)),
                                ("0x4 2x5", ("DiskBlocked",))):

@@ -1,5 +1,6 @@
 """Changes the code of a Python agent while its boxes run."""
 import importlib
+import json
 
 import ovid
 import pytest
@@ -127,6 +128,62 @@ def test_changed_code_without_a_new_version_is_only_a_warning(service):
         assert service.healthy() and service.healthy("--box", box, "--probe", "ready")
     assert count(service) == ["total 5 v1"] * 2
     assert not any("deterministic" in service.log(box) for box in "abc")
+
+
+FAULTY = """
+import ovid
+
+
+class Faulty(ovid.Agent):
+    def on_message(self, message):
+        if "bad" in message.text:
+            raise TypeError("wrong state")
+        message.reply("fine")
+
+    @staticmethod
+    def is_read_only(request):
+        return "read" in request.text
+"""
+
+
+@pytest.mark.parametrize("call, other, inputs", [("write", "read", "calls"),
+                                                 ("read", "write", "read-only calls")])
+def test_status_and_the_feed_report_failing_calls(service, call, other, inputs):
+    def figures():
+        lines = service.check("watch", service.file, "a", "--kind", "figures_of_group", "--json",
+                              "--count", "2").splitlines()
+        return next((each["failing"], each["failed_steps"]) for each in map(json.loads, lines)
+                    if each["group"] == "it")
+
+    (service.directory / "faulty.py").write_text(FAULTY)
+    service.define("faulty.Faulty", box="a")
+    service.start_all()
+    for _ in range(3):
+        assert service.healthy()
+        assert service.run("call", service.file, "it", f"bad {call}").returncode != 0
+    assert service.call("it", other) == "fine"
+    await_problem(service, f"it has failed its last 3 {inputs}; in the latest it threw")
+    assert any("TypeError" in str(group["failing"]) for group in service.status()["groups"])
+    assert not service.healthy("--wait", "1")
+    assert service.healthy("--box", "a", "--probe", "ready")
+    assert figures() == (True, 3)
+    assert service.call("it", call) == "fine"
+    assert service.healthy("--wait", "10")
+    wait_until(lambda: figures() == (False, 3), "the feed to follow")
+
+
+def test_the_file_holds_and_releases_the_switch(service):
+    begin(service, replicas=3, max_version=1)
+    install(service, 2, [1, 2])
+    restart(service, "a")
+    assert "`max_version` holds the switch" in str(restart(service, "b")["warnings"])
+    assert count(service) == ["count 2 v1"] * 2
+    service.define("counter.Counter", replicas=3, max_version=0)
+    assert "max_version: got 0; expected an integer" in service.run("check", service.file).stderr
+    service.define("counter.Counter", replicas=3, max_version=2)
+    assert "let it switch to no version above 2" in service.check("apply", service.file, "--yes")
+    assert service.healthy("--wait", "30")
+    assert count(service) == ["count 3 v2"] * 2
 
 
 def test_an_attribute_named_version_is_the_agents_own():

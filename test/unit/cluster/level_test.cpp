@@ -72,6 +72,16 @@ TEST(Codec, ARecordWithoutACauseGetsItFromItsText) {
   }
 }
 
+TEST(Codec, AWrittenCauseDoesNotDependOnItsText) {
+  using cluster::Cause;
+  const std::string step = encode(cluster::Step::failed(Cause::HeldBack, "reworded"));
+  EXPECT_EQ(decode<cluster::Step>(step).value().cause, Cause::HeldBack);
+  const cluster::ReplicaStatus status{.problem = "cannot start: no", .cause = Cause::Other};
+  EXPECT_EQ(decode<cluster::ReplicaStatus>(encode(status)), status);
+  const cluster::MachineState state{.problem = "reworded", .cause = Cause::CannotStart};
+  EXPECT_EQ(decode<cluster::MachineState>(encode(state)).value().cause, Cause::CannotStart);
+}
+
 /// Records the level at which it got each call.
 class LevelProbe final : public agent::Agent, public agent::Snapshotting, public agent::Leveled {
  public:

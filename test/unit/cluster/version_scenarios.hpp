@@ -9,8 +9,12 @@
 
 #include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/controller.hpp"
+#include "cluster/layout/planner.hpp"
 
 namespace ovid::test::scenarios {
+
+/// This build requires route 1.
+inline constexpr std::uint32_t kBuildWithRoute = 9;
 
 /// Runs version 1 of a tally as agent "x", which has counted "k" once.
 struct VersionGrid : ProbeGrid {
@@ -23,7 +27,9 @@ struct VersionGrid : ProbeGrid {
   }
 
   void start_with(std::string_view boxes, versions::Release release) {
-    kinds = app::kind_finder({versions::kind(type, release)});
+    app::AgentKind kind = versions::kind(type, release);
+    if (release.build == kBuildWithRoute) kind.type.destinations = {{1}};
+    kinds = app::kind_finder({kind});
     start(boxes);
     run(2000);
   }
@@ -53,7 +59,7 @@ struct VersionGrid : ProbeGrid {
     return all;
   }
   std::string warnings() {
-    return fmt::format("{}", fmt::join(version_warnings(layout(), reports('a')), ";"));
+    return fmt::format("{}", fmt::join(version_warnings(layout(), reports('a'), kStore), ";"));
   }
 
   const std::string type;
@@ -103,6 +109,106 @@ OVID_SCENARIO(a_version_that_cannot_start_leaves_the_old_one_running) {
     same(grid.call('a', "k"), "3");
     same(grid.problems() + grid.warnings(), "");
   }
+}
+
+OVID_SCENARIO(a_held_switch_waits_for_the_operator) {
+  for (const char* type : kVersionedTypes) {
+    VersionGrid grid(type, "abc", 2);
+    grid.spec.max_versions["x"] = 1;
+    grid.apply();
+    grid.settle();
+    grid.install("ab", {2, 2});
+    same(grid.call('a', "version"), "1");
+    same(grid.problems(), "");
+    contains(grid.warnings(), "box b has version 2, but `max_version` holds the switch");
+    grid.install("c", {2, 2});
+    contains(grid.outage('a'), "x/shard1 is stopped: `max_version` holds the switch");
+    grid.install("a", {1, 1});
+    same(grid.call('a', "k"), "2");
+    grid.install("a", {2, 2});
+    grid.spec.max_versions["x"] = 2;
+    grid.apply();
+    grid.settle();
+    grid.run(2000);
+    same(grid.call('a', "version"), "2");
+    same(grid.call('a', "k"), "3");
+    same(grid.problems() + grid.warnings(), "");
+    grid.install("ab", {3, 3});
+    same(grid.call('a', "version"), "2");
+  }
+}
+
+OVID_SCENARIO(a_restore_does_not_bypass_a_held_switch) {
+  VersionGrid grid("checkpointing", "a");
+  const auto restore = grid.backup();
+  grid.spec.max_versions["x"] = 1;
+  grid.apply();
+  grid.settle();
+  grid.install("a", {2, 2});
+  contains(error_of([&] { grid.operate(restore); }), "above `max_version`");
+}
+
+OVID_SCENARIO(a_switch_is_held_only_with_its_level_and_a_majority) {
+  VersionGrid grid("checkpointing", "abc");
+  grid.spec.max_versions["x"] = 1;
+  cluster::Layout layout = grid.layout();
+  const auto objections = [&](const cluster::Reports& reports) {
+    const auto found = cluster::objections(layout, plan_change(layout, grid.spec), reports, false);
+    return fmt::format("{}", fmt::join(found, ";"));
+  };
+  same(objections(grid.reports('a')), "");
+  contains(objections({}), "its version cannot be held");
+  layout.level = 2;
+  contains(objections(grid.reports('a')), "run `ovid upgrade` first");
+}
+
+OVID_SCENARIO(code_that_needs_a_route_waits_for_it) {
+  for (const char* type : kVersionedTypes)
+    for (const std::uint32_t version : {1U, 2U}) {
+      VersionGrid grid(type, "abc");
+      grid.install("ab", {version, kBuildWithRoute});
+      contains(grid.problems(), fmt::format("x on b: version {} needs the route `1`", version));
+      same(grid.call('a', "k"), "2");
+      require(grid.status('c').leads, "code without its route leads");
+      grid.spec.agents["x"].routes[1] = {{"x", 1}};
+      grid.apply();
+      grid.settle();
+      grid.install("c", {version, kBuildWithRoute});
+      same(grid.call('a', "version"), std::to_string(version));
+      same(grid.problems(), "");
+      grid.spec.agents["x"].routes.clear();
+      grid.apply();
+      grid.run(3000);
+      contains(progress_of(grid.layout(), grid.reports('a')), "`1`, which the file removes");
+    }
+}
+
+OVID_SCENARIO(an_agent_is_failing_until_a_call_succeeds) {
+  for (const char* type : {"probe", "snapshotting"}) {
+    ProbeGrid grid(type);
+    const auto failing_after = [&](std::initializer_list<const char*> requests) {
+      for (const char* request : requests) grid.call('a', request);
+      grid.run(500);
+      return grid.status('b').failing;
+    };
+    same(failing_after({"throw", "throw", "count", "throw", "crash"}), "");
+    same(failing_after({"throw"}), "has failed its last 3 calls; in the latest it threw: boom");
+    for (const char box : {'a', 'b', 'c'}) {
+      grid.stop(box);
+      grid.start({&box, 1});
+      grid.run(2000);
+    }
+    contains(failing_after({}), "has failed its last 3 calls");
+    same(failing_after({"count"}), "");
+  }
+}
+
+OVID_SCENARIO(the_code_of_a_store_is_not_compared) {
+  ProbeGrid grid(kStore);
+  cluster::Reports reports = grid['a'].supervisor->reports();
+  ++reports.at(1).replicas.at(grid.group('a')).code.hash;
+  require(!version_warnings(grid.layout(), reports, "other").empty(), "the code does not differ");
+  require(version_warnings(grid.layout(), reports, kStore).empty(), "a store causes a warning");
 }
 
 OVID_SCENARIO(a_single_replica_switches_after_a_planned_exit) {

@@ -14,6 +14,7 @@
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/upgrade.hpp"
 #include "config/box_reader.hpp"
+#include "config/topology.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
 #include "server/service/grid_client.hpp"
@@ -84,6 +85,9 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group, rpc::E
   const auto leader = cluster::leader_of(health.reports, group);
   if (const std::string outage = health.group_outage(group); !outage.empty())
     problems.push_back(outage);
+  const std::string failure = health.agent_failure(group);
+  if (!failure.empty()) problems.push_back(health.layout.group_name(group) + " " + failure);
+  const auto max_version = health.layout.max_version(plan.agent);
   std::set<cluster::BoxNumber> boxes(plan.boxes.begin(), plan.boxes.end());
   if (latest)
     for (const auto& [box, id] : latest->voters) boxes.insert(box);
@@ -98,6 +102,8 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group, rpc::E
           {"lost", cluster::is_lost(health.layout, health.reports, group)},
           {"bytes", latest ? StatusJson(latest->bytes) : StatusJson()},
           {"version", latest ? StatusJson(latest->code.logged) : StatusJson()},
+          {"max_version", max_version ? StatusJson(*max_version) : StatusJson()},
+          {"failing", failure.empty() ? StatusJson() : StatusJson(failure)},
           {"replicas", replicas}};
 }
 
@@ -122,7 +128,8 @@ StatusJson grid_status(GridClient& grid) {
     groups.push_back(group_status(survey.health(), group, problems));
   for (const std::string& each : cluster::version_problems(layout, survey.reports))
     problems.push_back(each);
-  for (const std::string& each : cluster::version_warnings(layout, survey.reports))
+  for (const std::string& each :
+       cluster::version_warnings(layout, survey.reports, config::kStoreProtocol))
     warnings.push_back(each);
   return {
       {"name", grid.service().name},

@@ -1,0 +1,59 @@
+#include "cluster/machine/failure_streaks.hpp"
+
+#include <cstddef>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kStreakFailureBytesMax = 500;
+
+const char* plural_of(FailureStreaks::Source source) {
+  switch (source) {
+    case FailureStreaks::Source::Call:
+      return "calls";
+    case FailureStreaks::Source::Read:
+      return "read-only calls";
+    case FailureStreaks::Source::Message:
+      return "messages";
+    case FailureStreaks::Source::Timer:
+      return "timers";
+    case FailureStreaks::Source::OtherEvent:
+      break;
+  }
+  return "other events";
+}
+
+}  // namespace
+
+FailureStreaks::Source FailureStreaks::source_of(const agent::Event& event) {
+  if (const auto* delivery = std::get_if<agent::Delivery>(&event))
+    return delivery->port.value >= agent::kFirstCallPort ? Source::Call : Source::Message;
+  return std::holds_alternative<agent::Timer>(event) ? Source::Timer : Source::OtherEvent;
+}
+
+void FailureStreaks::record(Source source, const Step& step) {
+  if (!step.is_discarded()) {
+    streaks_.erase(source);
+    return;
+  }
+  Streak& streak = streaks_[source];
+  ++streak.length;
+  streak.failure = step.end == Step::End::Crash
+                       ? "crashed"
+                       : base::truncated(step.failure, kStreakFailureBytesMax);
+}
+
+std::string FailureStreaks::text() const {
+  for (const auto& [source, streak] : streaks_)
+    if (streak.length >= kReportedLength)
+      return fmt::format("has failed its last {} {}; in the latest it {}", streak.length,
+                         plural_of(source), streak.failure);
+  return {};
+}
+
+}  // namespace ovid::cluster
