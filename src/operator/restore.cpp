@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "cluster/layout/upgrade.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "kvs/salvage.hpp"
@@ -33,6 +34,10 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
     if (survey.layout.change && !health.has_lost_controller()) refuse_on({kChangeInProgress});
     if (const std::string objection = health.restore_objection(request_); !objection.empty())
       refuse_on({objection});
+    // The box would refuse only after the upload, and one of 0.3.0 without the remedy.
+    for (const cluster::Image& each : images_)
+      if (each.level > survey.layout.level)
+        refuse_on({cluster::data_too_new(each.level, survey.layout.level)});
     if (!health.coordinator()) refuse_on({health.group_outage(survey.layout.controller())});
     before_ = survey.layout;
     const auto self = shared_from_this();

@@ -398,6 +398,7 @@ void Box::publish(const StoreStamp& stamp) {
   own.pledged = generations_->pledge() != 0 && layout_written_.passed();
   own.disk = disk_.health();
   own.stopping = stopping;
+  own.too_old = peers_.too_old();
   if (replicas_.term(latest.controller())) own.clock_offsets = clocks.offsets();
   peers_.publish(own);
   needs_report_ = false;
@@ -516,9 +517,8 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
   std::vector<SlotSet> slots(shards.size());
   std::ranges::transform(shards, slots.begin(), &Image::slots);
   refusal = objections_to_restore(latest, agent, slots);
-  if (std::ranges::any_of(shards, [&](const Image& each) { return each.level > latest.level; }))
-    refusal.push_back(fmt::format(
-        "the data was written by a newer version of Ovid; the grid is at level {}", latest.level));
+  for (const Image& each : shards)
+    if (each.level > latest.level) return {data_too_new(each.level, latest.level)};
   if (!refusal.empty()) return refusal;
   const Kind& kind = *settings.find_kind(latest.spec.agents.at(agent).type);
   if (const std::string why = version_refusal(shards, agent, kind); !why.empty())

@@ -62,10 +62,15 @@ void Peers::hear(BoxNumber peer, Report report) {
         base::Severity::Error,
         "ignoring box " + base::shown(report.box) +
             ": its data belongs to another grid; check the data directories of both boxes"});
-  if (is_member(peer, report))
+  if (is_member(peer, report)) {
     reports_[peer] = report;
-  else
+    if (report.levels.max < box_.latest.level)
+      too_old_[report.box] = report.release;
+    else
+      too_old_.erase(report.box);
+  } else {
     reports_.erase(peer);
+  }
   known = std::move(report);
 }
 

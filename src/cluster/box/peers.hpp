@@ -47,6 +47,8 @@ class Peers {
   void spread_layout();
   /// Why the grid cannot be founded now; empty if it can.
   std::string founding_obstacle(std::uint64_t fingerprint) const;
+  /// For Report::too_old. Such a box exits at once, so only its peers can tell an operator why.
+  const std::map<std::string, std::string>& too_old() const { return too_old_; }
 
  private:
   struct Session {
@@ -65,6 +67,7 @@ class Peers {
   Reports& reports_;
   Send send_;
   std::map<BoxNumber, Session> sessions_;
+  std::map<std::string, std::string> too_old_;
 };
 
 }  // namespace ovid::cluster

@@ -33,8 +33,12 @@ std::string awaited_box(const Layout& layout, const Reports& reports) {
     needed.insert(layout.spec.boxes.at(name));
   for (const auto& [id, goal] : layout.change->goals)
     if (!layout.groups.contains(id)) needed.merge(goal.hosts());
-  for (const BoxNumber box : needed)
-    if (!reports.contains(box)) return "waiting for box " + layout.box_name(box) + " to start";
+  for (const BoxNumber box : needed) {
+    if (reports.contains(box)) continue;
+    const std::string name = layout.box_name(box);
+    const std::string why = exit_reason(layout, reports, name);
+    return "waiting for box " + name + " to start" + (why.empty() ? "" : ": " + why);
+  }
   for (const auto& [box, report] : reports)
     if (!report.objection.empty()) return "waiting: " + report.objection;
   for (const auto& [box, report] : reports)

@@ -131,6 +131,8 @@ struct Report {
   bool stopping = false;  ///< it is shutting down, so others should take over what it leads
   /// Why its program cannot run scripts, for each store that may be placed on it; see scripts.hpp.
   std::map<std::string, std::string> script_obstacles{};
+  /// The release of each box whose program lacked the grid's level when they last met.
+  std::map<std::string, std::string> too_old{};
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
@@ -138,7 +140,7 @@ struct Report {
   }
   static auto added(auto& self) {
     return std::tie(self.levels, self.disk, self.partial, self.clock_offsets, self.release,
-                    self.level, self.pledged, self.stopping, self.script_obstacles);
+                    self.level, self.pledged, self.stopping, self.script_obstacles, self.too_old);
   }
   bool operator==(const Report&) const = default;
 };

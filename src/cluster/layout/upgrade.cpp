@@ -48,6 +48,26 @@ Layout begin_upgrade(Layout layout, Level level, std::uint64_t token) {
   return layout;
 }
 
+std::string program_too_old(const std::string& release, Level grid) {
+  return fmt::format(
+      "its program, Ovid {}, is too old for level {}; start the box with the new version", release,
+      grid);
+}
+
+std::string exit_reason(const Layout& layout, const Reports& reports, const std::string& box) {
+  for (const auto& [peer, report] : reports)
+    if (const auto met = report.too_old.find(box); met != report.too_old.end())
+      return program_too_old(met->second, layout.level);
+  return {};
+}
+
+std::string data_too_new(Level data, Level grid) {
+  return fmt::format(
+      "the data is at level {0}, but the grid is at level {1}; run a version of Ovid with level "
+      "{0} on all boxes, then `ovid upgrade`, and restore again",
+      data, grid);
+}
+
 std::string awaited_pledge(const Layout& layout, const Reports& reports) {
   for (const auto& [name, number] : layout.spec.boxes) {
     const auto report = reports.find(number);

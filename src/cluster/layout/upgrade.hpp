@@ -22,6 +22,13 @@ std::vector<std::string> upgrade_objections(const Layout& layout, const Reports&
                                             Level level);
 Layout begin_upgrade(Layout layout, Level level, std::uint64_t token);
 
+/// What to tell an operator about a box whose program, of this release, lacks the grid's level.
+std::string program_too_old(const std::string& release, Level grid);
+/// The same for a box that is down, if a peer has met it with such a program; otherwise empty.
+std::string exit_reason(const Layout& layout, const Reports& reports, const std::string& box);
+/// Why data of a higher level cannot be restored into the grid.
+std::string data_too_new(Level data, Level grid);
+
 // While Layout::is_upgrading().
 
 /// What it waits for; empty if the next step can be taken.

@@ -11,7 +11,7 @@ from releases import MixedService, previous_release
 from support import OVID, ROOT, eventually, has_scripts, isolate, skip, wait_until
 from support.cluster import OPERATOR
 from support.configurations import store_service
-from support.service_case import ServiceCase, apply
+from support.service_case import ServiceCase, apply, wait_for_log
 
 sys.path.append(str(ROOT / "test/system/service"))
 
@@ -204,6 +204,77 @@ class Rolling(ServiceCase):
         self.copy.check("upgrade", self.copy.file, "--yes")
         self.expect_equal_replicas("kv", contents(service.redis("a")))
         self.expect_equal_replicas("scratch", contents(service.redis("a", "scratch")))
+
+
+class Refusals(ServiceCase):
+    """What an operator is told who mixes the releases where that cannot work."""
+
+    TOO_OLD = r"its program, Ovid [\d.]+, is too old for level \d+; start the box with the new"
+
+    def setUp(self):
+        self.service = self.enterContext(MixedService(store_service(BOXES), PROGRAMS))
+        self.service.installed = dict.fromkeys(self.service.installed, "new")
+        self.service.start_all()
+
+    def start_old(self, box):
+        self.service.installed[box] = "old"
+        self.service.start(box)
+
+    def expect_diagnosis(self, box):
+        """The box exits. Like a service manager, this restarts it until a peer has heard it."""
+        def is_diagnosed():
+            self.start_old(box)
+            self.assert_exits(self.service, box, 1, "upgrade Ovid")
+            return "too old" in str(self.service.status()["problems"])
+
+        wait_until(is_diagnosed, "the status to name the cause")
+        self.assert_fails(self.service, f"box {box}: connection refused; {self.TOO_OLD}", "status")
+
+    def expect_recovery(self, box):
+        self.service.installed[box] = "new"
+        self.service.start_all()
+        self.service.stop(box)
+        self.assertNotIn("too old", str(self.service.status()))
+
+    def test_an_old_box_that_is_running_is_not_added(self):
+        self.service.configure(store_service("abcd"))
+        self.start_old("d")
+        wait_for_log(self.service, "d", "waiting for boxes")
+        self.assert_fails(self.service, "box d: " + self.TOO_OLD, "apply", "--yes")
+        self.assertIsNone(self.service.status()["change"])
+
+    def test_a_change_says_that_it_waits_for_an_old_box(self):
+        service = self.service
+        service.configure(store_service("abcd"))
+        service.spawn(OPERATOR, "apply", service.file, "--yes")
+        wait_until(lambda: service.status()["change"], "the change to begin")
+        self.expect_diagnosis("d")
+        self.assertRegex(service.status()["change"], "box d to start: " + self.TOO_OLD)
+        wait_for_log(service, OPERATOR, "is too old")
+        self.expect_recovery("d")
+
+    def test_the_status_names_a_member_that_was_reinstalled_with_the_old_program(self):
+        self.service.wipe("c")
+        self.expect_diagnosis("c")
+        self.expect_recovery("c")
+
+    def test_newer_data_is_refused_with_a_remedy_that_works(self):
+        self.service.call("kv", "put colour blue")
+        self.service.check("backup", self.service.file, "kv", "-o", "kv.backup")
+        self.service.stop(*BOXES)
+        backup, directory = self.service.directory / "kv.backup", self.service.data("a")
+        with MixedService(store_service("z"), PROGRAMS) as older:
+            older.installed[OPERATOR] = "new"
+            for older.installed["z"] in ("old", "new"):
+                older.stop(*older.processes)
+                older.start_all()
+                for source in ([backup], [backup, "--salvage"], [directory],
+                               [directory, "--salvage"]):
+                    self.assert_fails(older, "but the grid is at level .* then `ovid upgrade`",
+                                      "restore", "kv", *source)
+            older.check("upgrade", older.file, "--yes")
+            older.check("restore", older.file, "kv", backup)
+            self.assertEqual(older.call("kv", "get colour"), "blue")
 
 
 if __name__ == "__main__":

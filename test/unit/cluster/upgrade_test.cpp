@@ -1,4 +1,6 @@
 // Raising the level of a grid, and its races with boxes that return to the old program.
+#include "cluster/layout/upgrade.hpp"
+
 #include "probe.hpp"
 #include <gtest/gtest.h>
 
@@ -85,6 +87,29 @@ TEST_F(RaisingTheLevel, AnOldProgramWithAnEmptyDirectoryGetsNoData) {
   start(last, older);
   contains(error_of([&] { grid.run(1000); }), "the grid is at level");
   EXPECT_EQ(grid.layout(last).grid, 0U);
+}
+
+TEST_F(RaisingTheLevel, PeersRememberWhyAnOldProgramHasExitedUntilItIsReplaced) {
+  const auto reason = [&] {
+    return exit_reason(grid.layout('b'), grid['b'].supervisor->reports(), "a");
+  };
+  begin();
+  EXPECT_EQ(final_level(), newer.max);
+  grid.wipe("a");  // in each round its messages arrive first, so its report leaves before it exits
+  start('a', older);
+  contains(error_of([&] { grid.run(1000); }), "the grid is at level");
+  grid.kill("a");
+  grid.run(1000);
+  contains(reason(), "is too old for level");
+  start('a', newer);
+  grid.run(1000);
+  EXPECT_EQ(reason(), "");
+}
+
+TEST_F(RaisingTheLevel, DataOfAHigherLevelIsRefusedWithTheRemedy) {
+  cluster::Image image{cluster::SlotSet(1)};
+  image.level = newer.max;
+  contains(grid[leader].supervisor->restore("x", {image}, true, 78).at(0), "`ovid upgrade`");
 }
 
 TEST_F(RaisingTheLevel, ExcludesOtherChangesUntilItIsAborted) {

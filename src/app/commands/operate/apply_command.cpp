@@ -14,6 +14,7 @@
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/planner.hpp"
+#include "cluster/layout/upgrade.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
@@ -62,6 +63,19 @@ rpc::Errors lockouts(GridClient& grid, const Survey& survey) {
             "with them first",
             report.box, probe.error));
     }
+  return objections;
+}
+
+/// The added boxes that are waiting to be admitted, but would exit as soon as they are.
+rpc::Errors outdated_boxes(const Survey& survey, const cluster::Change& change) {
+  rpc::Errors objections;
+  for (const auto& [box, reply] : survey.replies)
+    for (const auto& [number, report] : reply.reports)
+      if (report.box == box && change.added_boxes.contains(box) &&
+          report.levels.max < survey.layout.level)
+        objections.push_back(fmt::format(
+            "box {}: {}", box,
+            base::on_one_line(cluster::program_too_old(report.release, survey.layout.level))));
   return objections;
 }
 
@@ -185,6 +199,7 @@ int run_apply(const OperatorOptions& options) {
   std::fflush(stdout);
   warn_about_capacity(survey, change);
   refuse_on(lockouts(grid, survey));
+  refuse_on(outdated_boxes(survey, change));
   refuse_on(apply_objections(survey, change, options.delete_data));
   if (options.dry_run) return 0;
   if (!options.yes) require_confirmation("Apply these steps?");

@@ -43,7 +43,8 @@ StatusJson box_status(const Survey& survey, const net::Member& box, rpc::Errors&
     else if (!unconnected.empty())
       report(fmt::format("not connected to {}", fmt::join(unconnected, ", ")));
   } else if (!survey.replies.empty()) {
-    report(survey.errors.at(box.name));
+    const std::string why = cluster::exit_reason(survey.layout, survey.reports, box.name);
+    report(survey.errors.at(box.name) + (why.empty() ? "" : "; " + why));
   }
   const auto own = std::ranges::find_if(
       survey.reports, [&](const auto& each) { return each.second.box == box.name; });
