@@ -11,6 +11,10 @@ namespace ovid::cluster {
 namespace {
 
 constexpr std::size_t kStreakFailureBytesMax = 500;
+/// So many failures of one source, with no success between them, are reported.
+constexpr std::uint64_t kReportedStreak = 3;
+/// A failed read was not executed, so `ovid call` makes three attempts at each.
+constexpr std::uint64_t kReportedReadStreak = 3 * kReportedStreak;
 
 const char* plural_of(FailureStreaks::Source source) {
   switch (source) {
@@ -50,7 +54,7 @@ void FailureStreaks::record(Source source, const Step& step) {
 
 std::string FailureStreaks::text() const {
   for (const auto& [source, streak] : streaks_)
-    if (streak.length >= kReportedLength)
+    if (streak.length >= (source == Source::Read ? kReportedReadStreak : kReportedStreak))
       return fmt::format("has failed its last {} {}; in the latest it {}", streak.length,
                          plural_of(source), streak.failure);
   return {};

@@ -17,8 +17,6 @@ class FailureStreaks {
  public:
   /// Counted apart, so that a timer that works does not hide calls that fail.
   enum class Source : std::uint8_t { Call, Read, Message, Timer, OtherEvent };
-  /// So many failures of one source, with no success between them, are reported.
-  static constexpr std::uint64_t kReportedLength = 3;
 
   static Source source_of(const agent::Event& event);
   void record(Source source, const Step& step);

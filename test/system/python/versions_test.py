@@ -146,9 +146,9 @@ class Faulty(ovid.Agent):
 """
 
 
-@pytest.mark.parametrize("call, other, inputs", [("write", "read", "calls"),
-                                                 ("read", "write", "read-only calls")])
-def test_status_and_the_feed_report_failing_calls(service, call, other, inputs):
+@pytest.mark.parametrize("call, other, failures, inputs", [("write", "read", 3, "calls"),
+                                                           ("read", "write", 9, "read-only calls")])
+def test_status_and_the_feed_report_failing_calls(service, call, other, failures, inputs):
     def figures():
         lines = service.check("watch", service.file, "a", "--kind", "figures_of_group", "--json",
                               "--count", "2").splitlines()
@@ -162,14 +162,14 @@ def test_status_and_the_feed_report_failing_calls(service, call, other, inputs):
         assert service.healthy()
         assert service.run("call", service.file, "it", f"bad {call}").returncode != 0
     assert service.call("it", other) == "fine"
-    await_problem(service, f"it has failed its last 3 {inputs}; in the latest it threw")
+    await_problem(service, f"it has failed its last {failures} {inputs}; in the latest it threw")
     assert any("TypeError" in str(group["failing"]) for group in service.status()["groups"])
     assert not service.healthy("--wait", "1")
     assert service.healthy("--box", "a", "--probe", "ready")
-    assert figures() == (True, 3)
+    assert figures() == (True, failures)
     assert service.call("it", call) == "fine"
     assert service.healthy("--wait", "10")
-    wait_until(lambda: figures() == (False, 3), "the feed to follow")
+    wait_until(lambda: figures() == (False, failures), "the feed to follow")
 
 
 def test_the_file_holds_and_releases_the_switch(service):
