@@ -1,6 +1,7 @@
 #include "kvs/salvage.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <set>
 #include <string>
@@ -115,6 +116,38 @@ class DamagedKeyspace {
   bool follows_gap_ = false;
 };
 
+bool has_unix_deadline_before(const base::Bytes& piece, std::int64_t ms) {
+  bool found = false;
+  if (PieceHeader(piece.view()).kind == PieceKind::Keys)
+    KeyTable::scan_page(
+        piece.view(), [&](KeyTable::Position, std::string_view, const Value& value) {
+          found = value.deadline && value.deadline->clock == Clock::Unix && value.deadline->ms < ms;
+          return !found;
+        });
+  return found;
+}
+
+/// Releases the pieces one by one, so that the data is in memory only once.
+base::Rope without_unix_deadlines_before(base::Rope pieces, std::int64_t ms) {
+  Keyspace keys;
+  base::Rope kept;
+  bool has_count = false;
+  for (base::Bytes& each : pieces) {
+    const base::Bytes piece = std::exchange(each, {});
+    const PieceKind kind = PieceHeader(piece.view()).kind;
+    has_count |= kind == PieceKind::Count;
+    kind == PieceKind::Text ? kept.push_back(piece) : keys.restore(piece.view());
+  }
+  for (Database database = 0; database < kDatabases; ++database)
+    for (KeyTable& table = keys.table(database);
+         table.first_deadline(Clock::Unix).value_or(Deadline{.ms = ms}).ms < ms;
+         ++keys.expired_keys)
+      table.assign(table.first_to_expire(Clock::Unix), nullptr);
+  for (base::Bytes& piece : keys.share({}, has_count)) kept.push_back(std::move(piece));
+  keys.share_progress(kept);
+  return kept;
+}
+
 }  // namespace
 
 MendedPieces mend_pieces(std::span<const base::Rope> runs, std::span<const base::Rope> donors,
@@ -148,6 +181,24 @@ void remove_client_state(base::Rope& pieces) {
     if (table < kDatabases) kept.push_back(std::move(piece));
   }
   pieces = std::move(kept);
+}
+
+void reset_unix_time(base::Rope& pieces, base::Duration reached) {
+  std::int64_t ms = reached / std::chrono::milliseconds(1);
+  base::Rope kept;
+  for (base::Bytes& piece : pieces) {
+    if (PieceHeader(piece.view()).kind != PieceKind::Progress) {
+      kept.push_back(std::move(piece));
+      continue;
+    }
+    Keyspace progress;
+    progress.restore(piece.view());
+    ms = std::max(ms, std::exchange(progress.time.unix_ms, 0));
+    progress.share_progress(kept);
+  }
+  const bool has_expired = std::ranges::any_of(
+      kept, [ms](const base::Bytes& piece) { return has_unix_deadline_before(piece, ms); });
+  pieces = has_expired ? without_unix_deadlines_before(std::move(kept), ms) : std::move(kept);
 }
 
 }  // namespace ovid::agents

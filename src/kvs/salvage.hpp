@@ -8,6 +8,7 @@
 
 #include "ovid/agent/state.hpp"
 #include "ovid/base/bytes.hpp"
+#include "ovid/base/time.hpp"
 
 namespace ovid::agents {
 
@@ -31,5 +32,9 @@ base::Rope shift_deadlines(const base::Rope& pieces, agent::SlotRange slots, std
 
 /// Removes watches and the registrations of subscribers, which describe connections and not data.
 void remove_client_state(base::Rope& pieces);
+
+/// Deletes the keys whose absolute deadline is before `reached` or the store's own Unix time, and
+/// resets that time. Throws std::runtime_error if a piece is malformed.
+void reset_unix_time(base::Rope& pieces, base::Duration reached);
 
 }  // namespace ovid::agents

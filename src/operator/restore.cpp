@@ -131,10 +131,16 @@ std::uint64_t bytes_in(const std::vector<cluster::Image>& images) {
   return bytes;
 }
 
+void prepare_for_restore(const std::string& type, cluster::Image& image) {
+  const base::Duration reached = std::exchange(image.time.unix_time, {});
+  if (type != config::kStoreProtocol) return;
+  agents::remove_client_state(image.values);
+  agents::reset_unix_time(image.values, reached);
+}
+
 void restore(OperatorSession& session, RestoreOrder order,
              std::function<void(bool resharded)> done) {
-  if (order.type == config::kStoreProtocol)
-    for (cluster::Image& image : order.images) agents::remove_client_state(image.values);
+  for (cluster::Image& image : order.images) prepare_for_restore(order.type, image);
   find_grid(session,
             [run = std::make_shared<RestoreRun>(session, std::move(order), std::move(done))](
                 const Survey& survey) { run->start(survey); });

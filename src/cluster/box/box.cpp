@@ -540,7 +540,13 @@ Box::Refusal Box::restore(const std::string& agent, const std::vector<Image>& sh
     const std::string why = founder_refusal(latest, up, agent, goal.boxes, kind.version);
     if (!why.empty()) return {"box " + settings.box + " cannot restore: " + why};
   }
-  if (term->configure(next)) replicas_.stage(token, shards);
+  // The agent starts before its group has a majority of clocks.
+  const std::optional<base::Duration> wall = clocks.earliest_wall();
+  if (!wall) return {};
+  std::vector<Image> dated = shards;
+  for (Image& image : dated)
+    if (image.time.unix_time == base::Duration()) image.time.unix_time = *wall;
+  if (term->configure(next)) replicas_.stage(token, std::move(dated));
   return {};
 }
 

@@ -96,6 +96,13 @@ ClockReadings BoxClocks::latest() const {
   return readings;
 }
 
+std::optional<base::Duration> BoxClocks::earliest_wall() const {
+  if (peers_.empty() && box_.up.size() > 1) return std::nullopt;
+  base::Duration wall = own().wall;
+  for (const auto& [box, peer] : peers_) wall = std::min(wall, peer.reading.wall);
+  return wall;
+}
+
 std::map<BoxNumber, std::int64_t> BoxClocks::offsets() const {
   std::map<BoxNumber, std::int64_t> seconds;
   for (const auto& [box, peer] : peers_)

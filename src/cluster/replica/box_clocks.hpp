@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "cluster/machine/group_clock.hpp"
 #include "cluster/replica/message.hpp"
@@ -34,6 +35,8 @@ class BoxClocks {
   bool replies_within(const Voters& voters, base::Duration limit) const;
   /// Whether the peer's monotonic clock has lately kept pace with this box's.
   bool agrees_with(BoxNumber peer) const;
+  /// The lowest of the latest wall clock readings. Nullopt while it has peers, but has read none.
+  std::optional<base::Duration> earliest_wall() const;
   /// See Report::clock_offsets.
   std::map<BoxNumber, std::int64_t> offsets() const;
 
