@@ -55,6 +55,17 @@ groups:
         annotations:
           summary: Syncs on box {{ $labels.node }} take more than 2 s
 
+      - alert: TimeAhead
+        expr: max without (node) (ovid_time_ahead_seconds) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The Unix time of group {{ $labels.group }} is {{ $value | humanizeDuration }} ahead of
+            the wall clocks, so absolute deadlines pass early. If the clocks are right, wait that
+            long, or run `ovid backup` and then `ovid restore`
+
       # Without a survivor, no node reports an outage. A frozen node keeps its last uptime.
       - alert: AllNodesDown
         expr: >-

@@ -65,6 +65,7 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
       kind.type.name == config::kStoreProtocol,
       kind.type.protocol == config::kStoreProtocol ? agents::script_obstacle : nullptr,
       kind.type.name == config::kStoreProtocol};
+  if (made.is_store) made.order_import = agents::put_watches_first;
   for (const config::VirtualId route : kind.type.destinations) {
     std::string& shown = made.required_routes[route.value] = std::to_string(route.value);
     for (const auto& [name, id] : kind.type.route_names)

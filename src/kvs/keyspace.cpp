@@ -75,6 +75,12 @@ PieceHeader::PieceHeader(std::string_view piece) {
   }
 }
 
+void put_watches_first(std::span<base::Bytes> pieces) {
+  std::stable_partition(pieces.begin(), pieces.end(), [](const base::Bytes& piece) {
+    return piece.view().starts_with(static_cast<char>(kTableTag + kWatchTable));
+  });
+}
+
 std::size_t Keyspace::bytes() const {
   std::size_t sum = 0;
   for (std::uint32_t left = used_tables_ & ~(1U << kWatchTable); left != 0; left &= left - 1)

@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -43,6 +44,9 @@ struct PieceHeader {
   Database table = 0;       ///< of Keys and Collection
   std::uint64_t count = 0;  ///< of Count
 };
+
+/// A key that expires during an import can end only the watches that have arrived before it.
+void put_watches_first(std::span<base::Bytes> pieces);
 
 class Keyspace {
  public:

@@ -217,6 +217,8 @@ void Metrics::add_groups(std::vector<Family>& families) const {
   add({"ovid_failed_steps_total", "Steps of the agent that have failed, on the leader",
        MetricType::Counter},
       &GroupFigures::failed_steps);
+  add({"ovid_time_ahead_seconds", "How far the group's Unix time is ahead of its wall clocks"},
+      &GroupFigures::time_ahead_s);
   add({"ovid_leader_changes_total", "Leader changes that the replica has seen",
        MetricType::Counter},
       &GroupFigures::leader_changes);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -48,6 +49,31 @@ std::vector<std::string> clock_warnings(const Reports& reports) {
           "box {}: its clock is {} s {} that of box {}; check {}", name, std::abs(offset - median),
           offset > median ? "ahead of" : "behind", reference,
           clocks.size() == 2 ? "the time synchronization of both" : "its time synchronization"));
+  return warnings;
+}
+
+std::uint64_t seconds_ahead(const Reports& reports, GroupId group) {
+  const ReplicaStatus* latest = most_advanced(reports, group);
+  if (!latest || latest->voters.empty()) return 0;
+  std::vector<std::uint64_t> seconds;
+  for (const auto& [box, id] : latest->voters) {
+    const ReplicaStatus* status = status_of(reports, box, group);
+    seconds.push_back(status ? status->time.seconds_ahead : 0);
+  }
+  std::ranges::sort(seconds, std::greater());
+  return seconds[seconds.size() / 2];
+}
+
+std::vector<std::string> time_warnings(const Layout& layout, const Reports& reports) {
+  std::vector<std::string> warnings;
+  for (const auto& [group, plan] : layout.groups)
+    if (const std::uint64_t seconds = seconds_ahead(reports, group); seconds > 0 && !plan.restored)
+      warnings.push_back(fmt::format(
+          "{}: its Unix time is {} s ahead of the wall clocks of its boxes, so absolute deadlines "
+          "pass early; if the clocks are right, wait that long, or {}",
+          layout.group_name(group), seconds,
+          plan.logging == Logging::None ? "restart its box"
+                                        : "run `ovid backup` and then `ovid restore`"));
   return warnings;
 }
 

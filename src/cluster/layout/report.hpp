@@ -39,6 +39,17 @@ struct CodeStatus {
   bool operator==(const CodeStatus&) const = default;
 };
 
+/// The group's time on one replica.
+struct TimeStatus {
+  /// Its Unix time minus the wall clock of its box, in whole seconds; 0 unless that is positive.
+  std::uint64_t seconds_ahead = 0;
+  Version move = 0;          ///< whose slots it has fenced as their source; otherwise 0
+  base::Duration elapsed{};  ///< that it has reached since then
+
+  static auto fields(auto& self) { return std::tie(self.seconds_ahead, self.move, self.elapsed); }
+  bool operator==(const TimeStatus&) const = default;
+};
+
 struct ReplicaStatus {
   ReplicaId id = 0;
   /// The first log slot of the present membership. 0: the replica has no durable state yet.
@@ -61,6 +72,7 @@ struct ReplicaStatus {
   bool flushed = false;          ///< no message is left that a fence or a handover waits for
   bool connected = false;        ///< each session with another group has begun, or has timed out
   CodeStatus code{};
+  TimeStatus time{};
   Cause cause = Cause::None;  ///< of `problem`
   std::string failing{};      ///< see FailureStreaks::text
 
@@ -73,7 +85,7 @@ struct ReplicaStatus {
                     self.problem);
   }
   static auto added(auto& self) {
-    return std::tie(self.flushed, self.connected, self.code, self.cause, self.failing);
+    return std::tie(self.flushed, self.connected, self.code, self.cause, self.failing, self.time);
   }
   void decoded() { cause = decoded_cause(cause, problem); }
   bool operator==(const ReplicaStatus&) const = default;
@@ -152,6 +164,10 @@ using Reports = std::map<BoxNumber, Report>;
 std::vector<std::string> blocked_boxes(const Reports& reports, const std::vector<BoxNumber>& boxes);
 /// One for each box whose wall clock differs from the median by a second or more.
 std::vector<std::string> clock_warnings(const Reports& reports);
+/// By how many whole seconds the group's Unix time exceeds the wall clocks of most of its voters.
+std::uint64_t seconds_ahead(const Reports& reports, GroupId group);
+/// One for each group that is ahead.
+std::vector<std::string> time_warnings(const Layout& layout, const Reports& reports);
 /// Null if the box is down or has no such replica.
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group);
 std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group);

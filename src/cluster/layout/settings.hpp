@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 
 #include "cluster/layout/layout.hpp"
@@ -35,6 +36,8 @@ struct Kind {
   /// The built-in store. A salvage knows its pieces, and can execute its calls without some others.
   bool is_store = false;
   std::map<std::uint16_t, std::string> required_routes{};  ///< with their names
+  /// Orders the pieces of a move so that keys may expire between any two of them.
+  void (*order_import)(std::span<base::Bytes> pieces) = nullptr;
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;
@@ -87,8 +90,10 @@ struct Image {
   base::Rope values{};
   Level level = kFirstLevel;        ///< that the group's log had reached
   std::set<std::uint16_t> ports{};  ///< of unanswered calls, which `values` may refer to
-  agent::StepTime time{};           ///< when it was taken; a restored group continues from there
-  bool uses_time = false;           ///< the agent has asked for it
+  /// When it was taken. A restored group continues from there, or from the wall clocks if the Unix
+  /// time is 0.
+  agent::StepTime time{};
+  bool uses_time = false;                     ///< the agent has asked for it
   AgentVersion version = kFirstAgentVersion;  ///< that has saved it
   bool scripts_off = false;  ///< where it was taken; a restore keeps the setting of its target
 };

@@ -1,6 +1,7 @@
 #include "cluster/replica/read_queue.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <span>
 
@@ -11,6 +12,8 @@ namespace ovid::cluster {
 namespace {
 
 constexpr std::size_t kReadResultBytes = std::size_t{1} << 20;
+/// With the lag of the group's time, no key is served a second after its deadline.
+constexpr base::Duration kExpiryDelayMax = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -38,6 +41,18 @@ void ReadQueue::tick() const {
     if (!confirming_.contains(box)) box_.post(box, tagged(asked_));
 }
 
+void ReadQueue::expect_expiry(const Fire& fire) {
+  expiry_ = {fire.serial, box_.now() + kExpiryDelayMax};
+}
+
+bool ReadQueue::awaits_timers() const {
+  const bool is_overdue = box_.latest.move && box_.now() >= expiry_.overdue_at;
+  const std::uint64_t awaited = std::max(timers_awaited_, is_overdue ? expiry_.serial : 0);
+  return awaited > 0 &&
+         std::ranges::any_of(applier_.machine().state().timers,
+                             [&](const auto& each) { return each.second.serial <= awaited; });
+}
+
 bool ReadQueue::serve() {
   base::check(asked_.round - confirmed_ <= 1, "at most one round is open");
   if (!waiting_.empty() && waiting_.back().round > asked_.round && confirmed_ == asked_.round) {
@@ -55,11 +70,7 @@ bool ReadQueue::serve() {
     if (machine.state().level < box_.latest.level) break;
     // A group that nobody could lead is replaced once its voters have stored the fence.
     if (box_.latest.groups.at(asked_.group).fenced && !machine.wiring().plan.fenced) break;
-    if (timers_awaited_ > 0 &&
-        std::ranges::any_of(machine.state().timers, [this](const auto& each) {
-          return each.second.serial <= timers_awaited_;
-        }))
-      break;
+    if (awaits_timers()) break;
     const Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
     next.on_image ? next.on_image(applier_.image()) : answer(next);

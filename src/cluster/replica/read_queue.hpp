@@ -38,6 +38,8 @@ class ReadQueue {
   bool serve();
   /// Serves nothing while a timer that is set now has yet to fire.
   void await_timers() { timers_awaited_ = applier_.machine().state().steps; }
+  /// While slots move, serves nothing if this timer takes too long to be committed.
+  void expect_expiry(const Fire& fire);
   bool empty() const { return waiting_.empty(); }
   /// Of reads that are waiting: at most one for each box.
   std::size_t batches() const;
@@ -57,6 +59,12 @@ class ReadQueue {
     OnImage on_image{};
   };
 
+  struct Expiry {
+    std::uint64_t serial = 0;  // of its timer
+    base::Time overdue_at = base::kNever;
+  };
+
+  bool awaits_timers() const;
   void answer(const Waiting& batch);
   Result read(BoxNumber from, const Request& call);
 
@@ -68,6 +76,7 @@ class ReadQueue {
   std::uint64_t confirmed_ = 0;       // the round of asked_, or the one before
   std::deque<Waiting> waiting_;       // in the order of their rounds
   std::uint64_t timers_awaited_ = 0;  // up to this serial
+  Expiry expiry_;                     // the last one that was proposed
   bool asked_time_ = false;
   FailureStreaks failures_;
 };

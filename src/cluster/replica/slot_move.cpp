@@ -1,5 +1,7 @@
 #include "cluster/replica/slot_move.hpp"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -10,6 +12,25 @@ namespace {
 constexpr std::size_t kPieceOverheadBytes = 16;
 
 }  // namespace
+
+void SourceTime::record(Version move, base::Duration elapsed, base::Time now) {
+  if (std::exchange(move_, move) == move && elapsed <= elapsed_) return;
+  elapsed_ = elapsed;
+  heard_at_ = now;
+}
+
+base::Duration SourceTime::take() {
+  taken_heard_at_ = heard_at_;
+  return elapsed_;
+}
+
+bool SourceTime::confirm(base::Time now) {
+  if (!taken_heard_at_) return true;
+  const base::Duration age = now - *std::exchange(taken_heard_at_, std::nullopt);
+  const bool is_recent = age <= age_limit_;
+  age_limit_ = std::max(kAgeLimitMin, 2 * std::min(age, age_limit_));
+  return is_recent;
+}
 
 /// The leader, or else a follower that relays to it.
 std::optional<BoxNumber> Importer::source_of(const SlotMove& move) const {
@@ -30,7 +51,12 @@ void Importer::review() {
   if (download_ && (download_->failed() || !is_due || move->id != download_->move()))
     download_.reset();
   if (!is_due || move->id != downloaded_) values_.clear();
-  if (!is_due || download_ || move->id == downloaded_) return;
+  if (!is_due) return;
+  for (const auto& [box, report] : box_.up)
+    if (const ReplicaStatus* status = status_of(box_.up, box, move->from);
+        status && status->time.move == move->id)
+      source_time_.record(move->id, status->time.elapsed, box_.now());
+  if (download_ || move->id == downloaded_) return;
   if (const auto source = source_of(*move))
     download_.emplace(box_, *source, Fetch{move->from, group, move->id});
 }
@@ -46,6 +72,9 @@ void Importer::receive(const Chunk& chunk) {
   header_ = *std::move(header);
   values_ = *std::move(values);
   next_ = 1;
+  if (header_.time) source_time_.record(move, header_.time->elapsed, box_.now());
+  if (const auto order = box_.settings.find_kind(machine_.wiring().agent.type)->order_import)
+    order(std::span(values_).subspan(1));
 }
 
 std::string Importer::take_entry() {
@@ -55,6 +84,7 @@ std::string Importer::take_entry() {
                .ports = std::exchange(header_.ports, {}),
                .time = header_.time,
                .position = box_.labels_records() ? next_ : 0};
+  if (entry.time) entry.time->elapsed = source_time_.take();
   base::Rope taken;  // owns the pieces until they are encoded
   for (std::size_t bytes = 0;
        next_ < values_.size() && bytes < box_.settings.tuning.chunk_bytes / 2; ++next_) {
@@ -66,6 +96,14 @@ std::string Importer::take_entry() {
   if (entry.last) values_.clear();
   if (entry.first && !entry.last) box_.count_state("slots imported in several entries");
   return tagged(entry);
+}
+
+bool Importer::confirm_entry() {
+  if (source_time_.confirm(box_.now())) return true;
+  box_.count_state("import repeated for a newer time");
+  values_.clear();
+  downloaded_ = 0;
+  return false;
 }
 
 void Importer::retry() {

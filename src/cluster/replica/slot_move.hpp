@@ -2,6 +2,7 @@
 
 // Carries the slots of a move from the leader of one shard to the log of another.
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -23,6 +24,27 @@ struct MoveHeader {
   static auto added(auto& self) { return std::tie(self.version); }
 };
 
+/// The latest elapsed time that the source of a move is known to have reached. An import converts
+/// deadlines by it, and so extends them by its age.
+class SourceTime {
+ public:
+  void record(Version move, base::Duration elapsed, base::Time now);
+  /// For the next entry.
+  base::Duration take();
+  /// Whether the value that was taken last is recent enough to be logged now. The limit follows
+  /// the ages that occur, so that distant groups make progress.
+  bool confirm(base::Time now);
+
+ private:
+  static constexpr base::Duration kAgeLimitMin = std::chrono::milliseconds(500);
+
+  Version move_ = 0;
+  base::Duration elapsed_{};
+  base::Time heard_at_{};
+  std::optional<base::Time> taken_heard_at_;  // from take() until confirm()
+  base::Duration age_limit_ = kAgeLimitMin;
+};
+
 /// The receiving leader's side: downloads the slots, and cuts them into entries of bounded size.
 /// Lives as long as one term. Borrows the committed machine.
 class Importer {
@@ -35,6 +57,10 @@ class Importer {
   bool has_entries() const { return !values_.empty(); }
   /// The next Import, encoded.
   std::string take_entry();
+  /// Whether the entries convert deadlines.
+  bool has_time() const { return header_.time.has_value(); }
+  /// Just before that entry is logged. If false, it must be dropped, and the import starts over.
+  bool confirm_entry();
   /// Starts over if all entries were taken and the import has failed.
   void retry();
 
@@ -46,6 +72,7 @@ class Importer {
   std::optional<Download> download_;
   Version downloaded_ = 0;
   MoveHeader header_;
+  SourceTime source_time_;
   base::Rope values_;     // of that move, until the last entry is taken
   std::size_t next_ = 0;  // the pieces before it are taken
 };

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "cluster/replica/timekeeper.hpp"
+
 namespace ovid::cluster {
 
 void StatusReporter::update(const Parts& parts) {
@@ -30,7 +32,8 @@ void StatusReporter::update(const Parts& parts) {
              .problem = state.problem.empty() ? divergence_ : state.problem,
              .flushed = applier.machine().flushed(),
              .connected = state.channels.connected(),
-             .code = parts.code};
+             .code = parts.code,
+             .time = time_status(box_, applier)};
   if (status_.problem.empty()) status_.problem = applier.move_problem();
   status_.cause = state.cause;
   if (state.cause == Cause::None && !status_.problem.empty()) status_.cause = Cause::Other;

@@ -111,10 +111,9 @@ bool Term::expires_by_timer() const {
 
 /// A timer could change a key that has been copied, so during a move timers fire only in the batch
 /// of a new layout: after one range has switched, and before the next is exported. Expiry goes on,
-/// because the copy of a key has its deadline. It waits only within an import, where a key arrives
-/// before the watches that its expiry must end.
+/// because the copy of a key has its deadline.
 bool Term::pauses_timers() const {
-  return (takes_part_in_move() && !expires_by_timer()) || importer_.has_entries() ||
+  return ((takes_part_in_move() || importer_.has_entries()) && !expires_by_timer()) ||
          configured_.groups.at(group_).fenced;
 }
 
@@ -149,7 +148,10 @@ std::optional<base::Rope> Term::export_move(Version move) try {
   base::Rope values = applier_.executor().instance().export_slots(fenced->slots);
   MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
   header.version = applier_.code().version;
-  if (latest().state().uses_time) header.time = latest().state().timestamp.time;
+  if (latest().state().uses_time) {
+    header.time = latest().state().timestamp.time;
+    header.time->elapsed = std::max(header.time->elapsed, timekeeper_.estimate().elapsed);
+  }
   values.insert(values.begin(), base::Bytes::of(encode(header)));
   return values;
 } catch (const std::exception& error) {
@@ -299,7 +301,8 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
     } else if (entry.starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
       delayed_.push_back(std::move(entry));
       continue;
-    } else if (!add(batch, entry)) {
+    } else if ((!entry.starts_with(Import::kName) || importer_.confirm_entry()) &&
+               !add(batch, entry)) {
       break;
     }
     pending_bytes_ -= entry.size();
@@ -321,6 +324,7 @@ void Term::propose_due_timers() {
   while (const auto fire = applier_.take_due_timer()) {
     propose(tagged(*fire));
     timekeeper_.expect_timer();
+    if (expires_by_timer()) reads_.expect_expiry(*fire);
   }
 }
 
@@ -338,8 +342,11 @@ void Term::add_own_entries() {
   }
   // One part at a time, so that calls for the other slots never wait behind a large import.
   const auto is_import = [](const std::string& entry) { return entry.starts_with(Import::kName); };
-  if (importer_.has_entries() && std::ranges::none_of(pending_, is_import))
+  if (importer_.has_entries() && std::ranges::none_of(pending_, is_import)) {
     propose(importer_.take_entry());
+    // After a stale time, the group would not count an outage that follows the entry.
+    if (importer_.has_time()) timekeeper_.require_fresh();
+  }
 }
 
 std::vector<std::string> Term::take_proposals() {

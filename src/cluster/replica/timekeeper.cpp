@@ -22,6 +22,25 @@ constexpr base::Duration kWallStepMin = std::chrono::seconds(1);
 
 }  // namespace
 
+TimeStatus time_status(const Context& box, const Applier& applier) {
+  const Wiring& wiring = applier.machine().wiring();
+  const MachineState& state = applier.machine().state();
+  // A store is reported before its first deadline, which would be lost.
+  if (wiring.plan.agent == kController ||
+      !(state.uses_time || box.settings.find_kind(wiring.agent.type)->expires_by_timer))
+    return {};
+  const std::int64_t ahead =
+      (state.timestamp.time.unix_time - box.clocks.own().wall) / std::chrono::seconds(1);
+  TimeStatus status{.seconds_ahead = static_cast<std::uint64_t>(std::max<std::int64_t>(ahead, 0))};
+  if (const auto& move = wiring.layout.move;
+      state.uses_time && move && move->from == wiring.group) {
+    status.move = move->id;
+    status.elapsed =
+        majority_time(state.timestamp, box.clocks.latest(), applier.position().voters).elapsed;
+  }
+  return status;
+}
+
 /// Anchors are renewed after a voter has restarted, or the wall clocks have been set forward.
 /// Otherwise a failover could lose time, or a restart could count the step.
 void Timekeeper::AnchorRenewal::review(const Timestamp& applied, const ClockReadings& latest,

@@ -5,7 +5,7 @@
 //
 // A round of readings passes through these states:
 //
-//   wanted     set by expect_step() and expect_timer(), or by poll() for the sake of anchors
+//   wanted     set by expect_step(), expect_timer() and require_fresh(), or by poll() for anchors
 //   begun      by poll(); it covers the entries that are pending at that moment
 //   complete   by poll(), once a majority and the awaited followers have replied
 //   gone       by taken(), once its entries are proposed, or by admit() if a later one is complete
@@ -23,6 +23,9 @@
 
 namespace ovid::cluster {
 
+/// Of any replica, whether it leads or not.
+TimeStatus time_status(const Context& box, const Applier& applier);
+
 /// Lives as long as one term. Borrows its arguments.
 class Timekeeper {
  public:
@@ -34,6 +37,8 @@ class Timekeeper {
   void expect_step();
   /// The same for a timer.
   void expect_timer() { demand_.is_wanted |= state().uses_time; }
+  /// The same for a step that is certain to ask for the time.
+  void require_fresh() { demand_.is_wanted = true; }
   void tick();
   /// Begins a round for the pending entries if they need one. `has_room`: for another batch.
   void poll(std::size_t pending, bool has_room, bool is_drained);

@@ -31,6 +31,7 @@ struct GroupFigures {
   std::uint64_t disk = 0;          ///< of its box: 0 healthy, 1 slow, 2 blocked
   bool failing = false;            ///< `ovid status` reports a problem of the agent
   std::uint64_t failed_steps = 0;  ///< while it has led
+  std::uint64_t time_ahead_s = 0;  ///< of the group's Unix time, against its voters' wall clocks
 
   std::string_view role() const { return leads ? "leader" : votes ? "follower" : "learner"; }
   template <typename F>
@@ -42,6 +43,7 @@ struct GroupFigures {
     f("within_10ms", within[3]), f("within_25ms", within[4]), f("within_100ms", within[5]);
     f("within_250ms", within[6]), f("within_1s", within[7]), f("disk", disk);
     f("failing", failing), f("failed_steps", failed_steps);
+    f("time_ahead_s", time_ahead_s);
   }
   bool operator==(const GroupFigures&) const = default;
 };

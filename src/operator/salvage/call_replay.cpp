@@ -263,11 +263,19 @@ class CallReplay {
   /// The pieces so far are in the store, and go back to the time of their exporter.
   void continue_import(const cluster::SlotMove& move, std::span<const Batch> batches) {
     incoming_ = {move.id, std::nullopt, shard_.image.time};
+    base::Duration imported_at = shard_.image.time.elapsed;  // of the next entry of the import
     for (const Batch& batch : batches)
-      for (const cluster::Entry& entry : batch.entries)
+      for (const cluster::Entry& entry : batch.entries) {
+        if (incoming_->exported_at) break;
+        if (const auto* timestamp = std::get_if<cluster::Timestamp>(&entry);
+            timestamp && timestamp->is_fresh)
+          imported_at = timestamp->time.elapsed;
         if (const auto* next = std::get_if<cluster::Import>(&entry);
-            next && next->move == move.id && !incoming_->exported_at)
+            next && next->move == move.id && next->time) {
           incoming_->exported_at = next->time;
+          incoming_->began.elapsed = imported_at;
+        }
+      }
     const base::Duration shift =
         incoming_->exported_at.value_or(incoming_->began).elapsed - incoming_->began.elapsed;
     incoming_->runs[0] = agents::shift_deadlines(shard_.image.values, move.slots,

@@ -31,7 +31,8 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
                                       .within = metrics.commits_within,
                                       .disk = static_cast<std::uint64_t>(reports.at(self).disk),
                                       .failing = replica->is_failing(),
-                                      .failed_steps = metrics.failed_steps});
+                                      .failed_steps = metrics.failed_steps,
+                                      .time_ahead_s = seconds_ahead(reports, group)});
   }
 }
 

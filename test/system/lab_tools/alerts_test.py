@@ -81,6 +81,12 @@ class AlertsTest(unittest.TestCase):
             disks = [series("ovid_disk_state", values, node="a", group=group) for group in "xy"]
             self.assert_firing(grid() + disks, *alerts)
 
+    def test_a_group_whose_time_stays_ahead_is_reported_once(self):
+        for values, alerts in (("0x10", ()), ("0x9 3", ()), ("0x4 86400x5", ("TimeAhead",))):
+            ahead = [series("ovid_time_ahead_seconds", values, node=box, group="kv")
+                     for box in "abc"]
+            self.assert_firing(grid() + ahead, *alerts)
+
     def test_a_frozen_grid_is_reported(self):
         self.assert_firing(grid(uptime="0+60x4 240x5"), "AllNodesDown")
 

@@ -20,6 +20,10 @@ test('service scripts', python, args: ['-B', files('scripts_test.py')],
   env: {'OVID': ovid.full_path(), 'OVID_FOREIGN_LUA': foreign_lua.full_path(),
     'OVID_HAS_LUA': has_scripts.to_string()},
   depends: [ovid, foreign_lua], suite: quick_system, timeout: 300)
+wrong_date = shared_module('wrong_date', 'wrong_date.cpp', override_options: ['b_sanitize=none'])
+test('service wrong date', python, args: ['-B', files('wrong_date_test.py')],
+  env: {'OVID': ovid.full_path(), 'OVID_WRONG_DATE': wrong_date.full_path()},
+  depends: [ovid, wrong_date], suite: 'system', timeout: 300)
 test('service damage', python, args: ['-B', files('damage_test.py')], env: system_env,
   depends: ovid, suite: 'system', timeout: 300)
 test('service backup of a full store', python, args: ['-B', files('backup_test.py'), 'UnderLoad'],

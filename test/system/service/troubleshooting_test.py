@@ -22,10 +22,12 @@ REPORTERS = ["box_status(", "replica_status(", "print_status(", "Survey::obstacl
              "GridHealth::founding_obstacle(", "GridHealth::group_outage(", "version_outage(",
              "version_warnings(", "clock_warnings(", "text_of(DiskHealth", "text_of(RequestError",
              "ServiceBox::condition(", "Discovery::finish_round(", "Discovery::review(",
-             "LocalGatewaySettings::overlay(", "FailureStreaks::text(", "missing_route("]
+             "LocalGatewaySettings::overlay(", "FailureStreaks::text(", "missing_route(",
+             "time_warnings("]
 # Their other sentences: remedies, headings, and what `ovid status` never prints.
 NOT_KEYS = ["`ovid restore`", "Start the missing boxes", "time synchronization",
-            "rejects the key\"", "the disk is healthy", "the request is too large"]
+            "restart its box", "rejects the key\"", "the disk is healthy",
+            "the request is too large"]
 
 
 def sentences_of(function):

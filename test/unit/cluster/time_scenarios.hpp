@@ -9,6 +9,8 @@
 
 #include "cluster/machine/group_clock.hpp"
 #include "kvs/resp.hpp"
+#include "kvs/transaction.hpp"
+#include "operator/restore.hpp"
 
 namespace ovid::test::scenarios {
 
@@ -411,6 +413,185 @@ OVID_SCENARIO(a_restore_that_reshards_revives_no_expired_key) {
     has_read_during_move |= reply == resp::kNull && grid.layout().move;
   }
   require(has_read_during_move, "no read was answered during the resharding");
+}
+
+/// A store on a, b and c that is about to get a second shard, with a majority on d and e.
+class SplittingStore : public ProbeGrid {
+ public:
+  SplittingStore() : ProbeGrid(kStore) {}
+
+  /// Keys in the slots of the first or the second move.
+  static std::vector<std::string> keys_of_move(int move, std::size_t count) {
+    std::vector<std::string> keys;
+    for (int i = 0; keys.size() < count; ++i)
+      if (const std::string key = std::to_string(i); agent::hash_slot(key) / 2048 == 3 + move)
+        keys.push_back(key);
+    return keys;
+  }
+  void split() {
+    place("abcde", 3, 2);
+    start("de");
+    apply();
+  }
+  bool moves(const std::string& key) {
+    return layout().move && layout().move->slots.contains(agent::hash_slot(key));
+  }
+  /// Until the first few of the keys that move with this one have arrived.
+  void split_until_importing(const std::string& key) {
+    split();
+    until([&] { return moves(key); });
+    const cluster::GroupId target = layout().move->to;
+    const TestBox& box = (*this)['a'];
+    until([&] { return most_advanced(box.supervisor->reports(), target)->bytes > 10'000; });
+  }
+  void set(const std::string& key, int ms, const std::string& value = "v") {
+    deadlines_[key] = now() + std::chrono::milliseconds(ms);
+    same(call('a', resp::command({"SET", key, value, "PX", std::to_string(ms)})), "+OK\r\n");
+  }
+  std::string get(const std::string& key) { return call('a', resp::command({"GET", key})); }
+  /// The key does not expire early, and less than a second late.
+  void check_deadline(const std::string& key, int line = __builtin_LINE()) {
+    const std::string reply = call('a', resp::command({"PTTL", key}));
+    const std::chrono::milliseconds left(std::stoll(reply.substr(1)));
+    const double late = base::in_ms(now() + left - deadlines_.at(key));
+    require(late >= 0 && late < 1000, "late by " + std::to_string(late) + " ms", line);
+  }
+
+ private:
+  std::map<std::string, base::Time> deadlines_;
+};
+
+OVID_SCENARIO(a_stalled_move_stops_no_expiry) {
+  SplittingStore grid;
+  const std::string staying = "{3560}";
+  const std::vector<std::string> moving = SplittingStore::keys_of_move(1, 2);
+  grid.set(moving[0], 12'000);
+  grid.set(moving[1], 90'000);
+  grid.split();
+  grid.until([&] { return grid.moves(moving[0]); });
+  grid.kill("de");
+  grid.run(2000);
+  grid.set(staying, 3000);
+  grid.run(2800);
+  same(grid.get(staying), "$1\r\nv\r\n");
+  grid.run(500);
+  same(grid.get(staying), "$-1\r\n");
+  grid.run(10'000);
+  require(grid.moves(moving[0]), "the move has not stalled");
+
+  grid.set(staying, 300);
+  for (const char box : {'a', 'b', 'c'}) grid[box].disk_hangs = true;
+  grid.run(1200);
+  const auto read = grid.begin('a', resp::command({"GET", staying}));
+  grid.run(200);
+  for (const char box : {'a', 'b', 'c'}) grid[box].disk_hangs = false;
+  same(grid.await(read), "$-1\r\n");
+
+  grid.start("de");
+  grid.settle();
+  same(grid.get(moving[0]), "$-1\r\n");
+  grid.check_deadline(moving[1]);
+}
+
+/// The imported keys have no deadlines, which would make the store ask for the time.
+OVID_SCENARIO(a_slow_import_stops_no_expiry) {
+  SplittingStore grid;
+  const std::string arrived = SplittingStore::keys_of_move(1, 1)[0];
+  const std::vector<std::string> moving = SplittingStore::keys_of_move(2, 100);
+  for (const std::string& key : moving)
+    grid.call('a', resp::command({"SET", key, std::string(2048, 'v')}));
+  grid.split_until_importing(moving[0]);
+  grid.set(arrived, 100);
+  grid.run(400);
+  same(grid.get(arrived), "$-1\r\n");
+  require(grid.moves(moving[0]), "the import has ended too soon");
+}
+
+OVID_SCENARIO(a_slow_import_extends_no_key) {
+  for (const int frozen_ms : {0, 4000}) {
+    SplittingStore grid;
+    const std::vector<std::string> moving = SplittingStore::keys_of_move(1, 100);
+    for (const std::string& key : moving) grid.set(key, 200'000, std::string(2048, 'v'));
+    grid.split_until_importing(moving[0]);
+    for (const char box : {'a', 'b', 'c', 'd', 'e'}) grid[box].bytes_per_round = 1;
+    grid.run(frozen_ms);
+    for (const char box : {'a', 'b', 'c', 'd', 'e'}) grid[box].bytes_per_round = 0;
+    require(grid.moves(moving[0]), "the import has ended too soon");
+    grid.settle();
+    for (const std::string& key : moving) grid.check_deadline(key);
+  }
+}
+
+OVID_SCENARIO(a_restore_repairs_a_wrong_date) {
+  constexpr std::int64_t kDay = 86'400;
+  ProbeGrid grid(kStore);
+  const auto run = [&](const resp::Arguments& command) {
+    return grid.call('a', resp::command(command));
+  };
+  const auto in = [&](std::int64_t seconds) {
+    return std::to_string(
+        (TestGrid::kEpoch + grid.now().time_since_epoch()) / std::chrono::seconds(1) + seconds);
+  };
+  const auto warnings = [&] {
+    return time_warnings(grid.layout(), grid['b'].supervisor->reports());
+  };
+  run({"SET", "relative", "v", "EX", "600"});
+  run({"SET", "far", "v", "EXAT", in(400 * kDay)});
+  run({"SET", "passed", "v", "EXAT", in(kDay)});
+  run({"SADD", "set", "v"});
+  run({"EXPIREAT", "set", in(kDay)});
+  grid.clock_errors['c'].wall = -std::chrono::hours(1);
+  grid.run(1000);
+  require(warnings().empty(), "one slow clock is blamed on the group");
+
+  // The first image stands for a backup that was taken before the timer had deleted the keys.
+  std::vector<cluster::Image> images;
+  grid['a'].supervisor->backup(grid.group('a'),
+                               [&](auto capture) { images.push_back(capture.value().image); });
+  grid.until([&] { return !images.empty(); });
+  for (const char box : {'a', 'b', 'c'})
+    grid.clock_errors[box].wall = std::chrono::seconds(365 * kDay);
+  grid.run(1500);
+  grid.clock_errors.clear();
+  grid.run(1000);
+  require(warnings().size() == 1, "expected one warning");
+  contains(warnings()[0], "x: its Unix time is 3153599");
+  contains(warnings()[0], "`ovid restore`");
+  grid['a'].supervisor->backup(grid.group('a'),
+                               [&](auto capture) { images.push_back(capture.value().image); });
+  grid.until([&] { return images.size() == 2; });
+  images[0].time.unix_time = images[1].time.unix_time;
+
+  grid.clock_errors['a'].wall = std::chrono::hours(2);
+  for (cluster::Image& image : images) {
+    app::prepare_for_restore(kStore, image);
+    grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+      return box.restore("x", {image}, true, token);
+    });
+    grid.settle();
+    require(warnings().empty(), "the time is still ahead");
+    same(run({"EXISTS", "passed", "set"}), ":0\r\n");
+    const auto left = std::stoll(run({"TTL", "relative"}).substr(1));
+    require(left > 590 && left < 600, "left: " + std::to_string(left));
+    require(std::stoll(run({"TTL", "far"}).substr(1)) > 399 * kDay, "a deadline has moved");
+    run({"SET", "session", "v", "EXAT", in(3600)});
+    same(run({"EXISTS", "session"}), ":1\r\n");
+  }
+}
+
+OVID_SCENARIO(a_key_that_expires_during_its_import_ends_its_watch) {
+  agents::Keyspace source;
+  source.table(0).assign("k", {.string = "v", .deadline = agents::Deadline{.ms = 5}});
+  const std::uint64_t token = agents::Transaction(source, {}).watch("k");
+  base::Rope pieces = source.share({});
+  app::cluster_kind(app::kind_of_ovid("kvs")).order_import(pieces);
+  agents::Keyspace target;
+  target.time.elapsed_ms = 10;
+  for (const base::Bytes& piece : pieces) {
+    target.load(piece.view(), {});
+    agents::Transaction(target, {}).sweep();
+  }
+  require(!agents::Transaction(target, {}).is_unchanged("k", token), "the watch has survived");
 }
 
 }  // namespace ovid::test::scenarios

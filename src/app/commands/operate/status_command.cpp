@@ -124,6 +124,8 @@ StatusJson grid_status(GridClient& grid) {
       (report.disk == cluster::DiskHealth::Blocked ? problems : warnings)
           .push_back(fmt::format("box {}: {}", report.box, text_of(report.disk)));
   for (const std::string& each : cluster::clock_warnings(survey.reports)) warnings.push_back(each);
+  for (const std::string& each : cluster::time_warnings(layout, survey.reports))
+    warnings.push_back(each);
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));
