@@ -22,7 +22,7 @@ const char* plural_of(FailureStreaks::Source source) {
       return "calls";
     case FailureStreaks::Source::Read:
       return "read-only calls";
-    case FailureStreaks::Source::Message:
+    case FailureStreaks::Source::AgentMessage:
       return "messages";
     case FailureStreaks::Source::Timer:
       return "timers";
@@ -36,7 +36,7 @@ const char* plural_of(FailureStreaks::Source source) {
 
 FailureStreaks::Source FailureStreaks::source_of(const agent::Event& event) {
   if (const auto* delivery = std::get_if<agent::Delivery>(&event))
-    return delivery->port.value >= agent::kFirstCallPort ? Source::Call : Source::Message;
+    return delivery->port.value >= agent::kFirstCallPort ? Source::Call : Source::AgentMessage;
   return std::holds_alternative<agent::Timer>(event) ? Source::Timer : Source::OtherEvent;
 }
 

@@ -16,7 +16,7 @@ namespace ovid::cluster {
 class FailureStreaks {
  public:
   /// Counted apart, so that a timer that works does not hide calls that fail.
-  enum class Source : std::uint8_t { Call, Read, Message, Timer, OtherEvent };
+  enum class Source : std::uint8_t { Call, Read, AgentMessage, Timer, OtherEvent };
 
   static Source source_of(const agent::Event& event);
   void record(Source source, const Step& step);
