@@ -11,6 +11,10 @@ class Gateway : public net::Source {
   virtual void shut_down() = 0;
   /// After shut_down(): some of those are unanswered.
   virtual bool has_requests() const = 0;
+  /// After shut_down(): a client is still receiving replies. Call it every kDeliveryPollInterval.
+  virtual bool is_delivering(base::Time now) = 0;
+  /// Ends the refusals of new requests, which would otherwise keep it delivering.
+  virtual void stop_reading() {}
 };
 
 }  // namespace ovid::gateways

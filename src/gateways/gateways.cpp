@@ -33,6 +33,16 @@ bool Gateways::has_requests() const {
                              [](const auto& each) { return each.second.source->has_requests(); });
 }
 
+bool Gateways::is_delivering(base::Time now) {
+  bool any = false;
+  for (const auto& [name, running] : running_) any |= running.source->is_delivering(now);
+  return any;
+}
+
+void Gateways::stop_reading() {
+  for (const auto& [name, running] : running_) running.source->stop_reading();
+}
+
 bool Gateways::is_current(const config::Gateway& running) const {
   const config::Gateway& wanted = wanted_.at(running.name);
   return running.protocol == wanted.protocol && running.to == wanted.to &&

@@ -50,6 +50,8 @@ class Gateways {
   /// As for one Gateway. Do not call configure() afterwards.
   void shut_down();
   bool has_requests() const;
+  bool is_delivering(base::Time now);
+  void stop_reading();
 
  private:
   struct Running {

@@ -33,6 +33,12 @@ std::string peer_text(const sockaddr_storage& peer, socklen_t size) {
   return std::string(host.data()) + ":" + port.data();
 }
 
+/// False if no more input can come.
+bool discard_input(int socket) {
+  const ssize_t count = recv(socket, nullptr, kRespBufferedBytesMax, MSG_TRUNC);
+  return count > 0 || (count < 0 && errno == EAGAIN);
+}
+
 }  // namespace
 
 RespGateway::Connection::Connection(RespGateway& gateway, disk::Descriptor accepted,
@@ -55,7 +61,7 @@ RespGateway::RespGateway(disk::Descriptor listener, RespServer::Settings setting
 }
 
 RespGateway::~RespGateway() {
-  connections_left_ += static_cast<int>(connections_.size());
+  connections_left_ += static_cast<int>(connections_.size() + lingering_.size());
 }
 
 bool RespGateway::watch(int descriptor, Connection* connection) {
@@ -67,13 +73,15 @@ bool RespGateway::watch(int descriptor, Connection* connection) {
 net::Source::Wait RespGateway::wait(bool accepts_input) {
   return {epoll_.number(), accepts_input && !active_.empty()
                                ? base::Time{}
-                               : std::min({accept_at_, unblock_at_, server_.deadline()})};
+                               : std::min({accept_at_, unblock_at_, poll_at_, server_.deadline()})};
 }
 
 void RespGateway::read(const Turn& turn) {
   if (turn.readable) take_events();
   server_.begin_turn(turn.now);
-  close_connections();
+  close_connections(turn.now);
+  if (poll_at_ <= turn.now || (connections_left_ <= 0 && accept_at_ <= turn.now))
+    poll_lingering(turn.now);
   if (accept_at_ <= turn.now) accept_clients(turn.now);
   if (unblock_at_ <= turn.now) unblock_writers(turn.now);
   // A session may activate others.
@@ -96,20 +104,41 @@ void RespGateway::shut_down() {
   }
 }
 
-void RespGateway::close_connections() {
+bool RespGateway::is_delivering(base::Time now) {
+  bool any = !lingering_.empty();
+  for (auto& [descriptor, connection] : connections_)
+    any |= connection.progress.is_delivering(descriptor, now);
+  return any;
+}
+
+void RespGateway::close_connections(base::Time now) {
   std::vector<int> closing;
   std::erase_if(active_, [&](const Connection* connection) {
     if (connection->closing) closing.push_back(connection->socket.number());
     return connection->closing;
   });
   for (const int descriptor : closing) {
-    // Unread input would reset the connection, and discard the replies that are still queued.
-    if (!listener_) recv(descriptor, nullptr, kRespBufferedBytesMax, MSG_TRUNC);
     // Closing is not enough if a child process shares the socket.
     epoll_ctl(epoll_.number(), EPOLL_CTL_DEL, descriptor, nullptr);
+    Connection& connection = connections_.at(descriptor);
+    if (connection.session.finished() && shutdown(descriptor, SHUT_WR) == 0 &&
+        discard_input(descriptor)) {
+      lingering_.push_back({std::move(connection.socket), now + kDeliveryTimeMax});
+      poll_at_ = std::min(poll_at_, now + kDeliveryPollInterval);
+    } else {
+      ++connections_left_;
+    }
     connections_.erase(descriptor);
-    ++connections_left_;
   }
+}
+
+void RespGateway::poll_lingering(base::Time now) {
+  connections_left_ += static_cast<int>(std::erase_if(lingering_, [now](Lingering& each) {
+    const int socket = each.socket.number();
+    return !discard_input(socket) || now >= each.close_at ||
+           !each.progress.is_delivering(socket, now);
+  }));
+  poll_at_ = lingering_.empty() ? base::kNever : now + kDeliveryPollInterval;
 }
 
 void RespGateway::take_events() {
@@ -187,6 +216,7 @@ void RespGateway::send(Connection& connection) {
     connection.writable = count >= 0;
     if (count >= 0) {
       connection.session.sent(static_cast<std::size_t>(count));
+      connection.progress.touch();
       connection.unblock_at = base::kNever;
     } else if (errno != EAGAIN) {
       connection.reset = connection.hung_up = connection.readable = true;

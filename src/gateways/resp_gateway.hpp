@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <string>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "drivers/disk/descriptor.hpp"
 #include "gateways/gateway.hpp"
 #include "gateways/protocol/resp_session.hpp"
+#include "gateways/send_progress.hpp"
 
 namespace ovid::gateways {
 
@@ -31,6 +33,7 @@ class RespGateway final : public Gateway {
   void flush(base::Time now) override;
   void shut_down() override;
   bool has_requests() const override { return !connections_.empty(); }
+  bool is_delivering(base::Time now) override;
 
  private:
   struct Connection {
@@ -46,11 +49,20 @@ class RespGateway final : public Gateway {
     bool reset = false;    // replies are discarded, but what has arrived is still executed
     bool closing = false;
     base::Time unblock_at = base::kNever;  // unless the client reads before
+    SendProgress progress;
+  };
+
+  /// The socket of a finished session, until its replies have arrived. Its input is discarded.
+  struct Lingering {
+    disk::Descriptor socket;
+    base::Time close_at;
+    SendProgress progress{};
   };
 
   bool watch(int descriptor, Connection* connection);
   void take_events();
-  void close_connections();
+  void close_connections(base::Time now);
+  void poll_lingering(base::Time now);
   void accept_clients(base::Time now);
   void activate(Connection& connection);
   void receive(Connection& connection);
@@ -70,6 +82,8 @@ class RespGateway final : public Gateway {
   std::vector<char> scratch_;
   std::vector<Connection*> active_;
   std::map<int, Connection> connections_;  // by descriptor
+  std::list<Lingering> lingering_;
+  base::Time poll_at_ = base::kNever;  // of those
 };
 
 }  // namespace ovid::gateways

@@ -56,9 +56,17 @@ void ZmqGateway::shut_down() {
   sessions_.shut_down();
 }
 
+bool ZmqGateway::is_delivering(base::Time now) {
+  bool any = false;
+  for (auto& [descriptor, progress] : connections_) any |= progress.is_delivering(descriptor, now);
+  return any;
+}
+
 void ZmqGateway::read_monitor(base::Time now) {
   while (const auto event = monitor_.next()) {
     routing_ids_.observe(*event, now);
+    if (event->kind == ZMQ_EVENT_ACCEPTED) connections_[static_cast<int>(event->value)] = {};
+    if (event->kind == ZMQ_EVENT_DISCONNECTED) connections_.erase(static_cast<int>(event->value));
     if ((event->kind & net::kHandshakeFailureEvents) != 0) authenticator_.explain(domain_, *event);
   }
 }
@@ -70,7 +78,7 @@ void ZmqGateway::read(const Turn& turn) {
   }
   used_socket_ = turn.readable || has_work_;
   if (!turn.accepts_input) return;
-  for (int left = kRequestsPerTurn; used_socket_ && left > 0; --left)
+  for (int left = kRequestsPerTurn; reads_ && used_socket_ && left > 0; --left)
     if (!receive_request(turn.now)) break;
   sessions_.run();
   routing_ids_.forget_all_but(sessions_);
@@ -125,7 +133,7 @@ void ZmqGateway::flush(base::Time now) {
   int events = ZMQ_POLLIN;  // stays so if a signal interrupts the call
   std::size_t size = sizeof events;
   zmq_getsockopt(socket_.handle(), ZMQ_EVENTS, &events, &size);
-  has_work_ |= (events & ZMQ_POLLIN) != 0;
+  has_work_ |= reads_ && (events & ZMQ_POLLIN) != 0;
 }
 
 }  // namespace ovid::gateways

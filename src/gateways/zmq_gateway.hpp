@@ -2,6 +2,7 @@
 
 // The ROUTER socket for REQ and DEALER clients (docs/reference/gateways.md).
 
+#include <map>
 #include <string>
 
 #include "drivers/net/curve.hpp"
@@ -9,6 +10,7 @@
 #include "gateways/gateway.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
 #include "gateways/routing_ids.hpp"
+#include "gateways/send_progress.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::gateways {
@@ -25,6 +27,8 @@ class ZmqGateway final : public Gateway {
   void flush(base::Time now) override;
   void shut_down() override;
   bool has_requests() const override { return sessions_.has_requests(); }
+  bool is_delivering(base::Time now) override;
+  void stop_reading() override { reads_ = false; }
 
  private:
   void read_monitor(base::Time now);
@@ -39,8 +43,10 @@ class ZmqGateway final : public Gateway {
   net::Monitor monitor_;
   net::Epoll epoll_;  // of these two
   RoutingIds routing_ids_;
-  ZmqSessions sessions_;                // by routing id
-  base::Time retry_at_ = base::kNever;  // of replies that could not be sent yet
+  ZmqSessions sessions_;                     // by routing id
+  base::Time retry_at_ = base::kNever;       // of replies that could not be sent yet
+  std::map<int, SendProgress> connections_;  // by descriptor, which libzmq owns
+  bool reads_ = true;
   bool has_work_ = true;
   bool used_socket_ = false;  // in this turn, which may have consumed its edge-triggered signal
 };

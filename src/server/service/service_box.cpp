@@ -14,6 +14,7 @@
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/descriptors.hpp"
 #include "drivers/net/now.hpp"
+#include "gateways/send_progress.hpp"
 #include "kinds/service_spec.hpp"
 #include "os/program_hash.hpp"
 #include "server/node/box_directory.hpp"
@@ -151,12 +152,22 @@ void ServiceBox::read(const Turn& /*turn*/) {
   if (!is_terminating() || std::exchange(is_shutting_down_, true)) return;
   notify_systemd("STOPPING=1");
   gateways_.shut_down();
+  poll_at_ = {};
   parts_.supervisor.shut_down([this] { return gateways_.has_requests(); });
 }
 
-void ServiceBox::flush(base::Time now) {
+void ServiceBox::continue_shutdown(base::Time now) {
   if (parts_.supervisor.may_exit()) exit_at_ = std::min(exit_at_, now + kExitDelay);
-  if (now >= exit_at_) stop();
+  if (now < poll_at_) return;
+  poll_at_ = now + gateways::kDeliveryPollInterval;
+  const bool is_delivering = gateways_.is_delivering(now);
+  if (now < exit_at_) return;
+  gateways_.stop_reading();
+  if (!is_delivering || now >= exit_at_ + gateways::kDeliveryTimeMax) stop();
+}
+
+void ServiceBox::flush(base::Time now) {
+  if (is_shutting_down_) continue_shutdown(now);
   parts_.readiness.announce();
   if (discovery_.follow_layout()) follow_layout();
   if (now < next_tick_) return;

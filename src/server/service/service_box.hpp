@@ -68,7 +68,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   bool is_terminating() const { return signalled_at_ != base::kNever; }
 
  private:
-  Wait wait(bool) override { return {.deadline = std::min(next_tick_, exit_at_)}; }
+  Wait wait(bool) override { return {.deadline = std::min(next_tick_, poll_at_)}; }
   void read(const Turn& turn) override;
   void flush(base::Time now) override;
 
@@ -83,6 +83,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   void stop() override { parts_.loop.stop(); }
 
   void serve(const net::OperatorRequest& request);
+  void continue_shutdown(base::Time now);
   void release_memory(base::Time now);
   void follow_layout();
   void reload_local_file();
@@ -100,6 +101,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   base::Time trim_due_{};
   base::Time signalled_at_ = base::kNever;
   base::Time exit_at_ = base::kNever;
+  base::Time poll_at_ = base::kNever;  // while it shuts down
   bool is_shutting_down_ = false;
   std::uint64_t state_bytes_peak_ = 0;  // since the last trim
   rpc::Errors gateway_errors_;

@@ -1,6 +1,9 @@
 """SIGTERM: a box hands over what it leads, and answers what it has accepted."""
 import concurrent.futures
+import contextlib
 import signal
+import socket
+import time
 import unittest
 
 from support import TIMEOUT, isolate, wait_until
@@ -16,6 +19,23 @@ def increment_until_closed(client, replies):
                 replies.append(client.receive())
     except OSError:
         pass
+
+
+def read_slowly(client, halfway):
+    """The last count that arrives. The client keeps sending, with 100 pages outstanding."""
+    client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 100_000)
+    pair, count = [("INCR", "n"), ("GET", "page")], 0
+    client.send(*pair * 100)
+    with contextlib.suppress(OSError):
+        while True:
+            if isinstance(reply := client.receive(), int):
+                count = reply
+                if count == 20:
+                    halfway()
+                time.sleep(0.015)
+                with contextlib.suppress(OSError):
+                    client.send(*pair)
+    return count
 
 
 class Shutdown(ServiceCase):
@@ -39,6 +59,20 @@ class Shutdown(ServiceCase):
             self.assertEqual(counts, list(range(1, len(counts) + 1)))
             # Outcomes are unknown only if a loaded machine has let the shutdown time out.
             self.assertIn(int(other("GET", "own")) - len(counts), range(unknown + 1))
+
+    def test_replies_reach_a_slow_client_that_keeps_sending(self):
+        for ending in "SIGTERM", "QUIT":
+            with self.subTest(ending), self.store("a", replicas=1) as service:
+                client = service.redis("a")
+                client("SET", "page", "x" * 20_000)
+                if ending == "QUIT":
+                    count = read_slowly(client, lambda: client.send(("QUIT",)))
+                else:
+                    count = read_slowly(client, service.processes["a"].terminate)
+                    self.assertEqual(service.processes["a"].wait(TIMEOUT), 0)
+                    service.stop("a")
+                    service.start_all()
+                self.assertEqual(int(service.redis("a")("GET", "n")), count)
 
     def test_it_exits_although_the_others_do_not_respond(self):
         with self.store() as service:

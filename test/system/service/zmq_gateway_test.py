@@ -5,6 +5,7 @@ import signal
 import socket as tcp
 import subprocess
 import sys
+import time
 import unittest
 
 from support import ROOT, TIMEOUT, isolate, optional_import, skip, wait_until
@@ -65,6 +66,24 @@ class ZmqGateway(unittest.TestCase):
             self.assertEqual(client.recv_multipart()[:2], [b"error", b"not-executed"])
             service.stop("a")
             self.assertEqual(client.recv_multipart()[0], b"error")
+
+    def test_replies_reach_a_slow_client_before_the_box_exits(self):
+        with Service(APART) as service:
+            service.start_all()
+            service.call("kv", "put page " + "x" * 20_000)
+            client = self.connect(zmq.DEALER, rcvhwm=1, rcvbuf=100_000)
+            for _ in range(100):
+                client.send(b"get page")
+            client.send(b"put last done")
+            wait_until(lambda: service.call("kv", "get last") == "done", "all requests")
+            service.processes["a"].terminate()
+            for _ in range(100):
+                self.assertEqual(len(client.recv()), 20_000)
+                client.send(b"get last")
+                time.sleep(0.01)
+            self.assertEqual(client.recv(), b"ok")
+            self.assertEqual(service.processes["a"].wait(TIMEOUT), 0)
+            service.stop("a")
 
     def test_replies_and_errors_keep_their_order_and_envelopes(self):
         with Service(STORE + GATEWAY) as service:

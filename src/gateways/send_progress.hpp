@@ -1,0 +1,41 @@
+#pragma once
+
+// Written is not delivered: input that reaches a closed TCP socket resets the connection, and that
+// discards the replies which the kernel has yet to send. So a socket stays open until they arrive.
+
+#include <chrono>
+
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
+#include "ovid/base/time.hpp"
+
+namespace ovid::gateways {
+
+/// The kernel does not signal that a send queue is empty, so it is polled.
+inline constexpr std::chrono::milliseconds kDeliveryPollInterval{10};
+/// A client that takes no byte for this long is not reading.
+inline constexpr std::chrono::milliseconds kDeliveryStallMax{800};
+/// No client can keep a closing socket or a stopping box for longer.
+inline constexpr std::chrono::seconds kDeliveryTimeMax{10};
+
+/// Follows the send queue of one TCP socket.
+class SendProgress {
+ public:
+  /// False once the queue has been empty for a poll interval, or the peer has stopped reading.
+  bool is_delivering(int socket, base::Time now) {
+    int queued = 0;
+    if (ioctl(socket, SIOCOUTQ, &queued) != 0) return false;
+    if (queued != queued_) changed_at_ = now;
+    queued_ = queued;
+    return now < changed_at_ + (queued == 0 ? kDeliveryPollInterval : kDeliveryStallMax);
+  }
+  /// The connection is active, even if its queue has the same size as before.
+  void touch() { queued_ = -1; }
+
+ private:
+  int queued_ = -1;
+  base::Time changed_at_{};
+};
+
+}  // namespace ovid::gateways
