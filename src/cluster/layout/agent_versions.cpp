@@ -42,15 +42,18 @@ std::string version_outage(const Layout& layout, const Reports& reports, GroupId
   const auto& [box, furthest] = *std::ranges::max_element(
       replicas, {}, [](const auto& each) { return each.second->executed(); });
   const AgentVersion needed = furthest->code.needed;
-  if (voters([&](const auto& each) { return each.code.version == needed; }) > 0) return {};
+  if (voters([&](const auto& each) { return each.code.can_run(needed); }) > 0) return {};
   const std::string name = layout.group_name(group);
+  const bool is_due = voters([](const auto& each) { return each.code.is_due; }) > 0;
+  if (!is_due && voters([&](const auto& each) { return each.code.version == needed; }) > 0)
+    return fmt::format("{} is stopped: version {} cannot start on any of its running boxes", name,
+                       needed);
   if (furthest->executed() < latest->applied)
     return fmt::format(
         "{} is stopped, and has lost nothing: its log has inputs that only version {} may replay; "
         "start that version once on box {}, and stop it with SIGTERM",
         name, needed, box);
-  if (voters([](const auto& each) { return each.code.is_due; }) > 0)
-    return fmt::format("{} has no leader while it switches to a new version", name);
+  if (is_due) return fmt::format("{} has no leader while it switches to a new version", name);
   if (2 * voters([](const auto& each) { return each.code.is_held; }) > latest->voters.size())
     return fmt::format(
         "{} is stopped: `max_version` holds the switch, and none of its running boxes has version "
@@ -145,7 +148,7 @@ bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNu
                   AgentVersion version) {
   return std::ranges::any_of(boxes, [&](BoxNumber box) {
     const ReplicaStatus* status = status_of(reports, box, group);
-    return !status || status->epoch == 0 || status->code.version == version;
+    return !status || status->epoch == 0 || status->code.can_run(version);
   });
 }
 

@@ -37,6 +37,8 @@ struct CodeStatus {
   }
   static auto added(auto& self) { return std::tie(self.is_held); }
   bool operator==(const CodeStatus&) const = default;
+
+  bool can_run(AgentVersion wanted) const { return version == wanted && failure.empty(); }
 };
 
 /// The group's time on one replica.
@@ -91,7 +93,8 @@ struct ReplicaStatus {
   bool operator==(const ReplicaStatus&) const = default;
 
   bool is_failing() const {
-    return !failing.empty() || (cause != Cause::None && cause != Cause::Switching);
+    return !failing.empty() || !code.failure.empty() ||
+           (cause != Cause::None && cause != Cause::Switching);
   }
   bool votes(BoxNumber box) const { return voters.contains(box) && voters.at(box) == id; }
   /// The first log slot that its state and its counters do not reflect.

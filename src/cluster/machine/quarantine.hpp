@@ -21,7 +21,7 @@ namespace ovid::cluster {
 struct DeathRecord {
   struct Suspect {
     std::uint64_t group = 0;       ///< 0: none
-    std::uint64_t attributes = 0;  ///< their hash
+    std::uint64_t attributes = 0;  ///< a hash of them and of the code
     std::uint64_t step = 0;        ///< its number in the group
     std::uint64_t handler = 0;     ///< the kind of its input
     std::uint64_t deaths = 0;

@@ -61,6 +61,11 @@ class Observer {
 struct Code {
   AgentVersion version = kFirstAgentVersion;
   std::uint64_t hash = 0;
+
+  /// What a death is blamed on: this code with the attributes that have this hash.
+  std::uint64_t with(std::uint64_t attributes) const {
+    return attributes ^ hash ^ (std::uint64_t{version - kFirstAgentVersion} << 32);
+  }
 };
 
 /// Implemented by the supervisor, which outlives its replicas.
@@ -86,8 +91,14 @@ class Context : public base::RandomSource {
   bool labels_records() const { return latest.level >= agent::kLabeledLevel; }
 
   Code code_of(const Wiring& wiring) const {
-    if (wiring.plan.agent == kController) return {};
-    const Kind& kind = *settings.find_kind(wiring.agent.type);
+    return wiring.plan.agent == kController ? Code() : code_of(wiring.agent);
+  }
+  Code code_of(GroupId group) const {
+    const auto agent = latest.spec.agents.find(latest.groups.at(group).agent);
+    return agent == latest.spec.agents.end() ? Code() : code_of(agent->second);
+  }
+  Code code_of(const AgentSpec& agent) const {
+    const Kind& kind = *settings.find_kind(agent.type);
     return {kind.version, kind.code_hash != 0 ? kind.code_hash : settings.program};
   }
 

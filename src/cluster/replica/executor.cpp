@@ -54,9 +54,9 @@ Step Executor::step_agent(const Input& input, const Machine& machine) {
   instance_.set_served_slots(machine.wiring().served_slots);
   if (const auto* boot = std::get_if<Boot>(&input))
     if (auto refusal = refuse(*boot)) return *std::move(refusal);
-  box_.quarantine.enter(
-      {machine_.wiring().group, blamed_attributes(), machine_.state().steps, handler_of(input)},
-      machine.delivering());
+  box_.quarantine.enter({machine_.wiring().group, code_.with(blamed_attributes()),
+                         machine_.state().steps, handler_of(input)},
+                        machine.delivering());
   const bool is_timed = !replays_inputs();  // or else all replicas must compute the same cost
   const base::Duration began = is_timed ? box_.clocks.own().monotonic : base::Duration();
   Step step = instance_.run(input, machine.state().timestamp.time);
@@ -76,7 +76,7 @@ Problem Executor::try_start() {
   const auto latest = box_.latest.spec.agents.find(wiring.plan.agent);
   const config::Attributes& attributes =
       (latest == box_.latest.spec.agents.end() ? wiring.agent : latest->second).attributes;
-  const std::uint64_t suspect = base::text_hash(encode(attributes), code_.version);
+  const std::uint64_t suspect = code_.with(base::text_hash(encode(attributes), code_.version));
   if (box_.hold(wiring.group, suspect) > base::Duration())
     return {Cause::HeldBack, held_back_text(box_.settings.box)};
   Instance trial(wiring.plan, kind_of(box_, wiring), [](std::string_view) {});
@@ -92,11 +92,12 @@ Problem Executor::try_start() {
   return {};
 }
 
-void Executor::resume() {
+Step Executor::resume() {
   base::check(!instance_.warm() && !is_ahead(), "only a discarded agent is resumed");
-  step_agent(machine_.boot(), machine_);
+  Step start = step_agent(machine_.boot(), machine_);
   for (const auto& [route, agents] : machine_.state().channels.reach())
     if (agents > 0 && instance_.warm()) step_agent(agent::Reach{{route}, agents}, machine_);
+  return start;
 }
 
 std::unique_ptr<RunAhead> Executor::begin_term() {
@@ -126,7 +127,7 @@ DirectExecutor::DirectExecutor(Context& box, SavedState saved)
 
 std::optional<Step> DirectExecutor::refuse(const Boot& boot) {
   attributes_ = base::text_hash(encode(boot.attributes));
-  is_held_back_ = box().hold(machine().wiring().group, attributes_) > base::Duration();
+  is_held_back_ = box().hold(machine().wiring().group, code().with(attributes_)) > base::Duration();
   if (!is_held_back_) return std::nullopt;
   instance().discard();
   return Step::failed(Cause::HeldBack, held_back_text(box().settings.box) +

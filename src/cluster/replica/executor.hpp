@@ -78,6 +78,8 @@ class Executor {
   Step step_agent(const Input& input, const Machine& machine);
   /// Starts a temporary agent from the saved state, without effects. Returns why that failed.
   Problem try_start();
+  /// Why this code could not start from the snapshot, and so executes nothing; empty if it could.
+  virtual std::string_view start_failure() const { return {}; }
   /// A read has failed, and may have changed the agent.
   virtual void read_failed() = 0;
   /// The agent's part of a snapshot.
@@ -124,8 +126,8 @@ class Executor {
   virtual std::optional<Step> refuse(const Boot& /*boot*/) { return std::nullopt; }
   /// The hash of the attributes that a death in a step is blamed on.
   virtual std::uint64_t blamed_attributes() const = 0;
-  /// Starts an agent without volatile state where the others are.
-  void resume();
+  /// Starts an agent without volatile state where the others are. Returns the step of its Start.
+  Step resume();
   bool has_volatile_state() const;
   Context& box() const { return box_; }
 

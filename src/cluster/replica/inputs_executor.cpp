@@ -1,6 +1,5 @@
 #include "cluster/replica/inputs_executor.hpp"
 
-#include <stdexcept>
 #include <utility>
 
 #include "cluster/layout/codec.hpp"
@@ -14,13 +13,11 @@ InputsExecutor::InputsExecutor(Context& box, SavedState saved)
 }
 
 Execution::Entries InputsExecutor::start() {
-  if (has_logged_version()) extend_lineage();
   if (has_logged_version() && machine().state().phase == Phase::Running) {
-    resume();
-    if (!instance().warm())
-      throw std::runtime_error(machine().wiring().plan.agent +
-                               " cannot start from its own snapshot");
+    const Step step = resume();
+    if (!instance().warm()) start_failure_ = step.failure.empty() ? "crashed" : step.failure;
   }
+  if (has_logged_version() && start_failure_.empty()) extend_lineage();
   if (tracer()) tracer()->set_replaying(true);
   return std::exchange(execution_.deferred, {});
 }
@@ -33,6 +30,7 @@ void InputsExecutor::apply(const LoggedEntry& logged, const Machine::RunStep& ru
 }
 
 bool InputsExecutor::may_execute(const SwitchVersion* next) {
+  if (!start_failure_.empty()) return false;
   if (is_deferring() || !has_logged_version()) return false;
   // Code that cannot start where the leader's could must not go on from there alone.
   return !next || next->code_hash == code().hash || machine().state().phase == Phase::New ||

@@ -5,6 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "cluster/replica/executor.hpp"
 
@@ -15,6 +17,7 @@ class InputsExecutor final : public Executor {
   InputsExecutor(Context& box, SavedState saved);
 
   Execution::Entries start() override;
+  std::string_view start_failure() const override { return start_failure_; }
   void read_failed() override {}  // discarding the agent would lose the state
   Image saved_values() const override { return instance().snapshot(); }
   std::size_t state_bytes() const override { return instance().state_bytes(); }
@@ -33,6 +36,7 @@ class InputsExecutor final : public Executor {
   void extend_lineage();
 
   Execution execution_;
+  std::string start_failure_;
   AgentVersion needed_version_ = kFirstAgentVersion;  // by the first deferred entry
   std::size_t deferred_bytes_ = 0;
 };

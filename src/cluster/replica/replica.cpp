@@ -67,7 +67,8 @@ void Replica::recover() {
 
 /// An agent whose inputs are logged cannot skip a step, so its whole replica has to wait.
 bool Replica::is_held_back() const {
-  return !running() && box_.hold(group_, kLoggedAttributes) > base::Duration();
+  return !running() &&
+         box_.hold(group_, box_.code_of(group_).with(kLoggedAttributes)) > base::Duration();
 }
 
 /// Ordinary slots are applied as they are read, so that the journal is never in memory as a whole.

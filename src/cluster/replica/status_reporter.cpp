@@ -43,9 +43,7 @@ void StatusReporter::update(const Parts& parts) {
 }
 
 void StatusReporter::update_empty() {
-  const auto spec = box_.latest.spec.agents.find(box_.latest.groups.at(group_).agent);
-  if (spec != box_.latest.spec.agents.end())
-    status_.code.version = box_.settings.find_kind(spec->second.type)->version;
+  status_.code.version = box_.code_of(group_).version;
 }
 
 void StatusReporter::report_held_back() {

@@ -58,6 +58,12 @@ void VersionGate::try_start(Applier& applier, bool about_to_lead) {
     return fail(applier,
                 {Cause::CannotStart, route + "; add it to the file, and run `ovid apply`"});
   }
+  if (const std::string_view why = applier.executor().start_failure(); !why.empty())
+    return fail(applier,
+                {Cause::CannotStart,
+                 fmt::format("version {} cannot start from its snapshot: {}; correct the "
+                             "program and restart the box",
+                             applier.code().version, base::truncated(why, kTrialFailureBytesMax))});
   const MachineState& state = applier.machine().state();
   // A group that has never started has no earlier version that could go on.
   if (state.version >= applier.code().version || state.phase == Phase::New) {
@@ -143,7 +149,7 @@ bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
 bool VersionGate::should_adopt(const Applier& applier, const LogTail& tail,
                                BoxNumber leader) const {
   const ReplicaStatus& led = *status_of(box_.up, leader, group_);
-  if (leader == box_.self || !applier.has_logged_version() ||
+  if (leader == box_.self || !applier.has_logged_version() || has_failed() ||
       led.code.logged != applier.logged_version() || led.code.lineage == applier.lineage())
     return false;
   // Within a level, all programs compute the same state.
@@ -176,8 +182,9 @@ std::optional<BoxNumber> VersionGate::donor(const Applier& applier, const LogTai
   const bool has_failed_on_old_state = has_failed() && !installed_.is_armed();
   const bool is_full = applier.executor().deferred_bytes() >
                        std::max(box_.settings.tuning.snapshot_bytes, applier.state_bytes());
-  if (!applier.has_logged_version() && !is_switching && !has_failed_on_old_state && !is_full)
-    return std::nullopt;
+  const bool could_execute =
+      applier.has_logged_version() && applier.executor().start_failure().empty();
+  if (!could_execute && !is_switching && !has_failed_on_old_state && !is_full) return std::nullopt;
   std::optional<BoxNumber> best;
   paxos::Slot reached = applier.executed();
   for (const BoxNumber box : box_.latest.groups.at(group_).hosts()) {

@@ -198,6 +198,9 @@ class ShardBuilder {
     values.insert(values.begin(), base::Bytes::of(cluster::encode(header)));
     Replayed done{std::make_unique<cluster::Applier>(task_.box, task_.group, std::move(values))};
     cluster::Applier& applier = *done.applier;
+    if (const std::string_view why = applier.executor().start_failure(); !why.empty())
+      throw std::runtime_error(
+          fmt::format("{} cannot start from its snapshot: {}", task_.name, why));
     std::vector<Link> links = records_.log.links_from(header.position);
     end_before(end, links);
     const auto gap = std::ranges::find_if(links, [](const Link& link) { return link.lost > 0; });

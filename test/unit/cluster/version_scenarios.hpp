@@ -291,6 +291,67 @@ OVID_SCENARIO(changed_code_that_cannot_start_gives_way_to_other_code) {
   same(grid.call('a', "k"), "2");
 }
 
+OVID_SCENARIO(code_that_cannot_start_from_its_snapshot_only_votes) {
+  VersionGrid grid("snapshotting", "abc");
+  grid.install("abc", {2, 2});
+  const auto break_code = [&](std::string_view boxes) {
+    app::AgentKind broken = versions::kind(grid.type, {2, 3});
+    broken.make = versions::kind(grid.type, {1, 3}).make;
+    grid.kinds = app::kind_finder({broken});
+    for (const char box : boxes) {
+      grid.stop(box);
+      grid.start({&box, 1});
+      grid.run(2000);
+    }
+  };
+  same(grid.call('a', "k"), "2");
+  break_code("a");
+  contains(grid.problems(),
+           "x on a: version 2 cannot start from its snapshot: threw: unknown format");
+  contains(grid['a'].log, "unknown format 2");
+  require(grid.status('a').is_failing(), "the metric does not show it");
+  grid.wipe("b");  // it fails on a peer's snapshot too
+  grid.start("b");
+  grid.run(3000);
+  contains(grid.problems(), "x on b: version 2 cannot start from its snapshot");
+  same(grid.call('a', "k"), "3");
+  break_code("c");
+  contains(grid.outage('a'), "version 2 cannot start on any of its running boxes");
+  grid.install("a", {2, 2});
+  same(grid.call('a', "k"), "4");
+  grid.install("bc", {2, 2});
+  same(grid.problems() + grid.warnings(), "");
+}
+
+OVID_SCENARIO(corrected_code_is_not_held_back_for_the_deaths_of_its_predecessor) {
+  for (const char* type : kVersionedTypes)
+    for (const std::uint32_t version : {1U, 2U}) {
+      VersionGrid grid(type, "a");
+      grid.stop('a');
+      const auto record = grid.deaths['a'] = std::make_shared<cluster::DeathRecord>();
+      std::optional<cluster::DeathRecord> at_death;
+      app::AgentKind fatal = versions::kind(type, {version, 2});
+      fatal.make = [&, make = fatal.make](const config::Attributes& attributes) {
+        if (record->running.group == 0) return make(attributes);
+        if (!at_death) at_death = *record;
+        throw std::runtime_error("stands for the death of the process");
+      };
+      grid.kinds = app::kind_finder({fatal});
+      for (int death = 0; death < 3; ++death) {
+        grid.start("a");
+        grid.until([&] { return at_death.has_value(); });
+        grid.kill("a");
+        *record = *std::exchange(at_death, std::nullopt);
+      }
+      grid.start_with("a", {version, 2});
+      contains(grid.problems(), "held back");
+      grid.kill("a");
+      grid.start_with("a", {version, 3});
+      same(grid.problems(), "");
+      same(grid.call('a', "k"), "2");
+    }
+}
+
 OVID_SCENARIO(a_planned_exit_leaves_no_inputs_behind_under_load) {
   VersionGrid grid("snapshotting", "ab");
   grid.install("b", {2, 2});
