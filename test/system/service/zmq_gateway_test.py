@@ -71,17 +71,20 @@ class ZmqGateway(unittest.TestCase):
         with Service(APART) as service:
             service.start_all()
             service.call("kv", "put page " + "x" * 20_000)
-            client = self.connect(zmq.DEALER, rcvhwm=1, rcvbuf=100_000)
-            for _ in range(100):
-                client.send(b"get page")
-            client.send(b"put last done")
+            # Raw, because libzmq cannot read slowly: it reads all or stops at its high-water mark.
+            client = self.enterContext(abandoned_connection(b"slow", b"get page"))
+            client.setsockopt(tcp.SOL_SOCKET, tcp.SO_RCVBUF, 100_000)
+            client.sendall(b"\0\x08get page" * 99 + b"\0\x0dput last done")
             wait_until(lambda: service.call("kv", "get last") == "done", "all requests")
             service.processes["a"].terminate()
-            for _ in range(100):
-                self.assertEqual(len(client.recv()), 20_000)
-                client.send(b"get last")
-                time.sleep(0.01)
-            self.assertEqual(client.recv(), b"ok")
+            received = b""
+            with contextlib.suppress(OSError):
+                while data := client.recv(20_000):
+                    received += data
+                    time.sleep(0.01)
+                    with contextlib.suppress(OSError):
+                        client.sendall(b"\0\x08get last")
+            self.assertEqual((received.count(b"x" * 20_000), received.count(b"\x02ok")), (100, 1))
             self.assertEqual(service.processes["a"].wait(TIMEOUT), 0)
             service.stop("a")
 
