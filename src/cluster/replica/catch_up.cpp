@@ -39,13 +39,17 @@ void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const
   const std::optional<Donor> donor = best_donor(&applier);
   if (donor && !donor->has_log) better = donor->box;
   if (donor && !better && cost.exceeds_snapshot(donor->applied - next, applier.state_bytes()) &&
-      !VersionGate::is_setback(applier, *status_of(box_.up, donor->box, group_))) {
+      status_of(box_.up, donor->box, group_)->code.deferred == 0) {
     box_.count_state("snapshot preferred to a costly log");
     better = donor->box;
   }
   if (better) {
-    if (may_ask())
-      state_.emplace<FetchingSnapshot>(box_, *better, Fetch{group_, group_}).oldest = next;
+    // Installing it erases the older journal, which may hold a part of the backlog.
+    const bool covers_backlog =
+        next == learner.next() || status_of(box_.up, *better, group_)->applied >= learner.next();
+    if (covers_backlog && may_ask())
+      state_.emplace<FetchingSnapshot>(box_, *better, Fetch{group_, group_}).oldest =
+          learner.next();
     return;
   }
   if (!donor || next < learner.next() || !may_ask()) return;

@@ -78,8 +78,8 @@ void ReplicaStore::rotate(std::string_view records) {
   if (!std::exchange(manifest_.older_journal, true)) {  // else a crash has interrupted a snapshot
     manifest_.journal = !manifest_.journal;
     platform_.replace(first_, encode(manifest_));
-    append(records);
   }
+  append(records);  // even then, because a backlog may begin in the older journal
   journal_bytes_ = 0;
 }
 

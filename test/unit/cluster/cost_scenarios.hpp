@@ -26,7 +26,11 @@ struct CostlyGrid : ProbeGrid {
       ++grid_.steps[grid_.stepping];
       effects.send(agent::Route{{call->port.value}}, std::to_string(++count_));
     }
-    base::Rope snapshot() const override { return {base::Bytes::of(std::to_string(count_))}; }
+    base::Rope snapshot() const override {
+      base::Rope pieces(grid_.padding_pieces + 1, base::Bytes::of(std::string(4096, ' ')));
+      pieces.front() = base::Bytes::of(std::to_string(count_));
+      return pieces;
+    }
     std::size_t state_bytes() const override { return 1; }
 
    private:
@@ -40,6 +44,7 @@ struct CostlyGrid : ProbeGrid {
 
   std::map<char, int> steps;
   int calls = 0;
+  std::size_t padding_pieces = 0;  ///< of a snapshot
 
   CostlyGrid(std::string_view boxes, base::Duration snapshot_cost)
       : ProbeGrid("snapshotting", false, "") {
@@ -110,6 +115,24 @@ OVID_SCENARIO(an_interrupted_replay_keeps_its_progress) {
   grid.until([&] { return grid.steps['a'] >= 250; });
   grid.kill("a");
   require(grid.recover('a') <= 200, "the replay has started over");
+  grid.count(1);
+}
+
+OVID_SCENARIO(a_snapshot_within_a_replay_keeps_the_log_of_an_interrupted_one) {
+  CostlyGrid grid("a", CostlyGrid::kNoSnapshots);
+  grid.kill("a");
+  grid.tuning = {.chunk_bytes = 4096, .snapshot_cost = std::chrono::seconds(3)};
+  grid.padding_pieces = 500;
+  grid.start("a");
+  grid.count(310);
+  grid.run(500);
+  grid.kill("a");
+  grid.tuning.snapshot_cost = std::chrono::seconds(2);
+  grid.padding_pieces = 0;
+  require(grid.recover('a') == 310, "the first snapshot was not interrupted");
+  grid.run(500);
+  grid.kill("a");
+  require(grid.recover('a') < 200, "there was no second snapshot");
   grid.count(1);
 }
 
