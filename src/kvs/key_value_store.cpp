@@ -156,6 +156,7 @@ void KeyValueStore::load_moved(std::string_view piece, base::Duration shift,
                                agent::Effects& effects) {
   using std::chrono::milliseconds;
   bool has_deadlines = false;
+  const auto first_before = keyspace_.until_first_deadline();
   keyspace_.load(piece, [&](Deadline deadline) {
     has_deadlines = true;
     const agent::StepTime now = effects.step_time();
@@ -168,6 +169,9 @@ void KeyValueStore::load_moved(std::string_view piece, base::Duration shift,
         expired ? std::chrono::floor<milliseconds>(shift) : std::chrono::ceil<milliseconds>(shift);
     return Deadline{Clock::Elapsed, saturated_sum(deadline.ms, rounded.count())};
   });
+  // A collection counts from its last page on, and the timer may have fired since its header.
+  if (level_ >= agent::kLabeledLevel && keyspace_.until_first_deadline() != first_before)
+    has_deadlines = true;
   if (has_deadlines) effects.timer(kExpiryTimer, {}, {});
 }
 

@@ -113,6 +113,8 @@ bool Term::expires_by_timer() const {
 /// of a new layout: after one range has switched, and before the next is exported. Expiry goes on,
 /// because the copy of a key has its deadline.
 bool Term::pauses_timers() const {
+  // At earlier levels, the last page of a collection does not set the timer again.
+  if (importer_.has_entries() && level_ < agent::kLabeledLevel) return true;
   return ((takes_part_in_move() || importer_.has_entries()) && !expires_by_timer()) ||
          configured_.groups.at(group_).fenced;
 }

@@ -507,6 +507,19 @@ OVID_SCENARIO(a_slow_import_stops_no_expiry) {
   require(grid.moves(moving[0]), "the import has ended too soon");
 }
 
+OVID_SCENARIO(a_collection_that_is_imported_in_parts_expires) {
+  SplittingStore grid;
+  const std::string key = SplittingStore::keys_of_move(1, 1)[0];
+  for (int i = 0; i < 50; ++i)
+    grid.call('a', resp::command({"RPUSH", key, std::string(2048, 'v')}));
+  grid.call('a', resp::command({"EXPIRE", key, "20"}));
+  grid.split();
+  grid.settle();
+  same(grid.call('a', resp::command({"LLEN", key})), ":50\r\n");
+  grid.run(20'000);
+  same(grid.call('a', resp::command({"LLEN", key})), ":0\r\n");
+}
+
 OVID_SCENARIO(a_slow_import_extends_no_key) {
   for (const int frozen_ms : {0, 4000}) {
     SplittingStore grid;
