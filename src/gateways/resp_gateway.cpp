@@ -107,7 +107,10 @@ void RespGateway::shut_down() {
 bool RespGateway::is_delivering(base::Time now) {
   bool any = !lingering_.empty();
   for (auto& [descriptor, connection] : connections_)
-    any |= connection.progress.is_delivering(descriptor, now);
+    if (connection.progress.is_delivering(descriptor, now))
+      any = true;
+    else if (connection.progress.has_undelivered())
+      warn_(kUndeliveredWarning);
   return any;
 }
 
@@ -133,10 +136,12 @@ void RespGateway::close_connections(base::Time now) {
 }
 
 void RespGateway::poll_lingering(base::Time now) {
-  connections_left_ += static_cast<int>(std::erase_if(lingering_, [now](Lingering& each) {
+  connections_left_ += static_cast<int>(std::erase_if(lingering_, [this, now](Lingering& each) {
     const int socket = each.socket.number();
-    return !discard_input(socket) || now >= each.close_at ||
-           !each.progress.is_delivering(socket, now);
+    if (!discard_input(socket)) return true;
+    if (each.progress.is_delivering(socket, now) && now < each.close_at) return false;
+    if (!listener_ && each.progress.has_undelivered()) warn_(kUndeliveredWarning);
+    return true;
   }));
   poll_at_ = lingering_.empty() ? base::kNever : now + kDeliveryPollInterval;
 }

@@ -14,10 +14,14 @@ namespace ovid::gateways {
 
 /// The kernel does not signal that a send queue is empty, so it is polled.
 inline constexpr std::chrono::milliseconds kDeliveryPollInterval{10};
-/// A client that takes no byte for this long is not reading.
-inline constexpr std::chrono::milliseconds kDeliveryStallMax{800};
+/// A client that takes no byte for this long is not reading. A slow reader's window reopens only
+/// in large steps.
+inline constexpr std::chrono::seconds kDeliveryStallMax{3};
 /// No client can keep a closing socket or a stopping box for longer.
 inline constexpr std::chrono::seconds kDeliveryTimeMax{10};
+
+inline constexpr const char* kUndeliveredWarning =
+    "a client reads too slowly for the shutdown, and may miss the replies to executed requests";
 
 /// Follows the send queue of one TCP socket.
 class SendProgress {
@@ -30,6 +34,7 @@ class SendProgress {
     queued_ = queued;
     return now < changed_at_ + (queued == 0 ? kDeliveryPollInterval : kDeliveryStallMax);
   }
+  bool has_undelivered() const { return queued_ > 0; }
   /// The connection is active, even if its queue has the same size as before.
   void touch() { queued_ = -1; }
 

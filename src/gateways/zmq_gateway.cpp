@@ -58,7 +58,11 @@ void ZmqGateway::shut_down() {
 
 bool ZmqGateway::is_delivering(base::Time now) {
   bool any = false;
-  for (auto& [descriptor, progress] : connections_) any |= progress.is_delivering(descriptor, now);
+  for (auto& [descriptor, progress] : connections_)
+    if (progress.is_delivering(descriptor, now))
+      any = true;
+    else if (progress.has_undelivered())
+      authenticator_.warn(domain_ + ": " + kUndeliveredWarning);
   return any;
 }
 

@@ -163,7 +163,9 @@ void ServiceBox::continue_shutdown(base::Time now) {
   const bool is_delivering = gateways_.is_delivering(now);
   if (now < exit_at_) return;
   gateways_.stop_reading();
-  if (!is_delivering || now >= exit_at_ + gateways::kDeliveryTimeMax) stop();
+  if (is_delivering && now < exit_at_ + gateways::kDeliveryTimeMax) return;
+  if (is_delivering) log(gateways::kUndeliveredWarning);
+  stop();
 }
 
 void ServiceBox::flush(base::Time now) {

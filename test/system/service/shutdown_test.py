@@ -74,6 +74,15 @@ class Shutdown(ServiceCase):
                     service.start_all()
                 self.assertEqual(int(service.redis("a")("GET", "n")), count)
 
+    def test_it_warns_of_replies_that_a_client_does_not_take(self):
+        with self.store("a", replicas=1) as service:
+            client, other = service.redis("a"), service.redis("a")
+            client("SET", "page", "x" * 20_000)
+            client.send(*[("GET", "page")] * 50, ("SET", "last", "done"))
+            wait_until(lambda: other("GET", "last"), "all commands")
+            service.processes["a"].terminate()
+            self.assert_exits(service, "a", 0, "a client reads too slowly")
+
     def test_it_exits_although_the_others_do_not_respond(self):
         with self.store() as service:
             client = service.redis("a")
