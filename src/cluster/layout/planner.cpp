@@ -261,8 +261,9 @@ std::vector<std::string> describe(const Layout& layout, const Change& change) {
       describe_agent(name, agent, change.target.agents.at(name), steps);
   for (const auto& [name, agent] : change.target.agents)
     if (const auto limit = result.max_version(name); limit != layout.max_version(name))
-      steps.push_back(limit ? fmt::format("let {} switch to no version above {}", name, *limit)
-                            : fmt::format("let {} switch to any version", name));
+      steps.push_back(
+          limit ? fmt::format("let {} switch, irreversibly, to versions up to {}", name, *limit)
+                : fmt::format("let {} switch, irreversibly, to any version", name));
   return steps;
 }
 

@@ -131,7 +131,8 @@ std::optional<Step> DirectExecutor::refuse(const Boot& boot) {
   if (!is_held_back_) return std::nullopt;
   instance().discard();
   return Step::failed(Cause::HeldBack, held_back_text(box().settings.box) +
-                                           "; `ovid apply` can change its attributes");
+                                           "; correct the program and restart its boxes, or change "
+                                           "its attributes with `ovid apply`");
 }
 
 }  // namespace ovid::cluster

@@ -82,9 +82,13 @@ void VersionGate::try_start(Applier& applier, bool about_to_lead) {
     return;
   }
   box_.count_state("new version cannot start");
-  trial.text = fmt::format("version {} cannot start from the state that version {} has saved: {}",
-                           applier.code().version, state.version,
-                           base::truncated(trial.text, kTrialFailureBytesMax));
+  trial.text =
+      trial.cause == Cause::HeldBack
+          ? fmt::format("version {} {}; correct the program and restart the box",
+                        applier.code().version, trial.text)
+          : fmt::format("version {} cannot start from the state that version {} has saved: {}",
+                        applier.code().version, state.version,
+                        base::truncated(trial.text, kTrialFailureBytesMax));
   fail(applier, std::move(trial));
 }
 

@@ -181,7 +181,7 @@ def test_the_file_holds_and_releases_the_switch(service):
     service.define("counter.Counter", replicas=3, max_version=0)
     assert "max_version: got 0; expected an integer" in service.run("check", service.file).stderr
     service.define("counter.Counter", replicas=3, max_version=2)
-    assert "let it switch to no version above 2" in service.check("apply", service.file, "--yes")
+    assert "irreversibly, to versions up to 2" in service.check("apply", service.file, "--yes")
     assert service.healthy("--wait", "30")
     assert count(service) == ["count 3 v2"] * 2
 
