@@ -34,20 +34,48 @@ Execution::Execution(const Model& model, std::uint64_t seed, bool traced, const 
 }
 
 bool Execution::take(const Step& step) {
+  for (const std::string& text : step.readings)
+    if (const Step reading{step.action, step.subject, text, step.port}; is_exact(reading))
+      return take(reading);
+  const auto move = find_move(step);
+  if (!move) return false;
+  const bool substitutes = traced_ && is_message(step.action) && !is_exact(step);
+  if (!make(*move, step.id, step.action == Action::Call && step.id == 0 ? &step.text : nullptr))
+    return false;
+  substitutions_ += substitutes ? 1 : 0;
+  return true;
+}
+
+std::optional<Move> Execution::find_move(const Step& step) const {
   Move move{step.action, step.subject};
-  if (step.action == Action::Deliver || step.action == Action::Lose) {
+  if (is_message(step.action)) {
     const auto found = find_message(step);
-    if (!found) return false;
+    if (!found) return std::nullopt;
     move.subject = *found;
   } else if (step.action == Action::Timer) {
     const std::vector<Timer>& all = processes_[step.subject].timers();
     move.timer =
         static_cast<std::uint32_t>(std::ranges::find(all, step.text, &Timer::name) - all.begin());
   }
-  return make(move, step.id, step.action == Action::Call && step.id == 0 ? &step.text : nullptr);
+  return move;
 }
 
-/// Prefers the same sending step, then the same text, then a first delivery.
+bool Execution::is_exact(const Step& step) {
+  const auto move = find_move(step);
+  return move && allows(state_, *move) &&
+         (step_of(state_, *move).text == step.text ||
+          (is_message(step.action) && describe(move->subject) == step.text));
+}
+
+MessageId Execution::oldest_copy(MessageId id) const {
+  if (model_.network == sim::Delivery::Ordered) return id;
+  for (const MessageId each : state_.messages)
+    if (channel_of(each) == channel_of(id) && messages_[each] == messages_[id]) return each;
+  return id;
+}
+
+/// Prefers the same sending step if that is known, then the same bytes, then the same description,
+/// then a first delivery.
 std::optional<MessageId> Execution::find_message(const Step& step) const {
   const bool ordered = model_.network == sim::Delivery::Ordered;
   const bool repeats = !ordered && step.action == Action::Deliver;
@@ -62,8 +90,9 @@ std::optional<MessageId> Execution::find_message(const Step& step) const {
     const bool same_text = candidate.text == step.text || (step.sender == 0 && shown == step.text);
     const bool same_type = type_of(candidate.text) == type_of(step.text) ||
                            (step.sender == 0 && type_of(shown) == type_of(step.text));
-    const bool same_sender = history.sender == step.sender;
-    const int score = 8 * (same_sender && same_type) + 4 * same_text + !history.delivered;
+    const bool same_sender = step.sender != 0 && history.sender == step.sender;
+    const int score = 8 * (same_sender && same_type) + 4 * (candidate.text == step.text) +
+                      2 * same_text + !history.delivered;
     const bool fits = candidate.port == step.port && (same_text || same_type);
     if (fits && score > best_score) std::tie(best, best_score) = std::pair(id, score);
     if (ordered) break;
@@ -79,7 +108,7 @@ std::string Execution::describe(MessageId id) const {
 
 Step Execution::described(const Move& move) {
   Step step = step_of(state_, move);
-  if (move.action != Action::Deliver && move.action != Action::Lose) return step;
+  if (!is_message(move.action)) return step;
   if (!traced_) {
     step.sender = histories_[move.subject].sender;
     return step;
@@ -102,7 +131,16 @@ std::vector<Step> Execution::enabled() {
   return steps;
 }
 
-bool Execution::make(const Move& move, std::uint32_t id, const std::string* request) {
+std::vector<Step> Execution::repeatable() {
+  std::vector<Step> steps;
+  for (MessageId id = 0; id < messages_.size(); ++id)
+    if (const Move move{Action::Deliver, id}; histories_[id].delivered && allows(state_, move))
+      steps.push_back(described(move));
+  return steps;
+}
+
+bool Execution::make(Move move, std::uint32_t id, const std::string* request) {
+  if (is_message(move.action)) move.subject = oldest_copy(move.subject);
   if (violation_ || !(request ? state_.started : allows(state_, move))) return false;
   Step& step = schedule_.steps.emplace_back(request ? Step{move.action, move.subject, *request}
                                                     : described(move));

@@ -24,9 +24,10 @@ class Execution final : public Rules {
   /// Takes the step, or the most similar one: a message of the same type will do. False if none is
   /// possible, as after a violation.
   bool take(const Step& step);
-  /// Those that are possible now, with losses. A delivered message has left the list, but on an
-  /// unreliable network take() delivers it again.
+  /// Those that are possible now, with losses. A delivered message has left the list.
   std::vector<Step> enabled();
+  /// The deliveries that an unreliable network may repeat now.
+  std::vector<Step> repeatable();
   void lift_bounds() { state_.left = {}; }
   /// Runs the final checks. No step may follow.
   void finish();
@@ -34,6 +35,8 @@ class Execution final : public Rules {
   // The same for schedulers, without the cost of texts.
   void add_moves(std::vector<Move>& moves) { Rules::add_moves(state_, moves); }
   bool make(const Move& move) { return make(move, 0, nullptr); }
+  /// A schedule cannot tell equal messages apart, so a move takes the oldest that is in flight.
+  MessageId oldest_copy(MessageId id) const;
 
   const std::optional<std::string>& violation() const { return violation_; }
   /// The steps so far.
@@ -49,6 +52,8 @@ class Execution final : public Rules {
   const std::vector<observe::AgentEvent>& events() const { return events_; }
   /// The first timer that has overtaken one that was certain to be due before it; may be empty.
   const std::string& early_timer() const { return early_timer_; }
+  /// How often take() has used another message than the step names.
+  std::size_t substitutions() const { return substitutions_; }
 
  private:
   struct History {
@@ -58,7 +63,10 @@ class Execution final : public Rules {
     bool delivered = false;
   };
 
-  bool make(const Move& move, std::uint32_t id, const std::string* request);
+  bool make(Move move, std::uint32_t id, const std::string* request);
+  std::optional<Move> find_move(const Step& step) const;
+  /// Whether the step is possible with precisely its text; for a call, that of the workload.
+  bool is_exact(const Step& step);
   std::optional<MessageId> find_message(const Step& step) const;
   std::string describe(MessageId id) const;
   Step described(const Move& move);
@@ -90,6 +98,7 @@ class Execution final : public Rules {
   std::vector<agent::Describing::Fields> fields_;                         // by agent
   std::map<std::pair<Index, std::uint64_t>, observe::AgentEvent> calls_;  // by agent and port
   std::string early_timer_;
+  std::size_t substitutions_ = 0;
 };
 
 }  // namespace ovid::explore

@@ -19,20 +19,37 @@ constexpr std::array<std::string_view, 9> kVerbs{
     "start",   "start-disconnected", "deliver", "lose", "call", "timer",
     "restart", "disconnect",         "connect"};
 
-/// Removes and returns the text up to the separator.
-std::string_view take(std::string_view& text, char separator = ' ') {
-  std::string_view part = text.substr(0, text.find(separator));
+constexpr std::size_t kReadingsMax = 16;
+constexpr std::string_view kBlanks = " \t\r";
+
+std::string_view without_leading_blanks(std::string_view text) {
+  return text.substr(std::min(text.size(), text.find_first_not_of(kBlanks)));
+}
+
+std::string_view without_trailing_blanks(std::string_view text) {
+  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
+}
+
+/// Removes and returns the text up to one of the separators, after any blanks.
+std::string_view take(std::string_view& text, std::string_view separators = kBlanks) {
+  text = without_leading_blanks(text);
+  const std::string_view part = text.substr(0, text.find_first_of(separators));
   text.remove_prefix(std::min(text.size(), part.size() + 1));
-  if (part.ends_with('\r')) part.remove_suffix(1);
   return part;
 }
 
+/// Also escapes what a reader would take for padding or for a comment.
 std::string escaped(std::string_view text) {
-  std::string doubled;
-  for (const char each : text) doubled.append(each == '\\' ? 2 : 1, each);
-  if (!doubled.ends_with(' ')) return base::on_one_line(doubled);
-  doubled.pop_back();  // editors remove it
-  return base::on_one_line(doubled) + "\\x20";
+  std::string result;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] == ' ' && (at == 0 || at + 1 == text.size()))
+      result += "\\x20";
+    else if (text[at] == '#' && (at == 0 || text[at - 1] == ' '))
+      result += "\\x23";
+    else
+      result.append(text[at] == '\\' ? 2 : 1, text[at]);
+  }
+  return base::on_one_line(result);
 }
 
 std::string unescaped(std::string_view text) {
@@ -59,6 +76,34 @@ std::string unescaped(std::string_view text) {
   return raw;
 }
 
+/// A comment begins with # after a blank. In a request, a word such as "#tag" is text.
+void parse_text(std::string_view line, Step& step) {
+  const auto is_blank = [line](std::size_t at) {  // so is what lies outside the text
+    return at >= line.size() || kBlanks.find(line[at]) != std::string_view::npos;
+  };
+  std::vector<std::string_view> readings;
+  for (std::size_t at = 0; at < line.size() && readings.size() < kReadingsMax; ++at)
+    if (line[at] == '#' && is_blank(at - 1) &&
+        (step.action != Action::Call || is_blank(at + 1) ||
+         (at > 0 && (line[at - 1] == '\t' || is_blank(at - 2)))))
+      readings.push_back(without_trailing_blanks(line.substr(0, at)));
+  readings.push_back(without_trailing_blanks(line));
+  step.text = unescaped(without_leading_blanks(readings.front()));
+  for (const std::string_view each : readings) {
+    try {
+      if (std::string text = unescaped(each); text != step.text)
+        step.readings.insert(step.readings.begin(), std::move(text));
+    } catch (const std::invalid_argument&) {
+      return;  // a comment may contain anything
+    }
+  }
+}
+
+/// The only word of a line such as "seed 7".
+std::string_view value_of(std::string_view line) {
+  return without_trailing_blanks(take(line, "#"));
+}
+
 Index parse_agent(const Model& model, std::string_view name) {
   const Index agent = model.agent_named(name);
   if (agent == kNone) throw std::invalid_argument(fmt::format("unknown agent \"{}\"", name));
@@ -75,7 +120,7 @@ void parse_channel(const Model& model, std::string_view& line, Step& step) {
   const std::string_view from = take(line);
   if (take(line) != "->") throw std::invalid_argument("expected SENDER -> RECEIVER");
   std::string_view port = take(line);
-  const std::string_view to = take(port, ':');
+  const std::string_view to = take(port, ":");
   step.subject = model.channel_between(parse_agent(model, from), parse_agent(model, to));
   if (step.subject == kNone)
     throw std::invalid_argument(fmt::format("no route connects {} and {}", from, to));
@@ -87,7 +132,8 @@ void parse_channel(const Model& model, std::string_view& line, Step& step) {
 /// "callerN -> AGENT", or "AGENT" for its first caller.
 Index parse_caller(const Model& model, std::string_view& line) {
   const std::string_view first = take(line);
-  const bool is_named = first.starts_with("caller") && line.starts_with("-> ");
+  std::string_view rest = line;
+  const bool is_named = first.starts_with("caller") && take(rest) == "->";
   if (is_named) take(line);
   const Actor& actor = model.agents[parse_agent(model, is_named ? take(line) : first)];
   for (const Index caller : actor.callers)
@@ -107,7 +153,7 @@ Step parse_step(const Model& model, std::string_view verb, std::string_view line
     step.subject = parse_agent(model, take(line));
   else if (step.action != Action::Start && step.action != Action::StartDisconnected)
     parse_channel(model, line, step);
-  step.text = unescaped(line);
+  parse_text(line, step);
   return step;
 }
 
@@ -146,7 +192,9 @@ std::string text_of(const Model& model, const Schedule& schedule) {
 
 sim::Delivery network_of(std::string_view file) {
   while (!file.empty())
-    if (take(file, '\n') == "network unreliable") return sim::Delivery::Unreliable;
+    if (std::string_view line = take(file, "\n");
+        take(line) == "network" && value_of(line) == "unreliable")
+      return sim::Delivery::Unreliable;
   return sim::Delivery::Ordered;
 }
 
@@ -154,11 +202,11 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
   Schedule schedule;
   for (int number = 1; !file.empty(); ++number) {
     try {
-      std::string_view line = take(file, '\n');
-      line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t")));
+      std::string_view line = take(file, "\n");
       if (line.empty() || line.starts_with('#')) continue;
       const std::string_view verb = take(line);
       if (schedule.settles) throw std::invalid_argument("nothing may follow settle");
+      if (verb == "seed" || verb == "network") line = value_of(line);
       if (verb == "seed")
         schedule.seed = parse_number(line, 0, std::numeric_limits<std::uint64_t>::max());
       else if (verb == "settle")

@@ -25,6 +25,10 @@ enum class Action : std::uint8_t {
   Connect,
 };
 
+inline bool is_message(Action action) {
+  return action == Action::Deliver || action == Action::Lose;
+}
+
 struct Step {
   Action action = Action::Start;
   Index subject = 0;   ///< the channel, the caller, or for a timer and a restart the agent
@@ -33,6 +37,9 @@ struct Step {
   // Set by an Execution, for shrinking:
   std::uint32_t id = 0;      ///< with one, a call takes its request from the workload again
   std::uint32_t sender = 0;  ///< the id of the step that has sent the message
+  /// Of a parsed line: its text together with what looks like a comment or like padding, longest
+  /// first. Files of release 0.3.0 do not escape those.
+  std::vector<std::string> readings{};
 };
 
 struct Schedule {

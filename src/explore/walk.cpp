@@ -86,6 +86,13 @@ class Walker {
   Index below(std::size_t count) { return static_cast<Index>(random_.below(count)); }
   const Move& any(const std::vector<Move>& moves) { return moves[below(moves.size())]; }
 
+  /// If the move takes an older copy of its message, the remaining one inherits that copy's delay.
+  bool make(const Move& move) {
+    if (is_message(move.action))
+      std::swap(due_[move.subject], due_[execution_.oldest_copy(move.subject)]);
+    return execution_.make(move);
+  }
+
   /// Decides the fate of the messages that the last step has sent.
   void disturb_new_messages() {
     std::vector<MessageId> to_others;
@@ -100,7 +107,7 @@ class Walker {
     if (!bare_quorums_ || !chance(0.9)) return;
     for (std::size_t count = to_others.size() / 2; count > 0; --count) {
       std::swap(to_others[below(to_others.size())], to_others.back());
-      if (!execution_.make({Action::Lose, to_others.back()})) due_[to_others.back()] += 10;
+      if (!make({Action::Lose, to_others.back()})) due_[to_others.back()] += 10;
       to_others.pop_back();
     }
   }
@@ -139,7 +146,7 @@ class Walker {
       if (move.action == Action::Deliver && chance(repetition_)) copies_.push_back(move);
       if (!copies_.empty() && chance(repetition_)) repeat();
     }
-    execution_.make(move);
+    make(move);
   }
 
   void repeat() {

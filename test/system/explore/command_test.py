@@ -86,6 +86,9 @@ def test_a_counterexample_is_drawn_and_replays_as_a_regression_test(tmp_path):
     assert ovid.explore(fixed, invariants=checks, replay=saved).skipped == 0
     saved.write_text(saved.read_text() + "timer adder2 go\n")
     assert ovid.explore(fixed, invariants=checks, replay=saved).skipped == 1
+    saved.write_text(saved.read_text().replace("adder2 add", "adder2 add 2", 1))
+    assert str(ovid.explore(fixed, invariants=checks, replay=saved)).endswith(
+        "the replay is not exact: 1 step skipped, 1 substituted\n")
 
 
 def test_report_diagram_and_schedule_agree_on_numbers_and_callers(tmp_path):

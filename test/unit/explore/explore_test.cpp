@@ -16,6 +16,7 @@
 #include "explore/shrink.hpp"
 #include "harness/campaign.hpp"
 #include "server/options/configuration_file.hpp"
+#include "sim/network/seeded_random.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -120,6 +121,97 @@ TEST(Schedule, KeepsAnyBytesAndNamesTheLineOfAnError) {
     EXPECT_TRUE(std::get<std::string>(parse_schedule(model, std::string("start\n") + line))
                     .starts_with("line 2: "))
         << line;
+}
+
+/// Its messages have one type, recur, look like comments, and share their descriptions.
+class Chatter final : public agent::Agent, public agent::Describing {
+ public:
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    const auto* delivery = std::get_if<agent::Delivery>(&event);
+    if (delivery) sum_ = sum_ * 7 + static_cast<unsigned>(delivery->contents.back());
+    effects.cancel({2 + sum_ % 1000});  // shows the order of the deliveries in the digest
+    effects.timer({1}, 1ms, 9ms);
+    if (delivery && delivery->port.value < agent::kFirstCallPort) return;
+    effects.send(agent::Route{{1}}, fmt::format(" say # {}", ++sum_ % 4));
+    if (delivery) effects.send(agent::Route{{delivery->port.value}}, "ok");
+  }
+  std::string describe_message(std::string_view contents) const override {
+    return fmt::format(" say # {}", contents.back() % 2);
+  }
+
+ private:
+  unsigned sum_ = 0;
+};
+
+Model chatter_model(sim::Delivery network) {
+  const app::AgentKinds kinds{
+      {.type = {.name = "chatter"},
+       .make = [](const config::Attributes&) { return std::make_unique<Chatter>(); },
+       .calls =
+           [](const app::WorkloadContext&) {
+             return app::TerminalWorkload{[] { return std::string("ask # 1"); }};
+           }}};
+  return {parsed(R"(name = "chat"
+boxes = { x = "127.0.0.1:5401" }
+agents.a = { type = "chatter", routes = { 1 = "b:1" } }
+agents.b = { type = "chatter", routes = { 1 = "a:1" } })",
+                 kinds),
+          kinds, network, 1};
+}
+
+/// Expects each step to be taken as it stands. Returns the steps as they are described.
+Schedule replay_file(const Model& model, const std::string& file, std::uint64_t digest) {
+  const auto read = std::get<Schedule>(parse_schedule(model, file));
+  Execution execution(model, read.seed, true);
+  for (const Step& step : read.steps) EXPECT_TRUE(execution.take(step)) << text_of(model, step);
+  EXPECT_EQ(execution.substitutions(), 0U);
+  EXPECT_EQ(run_schedule(model, read).digest, digest) << file;
+  return {read.seed, execution.schedule().steps, read.settles};
+}
+
+TEST(Schedule, OfAnyWalkReplaysExactly) {
+  for (const sim::Delivery network : {sim::Delivery::Ordered, sim::Delivery::Unreliable})
+    for (std::uint64_t seed = 1; seed <= 15; ++seed) {
+      const Model model = chatter_model(network);
+      const Trial trial =
+          walk(model, seed, {.calls = 10, .timers = 20, .restarts = 3, .disconnects = 3});
+      const Schedule described = replay_file(model, text_of(model, trial.schedule), trial.digest);
+      replay_file(model, text_of(model, described), trial.digest);
+    }
+}
+
+TEST(Schedule, OfAnyClicksTakesTheStepsThatWereOffered) {
+  const Model model = chatter_model(sim::Delivery::Unreliable);
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    sim::SeededRandom random(seed);
+    Execution execution(model, seed, true);
+    for (int click = 0; click < 40; ++click) {
+      std::vector<Step> offered = execution.enabled();
+      for (const Step& each : execution.repeatable()) offered.push_back(each);
+      const Step& step = offered[random.below(offered.size())];
+      ASSERT_TRUE(execution.take(step));
+      ASSERT_EQ(text_of(model, execution.schedule().steps.back()), text_of(model, step));
+    }
+    replay_file(model, text_of(model, execution.schedule()), execution.digest());
+  }
+}
+
+TEST(Schedule, IgnoresBlanksAndCommentsButReadsUnescapedTexts) {
+  const Model model = chatter_model(sim::Delivery::Unreliable);
+  Execution execution(model, 7);
+  execution.make({Action::Start});
+  execution.make({Action::Timer, 0});
+  execution.make({Action::Call, 0});
+  execution.make({Action::Deliver, execution.state().messages.back()});
+  const std::string text = execution.schedule().steps.back().text;
+  for (const char* end : {"\n", " \t\r\n", " # why\n", "  #C:\\dir\n"}) {
+    const std::string file = fmt::format(
+        " network  unreliable{0}seed\t7{0}start{0}{0}timer  a   1{0}call caller1  ->\ta ask # 1{0}"
+        "deliver a  ->  b {1}{0}",
+        end, text);
+    EXPECT_EQ(network_of(file), sim::Delivery::Unreliable);
+    replay_file(model, file, execution.digest());
+  }
 }
 
 /// Sends the next number at every tick, whether or not it reaches its peer.

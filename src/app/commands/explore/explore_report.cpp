@@ -136,9 +136,13 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
   std::size_t skipped = 0;
   for (const explore::Step& step : schedule.steps) {
     if (execution.violation()) break;
+    const std::size_t substitutions = execution.substitutions();
     if (!execution.take(step)) {
       print_result(fmt::format("not possible: {}\n", explore::text_of(model, step)));
       ++skipped;
+    } else if (execution.substitutions() > substitutions) {
+      print_result(
+          fmt::format("another message stands in for: {}\n", explore::text_of(model, step)));
     }
     print_trace();
   }
@@ -154,6 +158,9 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
                              base::counted(schedule.steps.size(), "step")));
   if (violation || !options.record.empty())
     print_result(base::printable_lines(save_files(options, execution, {})));
+  if (skipped + execution.substitutions() > 0)
+    print_result(fmt::format("the replay is not exact: {} skipped, {} substituted\n",
+                             base::counted(skipped, "step"), execution.substitutions()));
   return violation ? 1 : 0;
 }
 

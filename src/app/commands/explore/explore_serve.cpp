@@ -123,7 +123,7 @@ class ServedModel final : public stepper::Model {
       choice.verb = "fire";
     } else if (step.action != Action::Restart) {
       const explore::Channel& channel = model_.channels[step.subject];
-      const bool is_message = step.action == Action::Deliver || step.action == Action::Lose;
+      const bool is_message = explore::is_message(step.action);
       agent = is_message ? channel.to : channel.from;
       choice.peer = model_.agents[is_message ? channel.from : channel.to].name;
     }
@@ -149,9 +149,8 @@ class ServedModel final : public stepper::Model {
           {"", "queued", model_.agents[channel.to].name, model_.agents[channel.from].name,
            execution.process(channel.to).describing().describe_message(message.text)});
     }
-    for (const explore::Step& step : execution.schedule().steps)
-      if (!is_ordered && step.action == explore::Action::Deliver &&
-          offered.insert(text_of(model_, step)).second)
+    for (const explore::Step& step : execution.repeatable())
+      if (offered.insert(text_of(model_, step)).second)
         choices.emplace_back(choice_of(execution, step)).verb = "repeat";
     if (execution.state().started) choices.push_back({kSettleStep, kSettleStep, ""});
     return choices;
