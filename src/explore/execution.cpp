@@ -168,9 +168,9 @@ bool Execution::make(Move move, std::uint32_t id, const std::string* request) {
   return true;
 }
 
-void Execution::finish() {
+void Execution::finish(FinalChecks which) {
   schedule_.settles = !violation_;
-  if (auto why = violation_ ? std::nullopt : invariants_.finish()) fail(*std::move(why), {});
+  if (auto why = violation_ ? std::nullopt : invariants_.finish(which)) fail(*std::move(why), {});
 }
 
 void Execution::fail(std::string why, const std::string& agent) {

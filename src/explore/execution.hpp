@@ -30,7 +30,7 @@ class Execution final : public Rules {
   std::vector<Step> repeatable();
   void lift_bounds() { state_.left = {}; }
   /// Runs the final checks. No step may follow.
-  void finish();
+  void finish(FinalChecks which);
 
   // The same for schedulers, without the cost of texts.
   void add_moves(std::vector<Move>& moves) { Rules::add_moves(state_, moves); }

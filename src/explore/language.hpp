@@ -27,6 +27,17 @@ struct Judgement {
   bool violated = false;
 };
 
+/// Selects final checks by what they say of further calls; see agent::SearchConditions.
+enum class FinalChecks : std::uint8_t { All, ForbiddingCalls, Undeclared };
+
+/// A second base class of Promises whose final checks may differ in that.
+class MixedChecks {
+ public:
+  virtual ~MixedChecks() = default;
+  /// Drops the final checks that say something else.
+  virtual void keep_only(std::optional<bool> allows_further_calls) = 0;
+};
+
 /// A second base class of an app::KindLoader.
 class Language {
  public:

@@ -17,6 +17,7 @@ void Coverage::add(const Coverage& other) {
   for (const auto& [name, held] : other.sometimes) sometimes[name] |= held;
   has_called |= other.has_called;
   has_replied |= other.has_replied;
+  if (needed_calls.empty()) needed_calls = other.needed_calls;
   warnings.insert(other.warnings.begin(), other.warnings.end());
 }
 

@@ -55,9 +55,12 @@ struct Coverage {
   bool has_called = false;
   bool has_replied = false;
   std::set<std::string> warnings{};
+  /// The first failure of a FinalChecks::Undeclared that only further calls have cured.
+  std::string needed_calls{};
 
   static auto fields(auto& self) {
-    return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings);
+    return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
+                    self.needed_calls);
   }
   void add(const Coverage& other);
 };

@@ -28,6 +28,19 @@ void add_part(std::string& state, std::string_view part) {
   (state += fmt::format("{}:", part.size())) += part;
 }
 
+/// False if none of its final checks is among them.
+bool select_checks(agent::Promises& promises, FinalChecks which) {
+  if (which == FinalChecks::All) return true;
+  std::optional<bool> wanted;
+  if (which == FinalChecks::ForbiddingCalls) wanted = false;
+  if (auto* mixed = dynamic_cast<MixedChecks*>(&promises)) {
+    mixed->keep_only(wanted);
+    return true;
+  }
+  const auto* conditions = dynamic_cast<const agent::SearchConditions*>(&promises);
+  return conditions ? conditions->allows_further_calls() == wanted : !wanted;
+}
+
 }  // namespace
 
 bool Performed::failed() const {
@@ -145,9 +158,10 @@ std::optional<std::string> Invariants::observe(const Performed& performed) {
   return promises->violation();
 }
 
-std::optional<std::string> Invariants::finish() {
+std::optional<std::string> Invariants::finish(FinalChecks which) {
   for (const auto& [type, promises] : by_type_) promises->calm();
   for (const auto& [type, promises] : by_type_) {
+    if (!select_checks(*promises, which)) continue;
     if (auto* liveness = dynamic_cast<agent::Liveness*>(promises.get()))
       if (auto unmet = liveness->eventually()) return unmet;
     promises->finish();

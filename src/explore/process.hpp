@@ -77,7 +77,7 @@ class Invariants {
   bool empty() const { return by_type_.empty(); }
   /// These return the first violation.
   std::optional<std::string> observe(const Performed& performed);
-  std::optional<std::string> finish();
+  std::optional<std::string> finish(FinalChecks which = FinalChecks::All);
 
   bool in_bounds() const;
   std::optional<std::string> comparable_state() const;

@@ -104,6 +104,8 @@ class Search final : Rules {
       visited_ = {};
       result_.omissions.try_emplace("out of memory");
     }
+    if (!model_.coverage.needed_calls.empty())
+      result_.omissions.try_emplace("a final check held only after further calls");
     if (workloads_ && workloads_->sampled())
       result_.omissions.try_emplace("a workload's random choices were sampled");
     return std::move(result_);

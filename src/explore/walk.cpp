@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <cmath>
+#include <span>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -225,18 +226,31 @@ class Walker {
 };
 
 /// Settles, and runs the final checks.
-Trial conclude(Execution& execution, int stages) {
+Trial conclude(Execution& execution, int stages, FinalChecks checks) {
   const std::size_t steps = execution.schedule().steps.size();
-  if (stages > 0) settle(execution, stages);
-  if (stages > 0) execution.finish();
-  Trial trial{execution.schedule(), execution.violation(), execution.digest()};
+  if (stages > 0) settle(execution, stages, checks);
+  if (stages > 0) execution.finish(checks);
+  Trial trial{execution.schedule(), execution.violation(), execution.digest(), checks};
   if (trial.schedule.settles) trial.schedule.steps.resize(steps);
   return trial;
 }
 
+/// Settles for more and more stages, until the checks hold. Also returns whether it made calls.
+std::pair<Trial, bool> run_stages(const Model& model, const Schedule& schedule, int patience,
+                                  FinalChecks checks) {
+  for (int stages = 1;; ++stages) {
+    Execution execution(model, schedule.seed);
+    for (const Step& step : schedule.steps) execution.take(step);
+    Trial trial = conclude(execution, schedule.settles ? stages : 0, checks);
+    if (trial.violation && trial.schedule.settles && stages < patience) continue;
+    const auto added = std::span(execution.schedule().steps).subspan(trial.schedule.steps.size());
+    return {std::move(trial), std::ranges::count(added, Action::Call, &Step::action) > 0};
+  }
+}
+
 }  // namespace
 
-void settle(Execution& execution, int stages) {
+void settle(Execution& execution, int stages, FinalChecks checks) {
   const auto drain = [&] {
     int count = 0;
     while (count < kDeliveriesMax && make_progress(execution)) ++count;
@@ -246,7 +260,7 @@ void settle(Execution& execution, int stages) {
     const Stage& stage = kStages.at(static_cast<std::size_t>(number));
     const std::size_t end = execution.schedule().steps.size() + kStageStepsMax;
     drain();
-    for (int round = 0; round < stage.calls; ++round)
+    for (int round = 0; checks == FinalChecks::All && round < stage.calls; ++round)
       for (Index caller = 0; caller < execution.model().callers.size(); ++caller)
         if (execution.make({Action::Call, caller})) drain();
     const base::Duration until = execution.state().now + stage.time;
@@ -260,12 +274,15 @@ void settle(Execution& execution, int stages) {
 }
 
 Trial run_schedule(const Model& model, const Schedule& schedule, int patience) {
-  for (int stages = 1;; ++stages) {
-    Execution execution(model, schedule.seed);
-    for (const Step& step : schedule.steps) execution.take(step);
-    Trial trial = conclude(execution, schedule.settles ? stages : 0);
-    if (!trial.violation || !trial.schedule.settles || stages >= patience) return trial;
+  const auto [trial, has_called] = run_stages(model, schedule, patience, FinalChecks::All);
+  if (trial.violation || !has_called) return trial;
+  if (model.coverage.needed_calls.empty() && patience == kSettleStages) {
+    Trial undeclared = run_stages(model, schedule, patience, FinalChecks::Undeclared).first;
+    if (!undeclared.schedule.settles) return undeclared;  // an invariant has failed on the way
+    model.coverage.needed_calls = undeclared.violation.value_or("");
   }
+  const Trial strict = run_stages(model, schedule, patience, FinalChecks::ForbiddingCalls).first;
+  return strict.violation ? strict : trial;
 }
 
 Trial walk(const Model& model, std::uint64_t seed, const Bounds& bounds, const Schedule& prefix) {
@@ -273,7 +290,7 @@ Trial walk(const Model& model, std::uint64_t seed, const Bounds& bounds, const S
   for (const Step& step : prefix.steps) execution.take(step);
   Walker(execution, seed).run();
   execution.lift_bounds();
-  const Trial trial = conclude(execution, 1);
+  const Trial trial = conclude(execution, 1, FinalChecks::All);
   return trial.violation && trial.schedule.settles ? run_schedule(model, trial.schedule) : trial;
 }
 

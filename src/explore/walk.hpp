@@ -16,15 +16,18 @@ struct Trial {
   Schedule schedule{};  ///< the steps that were possible, up to a violation
   std::optional<std::string> violation{};
   std::uint64_t digest = 0;
+  FinalChecks checks = FinalChecks::All;  ///< that it has settled for
 };
 
 /// Settling has stages: the first only reconnects and delivers, and later ones add more and more
-/// timers, in the order of their deadlines, and calls.
+/// timers, in the order of their deadlines, and for FinalChecks::All also calls.
 inline constexpr int kSettleStages = 8;
-void settle(Execution& execution, int stages);
+void settle(Execution& execution, int stages, FinalChecks checks);
 
 /// Skips steps that are not possible. A final check fails only if it does so after each of the
 /// first `patience` stages; since it can run only once, the schedule is repeated for each stage.
+/// If they hold only after calls, it settles again without any, for the checks that do not allow
+/// them.
 Trial run_schedule(const Model& model, const Schedule& schedule, int patience = kSettleStages);
 
 /// Continues `prefix` with random steps, whose rates depend on the seed too, and then settles. An

@@ -8,13 +8,16 @@
 #include <vector>
 
 #include "config/topology.hpp"
+#include "explore/language.hpp"
 #include "ovid/agent/liveness.hpp"
 
 namespace ovid::python {
 namespace {
 
 /// Reports each logical step to an ovid._run.Run, and to the kind's own invariants.
-class PythonInvariants final : public agent::Promises, public agent::Liveness {
+class PythonInvariants final : public agent::Promises,
+                               public agent::Liveness,
+                               public explore::MixedChecks {
  public:
   PythonInvariants(const py::object& run, std::unique_ptr<agent::Promises> own)
       : run_(hold(run)), stepped_(hold(run.attr("stepped"))), own_(std::move(own)) {}
@@ -46,6 +49,12 @@ class PythonInvariants final : public agent::Promises, public agent::Liveness {
     if (own_) own_->stepped();
     const Gil gil;
     judge((*stepped_)(agent_, step_.started, as_list(step_.requests), as_list(step_.replies)));
+  }
+
+  void keep_only(std::optional<bool> allows_further_calls) override {
+    if (allows_further_calls) own_.reset();  // those of the built-in kinds do not say
+    const Gil gil;
+    run_->attr("keep_only")(allows_further_calls);
   }
 
   void calm() override {
@@ -108,7 +117,7 @@ class PythonInvariants final : public agent::Promises, public agent::Liveness {
 
   const Reference run_;
   const Reference stepped_;
-  const std::unique_ptr<agent::Promises> own_;  // may be null
+  std::unique_ptr<agent::Promises> own_;  // may be null
   std::uint16_t agent_ = 0;
   Step step_;
 };

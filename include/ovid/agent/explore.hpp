@@ -2,6 +2,7 @@
 // Optional capabilities for `ovid explore`. Random walks need none of them.
 
 #include <map>
+#include <optional>
 #include <string>
 
 namespace ovid::agent {
@@ -24,6 +25,9 @@ class SearchConditions {
   virtual bool in_bounds() const { return true; }
   /// By name, whether each condition holds now. Exploration fails if one never does.
   virtual std::map<std::string, bool> sometimes() const { return {}; }
+  /// Whether callers may make further calls so that the final checks hold. If this does not say,
+  /// they may, but a search that needs them is not exhaustive.
+  virtual std::optional<bool> allows_further_calls() const { return std::nullopt; }
 };
 
 }  // namespace ovid::agent

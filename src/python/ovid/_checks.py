@@ -7,8 +7,8 @@ from pathlib import Path
 
 from ._world import Invariant
 
-_DECORATED = re.compile(r"^@(?:ovid\.)?(?:invariant|at_end|eventually|sometimes)\s+def (\w+)",
-                        re.MULTILINE)
+_DECORATED = re.compile(
+    r"^@(?:ovid\.)?(?:invariant|at_end|eventually|sometimes)(?:\(.*\))?\s+def (\w+)", re.MULTILINE)
 
 
 def _checks_in(module: object) -> Iterator[tuple[str, Invariant]]:

@@ -68,6 +68,11 @@ class Run:
             if key not in self._ambiguous:
                 self._open[key] = call
 
+    def keep_only(self, further_calls: bool | None) -> None:
+        """Drops the final checks that say something else of further calls."""
+        for checks in self._at_end, self._unmet:
+            checks[:] = [each for each in checks if each.further_calls == further_calls]
+
     def finish(self) -> str | None:
         remaining, self._at_end = self._at_end, []
         return self._check(remaining)

@@ -1,9 +1,10 @@
 """What invariants and workloads see of a simulated run."""
 import dataclasses
+import functools
 import inspect
 from collections.abc import Callable, Iterable
 from random import Random
-from typing import Any, Literal, NamedTuple, TypeVar
+from typing import Any, Literal, NamedTuple, TypeVar, overload
 
 from . import _native
 from ._codec import Payload
@@ -58,10 +59,13 @@ class Invariant:
     check: Check
     at_end: bool
     eventually: bool = False
+    further_calls: bool | None = None
 
     def __post_init__(self) -> None:
         if not callable(self.check):
             raise TypeError(f"an invariant must be a function, not {self.check!r}")
+        if self.further_calls not in (True, False, None):
+            raise TypeError(f"further_calls must be True or False, not {self.further_calls!r}")
         if is_lazy(self.check):
             raise TypeError(f"invariant {self.name} uses async or yield, so it would never run")
 
@@ -81,18 +85,38 @@ def invariant(check: Check) -> Invariant:
     return check if isinstance(check, Invariant) else Invariant(check, at_end=False)
 
 
-def at_end(check: Check) -> Invariant:
-    """Like `invariant`, but the function runs once, at the end of each run."""
-    return Invariant(check, at_end=True)
+@overload
+def at_end(check: Check, *, further_calls: bool | None = None) -> Invariant: ...
+@overload
+def at_end(*, further_calls: bool | None) -> Callable[[Check], Invariant]: ...
 
 
-def eventually(check: Check) -> Invariant:
+def at_end(check: Any = ..., *, further_calls: bool | None = None) -> Any:
+    """Like `invariant`, but the function runs once, at the end of each run.
+
+    `further_calls` is as for `eventually`.
+    """
+    mark = functools.partial(Invariant, at_end=True, further_calls=further_calls)
+    return mark if check is ... else mark(check)
+
+
+@overload
+def eventually(check: Check, *, further_calls: bool | None = None) -> Invariant: ...
+@overload
+def eventually(*, further_calls: bool | None) -> Callable[[Check], Invariant]: ...
+
+
+def eventually(check: Any = ..., *, further_calls: bool | None = None) -> Any:
     """Like `invariant`, but the function only has to pass once, after the faults have healed.
 
     It runs when the workload has ended, and then every virtual second for up to 30 s. Runs with a
     permanent fault skip it, and the summary counts them.
+
+    `further_calls` says whether `explore` may make more calls for it to pass. If it is not given
+    they are made, but a search that needs them is not exhaustive.
     """
-    return Invariant(check, at_end=True, eventually=True)
+    mark = functools.partial(Invariant, at_end=True, eventually=True, further_calls=further_calls)
+    return mark if check is ... else mark(check)
 
 
 class Caller:

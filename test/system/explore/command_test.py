@@ -13,7 +13,7 @@ import pytest
 import specifications
 from ovid._fingerprint import NotComparable, fingerprint
 from stepper_test import ask, serving
-from subjects import Adder, Gossip, Racer, Relay, Sleeper
+from subjects import Adder, Gossip, Racer, Register, Relay, Sleeper
 
 HERE = pathlib.Path(__file__).parent
 long = pytest.mark.skipif(not os.environ.get("OVID_LONG"), reason="in the suite long")
@@ -136,6 +136,25 @@ def test_final_checks_wait_for_the_system_to_settle(check):
     assert ovid.explore(ovid.cluster(Gossip, n=3), walks=20, depth=3, **options).walks == 20
     once = ovid.cluster(Gossip, n=2, repeats=False)
     assert "converged" in str(failure_of(once, walks=200, depth=1, **options))
+
+
+@pytest.mark.parametrize("check", [ovid.at_end, ovid.eventually])
+def test_a_final_check_says_whether_further_calls_may_cure_it(check, tmp_path):
+    def agree(world):
+        return len({each.latest for each in world.all(Register)}) == 1
+
+    wrong, saved = ovid.cluster(Register, n=2), tmp_path / "saved"
+    found = ovid.explore(wrong, exhaustive=True, invariants=[check(agree)])
+    assert not found.complete and "held only after further calls: agree" in str(found)
+    assert ovid.explore(wrong, exhaustive=True,
+                        invariants=[check(agree, further_calls=True)]).complete
+    checks = [check(lambda world: world.calls, further_calls=True),
+              check(further_calls=False)(agree)]
+    assert "agree returned False" in str(
+        failure_of(wrong, exhaustive=True, invariants=checks, options=["--save", saved]))
+    assert "agree returned False" in str(failure_of(wrong, invariants=checks, replay=saved))
+    assert ovid.explore(ovid.cluster(Register, n=2, breaks_ties=True), exhaustive=True,
+                        invariants=checks).complete
 
 
 def test_the_checks_memory_and_the_order_of_calls_are_part_of_the_state():

@@ -80,6 +80,25 @@ class Gossip(ovid.Agent):
         yield caller.unique()
 
 
+class Register(ovid.Agent):
+    """The last writer wins. Without a tie-break, concurrent writes diverge until the next one."""
+
+    def __init__(self, breaks_ties: bool = False):
+        self.compared, self.latest = 1 + breaks_ties, (0, "")
+
+    def on_message(self, message):
+        if message.is_call:
+            self.latest = self.latest[0] + 1, message.text
+            self.send(self.peers, self.latest)
+            message.reply("ok")
+        elif (other := message.decode(tuple[int, str]))[:self.compared] > self.latest:
+            self.latest = other
+
+    @staticmethod
+    def workload(caller):
+        return iter(caller.unique, None)
+
+
 class Racer(ovid.Agent):
     """Two timers, of which the short one does something."""
 

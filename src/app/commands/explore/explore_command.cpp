@@ -122,6 +122,11 @@ class Exploration {
                       fmt::join(unreached, ", "), summary_)));
       return 1;
     }
+    if (!model_.coverage.needed_calls.empty())
+      summary_ += fmt::format(
+          "held only after further calls: {}\n  Say whether this check allows them, with "
+          "further_calls=True or False (C++: allows_further_calls).\n",
+          model_.coverage.needed_calls);
     if (!reached.empty())
       summary_ += fmt::format("checked: sometimes {}\n", fmt::join(reached, ", "));
     print_result(base::printable_lines(

@@ -40,8 +40,8 @@ Traced trace_failure(const explore::Model& model, const explore::Trial& failure)
     Traced traced{nullptr, execution->schedule(), execution->early_timer()};
     traced.schedule.settles = failure.schedule.settles;
     if (failure.schedule.settles) {
-      explore::settle(*execution, stages);
-      execution->finish();
+      explore::settle(*execution, stages, failure.checks);
+      execution->finish(failure.checks);
     }
     if (failure.schedule.settles && execution->violation() != failure.violation &&
         stages < explore::kSettleStages)
@@ -113,7 +113,8 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
   if (lines.size() > kReportedLinesMax)
     text += fmt::format("    ... and {} more lines\n", lines.size() - kReportedLinesMax);
   if (failure.schedule.settles)
-    text += "  The check still failed after a long run without faults.\n";
+    text += fmt::format("  The check still failed after a long run without faults{}.\n",
+                        failure.checks == explore::FinalChecks::All ? "" : " or calls");
   const std::string file = fmt::format("# {}\n{}", base::on_one_line(violation),
                                        explore::text_of(model, traced.schedule));
   print_result(base::printable_lines(text + early_timer_note(traced.early_timer) +
