@@ -11,6 +11,7 @@
 #include "harness/judged.hpp"
 #include "ovid/agent/explore.hpp"
 #include "ovid/agent/liveness.hpp"
+#include "ovid/agent/peers.hpp"
 #include "sim/network/seeded_random.hpp"
 
 namespace ovid::explore {
@@ -135,6 +136,11 @@ std::optional<std::string> Process::comparable_state() const {
   for (const Timer& timer : timers_)
     add_part(state, fmt::format("{} {}", timer.due.count(), timer.name));
   add_part(state, *own);
+  if (const auto* peer = dynamic_cast<const agent::PeerAgent*>(agent()))
+    for (const auto& [route, messages] : peer->held_messages()) {
+      state += fmt::format("held {} {} ", route.value, messages.size());
+      for (const std::string& each : messages) add_part(state, each);
+    }
   for (const base::Bytes& value : disk_.values) add_part(state, value.view());
   return state;
 }

@@ -84,6 +84,9 @@ class PeerAgent : public Agent {
     effects_ = nullptr;
   }
 
+  /// What waits for the peers that have not been reachable yet. `ovid explore` compares it.
+  const std::map<VirtualId, std::vector<std::string>>& held_messages() const { return held_; }
+
  protected:
   virtual void on_start(const Recovered& /*saved*/) {}
   virtual void on_message(const Peer& sender, std::string_view contents) = 0;

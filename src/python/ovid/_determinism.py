@@ -2,6 +2,7 @@
 import ctypes
 import gc
 import os
+import sys
 import time
 from collections.abc import Callable
 from datetime import date, datetime, timezone, tzinfo
@@ -30,7 +31,8 @@ class Clocks:
 
     def __init__(self) -> None:
         self.shifted = False
-        for name in ("time", "monotonic"):
+        self.was_read = False  # by other code than `logging`
+        for name in ("time", "monotonic", "perf_counter"):
             self._shift(name, _SHIFT_SECONDS)
             self._shift(name + "_ns", _SHIFT_SECONDS * 10**9)
         for name in ("localtime", "gmtime", "ctime"):
@@ -51,7 +53,13 @@ class Clocks:
 
     def _shift(self, name: str, amount: int) -> None:
         clock = getattr(time, name)
-        setattr(time, name, _Unbound(lambda: clock() + self.shifted * amount))
+
+        def read() -> object:
+            caller = sys._getframe(1).f_back
+            self.was_read |= not caller or caller.f_globals.get("__name__") != "logging"
+            return clock() + self.shifted * amount
+
+        setattr(time, name, _Unbound(read))
 
 
 def _now(cls: type[datetime], tz: tzinfo | None = None) -> datetime:

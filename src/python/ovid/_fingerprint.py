@@ -20,25 +20,33 @@ _IMMUTABLE = (numbers.Number, str, bytes, tuple, frozenset, Payload, datetime.da
               datetime.timedelta, types.MethodType, types.FunctionType)
 _BY_IDENTITY = (type, types.ModuleType, enum.Enum, types.CodeType)
 _pinned: dict[int, object] = {}  # so that their ids are never reused
+MutableParts = dict[int, tuple[int, object]]  # by id: the position and the object
 
 
 class NotComparable(Exception):
     """The text names the type."""
 
 
-def fingerprint(value: object, agents: bool = True) -> bytes:
-    """Without `agents` it refuses them: in a search, each state of one is another object."""
+def fingerprint(value: object, agents: bool = True, parts: MutableParts | None = None) -> bytes:
+    """A hash of `canonical_text`."""
+    return hashlib.blake2b(canonical_text(value, agents, parts).encode(), digest_size=16).digest()
+
+
+def canonical_text(value: object, agents: bool = True, parts: MutableParts | None = None) -> str:
+    """Without `agents` it refuses them: in a search, each state of one is another object.
+
+    Adds the mutable objects that it meets to `parts`.
+    """
     try:
-        text = _Writer(agents).text(value)
+        return _Writer(agents, {} if parts is None else parts).text(value)
     except (RecursionError, ValueError):
         raise NotComparable("value that is too deep or too large") from None
-    return hashlib.blake2b(text.encode(), digest_size=16).digest()
 
 
 class _Writer:
-    def __init__(self, agents: bool) -> None:
+    def __init__(self, agents: bool, seen: MutableParts) -> None:
         self._agents = agents
-        self._seen: dict[int, tuple[int, object]] = {}
+        self._seen = seen
 
     def text(self, value: Any) -> str:
         cls = type(value)

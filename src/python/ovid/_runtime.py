@@ -11,6 +11,7 @@ from ._campaign import Pool, Verdict, abandon, serve
 from ._checks import inherited_checks, unimported_checks, unused_checks
 from ._determinism import Clocks, Step
 from ._errors import exit_now, explain, handler_stack, write
+from ._hidden_state import Entropy, HiddenState
 from ._host import Host
 from ._kind import Kind, LoadError
 from ._launch import TEST_VARIABLE, WORKER_VARIABLE, TestCode
@@ -36,7 +37,10 @@ class Runtime:
         self._worker = os.environ.pop(WORKER_VARIABLE, None)
         if self._worker:
             _native.exit_with_parent()
-        self._clocks = Clocks() if self._worker else None
+        self._exploring = sys.argv[1:2] == ["explore"]
+        # Before the user's modules import the functions that these replace.
+        self._clocks = Clocks() if self._worker or self._exploring else None
+        self._entropy = Entropy() if self._exploring else None
         self._test_file = os.environ.get(TEST_VARIABLE) if simulating else None
         self._test = TestCode.load(self._test_file) if self._test_file else TestCode([], {})
         self.has_test_code = bool(self._test.invariants or self._test.workloads
@@ -46,7 +50,6 @@ class Runtime:
         self._logged: set[str] = set()
         self._steps: list[Step] | None = None
         self._rerun = False
-        self._exploring = sys.argv[1:2] == ["explore"]
         self._explored: tuple[list[Invariant], list[Invariant]] | None = None  # checks, watchers
         self.searching = False  # `run` is a Search
         self.reached: dict[str, bool] = {}  # the `sometimes` checks of `ovid explore`
@@ -106,7 +109,10 @@ class Runtime:
         return watchers(self._conditions(constraints=False), self.reached)
 
     def new_search(self, agents: list[str]) -> Search:
-        return Search(agents, self._checks(), self._conditions(constraints=True), self._watchers())
+        assert self._clocks and self._entropy
+        classes = [kind.cls for kind in self._kinds.values()]
+        return Search(agents, self._checks(), self._conditions(constraints=True), self._watchers(),
+                      HiddenState(classes, self._clocks, self._entropy))
 
     def skipped_checks(self) -> str:
         """Returns a line for the summary, unless all known checks run."""

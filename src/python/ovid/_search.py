@@ -1,4 +1,5 @@
 """Checks that only `ovid explore` runs, and the Python side of its exhaustive search."""
+import contextlib
 import copy
 import dataclasses
 import sys
@@ -6,7 +7,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ._errors import exit_now, write
-from ._fingerprint import NotComparable, fingerprint
+from ._fingerprint import MutableParts, NotComparable, fingerprint
+from ._hidden_state import HiddenState
 from ._host import Host
 from ._run import ByPort, Run
 from ._world import Call, Caller, Check, Invariant, Workload, World
@@ -103,7 +105,9 @@ class Search(ExploredRun):
     `world.memory` and the calls, are numbered. See explore/language.hpp."""
 
     def __init__(self, agents: list[str], invariants: list[Invariant],
-                 constraints: list[Condition], watched: list[Invariant]) -> None:
+                 constraints: list[Condition], watched: list[Invariant],
+                 hidden: HiddenState) -> None:
+        self._hidden = hidden
         self._bounds: dict[str, bool] = {}
         watched = watched + watchers(constraints, self._bounds)
         super().__init__(dict(enumerate(agents)), invariants, None, watched)
@@ -115,6 +119,7 @@ class Search(ExploredRun):
         self._generators: list[tuple[Caller, object]] = []
         self._names = agents
         self._objects: list[Any] = []  # by the number of an agent's state
+        self._parts: dict[int, MutableParts] = {}  # of those, by id, once they were needed
         self._histories = {b"": _History([], [], {}, 0)}  # by fingerprint
         self._memories: dict[bytes, dict[Any, Any]] = {b"": {}}
         self._spares: dict[bytes, dict[Any, Any]] = {}  # copies that the checks may change
@@ -133,11 +138,12 @@ class Search(ExploredRun):
     def omissions(self) -> Reasons:
         if any(caller.random.getstate() != state for caller, state in self._generators):
             self._omissions["a workload's random choices were sampled"] = set()
-        return self._omissions
+        return self._omissions | self._hidden.omissions()
 
     def state_of(self, host: Host | None) -> bytes | None:
         if not host:
             return None
+        self._hidden.stepped()
         try:
             return fingerprint(host.agent)
         except NotComparable as error:
@@ -183,10 +189,28 @@ class Search(ExploredRun):
         return not failure
 
     def _keep_memory(self) -> bytes:
-        key = fingerprint(self._world.memory, agents=False) if self._world.memory else b""
+        parts: MutableParts = {}
+        key = fingerprint(self._world.memory, False, parts) if self._world.memory else b""
+        if len(parts) > 1:
+            self._find_sharing(parts)
         if key not in self._memories:
             self._memories[key] = copy.deepcopy(self._world.memory)
         return key
+
+    def _find_sharing(self, remembered: MutableParts) -> None:
+        """The search copies the memory, so a later change of a shared object would not reach it."""
+        for name, agent in self._shown.items():
+            if id(agent) not in self._parts:
+                parts = self._parts[id(agent)] = {}
+                for each in agent, *vars(agent).values():  # some may not be comparable
+                    with contextlib.suppress(NotComparable):
+                        fingerprint(each, parts=parts)
+            if not remembered.keys().isdisjoint(self._parts[id(agent)]):
+                self._omissions.setdefault("world.memory shares a mutable object with an agent; "
+                                           "store a copy", set()).add(name)
+        if not remembered.keys().isdisjoint(
+                map(id, [self._world.calls, self._world.replies, *self._open.values()])):
+            self._omissions["world.memory holds an open call or a list of the world"] = set()
 
     def _load(self, number: int, copies_history: bool) -> None:
         world = self._world

@@ -14,6 +14,7 @@ package_files = [
   '_explore.py',
   '_fingerprint.py',
   '_handlers.py',
+  '_hidden_state.py',
   '_host.py',
   '_kind.py',
   '_launch.py',

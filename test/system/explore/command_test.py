@@ -183,6 +183,14 @@ def test_a_timer_that_fires_early_is_pointed_out():
     ("", {"invariants": [lambda world: world.memory.setdefault(*world.all(Racer))]}, "an agent"),
     ("", {"invariants": [ovid.constraint(lambda world: None)]}, "outside the constraints"),
     ("clock", {}, "clock were sampled (racer1)"),
+    ("class", {}, "has changed (subjects.Racer.shared)"),
+    ("module", {}, "has changed (subjects.toggled)"),
+    ("default", {}, "has changed (subjects.Racer.on_timer)"),
+    ("global random", {}, "global random numbers"),
+    ("uuid", {}, "global random numbers"),
+    ("wall clock", {}, "the system's clock"),
+    ("", {"invariants": [lambda world: world.memory.update(seen=[world.all(Racer)[0].fired])]},
+     "shares a mutable object"),
     ("count", {"seconds": 0.3}, "time limit"),
     ("count", {"options": ["--memory-mib", "1"]}, "memory limit"),
     ("", {"workloads": {"racer": lambda caller: [caller.random.random()]}}, "workload"),
@@ -190,6 +198,11 @@ def test_a_timer_that_fires_early_is_pointed_out():
 def test_a_search_that_misses_states_is_not_complete(does, options, reason):
     found = ovid.explore(racer(does), exhaustive=True, **options)
     assert not found.complete and reason in str(found).partition("not exhaustive")[2]
+
+
+def test_logging_and_remembered_copies_leave_a_search_complete():
+    assert ovid.explore(racer("log"), exhaustive=True, invariants=[
+        lambda world: world.memory.update(seen=list(world.all(Racer)[0].fired))]).complete
 
 
 def test_bounds_make_a_search_complete_and_are_named():

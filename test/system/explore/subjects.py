@@ -1,9 +1,15 @@
 """Small protocols for command_test.py. Their checks are passed explicitly."""
+import logging
 import os
 import random
 import threading
+import uuid
+from time import time
 
 import ovid
+
+LOG = logging.getLogger(__name__)
+toggled = False
 
 
 class Adder(ovid.Agent):
@@ -102,6 +108,8 @@ class Register(ovid.Agent):
 class Racer(ovid.Agent):
     """Two timers, of which the short one does something."""
 
+    shared = {}
+
     def __init__(self, does: str = ""):
         self.does, self.fired = does, []
 
@@ -109,7 +117,8 @@ class Racer(ovid.Agent):
         self.set_timer("short", 1)
         self.set_timer("long", 5)
 
-    def on_timer(self, name):
+    def on_timer(self, name, default=set()):
+        global toggled
         self.fired.append(name)
         if name == "long":
             return
@@ -123,6 +132,20 @@ class Racer(ovid.Agent):
             case "cheat":
                 self.checkpoint(random.random())
                 self.append(random.random())
+            case "class":
+                self.shared["vote"] = 1
+            case "module":
+                toggled = not toggled
+            case "default":
+                default.add(1)
+            case "global random":
+                self.is_lucky = random.random() > 1
+            case "uuid":
+                self.version = uuid.uuid4().version
+            case "wall clock":
+                self.is_early = time() < 0
+            case "log":
+                LOG.warning("fired")
             case "stray":
                 self.send(5, "")
             case "raise":

@@ -15,6 +15,7 @@
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "harness/campaign.hpp"
+#include "ovid/agent/peers.hpp"
 #include "server/options/configuration_file.hpp"
 #include "sim/network/seeded_random.hpp"
 
@@ -97,6 +98,33 @@ agents.b = { type = "gambler", routes = { 1 = "a:1" } })",
     EXPECT_EQ(search(model, {{.calls = 0, .restarts = 0, .disconnects = 0}}).omissions,
               odds == 1 ? Reasons() : sampled);
   }
+}
+
+/// It has no state but that of its base class.
+class Greeter final : public agent::PeerAgent, public agent::Comparable {
+ public:
+  using PeerAgent::PeerAgent;
+  std::string comparable_state() const override { return {}; }
+
+ private:
+  void on_start(const agent::Recovered& /*saved*/) override { effects().timer({1}, 1ms, 1ms); }
+  void on_timer(agent::TimerId /*timer*/) override { send(peers(), "hello"); }
+  void on_message(const agent::Peer& /*sender*/, std::string_view /*contents*/) override {}
+};
+
+TEST(Search, SeesWhichPeersAPeerAgentHasReached) {
+  const app::AgentKinds kinds{
+      {.type = {.name = "greeter"}, .make = [](const config::Attributes& attributes) {
+         return std::make_unique<Greeter>(attributes);
+       }}};
+  const Model model(parsed(R"(name = "greetings"
+boxes = { x = "127.0.0.1:5401", y = "127.0.0.1:5402", z = "127.0.0.1:5403" }
+agents.node = { type = "greeter", instances = 3 })",
+                           kinds),
+                    kinds, sim::Delivery::Ordered, 1);
+  const SearchResult result = search(model, {{.calls = 0, .restarts = 0, .disconnects = 0}});
+  EXPECT_EQ(result.states, 125U);  // each has its timer, or any subset of its messages in flight
+  EXPECT_TRUE(result.omissions.empty());
 }
 
 TEST(Walk, RepeatsWithItsSeedAndShrinksToTheShortest) {
