@@ -15,6 +15,7 @@ namespace ovid::explore {
 
 void Coverage::add(const Coverage& other) {
   for (const auto& [name, held] : other.sometimes) sometimes[name] |= held;
+  has_acted |= other.has_acted;
   has_called |= other.has_called;
   has_replied |= other.has_replied;
   if (needed_calls.empty()) needed_calls = other.needed_calls;

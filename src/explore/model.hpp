@@ -57,10 +57,11 @@ struct Coverage {
   std::set<std::string> warnings{};
   /// The first failure of a FinalChecks::Undeclared that only further calls have cured.
   std::string needed_calls{};
+  bool has_acted = false;  ///< an agent has got a message, a call or a timer
 
   static auto fields(auto& self) {
     return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
-                    self.needed_calls);
+                    self.needed_calls, self.has_acted);
   }
   void add(const Coverage& other);
 };

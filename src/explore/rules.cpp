@@ -295,6 +295,8 @@ Performed Rules::perform(Process& process, const Input& input, base::Duration no
 Rules::Output Rules::output_of(const Performed& performed) {
   using Kind = cluster::Operation::Kind;
   const auto& routes = model_.agents[performed.agent].routes;
+  model_.coverage.has_acted |= !std::holds_alternative<agent::Start>(performed.event) &&
+                               !std::holds_alternative<agent::Reach>(performed.event);
   Output output{.crashed = performed.step.end != cluster::Step::End::Normal};
   for (const cluster::Operation& each : performed.step.operations) {
     if (each.kind == Kind::Reply) output.replies.push_back(kTerminalPort);

@@ -138,9 +138,11 @@ void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
                       const config::Configuration& grid) -> std::unique_ptr<agent::Promises> {
     std::map<std::uint16_t, std::string> names;
     for (const auto& [id, plan] : grid.agents) names[id.value] = agent_name(grid, id);
+    const auto in_python = std::ranges::count_if(
+        grid.agents, [](const auto& each) { return each.second.type.starts_with("python:"); });
     const Gil gil;
     if (runtime->attr("searching").cast<bool>()) return own ? own(grid) : nullptr;
-    return std::make_unique<PythonInvariants>(runtime->attr("run_for")(type, names),
+    return std::make_unique<PythonInvariants>(runtime->attr("run_for")(type, names, in_python),
                                               own ? own(grid) : nullptr);
   };
   kind.calls = [runtime, type, own = kind.calls, interactive = kind.talks_to_person](

@@ -23,6 +23,7 @@ class Run:
         self.liveness_names = ", ".join(each.name for each in self._unmet)
         self.steps = steps  # None unless the run is compared with another
         self.types: set[str] = set()
+        self.is_starting = False  # the step that starts all agents is in progress
         self.traceback = ""
         self._is_traceback_unmet = False
         self._agents = agents
@@ -49,7 +50,7 @@ class Run:
             self._current[start.name] = start
         if requests or replies:
             self._add_calls(agent, requests, replies)
-        return self._check(self._each_step)
+        return None if self.is_starting else self._check(self._each_step)
 
     def _add_calls(self, agent: int, requests: ByPort, replies: ByPort) -> None:
         name, world = self._agents[agent], self._world
@@ -112,8 +113,9 @@ class Run:
     def _check(self, invariants: list[Invariant]) -> str | None:
         for each in invariants:
             try:
-                if not self._failure and each.check(self._world) is False:
-                    self._failure = f"{each.name} returned False"
+                result = None if self._failure else each.check(self._world)
+                if result is not None and not result:
+                    self._failure = f"{each.name} returned {result!r:.80}"
             except BaseException as error:
                 self._fail(each.name, error)
         return self._failure

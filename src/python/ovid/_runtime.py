@@ -79,7 +79,7 @@ class Runtime:
     def make(self, kind: Kind, attributes: dict[str, Any]) -> Host:
         return Host(kind, attributes, self.run, repeat_reads=self._rerun)
 
-    def run_for(self, type_name: str, agents: dict[int, str]) -> Run:
+    def run_for(self, type_name: str, agents: dict[int, str], in_python: int) -> Run:
         """The simulator asks once for each type and run, so a repeated type begins a new run."""
         if self.run is None or type_name in self.run.types:
             self._agents = list(agents.values())
@@ -91,6 +91,7 @@ class Runtime:
             if self._exploring:  # its runs are short, so finding the checks would dominate them
                 self._explored = self._explored or (self._checks(), self._watchers())
                 self.run = ExploredRun(agents, self._explored[0], None, self._explored[1])
+                self.run.await_starts(in_python)
             else:
                 self.run = Run(agents, self._checks(), self._steps)
         self.run.types.add(type_name)

@@ -75,9 +75,15 @@ class ExploredRun(Run):
     """A run without replicas."""
 
     _shown: dict[str, Any] = {}  # replaced but never changed, since a check may keep it
+    _awaited = 0
+
+    def await_starts(self, agents: int) -> None:
+        """Postpones the invariants until so many Python agents have started."""
+        self._awaited, self.is_starting = agents, agents > 0
 
     def started(self, host: Host, incarnation: int) -> None:
         self._shown = {**self._shown, host.name: host.agent}
+        self.is_starting = len(self._shown) < self._awaited
 
     def _running(self) -> dict[str, Any]:
         return self._shown
@@ -160,6 +166,8 @@ class Search(ExploredRun):
     def judge(self, number: int, states: tuple[int, ...],
               step: tuple[int, ByPort, ByPort] | None) -> tuple[int, bool, bool]:
         """Returns the next number, whether the state is in bounds, and whether a check failed."""
+        if 0 in states:  # some agents have yet to start
+            return number, True, False
         memory, history = self._states[number]
         if step or number != self._loaded:
             self._load(number, copies_history=bool(step))
@@ -225,5 +233,5 @@ class Search(ExploredRun):
 
     def _show(self, states: tuple[int, ...]) -> None:
         self._shown = dict(zip(self._names, map(self._objects.__getitem__, states)))
-        if self._has_others or 0 in states:
+        if self._has_others:
             self._shown = {name: each for name, each in self._shown.items() if each is not None}

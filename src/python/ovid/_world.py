@@ -78,8 +78,9 @@ class Invariant:
 
 
 def invariant(check: Check) -> Invariant:
-    """Marks a function to run after every step. It fails by raising, or by returning False.
+    """Marks a function to run after every step.
 
+    It fails by raising, or by returning a false value other than None.
     The simulator uses all such functions in the modules of the agents' classes and base classes.
     """
     return check if isinstance(check, Invariant) else Invariant(check, at_end=False)

@@ -214,6 +214,18 @@ def test_bounds_make_a_search_complete_and_are_named():
     assert "a lock cannot be compared (racer1)" in str(ovid.explore(racer("lock"), exhaustive=True))
 
 
+@pytest.mark.parametrize("value", [[], 0, ""])
+def test_an_invariant_fails_with_any_false_value(value):
+    assert f"returned {value!r}" in str(failure_of(racer(), invariants=[lambda world: value]))
+
+
+def test_invariants_wait_for_all_agents_and_an_idle_model_warns():
+    found = ovid.explore(ovid.cluster(Adder, n=3), timers=0, calls=0, **QUICK,
+                         invariants=[lambda world: len(world.agents) == 3])
+    assert "warning: nothing happened" in str(found)
+    assert "nothing happened" not in str(ovid.explore(racer(), exhaustive=True))
+
+
 def test_a_constraint_sees_only_whole_steps():
     both = ovid.constraint(lambda world: len(world.agents) == 2)
     assert ovid.explore(ovid.cluster(Adder, n=2), exhaustive=True, invariants=[both]).states == 3

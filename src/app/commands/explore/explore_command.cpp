@@ -132,6 +132,13 @@ class Exploration {
     print_result(base::printable_lines(
         fmt::format("{} network, {:.2f} s: all invariants held\n{}{}",
                     explore::text_of(model_.network), clock_.seconds(), summary_, checks)));
+    if (!model_.coverage.has_acted)
+      print_error(
+          "warning: nothing happened after the start: no agent got a message, a call or a timer\n");
+    if (!model_.coverage.has_called && options_.calls != 0 &&
+        (options_.calls > 0 || !model_.coverage.has_acted))
+      print_error(
+          "warning: no calls were made; an agent that other agents send to may need a workload\n");
     if (model_.coverage.has_called && !model_.coverage.has_replied)
       print_error("warning: no request got a reply; check the return routes and the workload\n");
     return 0;
