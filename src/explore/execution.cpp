@@ -5,13 +5,17 @@
 #include <string_view>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cluster/machine/tracer.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::explore {
 namespace {
 
 using Event = observe::AgentEvent;
+
+constexpr std::size_t kDescribedBytesMax = 200;
 
 /// The first word, which in most protocols is the type of a message.
 std::string_view type_of(std::string_view text) {
@@ -106,6 +110,27 @@ std::string Execution::describe(MessageId id) const {
       described.text);
 }
 
+std::string Execution::describe(Index agent, const Input& input) const {
+  const Step& step = schedule_.steps.back();
+  if (input.kind == Input::Kind::Start) return "start";
+  if (input.kind == Input::Kind::Timer) return "timer " + step.text;
+  if (input.kind == Input::Kind::Message) {
+    const Message& arrived = messages_[input.subject];
+    return fmt::format(
+        "{} from {}",
+        base::truncated(processes_[agent].describing().describe_message(arrived.text),
+                        kDescribedBytesMax),
+        arrived.channel == kNone ? caller_name(step.subject)
+                                 : model_.agents[model_.channels[arrived.channel].from].name);
+  }
+  std::vector<std::string> peers;
+  for (const Target& each :
+       model_.agents[agent].routes.at(static_cast<std::uint16_t>(input.subject)))
+    peers.push_back(model_.agents[model_.channels[each.channel].to].name);
+  if (peers.size() == 1) return (input.reached > 0 ? "reaches " : "cannot reach ") + peers.front();
+  return fmt::format("reaches {} of {}", input.reached, fmt::join(peers, ", "));
+}
+
 Step Execution::described(const Move& move) {
   Step step = step_of(state_, move);
   if (!is_message(move.action)) return step;
@@ -186,9 +211,9 @@ const Rules::Output* Execution::run(State& state, Index agent, const Input& inpu
   const Performed performed = perform(processes_[agent], input, state.now);
   digest_ = performed.step.digest(digest_);
   output_ = output_of(performed);
-  if (traced_) trace_effects(performed);
+  if (traced_) trace_effects(performed, input);
   if (performed.failed()) {
-    fail(fmt::format("agent {} at \"{}\": {}", name, agent::text_of(performed.event),
+    fail(fmt::format("agent {} at \"{}\": {}", name, describe(agent, input),
                      performed.step.failure.empty() ? "crashed" : performed.step.failure),
          name);
   } else if (const auto why = invariants_.observe(performed)) {
@@ -246,7 +271,7 @@ void Execution::trace_input(Index agent, const Input& input) {
   }
 }
 
-void Execution::trace_effects(const Performed& performed) {
+void Execution::trace_effects(const Performed& performed, const Input& input) {
   using Kind = cluster::Operation::Kind;
   const std::string& name = model_.agents[performed.agent].name;
   const agent::Describing& describing = processes_[performed.agent].describing();
@@ -271,7 +296,7 @@ void Execution::trace_effects(const Performed& performed) {
   if (reach && action != Action::Connect && action != Action::Disconnect &&
       (events_.size() > before || !output_.sends.empty()))
     events_.insert(events_.begin() + static_cast<std::ptrdiff_t>(before),
-                   {Event::Kind::Input, name, {}, agent::text_of(performed.event)});
+                   {Event::Kind::Input, name, {}, describe(performed.agent, input)});
 }
 
 void Execution::trace_timer(const Move& move) {

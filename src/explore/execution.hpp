@@ -69,6 +69,8 @@ class Execution final : public Rules {
   bool is_exact(const Step& step);
   std::optional<MessageId> find_message(const Step& step) const;
   std::string describe(MessageId id) const;
+  /// With the names of the peer and of the timer, instead of their numbers.
+  std::string describe(Index agent, const Input& input) const;
   Step described(const Move& move);
   void fail(std::string why, const std::string& agent);
 
@@ -79,7 +81,7 @@ class Execution final : public Rules {
 
   void trace_link(const Move& move);
   void trace_input(Index agent, const Input& input);
-  void trace_effects(const Performed& performed);
+  void trace_effects(const Performed& performed, const Input& input);
   void trace_message(observe::AgentEvent::Kind kind, MessageId id);
   void trace_timer(const Move& move);
 

@@ -118,10 +118,19 @@ class Jobs {
   bool is_closed_ = false;
 };
 
+/// cpp-httplib compresses a plain body, with Brotli at its slowest, but not a provided one.
+void set_uncompressed(httplib::Response& response, const std::string& body, const char* type) {
+  response.set_content_provider(
+      body.size(), type, [body](std::size_t offset, std::size_t length, httplib::DataSink& sink) {
+        return offset <= body.size() && length <= body.size() - offset &&
+               sink.write(body.data() + offset, length);
+      });
+}
+
 void respond(httplib::Response& response, int status, const json& body) {
   response.status = status;
-  response.set_content(body.dump(-1, ' ', false, json::error_handler_t::replace),
-                       "application/json");
+  set_uncompressed(response, body.dump(-1, ' ', false, json::error_handler_t::replace),
+                   "application/json");
 }
 
 /// Empty if the request is allowed.
@@ -149,7 +158,7 @@ void send_page(const httplib::Request& /*request*/, httplib::Response& response)
                   "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
                   "frame-ancestors 'none'",
                   nonce));
-  response.set_content(page, "text/html; charset=utf-8");
+  set_uncompressed(response, page, "text/html; charset=utf-8");
 }
 
 void configure(httplib::Server& server, const std::string& token) {

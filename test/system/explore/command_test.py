@@ -261,7 +261,7 @@ def test_sometimes_fails_where_nothing_happens():
 
 @pytest.mark.parametrize("does, text", [
     ("raise", "KeyError: 'missing'"), ("exit", "exited with status 3"),
-    ("cheat", "not deterministic")])
+    ("raise", 'racer1 at "timer short"'), ("cheat", "not deterministic")])
 def test_a_broken_agent_is_reported(does, text):
     assert text in str(failure_of(racer(does), **QUICK))
 
