@@ -5,6 +5,7 @@ import enum
 import functools
 import inspect
 import json
+import numbers
 import types
 import typing
 from collections import Counter, OrderedDict
@@ -259,6 +260,10 @@ def _plain(value: Any, whole_peers: bool = False) -> Any:
         if type(value.value) not in _SCALARS:
             raise TypeError(f"cannot encode {value!r}; give it a string or a number as its value")
         return value.value
+    if isinstance(value, numbers.Integral):  # such as numpy's
+        return int(value)
+    if isinstance(value, numbers.Real) and not isinstance(value, numbers.Rational):
+        return float(value)
     raise TypeError(f"cannot encode a {cls.__name__}; use bytes, text, numbers, dataclasses, "
                     "or lists, tuples, sets and dicts of them")
 

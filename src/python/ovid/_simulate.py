@@ -19,6 +19,7 @@ _NO_REPLIES = """no call was answered in any run, so the simulation may have tes
   Answer with message.reply(value); the return value of a handler is ignored.
   An agent with an incoming route gets no calls by default; pass workloads={"NAME": function}.
   If the service is not meant to answer calls, pass expect_replies=False."""
+_UNANSWERED = re.compile(r"warning: (no request got a reply|\S+ left calls unanswered)")
 
 
 class SimulationFailure(AssertionError):
@@ -74,7 +75,7 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
     if isinstance(file, Cluster) and not file.takes_calls and not workloads:
         expect_replies = False
     report, warnings = run_test("sim", file, ["--seeds", seeds, "--faults", faults, *options],
-                                invariants, workloads)
+                                invariants, workloads, expect_replies=expect_replies)
     if expect_replies and "0 operations completed" in report.splitlines():
         raise AssertionError(_NO_REPLIES)
     return report.replace("\ntrace hash ", f"\n{warnings}trace hash ")
@@ -82,7 +83,7 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
 
 def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
              invariants: Iterable[Check], workloads: Mapping[str, Workload] | None,
-             conditions: Iterable[object] = ()) -> tuple[str, str]:
+             conditions: Iterable[object] = (), expect_replies: bool = True) -> tuple[str, str]:
     """Runs ``ovid sim`` or ``ovid explore`` with a test's code. Returns its report and warnings."""
     __tracebackhide__ = True
     if workloads and not (isinstance(workloads, Mapping)
@@ -98,7 +99,7 @@ def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
         with _coverage.collected() as measuring:
             status, report, errors = _run(
                 [command, file_in(file, directory), *arguments],
-                {TEST_VARIABLE: test_file, "TMPDIR": directory, **measuring})
+                {TEST_VARIABLE: test_file, "TMPDIR": directory, **measuring}, expect_replies)
         if status == 0:
             return report, "".join(re.findall(r"^warning: .*\n", errors, re.MULTILINE))
         seed = re.match(r"seed (\d+)", report)
@@ -131,7 +132,8 @@ def listed(name: str, values: Iterable[T]) -> list[T]:
     return list(values)
 
 
-def _run(arguments: list[str], variables: dict[str, str]) -> tuple[int, str, str]:
+def _run(arguments: list[str], variables: dict[str, str],
+         expect_replies: bool = True) -> tuple[int, str, str]:
     """Returns the exit status, the output, and the errors. Shows the progress as it comes."""
     with tempfile.TemporaryFile("w+", errors="replace") as output, subprocess.Popen(
             COMMAND + arguments, env=environment() | variables, stdin=subprocess.DEVNULL,
@@ -141,7 +143,7 @@ def _run(arguments: list[str], variables: dict[str, str]) -> tuple[int, str, str
             for line in process.stderr or ():
                 if re.fullmatch(r"\d+ (of \d+ seeds|s: .*)\n", line):
                     sys.stderr.write(line)
-                else:
+                elif expect_replies or not _UNANSWERED.match(line):
                     errors += line
             if (status := process.wait()) != 2:  # those become a ValueError
                 sys.stderr.write(errors)

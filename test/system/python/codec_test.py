@@ -88,3 +88,9 @@ def test_a_stale_read_is_not_linearizable_unless_the_write_is_open():
         ovid.assert_linearizable(history(2))
     with pytest.raises(ValueError, match="ends before"):
         ovid.assert_linearizable(history(0))
+
+
+def test_subclasses_of_numbers_are_sent_as_numbers():
+    half, two = type("float64", (float,), {})(0.5), type("int64", (int,), {})(2)
+    assert encode([half, two]) == b"[0.5,2]"
+    assert encode(Tree(b"", [], half)) == encode(Tree(b"", [], 0.5))

@@ -63,7 +63,7 @@ def test_a_campaign_without_a_call_fails_unless_that_is_intended(service):
     file = service.define("Dice", {"peer": peer}, routes={1: "peer"})
     with pytest.raises(AssertionError, match="pass workloads="):
         ovid.simulate(file, seeds=1, faults="none")
-    ovid.simulate(file, seeds=1, faults="none", expect_replies=False)
+    assert "warning" not in ovid.simulate(file, seeds=1, faults="none", expect_replies=False)
 
 
 def simulate_reads(service, expression):
