@@ -89,7 +89,7 @@ def causal_order(world: ovid.World) -> None:
                         f"{reader.id.name} delivered {post.text} before its cause {cause}"
 
 
-@ovid.eventually
+@ovid.eventually(further_calls=False)
 def all_deliver_all(world: ovid.World) -> None:
     for reader in world.all(Member):
         for author in world.all(Member):

@@ -77,7 +77,7 @@ def only_observed_adds(world: ovid.World) -> None:
         assert all(map(replica.state.has_observed, replica.state.elements))
 
 
-@ovid.eventually
+@ovid.eventually(further_calls=False)
 def convergence(world: ovid.World) -> None:
     replicas = world.all(Replica)
     for one, other in zip(replicas, replicas[1:]):

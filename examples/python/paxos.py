@@ -154,7 +154,7 @@ def agreement(world: ovid.World) -> None:
             assert node.chosen == first, f"both {first} and {node.chosen} were chosen"
 
 
-@ovid.eventually
+@ovid.eventually(further_calls=False)
 def termination(world: ovid.World) -> None:
     nodes = world.all(Node)
     if any(node.proposal is not None or node.vote for node in nodes):

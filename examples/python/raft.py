@@ -249,7 +249,7 @@ def leader_completeness(world: ovid.World) -> None:
                 "be elected and overwrite it")
 
 
-@ovid.eventually
+@ovid.eventually(further_calls=False)
 def a_leader_replicates_its_log(world: ovid.World) -> None:
     servers = world.all(Server)
     assert any(all(each.entries[:len(leader.entries)] == leader.entries for each in servers)

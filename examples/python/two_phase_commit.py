@@ -133,7 +133,7 @@ def atomicity(world: ovid.World) -> None:
             assert not both, f"transaction {min(both)} was both committed and aborted"
 
 
-@ovid.eventually
+@ovid.eventually(further_calls=False)
 def nobody_stays_prepared(world: ovid.World) -> None:
     for each in world.all(Participant):
         assert not each.prepared, f"{each.id.name} waits for transaction {min(each.prepared)}"

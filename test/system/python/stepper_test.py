@@ -71,6 +71,11 @@ def test_only_its_own_page_is_served(address):
     assert request(address, "/position", "[]", **{"X-Ovid-Token": ""})[0] == 403
 
 
+def test_replies_are_not_compressed(address):
+    headers = request(address, "/position", "[]", **{"Accept-Encoding": "gzip, br"})[2]
+    assert "Content-Encoding" not in headers
+
+
 def test_bad_input_gets_an_error_and_files_come_back(address):
     for path, body, error in [("/position", "{", "JSON array"), ("/position", "[1]", "string"),
                               ("/position", '["start", "timer backup x"]', "not possible"),
