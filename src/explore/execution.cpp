@@ -50,6 +50,13 @@ bool Execution::take(const Step& step) {
   return true;
 }
 
+void Execution::take_all(const Schedule& schedule) {
+  for (std::size_t i = 0; i < schedule.steps.size(); ++i) {
+    take(schedule.steps[i]);
+    if (schedule.cycle == i + 1) begin_cycle();
+  }
+}
+
 std::optional<Move> Execution::find_move(const Step& step) const {
   Move move{step.action, step.subject};
   if (is_message(step.action)) {
@@ -189,6 +196,9 @@ bool Execution::make(Move move, std::uint32_t id, const std::string* request) {
         std::ranges::count(state_.messages, each) == 0)
       trace_message(Event::Kind::Lose, each);
   if (first_event < events_.size()) events_[first_event].step = schedule_.steps.size();
+  if (first_event < events_.size() && schedule_.cycle == schedule_.steps.size() - 1)
+    events_.insert(events_.begin() + static_cast<std::ptrdiff_t>(first_event) + 1,
+                   {Event::Kind::Note, events_[first_event].agent, {}, "the cycle begins here"});
   if (crashes_forever_) fail("an agent crashes again after each restart", {});
   return true;
 }

@@ -24,6 +24,11 @@ class Execution final : public Rules {
   /// Takes the step, or the most similar one: a message of the same type will do. False if none is
   /// possible, as after a violation.
   bool take(const Step& step);
+  /// Takes the possible steps, and marks where its cycle begins.
+  void take_all(const Schedule& schedule);
+  void begin_cycle() { schedule_.cycle = schedule_.steps.size(); }
+  /// Ends the schedule with a violation, unless it has one. The agent may be empty.
+  void fail(std::string why, const std::string& agent);
   /// Those that are possible now, with losses. A delivered message has left the list.
   std::vector<Step> enabled();
   /// The deliveries that an unreliable network may repeat now.
@@ -72,7 +77,6 @@ class Execution final : public Rules {
   /// With the names of the peer and of the timer, instead of their numbers.
   std::string describe(Index agent, const Input& input) const;
   Step described(const Move& move);
-  void fail(std::string why, const std::string& agent);
 
   const Output* run(State& state, Index agent, const Input& input) override;
   const std::vector<Timer>& timers(const State& state, Index agent) const override;

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "ovid/agent/agent.hpp"
+#include "ovid/agent/explore.hpp"
 
 namespace ovid::explore {
 
@@ -19,6 +20,9 @@ struct Performed;
 
 /// Sentences, each with the names of the agents to which it applies, if any.
 using Reasons = std::map<std::string, std::set<std::string>>;
+
+/// The leads-to checks in one state.
+using Properties = std::map<std::string, agent::LeadsTo>;
 
 /// What the checks say of a state.
 struct Judgement {
@@ -66,6 +70,7 @@ class Language {
   virtual Judgement judge(std::uint32_t memory, std::span<const std::uint32_t> states,
                           const Performed* call) = 0;
   virtual bool holds_at_end(std::uint32_t memory, std::span<const std::uint32_t> states) = 0;
+  virtual Properties leads_to(std::uint32_t memory, std::span<const std::uint32_t> states) = 0;
   /// Why the search has missed states, such as a sampled random choice.
   virtual Reasons omissions() = 0;
   /// Why state_of() has failed.

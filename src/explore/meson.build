@@ -1,5 +1,7 @@
 explore_files = files(
   'execution.cpp',
+  'fairness.cpp',
+  'leads_to.cpp',
   'model.cpp',
   'process.cpp',
   'rules.cpp',

@@ -183,6 +183,15 @@ bool Invariants::in_bounds() const {
   });
 }
 
+Properties Invariants::leads_to() const {
+  Properties all;
+  for (const auto& [type, promises] : by_type_)
+    if (const auto* conditions = dynamic_cast<const agent::SearchConditions*>(promises.get()))
+      for (const auto& [name, holds] : conditions->leads_to())
+        all[fmt::format("{} ({})", name, type)] = holds;
+  return all;
+}
+
 std::optional<std::string> Invariants::comparable_state() const {
   std::string state;
   for (const auto& [type, promises] : by_type_) {

@@ -80,6 +80,7 @@ class Invariants {
   std::optional<std::string> finish(FinalChecks which = FinalChecks::All);
 
   bool in_bounds() const;
+  Properties leads_to() const;
   std::optional<std::string> comparable_state() const;
   /// Null if the agent's kind has none.
   agent::Promises* of(Index agent) const { return by_agent_[agent]; }

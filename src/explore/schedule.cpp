@@ -186,7 +186,8 @@ std::string text_of(const Model& model, const Step& step) {
 
 std::string text_of(const Model& model, const Schedule& schedule) {
   std::string file = fmt::format("network {}\nseed {}\n", text_of(model.network), schedule.seed);
-  for (const Step& step : schedule.steps) file += text_of(model, step) + "\n";
+  for (std::size_t i = 0; i < schedule.steps.size(); ++i)
+    file += text_of(model, schedule.steps[i]) + (schedule.cycle == i + 1 ? "\ncycle\n" : "\n");
   return schedule.settles ? file + "settle\n" : file;
 }
 
@@ -206,11 +207,15 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
       if (line.empty() || line.starts_with('#')) continue;
       const std::string_view verb = take(line);
       if (schedule.settles) throw std::invalid_argument("nothing may follow settle");
+      if (schedule.cycle && (verb == "settle" || verb == "cycle"))
+        throw std::invalid_argument("only steps may follow cycle");
       if (verb == "seed" || verb == "network") line = value_of(line);
       if (verb == "seed")
         schedule.seed = parse_number(line, 0, std::numeric_limits<std::uint64_t>::max());
       else if (verb == "settle")
         schedule.settles = true;
+      else if (verb == "cycle")
+        schedule.cycle = schedule.steps.size();
       else if (verb != "network")
         schedule.steps.push_back(parse_step(model, verb, line));
       else if (line != "ordered" && line != "unreliable")
@@ -221,7 +226,8 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
       return fmt::format("line {}: {}", number, base::shown(error.what()));
     }
   }
-  if (schedule.steps.empty() || schedule.steps.front().action > Action::StartDisconnected)
+  if (schedule.steps.empty() || schedule.cycle == 0U ||
+      schedule.steps.front().action > Action::StartDisconnected)
     return "the first step must be start or start-disconnected";
   return schedule;
 }

@@ -3,7 +3,9 @@
 // A sequence of steps, and its form as a file (docs/testing/explore.md). A step names its message
 // or timer by contents, so it still means something after other steps or the agents have changed.
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -46,6 +48,8 @@ struct Schedule {
   std::uint64_t seed = 1;  ///< of the agents' and the workloads' random numbers
   std::vector<Step> steps{};
   bool settles = false;  ///< then the system runs without faults, and the final checks follow
+  /// Or else: the steps from this position on repeat for ever. If there are none, it is stuck.
+  std::optional<std::size_t> cycle{};
 };
 
 std::string_view text_of(sim::Delivery network);

@@ -11,6 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 #include "explore/state_set.hpp"
@@ -76,7 +79,7 @@ class Memo {
 struct Stop {};
 struct ReadsClock {};
 
-class Search final : Rules {
+class Search final : Rules, public StateSpace {
  public:
   Search(const Model& model, const SearchOptions& options, bool keeps_time)
       : Rules(model, options.seed),
@@ -91,6 +94,7 @@ class Search final : Rules {
   SearchResult run() && {
     try {
       expand_all();
+      check_properties();
       vary_incarnations();
       if (result_.states == 0)
         result_.omissions.try_emplace("the first state is outside the constraints");
@@ -156,6 +160,11 @@ class Search final : Rules {
     Position level_end = 0;
     for (std::uint32_t depth = 0;; position_ = visited_.next(position_)) {
       decode(visited_.at(position_), state);
+      if (depth == 1)
+        for (const auto& [name, holds] : properties(state))
+          result_.leads_to[name] =
+              fmt::format("not checked: {}, because the search did not finish", name);
+      if (depth == options_.depth) first_unexpanded_ = std::min(first_unexpanded_, position_);
       if (state.started) check_end(state, depth == options_.depth);
       if (depth < options_.depth) expand(state, depth + 1);
       if (position_ == visited_.last()) return;
@@ -209,7 +218,7 @@ class Search final : Rules {
     return std::nullopt;
   }
 
-  Schedule path_to(Position position) {
+  Schedule path_to(Position position) override {
     const bool was_tracing = std::exchange(is_tracing_, true);
     Schedule path{seed_};
     State state = initial_state({});
@@ -227,6 +236,57 @@ class Search final : Rules {
     std::ranges::reverse(path.steps);
     is_tracing_ = was_tracing;
     return path;
+  }
+
+  void check_properties() {
+    for (auto& [name, line] : result_.leads_to) {
+      const LeadsToResult found = check_leads_to(*this, visited_, name);
+      result_.counterexample = found.counterexample;
+      if (found.counterexample) throw Stop();
+      line = "checked: " + name;
+      if (!found.cut_by.empty())
+        line += fmt::format(", except where {} cuts a run off", fmt::join(found.cut_by, " or "));
+    }
+  }
+
+  const Rules& rules() const override { return *this; }
+  State first_state() const override { return initial_state({}); }
+  Step step_for(const State& state, const Move& move) override { return step_of(state, move); }
+  bool is_expanded(Position position) const override { return position < first_unexpanded_; }
+
+  const Properties& properties(const State& state) override {
+    add_work(1);
+    key_.assign(state.agents.begin(), state.agents.end());
+    key_.push_back(state.memory);
+    key_.push_back(state.checks);
+    std::uint32_t& number = properties_of_[key_];
+    if (number != kNone) return *properties_[number];
+    work_ += kUserCodeWork;
+    Properties all = has_promises_ ? restore_invariants(state.checks).leads_to() : Properties();
+    if (language_) all.merge(language_->leads_to(state.memory, state.agents));
+    number = static_cast<std::uint32_t>(properties_.size());
+    return *properties_.emplace_back(&*distinct_properties_.insert(std::move(all)).first);
+  }
+
+  std::vector<Move> moves(const State& state) override {
+    next_ = state;
+    next_.left.timers = kUnbounded;
+    std::vector<Move> all;
+    add_moves(next_, all);
+    add_work(all.size() + 1);
+    return all;
+  }
+
+  std::vector<MessageId> advance(State& state, const Move& move,
+                                 const std::string* request) override {
+    violated_ = false;
+    sent_.emplace();
+    apply(state, move, request);
+    return *std::exchange(sent_, std::nullopt);
+  }
+
+  void sent(MessageId id, bool lost) override {
+    if (sent_ && !lost) sent_->push_back(id);
   }
 
   void add_work(std::uint64_t work) {
@@ -476,10 +536,14 @@ class Search final : Rules {
   std::unordered_map<std::string, std::uint32_t> verdict_by_state_;
   Memo verdict_of_{2};
   Memo judgement_of_{model_.agents.size() + 2};
+  Memo properties_of_{model_.agents.size() + 2};
+  std::vector<const Properties*> properties_;
+  std::set<Properties> distinct_properties_;
 
   StateSet visited_;
   StateSet ended_;         // states without their messages that have had the final checks
   Position position_ = 0;  // of the state that is being expanded
+  Position first_unexpanded_ = ~Position{0};  // at the bound of the depth
   std::uint64_t work_ = 0;
   bool is_tracing_ = false;
   bool has_ended_ = false;  // some state has had the final checks
@@ -488,6 +552,7 @@ class Search final : Rules {
   bool violated_ = false;
   bool in_bounds_ = true;
   bool changed_ = false;
+  std::optional<std::vector<MessageId>> sent_;  // only in advance()
   // Reused buffers.
   State next_;
   std::vector<Move> moves_;
@@ -506,7 +571,31 @@ SearchResult search_once(const Model& model, const SearchOptions& options, bool 
   return result;
 }
 
+LassoVerdict verify_once(const Model& model, const Schedule& lasso, bool keeps_time) {
+  if (model.language) model.language->begin_search(model);
+  const SearchOptions options{.seed = lasso.seed};
+  Search space(model, options, keeps_time);
+  LassoVerdict verdict{false, "an agent is not deterministic"};
+  try {
+    verdict = judge_lasso(space, lasso);
+  } catch (const Stop&) {
+    // The verdict has the reason.
+  }
+  if (model.language) model.language->set_searching(false);
+  return verdict;
+}
+
 }  // namespace
+
+LassoVerdict verify_lasso(const Model& model, const Schedule& lasso) {
+  Execution execution(model, lasso.seed);
+  execution.take_all(lasso);
+  try {
+    return verify_once(model, execution.schedule(), false);
+  } catch (const ReadsClock&) {
+    return verify_once(model, execution.schedule(), true);
+  }
+}
 
 /// Time multiplies the states, so it becomes part of them only if an agent asks for it.
 SearchResult search(const Model& model, const SearchOptions& options) {

@@ -6,9 +6,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
+#include "explore/leads_to.hpp"
 #include "explore/rules.hpp"
 
 namespace ovid::explore {
@@ -19,7 +21,8 @@ struct SearchResult {
   bool constrained = false;  ///< a state was out of the checks' bounds
   Reasons omissions{};       ///< why it is not complete
   Reasons remarks{};
-  std::optional<Schedule> counterexample{};  ///< a shortest one
+  std::optional<Schedule> counterexample{};       ///< a shortest one, unless it has a cycle
+  std::map<std::string, std::string> leads_to{};  ///< by name, a line for the summary
 };
 
 struct SearchOptions {
@@ -32,5 +35,7 @@ struct SearchOptions {
 };
 
 SearchResult search(const Model& model, const SearchOptions& options);
+/// Whether a schedule with a cycle violates a leads-to check. Skips steps that are not possible.
+LassoVerdict verify_lasso(const Model& model, const Schedule& lasso);
 
 }  // namespace ovid::explore

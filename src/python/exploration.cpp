@@ -90,6 +90,17 @@ bool PythonLanguage::holds_at_end(std::uint32_t memory, std::span<const std::uin
   return search_->attr("holds_at_end")(memory, tuple_of(states)).cast<bool>();
 }
 
+explore::Properties PythonLanguage::leads_to(std::uint32_t memory,
+                                             std::span<const std::uint32_t> states) {
+  const Gil gil;
+  explore::Properties all;
+  for (const py::handle each : search_->attr("leads_to")(memory, tuple_of(states))) {
+    const auto [name, p, q] = each.cast<std::tuple<std::string, bool, bool>>();
+    all[name] = {p, q};
+  }
+  return all;
+}
+
 explore::Reasons PythonLanguage::omissions() {
   const Gil gil;
   return search_->attr("omissions")().cast<explore::Reasons>();

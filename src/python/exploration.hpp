@@ -32,6 +32,8 @@ class PythonLanguage : public explore::Language {
   explore::Judgement judge(std::uint32_t memory, std::span<const std::uint32_t> states,
                            const explore::Performed* call) override;
   bool holds_at_end(std::uint32_t memory, std::span<const std::uint32_t> states) override;
+  explore::Properties leads_to(std::uint32_t memory,
+                               std::span<const std::uint32_t> states) override;
   explore::Reasons omissions() override;
   explore::Reasons remarks() override;
 

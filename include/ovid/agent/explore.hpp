@@ -1,6 +1,7 @@
 #pragma once
 // Optional capabilities for `ovid explore`. Random walks need none of them.
 
+#include <compare>
 #include <map>
 #include <optional>
 #include <string>
@@ -17,6 +18,14 @@ class Comparable {
   virtual std::string comparable_state() const = 0;
 };
 
+/// Whether P and Q of "P leads to Q" hold now.
+struct LeadsTo {
+  bool p = false;
+  bool q = false;
+
+  auto operator<=>(const LeadsTo&) const = default;
+};
+
 /// A second base class of Promises. Called after each step.
 class SearchConditions {
  public:
@@ -25,6 +34,9 @@ class SearchConditions {
   virtual bool in_bounds() const { return true; }
   /// By name, whether each condition holds now. Exploration fails if one never does.
   virtual std::map<std::string, bool> sometimes() const { return {}; }
+  /// By name; the names must not change. A search fails if a fair behaviour has a state with P, and
+  /// from there on none with Q.
+  virtual std::map<std::string, LeadsTo> leads_to() const { return {}; }
   /// Whether callers may make further calls so that the final checks hold. If this does not say,
   /// they may, but a search that needs them is not exhaustive.
   virtual std::optional<bool> allows_further_calls() const { return std::nullopt; }

@@ -11,7 +11,7 @@ from ._explore import Exploration, explore
 from ._handlers import on
 from ._native import VERSION
 from ._peer import Peer
-from ._search import constraint, sometimes
+from ._search import constraint, leads_to, sometimes
 from ._simulate import SimulationFailure, simulate
 from ._step import StepError
 from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
@@ -23,5 +23,5 @@ __all__ = [
     "Agent", "Call", "CallError", "Caller", "Client", "DecodeError", "Keys", "Message",
     "NotExecuted", "Operation", "OutcomeUnknown", "Payload", "Saved", "ShardedAgent",
     "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "eventually",
-    "invariant", "simulate",
+    "invariant", "leads_to", "simulate",
 ]

@@ -46,8 +46,8 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
         exhaustive: Only searches breadth-first, until all states within the bounds are visited.
         calls, timers, restarts, disconnects: The most steps of each kind in a schedule.
         depth: The most steps in a schedule of the search.
-        invariants: Checks, including `sometimes` and `constraint`, in addition to those in the
-            agents' modules.
+        invariants: Checks, including `sometimes`, `leads_to` and `constraint`, in addition to
+            those in the agents' modules.
         workloads: By agent name, functions that yield the requests of a `Caller`.
         replay: Runs only the schedule in this file, such as a saved counterexample.
         options: Further arguments of ``ovid explore``, such as ["--memory-mib", "500"].

@@ -113,6 +113,7 @@ class Runtime:
         assert self._clocks and self._entropy
         classes = [kind.cls for kind in self._kinds.values()]
         return Search(agents, self._checks(), self._conditions(constraints=True), self._watchers(),
+                      self._conditions(constraints=False),
                       HiddenState(classes, self._clocks, self._entropy))
 
     def skipped_checks(self) -> str:
@@ -127,7 +128,7 @@ class Runtime:
         names += unused_conditions(sometimes)
         skipped = {"outside the agents' modules": names,
                    "only in `ovid explore`":
-                   [] if self._exploring else [each.predicate.name for each in sometimes]}
+                   [] if self._exploring else [each.name for each in sometimes]}
         return "".join(f"not checked: {why} ({', '.join(dict.fromkeys(which))})\n"
                        for why, which in skipped.items() if which)
 

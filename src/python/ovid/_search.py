@@ -6,7 +6,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from ._errors import exit_now, write
+from ._errors import exit_now, explain, write
 from ._fingerprint import MutableParts, NotComparable, fingerprint
 from ._hidden_state import HiddenState
 from ._host import Host
@@ -20,6 +20,11 @@ Reasons = dict[str, set[str]]  # as in explore/language.hpp
 class Condition:
     predicate: Invariant
     is_constraint: bool
+    leads_to: Invariant | None = None
+
+    @property
+    def name(self) -> str:
+        return self.predicate.name + (f" leads to {self.leads_to.name}" if self.leads_to else "")
 
     def __call__(self, world: World) -> object:
         return self.predicate(world)
@@ -35,11 +40,23 @@ def constraint(predicate: Check) -> Condition:
     return Condition(Invariant(predicate, at_end=False), is_constraint=True)
 
 
+def leads_to(p: Check, q: Check) -> Condition:
+    """Returns the check that whenever `p` is true, `q` is true then or later, in every fair run.
+
+    Assign it to a variable of an agent's module, or pass it to `explore`, whose search must finish.
+    """
+    return Condition(Invariant(p, at_end=False), False, Invariant(q, at_end=False))
+
+
 def conditions_of(classes: Iterable[type]) -> list[Condition]:
-    """Returns those in the modules of these classes and of their base classes."""
+    """Returns those in the modules of these classes and of their base classes.
+
+    A `leads_to` check may also be in a list.
+    """
     return [each for cls in classes for base in cls.__mro__
-            for each in getattr(sys.modules.get(base.__module__), "__dict__", {}).values()
-            if type(each) is Condition]
+            for value in getattr(sys.modules.get(base.__module__), "__dict__", {}).values()
+            for each in (value if type(value) in (list, tuple) else [value])
+            if type(each) is Condition and (each is value or each.leads_to)]
 
 
 class _Watcher:
@@ -54,21 +71,25 @@ class _Watcher:
             self._results[self.__name__] = bool(self._condition.predicate.check(world))
 
 
-def watchers(conditions: Iterable[Condition], results: dict[str, bool]) -> list[Invariant]:
+def _by_name(conditions: Iterable[Condition]) -> dict[str, Condition]:
     named: dict[str, Condition] = {}
     for number, each in enumerate(conditions, 1):
-        name = each.predicate.name
-        named[f"{name} ({number})" if name in named else name] = each
-    return [Invariant(_Watcher(each, name, results), at_end=False) for name, each in named.items()]
+        named[f"{each.name} ({number})" if each.name in named else each.name] = each
+    return named
+
+
+def watchers(conditions: Iterable[Condition], results: dict[str, bool]) -> list[Invariant]:
+    return [Invariant(_Watcher(each, name, results), at_end=False)
+            for name, each in _by_name(conditions).items() if not each.leads_to]
 
 
 def unused_conditions(used: Iterable[Condition]) -> list[str]:
-    """Names the other `sometimes` checks of the imported modules."""
-    known = {each.predicate.name for each in used}
+    """Names the other `sometimes` and `leads_to` checks of the imported modules."""
+    known = {each.name for each in used}
     return [f"{module_name}.{name}" for module_name, module in list(sys.modules.items())
             for name, each in list(getattr(module, "__dict__", {}).items())
             if type(each) is Condition and not each.is_constraint
-            and each.predicate.name not in known]
+            and each.name not in known]
 
 
 class ExploredRun(Run):
@@ -112,13 +133,15 @@ class Search(ExploredRun):
 
     def __init__(self, agents: list[str], invariants: list[Invariant],
                  constraints: list[Condition], watched: list[Invariant],
-                 hidden: HiddenState) -> None:
+                 properties: list[Condition], hidden: HiddenState) -> None:
+        self._properties = [(name, each.predicate, each.leads_to)
+                            for name, each in _by_name(properties).items() if each.leads_to]
         self._hidden = hidden
         self._bounds: dict[str, bool] = {}
         watched = watched + watchers(constraints, self._bounds)
         super().__init__(dict(enumerate(agents)), invariants, None, watched)
         self._final = [each for each in invariants if each.at_end]
-        self.has_checks = bool(invariants or watched)
+        self.has_checks = bool(invariants or watched or self._properties)
         self.has_final_checks = bool(self._final)
         self.remarks: Reasons = {}
         self._omissions: Reasons = {}
@@ -195,6 +218,20 @@ class Search(ExploredRun):
         failure = self._check(self._final)
         self._failure = self._loaded = None
         return not failure
+
+    def leads_to(self, number: int, states: tuple[int, ...]) -> list[tuple[str, bool, bool]]:
+        """Exits if a predicate raises."""
+        self._load(number, copies_history=False)
+        self._show(states)
+        self._loaded = None
+        found = []
+        for name, p, q in self._properties:
+            try:
+                found.append((name, bool(p(self._world)), bool(q(self._world))))
+            except BaseException as error:
+                write(1, "{}: {}\n{}".format(name, *explain(error)))
+                exit_now(1)
+        return found
 
     def _keep_memory(self) -> bytes:
         parts: MutableParts = {}

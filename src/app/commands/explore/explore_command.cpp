@@ -71,13 +71,14 @@ struct Findings {
   bool constrained = false;
   explore::Reasons omissions{};
   explore::Reasons remarks{};
+  std::map<std::string, std::string> leads_to{};
   // Of walks.
   bool is_nondeterministic = false;
   explore::Coverage coverage{};
 
   static auto fields(auto& self) {
     return std::tie(self.schedule, self.depth, self.constrained, self.omissions, self.remarks,
-                    self.is_nondeterministic, self.coverage);
+                    self.leads_to, self.is_nondeterministic, self.coverage);
   }
 };
 
@@ -202,7 +203,7 @@ class Exploration {
     counters.states = result.states;
     return encoded({result.counterexample ? text_of(model_, *result.counterexample) : "",
                     result.depth, result.constrained, std::move(result.omissions),
-                    std::move(result.remarks)});
+                    std::move(result.remarks), std::move(result.leads_to)});
   }
 
   /// False after reporting a failure.
@@ -226,6 +227,7 @@ class Exploration {
             ? "complete within " + bounds_text(findings.constrained)
             : fmt::format("not exhaustive: {}", fmt::join(texts_of(findings.omissions), "; ")));
     for (const std::string& remark : texts_of(findings.remarks)) summary_ += "  " + remark + "\n";
+    for (const auto& [name, line] : findings.leads_to) summary_ += line + "\n";
     return true;
   }
 
@@ -280,6 +282,12 @@ class Exploration {
     return findings;
   }
 
+  explore::Trial repeat(const explore::Schedule& schedule) const {
+    if (!schedule.cycle) return explore::run_schedule(model_, schedule);
+    const explore::LassoVerdict verdict = explore::verify_lasso(model_, schedule);
+    return verdict.is_violation ? explore::Trial{schedule, verdict.text} : explore::Trial();
+  }
+
   /// Repeats the failure in this process, and shrinks that of a walk. Returns false.
   bool report_failure(const std::string& subject, const Workers::Result& result,
                       std::optional<std::uint64_t> walk) {
@@ -291,8 +299,7 @@ class Exploration {
     explore::Trial failure;
     if (const auto parsed = explore::parse_schedule(model_, findings->schedule);
         const auto* schedule = std::get_if<explore::Schedule>(&parsed))
-      failure = walk ? explore::walk(model_, *walk, bounds_or({}))
-                     : explore::run_schedule(model_, *schedule);
+      failure = walk ? explore::walk(model_, *walk, bounds_or({})) : repeat(*schedule);
     if (!failure.violation) {
       print_result(base::printable_lines(fmt::format(
           "{}: {} is not deterministic: a schedule does not repeat\n  Use no clock, no random "

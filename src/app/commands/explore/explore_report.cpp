@@ -17,6 +17,7 @@
 #include "core/base/shown.hpp"
 #include "core/record/agent_events.hpp"
 #include "drivers/disk/recordings.hpp"
+#include "explore/search.hpp"
 #include "os/files.hpp"
 #include "ovid/agent/liveness.hpp"
 
@@ -36,7 +37,14 @@ struct Traced {
 Traced trace_failure(const explore::Model& model, const explore::Trial& failure) {
   for (int stages = 0;; ++stages) {
     auto execution = std::make_unique<explore::Execution>(model, failure.schedule.seed, true);
-    for (const explore::Step& step : failure.schedule.steps) execution->take(step);
+    execution->take_all(failure.schedule);
+    if (failure.schedule.cycle ==
+        failure.schedule.steps.size()) {  // what is in flight never arrives
+      for (const explore::MessageId id : std::vector(execution->state().messages))
+        execution->make({explore::Action::Lose, id});
+      execution->begin_cycle();
+    }
+    if (failure.schedule.cycle) execution->fail(failure.violation.value_or(""), {});
     Traced traced{nullptr, execution->schedule(), execution->early_timer()};
     traced.schedule.settles = failure.schedule.settles;
     if (failure.schedule.settles) {
@@ -89,6 +97,18 @@ std::string save_files(const ExploreOptions& options, const explore::Execution& 
   return fmt::format("  not saved: {}\n{}", error.what(), schedule);
 }
 
+const char* kind_of_check(bool is_leads_to) {
+  return is_leads_to ? "a leads-to check" : "an invariant";
+}
+
+/// For a schedule that violates a leads-to check.
+std::string cycle_note(const explore::Schedule& lasso) {
+  if (!lasso.cycle) return {};
+  if (lasso.cycle == lasso.steps.size()) return "  Only a call or a fault can follow.\n";
+  return fmt::format("  The steps from {} on can repeat for ever: the cycle closes, and is fair.\n",
+                     *lasso.cycle + 1);
+}
+
 std::string early_timer_note(const std::string& early_timer) {
   if (early_timer.empty()) return {};
   return fmt::format(
@@ -103,9 +123,9 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
                       const std::string& origin) {
   const Traced traced = trace_failure(model, failure);
   const std::string& violation = *failure.violation;
-  std::string text =
-      fmt::format("{} violates an invariant: {}\n  counterexample, {} ({}):\n", subject, violation,
-                  base::counted(traced.schedule.steps.size(), "step"), origin);
+  std::string text = fmt::format("{} violates {}: {}\n  counterexample, {} ({}):\n", subject,
+                                 kind_of_check(failure.schedule.cycle.has_value()), violation,
+                                 base::counted(traced.schedule.steps.size(), "step"), origin);
   const std::vector<std::string> lines =
       observe::trace_of(without_initial_fields(traced.execution->events()));
   for (std::size_t i = 0; i < std::min(lines.size(), kReportedLinesMax); ++i)
@@ -117,7 +137,8 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
                         failure.checks == explore::FinalChecks::All ? "" : " or calls");
   const std::string file = fmt::format("# {}\n{}", base::on_one_line(violation),
                                        explore::text_of(model, traced.schedule));
-  print_result(base::printable_lines(text + early_timer_note(traced.early_timer) +
+  print_result(base::printable_lines(text + cycle_note(traced.schedule) +
+                                     early_timer_note(traced.early_timer) +
                                      save_files(options, *traced.execution, file)));
 }
 
@@ -135,8 +156,8 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
     for (; printed < lines.size(); ++printed) print_result(lines[printed] + "\n");
   };
   std::size_t skipped = 0;
-  for (const explore::Step& step : schedule.steps) {
-    if (execution.violation()) break;
+  for (std::size_t i = 0; i < schedule.steps.size() && !execution.violation(); ++i) {
+    const explore::Step& step = schedule.steps[i];
     const std::size_t substitutions = execution.substitutions();
     if (!execution.take(step)) {
       print_result(fmt::format("not possible: {}\n", explore::text_of(model, step)));
@@ -145,14 +166,24 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
       print_result(
           fmt::format("another message stands in for: {}\n", explore::text_of(model, step)));
     }
+    if (schedule.cycle == i + 1) execution.begin_cycle();
     print_trace();
   }
-  const std::string early_timer = execution.early_timer();
+  std::string notes = early_timer_note(execution.early_timer());
+  const bool is_lasso = schedule.cycle && !execution.violation();
+  if (is_lasso) {
+    const explore::LassoVerdict verdict = explore::verify_lasso(model, schedule);
+    notes.insert(0, cycle_note(execution.schedule()));
+    if (verdict.is_violation)
+      execution.fail(verdict.text, {});
+    else
+      print_result(fmt::format("the cycle is no counterexample: {}\n", verdict.text));
+  }
   std::optional<std::string> violation = execution.violation();
   if (!violation && schedule.settles) violation = explore::run_schedule(model, schedule).violation;
   if (violation)
-    print_result(base::printable_lines(fmt::format("the schedule violates an invariant: {}\n{}",
-                                                   *violation, early_timer_note(early_timer))));
+    print_result(base::printable_lines(fmt::format("the schedule violates {}: {}\n{}",
+                                                   kind_of_check(is_lasso), *violation, notes)));
   else
     print_result(fmt::format("{} of {} replayed: all invariants held\n",
                              schedule.steps.size() - skipped,

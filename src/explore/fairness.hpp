@@ -1,0 +1,47 @@
+#pragma once
+
+// Finds a fair behaviour that stays within a graph for ever, by refining its components.
+// Actions are weakly fair. Messages that edges name are on fair-loss links: each is delivered
+// infinitely often if and only if it is sent infinitely often.
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <vector>
+
+namespace ovid::explore {
+
+struct FairGraph {
+  using Id = std::uint32_t;
+  using Edges = std::vector<Id>;  ///< positions in `edges`
+
+  struct Edge {
+    Id from = 0;
+    Id to = 0;
+    std::optional<Id> action{};  ///< if it takes a fair one
+    std::optional<Id> delivered{};
+    std::vector<Id> sent{};
+  };
+  struct Unfairness {
+    std::set<Id> starved{};  ///< actions that are always enabled, and never taken
+    std::set<Id> undelivered{};
+    std::set<Id> unsent{};
+
+    bool empty() const { return starved.empty() && undelivered.empty() && unsent.empty(); }
+  };
+  struct Cycle {
+    Id entry = 0;
+    Edges edges{};  ///< empty if the entry is stuck
+  };
+
+  /// By node, its fair actions, including those that leave the graph.
+  std::vector<std::vector<Id>> enabled{};
+  std::vector<Edge> edges{};
+
+  /// Of a behaviour that takes exactly these edges for ever, in any order.
+  Unfairness unfairness(const Cycle& cycle) const;
+  /// Prefers a stuck node, and then the lowest entry.
+  std::optional<Cycle> fair_cycle() const;
+};
+
+}  // namespace ovid::explore
