@@ -92,10 +92,11 @@ class DirectorySorter {
         grid = each.header.layout.grid;
         snapshots.push_back(std::move(each));
       }
+    OpenBatches open;
     for (const int stream : {first + 3, first + 4})
       for (const store::Salvaged& each : values_after(from_, stream, erased)) {
         if (!each.bytes || (grid != 0 && owners.contains(stretch_of(each)))) continue;
-        const LogOwner named = owner_of(*each.bytes);
+        const LogOwner named = owner_of(*each.bytes, open);
         if (named.grid != 0) grid = named.grid;
         if (named.group != 0) owners[stretch_of(each)] = named.group;
       }
@@ -110,7 +111,7 @@ class DirectorySorter {
     for (const int stream : {first + 3, first + 4}) {
       const Values values = values_after(from_, stream, erased);
       const auto last = std::find_if(values.rbegin(), values.rend(), [](const auto& each) {
-        return !each.bytes || owner_of(*each.bytes).has_commands;
+        return !each.bytes || has_commands(*each.bytes);
       });
       if (last == values.rend()) continue;
       std::uint64_t& latest = last->bytes ? last_entry : damage;
@@ -128,7 +129,7 @@ class DirectorySorter {
         current = 0;
         follows_gap = false;
       } else if (!each.bytes || owner == 0) {
-        unowned += owner_of(each.bytes.value_or("")).has_commands ? 1U : 0U;
+        unowned += has_commands(each.bytes.value_or("")) ? 1U : 0U;
         follows_gap = true;
         if (const auto later = owners.upper_bound(stretch_of(each));
             each.bytes && later != owners.begin())

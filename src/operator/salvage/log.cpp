@@ -225,17 +225,25 @@ std::vector<Link> SalvagedLog::links_from(const cluster::LogPosition& position) 
   return linker.links(decided_end_);
 }
 
-LogOwner owner_of(std::string_view records) {
+bool has_commands(std::string_view records) {
+  return std::ranges::any_of(journal_records(records),
+                             [](const auto& each) { return !each.command.empty(); });
+}
+
+LogOwner owner_of(std::string_view records, OpenBatches& open) {
   LogOwner owner;
   for (const JournalRecord& record : journal_records(records)) {
     if (record.command.empty()) continue;
     const auto part = cluster::decode_stored<Part>(record.command);
-    if (part.label) return {part.label->grid, part.label->group, true};
-    owner.has_commands = true;
-    for (const cluster::Entry& entry : entries_of(part.first ? part.bytes : "")) {
+    if (part.label) return {part.label->grid, part.label->group};
+    if (!part.first && !open.contains(part.parent)) continue;
+    std::string batch = part.first ? std::string() : std::move(open.extract(part.parent).mapped());
+    batch += part.bytes;
+    for (const cluster::Entry& entry : entries_of(batch)) {
       if (const auto* calls = std::get_if<cluster::Requests>(&entry)) owner.group = calls->group;
       if (const auto* packet = std::get_if<cluster::Packet>(&entry)) owner.group = packet->group;
     }
+    if (!part.last) open[part.id] = std::move(batch);
   }
   return owner;
 }

@@ -58,9 +58,12 @@ class SalvagedLog {
 struct LogOwner {
   std::uint64_t grid = 0;
   cluster::GroupId group = 0;
-  bool has_commands = false;
 };
-LogOwner owner_of(std::string_view records);
+/// The beginnings of batches, by the id of their latest part.
+using OpenBatches = std::map<std::uint64_t, std::string>;
+/// Without a label, only a whole entry shows the group. `open` joins those that span values.
+LogOwner owner_of(std::string_view records, OpenBatches& open);
+bool has_commands(std::string_view records);
 
 /// A batch whose beginning is there.
 struct Batch {
