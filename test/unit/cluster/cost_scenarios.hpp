@@ -161,11 +161,13 @@ OVID_SCENARIO(a_replaying_replica_ignores_the_epochs_that_it_has_left) {
   grid.start("d");
   grid.apply();
   grid.settle();
+  grid.run(1000);
   require(grid.status('c').epoch > old.epoch, "the voters have not changed");
   const paxos::Slot next = grid.status('c').applied;
   grid.kill("c");
   grid.count(5);
   grid['a'].delay = grid['b'].delay = grid['d'].delay = std::chrono::milliseconds(100);
+  grid.steps.clear();
   grid.start("c");
   grid.until([&] { return grid['c'].supervisor->reports().contains(0); });
   require(grid.status('c').epoch == old.epoch, "the replay has ended too early");
@@ -175,6 +177,7 @@ OVID_SCENARIO(a_replaying_replica_ignores_the_epochs_that_it_has_left) {
       cluster::tagged(cluster::Consensus{grid.group('a'), old.id, old.epoch,
                                          paxos::encode({0}, paxos::Decision{next, {}})})});
   grid.until([&] { return grid.has_all_calls('c'); });
+  require(grid.steps['c'] == grid.calls, "the replica has diverged, and needed a snapshot");
 }
 
 }  // namespace ovid::test::scenarios
