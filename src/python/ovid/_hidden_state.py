@@ -25,6 +25,13 @@ class Entropy:
         self._read = os.urandom
         setattr(os, "urandom", self)
         setattr(random, "_urandom", self)
+        seed = random.Random.seed
+
+        def noting_seed(generator: random.Random, a: Any = None, version: int = 2) -> None:
+            self.was_read |= a is None
+            seed(generator, a, version)
+
+        setattr(random.Random, "seed", noting_seed)
 
     def __call__(self, size: int) -> bytes:
         self.was_read = True

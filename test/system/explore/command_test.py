@@ -187,6 +187,7 @@ def test_a_timer_that_fires_early_is_pointed_out():
     ("module", {}, "has changed (subjects.toggled)"),
     ("default", {}, "has changed (subjects.Racer.on_timer)"),
     ("global random", {}, "global random numbers"),
+    ("unseeded", {}, "global random numbers"),
     ("uuid", {}, "global random numbers"),
     ("wall clock", {}, "the system's clock"),
     ("", {"invariants": [lambda world: world.memory.update(seen=[world.all(Racer)[0].fired])]},
@@ -198,6 +199,12 @@ def test_a_timer_that_fires_early_is_pointed_out():
 def test_a_search_that_misses_states_is_not_complete(does, options, reason):
     found = ovid.explore(racer(does), exhaustive=True, **options)
     assert not found.complete and reason in str(found).partition("not exhaustive")[2]
+
+
+def test_a_counterexample_names_the_state_that_its_replay_lacks():
+    report = str(failure_of(racer("class"), invariants=[lambda world: not Racer.shared]))
+    assert "may not replay" in report and "(subjects.Racer.shared)" in report
+    assert "may not replay" not in str(failure_of(racer("raise")))
 
 
 def test_logging_and_remembered_copies_leave_a_search_complete():

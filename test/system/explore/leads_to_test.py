@@ -17,8 +17,8 @@ def report_of(service, p, q, **options):
         return str(ovid.explore(service, exhaustive="replay" not in options, calls=0, invariants=[
             ovid.leads_to(p, q), *options.pop("checks", [])], **options))
     except ovid.SimulationFailure as failure:
-        if CYCLE in str(failure):
-            assert "the cycle begins" in failure.diagram.read_text()
+        if failure.diagram:
+            assert ("the cycle begins" in failure.diagram.read_text()) == (CYCLE in str(failure))
         return str(failure)
 
 

@@ -3,7 +3,7 @@ import ovid
 
 
 class Walker(ovid.Agent):
-    """Asks the other for the door. With bug 1 both give way and retry; with bug 2 neither answers."""
+    """Asks the other for the door. With bug 1 both give way; with bug 2 neither answers."""
 
     def __init__(self, bug: int = 0):
         self.bug, self.state = bug, "idle"

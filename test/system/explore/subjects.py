@@ -140,6 +140,8 @@ class Racer(ovid.Agent):
                 default.add(1)
             case "global random":
                 self.is_lucky = random.random() > 1
+            case "unseeded":
+                self.is_lucky = random.Random().random() > 1
             case "uuid":
                 self.version = uuid.uuid4().version
             case "wall clock":

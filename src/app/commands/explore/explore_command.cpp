@@ -296,6 +296,10 @@ class Exploration {
       print_result(fmt::format("{}: {}\n", subject, result.problem));
       return false;
     }
+    if (model_.language) {  // only to learn whether the schedule uses state that no replay restores
+      model_.language->begin_search(model_);
+      model_.language->set_searching(false);
+    }
     explore::Trial failure;
     if (const auto parsed = explore::parse_schedule(model_, findings->schedule);
         const auto* schedule = std::get_if<explore::Schedule>(&parsed))
@@ -319,6 +323,10 @@ class Exploration {
     if (walk) failure = explore::shrink(model_, failure, go_on);
     show_progress({});
     report_violation(options_, model_, failure, walk ? subject : "a schedule", origin);
+    if (model_.language && !failure.schedule.cycle)
+      for (const std::string& reason : texts_of(model_.language->omissions()))
+        print_result(
+            base::printable_lines("  note: the schedule may not replay, because " + reason + "\n"));
     return false;
   }
 

@@ -37,9 +37,10 @@ struct Traced {
 Traced trace_failure(const explore::Model& model, const explore::Trial& failure) {
   for (int stages = 0;; ++stages) {
     auto execution = std::make_unique<explore::Execution>(model, failure.schedule.seed, true);
-    execution->take_all(failure.schedule);
-    if (failure.schedule.cycle ==
-        failure.schedule.steps.size()) {  // what is in flight never arrives
+    const bool is_stuck = failure.schedule.cycle == failure.schedule.steps.size();
+    execution->take_all(is_stuck ? explore::Schedule{.steps = failure.schedule.steps}
+                                 : failure.schedule);
+    if (is_stuck) {  // what is in flight never arrives
       for (const explore::MessageId id : std::vector(execution->state().messages))
         execution->make({explore::Action::Lose, id});
       execution->begin_cycle();
