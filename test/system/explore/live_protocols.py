@@ -88,7 +88,7 @@ def detected(world):
 
 
 class Courier(ovid.Agent):
-    """The first sends a letter: "once", at each "reach", or at each "timer" until it is answered."""
+    """The first sends "once", at each "reach", or at each "timer" until it is answered."""
 
     def __init__(self, sends: str):
         self.sends, self.has_mail = sends, False
