@@ -34,7 +34,7 @@ void CatchUp::start() {
 }
 
 void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const ReplayCost& cost,
-                    std::optional<BoxNumber> better) {
+                    std::optional<BoxNumber> better, paxos::Slot recovered_end) {
   const paxos::Slot next = applier.position().next;
   const std::optional<Donor> donor = best_donor(&applier);
   if (donor && !donor->has_log) better = donor->box;
@@ -44,9 +44,9 @@ void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const
     better = donor->box;
   }
   if (better) {
-    // Installing it erases the older journal, which may hold a part of the backlog.
+    // Installing it erases the older journal, which may hold a part of the recovered backlog.
     const bool covers_backlog =
-        next == learner.next() || status_of(box_.up, *better, group_)->applied >= learner.next();
+        next >= recovered_end || status_of(box_.up, *better, group_)->applied >= recovered_end;
     if (covers_backlog && may_ask())
       state_.emplace<FetchingSnapshot>(box_, *better, Fetch{group_, group_}).oldest =
           learner.next();

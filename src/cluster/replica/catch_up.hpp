@@ -41,7 +41,7 @@ class CatchUp {
   /// Asks the best donor, if there is one, at most once until allow_request().
   /// The snapshot of `better` is wanted even if the replica does not lag.
   void start(const Applier& applier, const paxos::Learner& learner, const ReplayCost& cost,
-             std::optional<BoxNumber> better);
+             std::optional<BoxNumber> better, paxos::Slot recovered_end);
   /// The same for an empty replica.
   void start();
   void allow_request() { has_asked_ = false; }

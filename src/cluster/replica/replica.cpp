@@ -198,7 +198,7 @@ void Replica::catch_up() {
   if (run) {
     auto better = run->tail.outvoted_by();
     if (!better && !run->term) better = gate_.donor(run->applier, run->tail);
-    catch_up_.start(run->applier, log_.learner(), run->cost, better);
+    catch_up_.start(run->applier, log_.learner(), run->cost, better, run->recovered_end);
   } else if (std::holds_alternative<Empty>(state_) && !is_held_back()) {
     catch_up_.start();
   }
