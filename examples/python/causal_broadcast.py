@@ -22,14 +22,14 @@ class Delivered:
 
 
 class Member(ovid.Agent):
+    delivered: ovid.Durable[list[Post]] = []
+
     def __init__(self, interval: float = 1.0, bug: bool = False) -> None:
         self.interval, self.bug = interval, bug
         self.clock: dict[int, int] = dict.fromkeys(self.instances(), 0)
-        self.delivered: list[Post] = []
         self.waiting: dict[tuple[int, int], Post] = {}  # by author and sequence number
 
     def on_start(self, saved: ovid.Saved) -> None:
-        self.delivered = [each.decode(Post) for each in saved.appended]
         for post in self.delivered:
             self.clock[post.author] += 1
         self.set_timer("repair", self.interval)
@@ -53,7 +53,6 @@ class Member(ovid.Agent):
             self.clock[member] >= count for member, count in self.waiting[key].after.items()))
 
     def deliver(self, post: Post) -> None:
-        self.append(post)
         self.delivered.append(post)
         self.clock[post.author] += 1
 

@@ -5,14 +5,12 @@ import ovid
 
 
 class Counters(ovid.ShardedAgent):
-    def on_start(self, saved: ovid.Saved) -> None:
-        self.counts = saved.checkpoint.decode(dict[str, int]) if saved.checkpoint else {}
+    counts: ovid.Durable[dict[str, int]] = {}
 
     def on_message(self, message: ovid.Message) -> None:
         name = self.key_of(message)
         if not self.is_read_only(message):
             self.counts[name] = self.counts.get(name, 0) + 1
-            self.checkpoint(self.counts)
         message.reply(self.counts.get(name, 0))
 
     @staticmethod
@@ -28,11 +26,9 @@ class Counters(ovid.ShardedAgent):
 
     def import_keys(self, piece: ovid.Payload) -> None:
         self.counts |= piece.decode(dict[str, int])
-        self.checkpoint(self.counts)
 
     def drop_keys(self, keys: ovid.Keys) -> None:
         self.counts = {name: count for name, count in self.counts.items() if name not in keys}
-        self.checkpoint(self.counts)
 
     @staticmethod
     def workload(caller: ovid.Caller) -> Iterator[str]:

@@ -24,13 +24,12 @@ class State:
 
 
 class Replica(ovid.Agent):
+    state: ovid.Durable[State] = State({}, {})
+
     def __init__(self, interval: float = 0.5, bug: bool = False) -> None:
         self.interval, self.bug = interval, bug
-        self.state = State({}, {})
 
     def on_start(self, saved: ovid.Saved) -> None:
-        if saved.checkpoint:
-            self.state = saved.checkpoint.decode(State)
         self.set_timer("gossip", self.interval)
 
     def on_timer(self, name: Hashable) -> None:
@@ -42,10 +41,10 @@ class Replica(ovid.Agent):
         elements, clock = self.state.elements, self.state.clock
         match text.split():
             case ["add", element]:
-                counter = clock.get(self.id, 0) + 1
-                self.update(elements | {(self.id, counter): element}, clock | {self.id: counter})
+                clock[self.id] = clock.get(self.id, 0) + 1
+                elements[self.id, clock[self.id]] = element
             case ["remove", element]:
-                self.update({dot: each for dot, each in elements.items() if each != element}, clock)
+                self.state.elements = {dot: it for dot, it in elements.items() if it != element}
             case words if words != ["list"]:
                 return self.send(caller, "error: expected add X, remove X or list")
         self.send(caller, sorted(set(self.state.elements.values())))
@@ -57,13 +56,8 @@ class Replica(ovid.Agent):
         kept = {dot: each for dot, each in ours.elements.items()
                 if dot in theirs.elements or not theirs.has_observed(dot) or self.bug}
         added = {dot: each for dot, each in theirs.elements.items() if not ours.has_observed(dot)}
-        self.update(kept | added, {id: max(ours.clock.get(id, 0), theirs.clock.get(id, 0))
-                                   for id in sorted(ours.clock | theirs.clock)})
-
-    def update(self, elements: dict[Dot, str], clock: dict[int, int]) -> None:
-        if State(elements, clock) != self.state:
-            self.state = State(elements, clock)
-            self.checkpoint(self.state)
+        self.state = State(kept | added, {id: max(ours.clock.get(id, 0), theirs.clock.get(id, 0))
+                                          for id in sorted(ours.clock | theirs.clock)})
 
     @staticmethod
     def workload(caller: ovid.Caller) -> Iterator[str]:

@@ -11,7 +11,6 @@ import ovid
 
 Ballot = tuple[int, int]  # a round, and the id of its proposer
 Vote = tuple[Ballot, str]
-Durable = tuple[Ballot, Ballot, Vote | None, str | None]
 
 
 @dataclass
@@ -47,14 +46,13 @@ class Query:
 
 
 class Node(ovid.Agent):
+    ballot: ovid.Durable[Ballot] = (0, 0)  # the last that this node has started
+    promised: ovid.Durable[Ballot] = (0, 0)
+    vote: ovid.Durable[Vote | None] = None
+    chosen: ovid.Durable[str | None] = None
+
     def __init__(self, timeout: float = 0.3, bug: bool = False) -> None:
         self.timeout, self.bug = timeout, bug
-        # Durable:
-        self.ballot: Ballot = (0, 0)  # the last that this node has started
-        self.promised: Ballot = (0, 0)
-        self.vote: Vote | None = None
-        self.chosen: str | None = None
-        # Volatile:
         self.proposal: str | None = None
         self.phase = 0
         self.promises: dict[ovid.Peer, Vote | None] = {}
@@ -62,13 +60,7 @@ class Node(ovid.Agent):
         self.callers: list[ovid.Peer] = []
 
     def on_start(self, saved: ovid.Saved) -> None:
-        if saved.checkpoint:
-            durable: Durable = saved.checkpoint.decode(Durable)
-            self.ballot, self.promised, self.vote, self.chosen = durable
         self.set_timer("retry", self.timeout, 2 * self.timeout)
-
-    def save(self) -> None:
-        self.checkpoint((self.ballot, self.promised, self.vote, self.chosen))
 
     # Proposer
 
@@ -89,7 +81,6 @@ class Node(ovid.Agent):
             return self.send(self.peers, Query())
         self.ballot = (max(self.ballot, self.promised)[0] + 1, self.id)
         self.phase, self.promises, self.accepts = 1, {}, set()
-        self.save()
         self.broadcast(Prepare(self.ballot))
 
     @ovid.on
@@ -117,14 +108,12 @@ class Node(ovid.Agent):
     def prepare(self, m: Prepare, proposer: ovid.Peer) -> None:
         if m.ballot > self.promised:
             self.promised = m.ballot
-            self.save()
             self.send(proposer, Promise(m.ballot, self.vote))
 
     @ovid.on
     def accept(self, m: Accept, proposer: ovid.Peer) -> None:
         if m.ballot >= self.promised:
             self.promised, self.vote = m.ballot, (m.ballot, m.value)
-            self.save()
             self.send(proposer, Accepted(m.ballot))
 
     # Learner
@@ -132,7 +121,6 @@ class Node(ovid.Agent):
     @ovid.on
     def learn(self, m: Chosen) -> None:
         self.chosen = m.value
-        self.save()
         self.send(self.callers, m.value)
         self.callers = []
 

@@ -52,24 +52,13 @@ class Appended:
     index: int  # the last entry that matches, or after a failure the last that may
 
 
-@dataclass
-class Record:
-    """A change of the durable state: `entries` replace the log from `index` on."""
-
-    term: int
-    voted_for: int | None
-    index: int
-    entries: list[Entry]
-
-
 class Server(ovid.Agent):
+    term: ovid.Durable[int] = 0
+    voted_for: ovid.Durable[int | None] = None
+    entries: ovid.Durable[list[Entry]] = [Entry(0, "")]  # a sentinel, so that indexes start at 1
+
     def __init__(self, bug: bool = False) -> None:
         self.bug = bug
-        # Durable:
-        self.term = 0
-        self.voted_for: int | None = None
-        self.entries = [Entry(0, "")]  # a sentinel, so that indexes start at 1
-        # Volatile:
         self.role = "follower"
         self.commit_index = 0
         self.values: dict[str, str] = {}
@@ -79,15 +68,7 @@ class Server(ovid.Agent):
         self.callers: dict[int, ovid.Peer] = {}  # by index
 
     def on_start(self, saved: ovid.Saved) -> None:
-        for each in saved.appended:
-            record = each.decode(Record)
-            self.term, self.voted_for = record.term, record.voted_for
-            self.entries[record.index:] = record.entries
         self.set_timer("election", *ELECTION_TIMEOUT)
-
-    def save(self, changed_from: int | None = None) -> None:
-        index = changed_from or len(self.entries)
-        self.append(Record(self.term, self.voted_for, index, self.entries[index:]))
 
     def on_timer(self, name: Hashable) -> None:
         if name == "election":
@@ -103,7 +84,6 @@ class Server(ovid.Agent):
             self.cancel_timer("heartbeat")
             self.set_timer("election", *ELECTION_TIMEOUT)
         self.role, self.term, self.voted_for = "follower", term, None
-        self.save()
         self.send(self.callers.values(), "outcome unknown")
         self.callers = {}
 
@@ -116,7 +96,6 @@ class Server(ovid.Agent):
     def start_election(self) -> None:
         self.role, self.term, self.voted_for = "candidate", self.term + 1, self.id
         self.votes = set()
-        self.save()
         self.set_timer("election", *ELECTION_TIMEOUT)
         self.send(self.peers, RequestVote(self.term, *self.last()))
         self.vote(Vote(self.term, granted=True), self.id)
@@ -128,7 +107,6 @@ class Server(ovid.Agent):
                    and (m.last_term, m.last_index) >= self.last())
         if granted:
             self.voted_for = candidate
-            self.save()
             self.set_timer("election", *ELECTION_TIMEOUT)
         self.send(candidate, Vote(self.term, granted))
 
@@ -154,7 +132,6 @@ class Server(ovid.Agent):
             return self.send(caller, "error: not the leader")
         self.callers[len(self.entries)] = caller
         self.entries.append(Entry(self.term, command))
-        self.save(len(self.entries) - 1)
         self.advance_commit_index()
 
     def replicate(self) -> None:
@@ -180,7 +157,6 @@ class Server(ovid.Agent):
         end = index + len(m.entries)
         if self.entries[index + 1:end + 1] != m.entries:  # a duplicate must not truncate the log
             self.entries[index + 1:] = m.entries
-            self.save(index + 1)
         self.commit(min(m.commit_index, end))
         self.send(leader, Appended(self.term, True, end))
 

@@ -29,28 +29,19 @@ class Decision:
 
 
 class Coordinator(ovid.Agent):
+    last: ovid.Durable[int] = 0
+    committed: ovid.Durable[set[int]] = set()
+
     def __init__(self) -> None:
-        # Durable:
-        self.last = 0
-        self.committed: set[int] = set()
-        # Volatile, for the undecided transactions:
+        # For the undecided transactions:
         self.callers: dict[int, ovid.Peer] = {}
         self.missing: dict[int, set[ovid.Peer]] = {}  # the participants that have not voted
-
-    def on_start(self, saved: ovid.Saved) -> None:
-        for record in saved.appended:
-            match record.decode(Prepare | Decision):
-                case Prepare(transaction):
-                    self.last = transaction
-                case Decision(transaction):
-                    self.committed.add(transaction)
 
     @ovid.on
     def begin(self, request: str, caller: ovid.Peer) -> None:
         self.last += 1
         self.callers[self.last] = caller
         self.missing[self.last] = set(self.instances("participant"))
-        self.append(Prepare(self.last))
         self.send("participant", Prepare(self.last))
         self.set_timer(self.last, TIMEOUT)
 
@@ -71,7 +62,6 @@ class Coordinator(ovid.Agent):
         self.cancel_timer(transaction)
         if commit:
             self.committed.add(transaction)
-            self.append(Decision(transaction, commit))
         self.send("participant", Decision(transaction, commit))
         self.send(self.callers.pop(transaction), "committed" if commit else "aborted")
 
@@ -82,20 +72,21 @@ class Coordinator(ovid.Agent):
 
 
 class Participant(ovid.Agent):
+    prepared: ovid.Durable[set[int]] = set()
+    committed: ovid.Durable[set[int]] = set()
+    aborted: ovid.Durable[set[int]] = set()
+
     def __init__(self, bug: bool = False) -> None:
         self.bug = bug
-        self.prepared: set[int] = set()
-        self.committed: set[int] = set()
-        self.aborted: set[int] = set()
 
     def on_start(self, saved: ovid.Saved) -> None:
-        for record in saved.appended:
-            self.apply(record.decode(Prepare | Decision))
+        for transaction in sorted(self.prepared):
+            self.set_timer(transaction, TIMEOUT)
 
     @ovid.on
     def prepare(self, m: Prepare, coordinator: ovid.Peer) -> None:
         if m.transaction not in self.prepared | self.committed | self.aborted:
-            yes = self.random.random() < 0.9
+            yes = self.choose([True] * 9 + [False])
             self.record(m if yes else Decision(m.transaction, commit=False))
             self.send(coordinator, Vote(m.transaction, yes))
 
@@ -111,10 +102,6 @@ class Participant(ovid.Agent):
         self.set_timer(name, TIMEOUT)
 
     def record(self, record: Prepare | Decision) -> None:
-        self.append(record)
-        self.apply(record)
-
-    def apply(self, record: Prepare | Decision) -> None:
         if isinstance(record, Prepare):
             self.prepared.add(record.transaction)
             self.set_timer(record.transaction, TIMEOUT)

@@ -1,7 +1,6 @@
 #include "explore/execution.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -17,14 +16,15 @@ using Event = observe::AgentEvent;
 
 constexpr std::size_t kDescribedBytesMax = 200;
 
-/// The first word, which in most protocols is the type of a message.
+}  // namespace
+
 std::string_view type_of(std::string_view text) {
-  const auto is_letter = [](unsigned char each) { return std::isalpha(each) != 0 || each == '_'; };
+  const auto is_letter = [](unsigned char each) {
+    return ((each | 0x20) >= 'a' && (each | 0x20) <= 'z') || each == '_';
+  };
   const auto* const first = std::ranges::find_if(text, is_letter);
   return {first, std::find_if_not(first, text.end(), is_letter)};
 }
-
-}  // namespace
 
 Execution::Execution(const Model& model, std::uint64_t seed, bool traced, const Bounds& bounds)
     : Rules(model, seed),
@@ -32,6 +32,7 @@ Execution::Execution(const Model& model, std::uint64_t seed, bool traced, const 
       invariants_(model),
       state_(initial_state(bounds)),
       schedule_{seed},
+      random_(seed),
       fields_(model.agents.size()) {
   for (Index agent = 0; agent < model.agents.size(); ++agent)
     processes_.emplace_back(model, agent, seed);
@@ -39,14 +40,18 @@ Execution::Execution(const Model& model, std::uint64_t seed, bool traced, const 
 
 bool Execution::take(const Step& step) {
   for (const std::string& text : step.readings)
-    if (const Step reading{step.action, step.subject, text, step.port}; is_exact(reading))
+    if (const Step reading{step.action, step.subject, text, step.port, step.choices};
+        is_exact(reading))
       return take(reading);
   const auto move = find_move(step);
   if (!move) return false;
   const bool substitutes = traced_ && is_message(step.action) && !is_exact(step);
-  if (!make(*move, step.id, step.action == Action::Call && step.id == 0 ? &step.text : nullptr))
+  if (step.action == Action::Crash && state_.left.crashes == 0 && !state_.has_crashed(step.subject))
+    state_.left.crashes = 1;  // the bound only limits the schedulers
+  if (!make(*move, &step.choices, step.id,
+            step.action == Action::Call && step.id == 0 ? &step.text : nullptr))
     return false;
-  substitutions_ += substitutes ? 1 : 0;
+  substitutions_ += substitutes || step.choices != choices_.options() ? 1 : 0;
   return true;
 }
 
@@ -92,6 +97,7 @@ std::optional<MessageId> Execution::find_message(const Step& step) const {
   const bool repeats = !ordered && step.action == Action::Deliver;
   std::optional<MessageId> best;
   int best_score = 0;
+  const std::string_view type = type_of(step.text);
   for (std::size_t i = 0; i < (repeats ? messages_.size() : state_.messages.size()); ++i) {
     const MessageId id = repeats ? static_cast<MessageId>(i) : state_.messages[i];
     const Message& candidate = messages_[id];
@@ -99,8 +105,8 @@ std::optional<MessageId> Execution::find_message(const Step& step) const {
     if (candidate.channel != step.subject || !history.sent || history.lost) continue;
     const std::string shown = step.sender == 0 ? describe(id) : std::string();
     const bool same_text = candidate.text == step.text || (step.sender == 0 && shown == step.text);
-    const bool same_type = type_of(candidate.text) == type_of(step.text) ||
-                           (step.sender == 0 && type_of(shown) == type_of(step.text));
+    const bool same_type =
+        type_of(candidate.text) == type || (step.sender == 0 && type_of(shown) == type);
     const bool same_sender = step.sender != 0 && history.sender == step.sender;
     const int score = 8 * (same_sender && same_type) + 4 * (candidate.text == step.text) +
                       2 * same_text + !history.delivered;
@@ -171,9 +177,15 @@ std::vector<Step> Execution::repeatable() {
   return steps;
 }
 
-bool Execution::make(Move move, std::uint32_t id, const std::string* request) {
+bool Execution::make(Move move, const Options* options, std::uint32_t id,
+                     const std::string* request) {
+  if (is_message(move.action) &&
+      (move.subject >= next_message() || channel_of(move.subject) == kNone))
+    return false;  // a move of another execution
   if (is_message(move.action)) move.subject = oldest_copy(move.subject);
-  if (violation_ || !(request ? state_.started : allows(state_, move))) return false;
+  if (violation_ || !(request ? state_.started && !state_.has_crashed(model_.callers[move.subject])
+                              : allows(state_, move)))
+    return false;
   Step& step = schedule_.steps.emplace_back(request ? Step{move.action, move.subject, *request}
                                                     : described(move));
   step.id = id != 0 || request ? id : last_id_ + 1;
@@ -187,7 +199,10 @@ bool Execution::make(Move move, std::uint32_t id, const std::string* request) {
   const std::size_t first_event = events_.size();
   if (traced_ && (move.action == Action::Connect || move.action == Action::Disconnect))
     trace_link(move);
+  choices_.begin(options ? std::span(*options) : std::span<const std::uint32_t>(),
+                 options ? nullptr : &random_);
   apply(state_, move, request);
+  step.choices = choices_.options();
   for (MessageId each = first_new; traced_ && each < messages_.size(); ++each)
     if (histories_[each].sent) in_flight.push_back(each);
   if (move.action == Action::Deliver) std::erase(state_.messages, move.subject);
@@ -197,9 +212,12 @@ bool Execution::make(Move move, std::uint32_t id, const std::string* request) {
       trace_message(Event::Kind::Lose, each);
   if (first_event < events_.size()) events_[first_event].step = schedule_.steps.size();
   if (first_event < events_.size() && schedule_.cycle == schedule_.steps.size() - 1)
-    events_.insert(events_.begin() + static_cast<std::ptrdiff_t>(first_event) + 1,
-                   {Event::Kind::Note, events_[first_event].agent, {}, "the cycle begins here"});
+    events_.insert(events_.begin() + static_cast<std::ptrdiff_t>(first_event),
+                   {Event::Kind::Fault, {}, "cycle", "the steps below repeat for ever"});
   if (crashes_forever_) fail("an agent crashes again after each restart", {});
+  for (const std::string& name : std::exchange(model_.newly_held, {}))
+    model_.coverage.examples[name] = text_of(model_, schedule_);
+  if (on_move) on_move(move);
   return true;
 }
 
@@ -214,14 +232,28 @@ void Execution::fail(std::string why, const std::string& agent) {
   violation_ = std::move(why);
 }
 
+void Execution::show_agents() {
+  std::vector<const Process*> started;
+  started.reserve(processes_.size());
+  for (const Process& each : processes_) started.push_back(each.starts() > 0 ? &each : nullptr);
+  invariants_.show(started);
+}
+
+bool Execution::is_orphan(MessageId id) const {
+  const Index sender = model_.channels[channel_of(id)].from;
+  return processes_[sender].starts() != histories_[id].starts || state_.has_crashed(sender);
+}
+
 const Rules::Output* Execution::run(State& state, Index agent, const Input& input) {
   if (violation_) return nullptr;
   const std::string& name = model_.agents[agent].name;
   if (traced_ && input.kind != Input::Kind::Reach) trace_input(agent, input);
-  const Performed performed = perform(processes_[agent], input, state.now);
+  const std::size_t first_choice = choices_.options().size();
+  const Performed performed = perform(processes_[agent], input, state.now, choices_);
+  if (invariants_.inspect()) show_agents();
   digest_ = performed.step.digest(digest_);
   output_ = output_of(performed);
-  if (traced_) trace_effects(performed, input);
+  if (traced_ && !performed.stops) trace_effects(performed, input, first_choice);
   if (performed.failed()) {
     fail(fmt::format("agent {} at \"{}\": {}", name, describe(agent, input),
                      performed.step.failure.empty() ? "crashed" : performed.step.failure),
@@ -242,6 +274,7 @@ MessageId Execution::add_message(Message message) {
 }
 
 void Execution::sent(MessageId id, bool lost) {
+  histories_[id].starts = processes_[model_.channels[channel_of(id)].from].starts();
   histories_[id].sent = true;
   histories_[id].lost = lost;
   if (traced_) trace_message(Event::Kind::Send, id);
@@ -269,6 +302,8 @@ void Execution::trace_input(Index agent, const Input& input) {
   const Process& stepped = processes_[agent];
   if (input.kind == Input::Kind::Start) {
     events_.push_back({Event::Kind::Start, actor.name});
+  } else if (input.kind == Input::Kind::Stop) {
+    events_.push_back({Event::Kind::Crash, actor.name, {}, "permanently"});
   } else if (input.kind == Input::Kind::Timer) {
     events_.push_back({Event::Kind::Timer, actor.name, {}, stepped.timers()[input.subject].name});
   } else if (const Message& arrived = messages_[input.subject]; arrived.channel == kNone) {
@@ -281,12 +316,17 @@ void Execution::trace_input(Index agent, const Input& input) {
   }
 }
 
-void Execution::trace_effects(const Performed& performed, const Input& input) {
+void Execution::trace_effects(const Performed& performed, const Input& input,
+                              std::size_t first_choice) {
   using Kind = cluster::Operation::Kind;
   const std::string& name = model_.agents[performed.agent].name;
   const agent::Describing& describing = processes_[performed.agent].describing();
   agent::Describing::Fields fields = describing.describe_fields();
   const std::size_t before = events_.size();
+  for (std::size_t i = first_choice; i < choices_.options().size(); ++i)
+    events_.push_back(
+        {Event::Kind::Note, name, "chooses",
+         fmt::format("option {} of {}", choices_.options()[i] + 1, choices_.counts()[i])});
   for (const auto& [field, value] : cluster::changed_fields(fields_[performed.agent], fields))
     events_.push_back({Event::Kind::Change, name, field, value});
   fields_[performed.agent] = std::move(fields);
@@ -313,7 +353,8 @@ void Execution::trace_timer(const Move& move) {
   const Timer& fired = processes_[move.subject].timers()[move.timer];
   for (Index agent = 0; agent < processes_.size(); ++agent)
     for (const Timer& other : processes_[agent].timers())
-      if (early_timer_.empty() && other.latest < fired.earliest)
+      if (early_timer_.empty() && !(model_.orders_timers && agent == move.subject) &&
+          other.latest < fired.earliest)
         early_timer_ =
             fmt::format("timer {} of {} fires early: timer {} of {} is due before it", fired.name,
                         model_.agents[move.subject].name, other.name, model_.agents[agent].name);

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -15,6 +16,9 @@
 #include "explore/rules.hpp"
 
 namespace ovid::explore {
+
+/// The first word, which in most protocols is the type of a message.
+std::string_view type_of(std::string_view text);
 
 class Execution final : public Rules {
  public:
@@ -36,10 +40,20 @@ class Execution final : public Rules {
   void lift_bounds() { state_.left = {}; }
   /// Runs the final checks. No step may follow.
   void finish(FinalChecks which);
+  /// No step may follow.
+  std::vector<CheckStatus> statuses() const { return invariants_.statuses(); }
 
   // The same for schedulers, without the cost of texts.
   void add_moves(std::vector<Move>& moves) { Rules::add_moves(state_, moves); }
-  bool make(const Move& move) { return make(move, 0, nullptr); }
+  /// Without `options`, the agents' choices are random.
+  bool make(const Move& move, const Options* options = nullptr) {
+    return make(move, options, 0, nullptr);
+  }
+  void seed_choices(std::uint64_t seed) { random_ = sim::SeededRandom(seed); }
+  /// Whether its sender has restarted or crashed since.
+  bool is_orphan(MessageId id) const;
+  /// Called after each step; may be empty.
+  std::function<void(const Move&)> on_move;
   /// A schedule cannot tell equal messages apart, so a move takes the oldest that is in flight.
   MessageId oldest_copy(MessageId id) const;
 
@@ -57,18 +71,19 @@ class Execution final : public Rules {
   const std::vector<observe::AgentEvent>& events() const { return events_; }
   /// The first timer that has overtaken one that was certain to be due before it; may be empty.
   const std::string& early_timer() const { return early_timer_; }
-  /// How often take() has used another message than the step names.
+  /// How often take() has used another message or choice than the step names.
   std::size_t substitutions() const { return substitutions_; }
 
  private:
   struct History {
     std::uint32_t sender = 0;  // Step::id
+    std::uint64_t starts = 0;  // of the sender
     bool sent = false;
     bool lost = false;
     bool delivered = false;
   };
 
-  bool make(Move move, std::uint32_t id, const std::string* request);
+  bool make(Move move, const Options* options, std::uint32_t id, const std::string* request);
   std::optional<Move> find_move(const Step& step) const;
   /// Whether the step is possible with precisely its text; for a call, that of the workload.
   bool is_exact(const Step& step);
@@ -78,6 +93,7 @@ class Execution final : public Rules {
   std::string describe(Index agent, const Input& input) const;
   Step described(const Move& move);
 
+  void show_agents();
   const Output* run(State& state, Index agent, const Input& input) override;
   const std::vector<Timer>& timers(const State& state, Index agent) const override;
   MessageId add_message(Message message) override;
@@ -85,7 +101,7 @@ class Execution final : public Rules {
 
   void trace_link(const Move& move);
   void trace_input(Index agent, const Input& input);
-  void trace_effects(const Performed& performed, const Input& input);
+  void trace_effects(const Performed& performed, const Input& input, std::size_t first_choice);
   void trace_message(observe::AgentEvent::Kind kind, MessageId id);
   void trace_timer(const Move& move);
 
@@ -96,6 +112,7 @@ class Execution final : public Rules {
   Schedule schedule_;
   std::vector<History> histories_;  // by message
   Output output_;
+  sim::SeededRandom random_;
   std::uint32_t last_id_ = 0;
   std::uint64_t digest_ = 0;
   std::optional<std::string> violation_;

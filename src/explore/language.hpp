@@ -9,6 +9,8 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "ovid/agent/agent.hpp"
 #include "ovid/agent/explore.hpp"
@@ -34,11 +36,36 @@ struct Judgement {
 /// Selects final checks by what they say of further calls; see agent::SearchConditions.
 enum class FinalChecks : std::uint8_t { All, ForbiddingCalls, Undeclared };
 
-/// A second base class of Promises whose final checks may differ in that.
+/// One check in one state, for people.
+struct CheckStatus {
+  std::string kind;
+  std::string name;
+  std::string status;
+
+  bool operator==(const CheckStatus&) const = default;
+};
+
+/// A field of an agent, as far as the novelty of a state depends on it.
+struct Field {
+  enum class Kind : std::uint8_t { Symbol, Number, List };
+  std::uint64_t name = 0;  ///< its base::text_hash
+  Kind kind = Kind::Symbol;
+  std::int64_t value = 0;              ///< a hash, the number, or the length
+  std::vector<std::uint64_t> items{};  ///< hashes of the first kFieldItemsMax
+};
+inline constexpr std::size_t kFieldItemsMax = 16;
+/// Words such as "leader" differ; all other texts are data, and only differ from the empty one.
+std::int64_t symbol_of(std::string_view text);
+
+/// A second base class of Promises that stand for several checks of a language.
 class MixedChecks {
  public:
   virtual ~MixedChecks() = default;
-  /// Drops the final checks that say something else.
+  /// The agent has stopped for good.
+  virtual void remove_agent(std::uint16_t agent) = 0;
+  /// No step may follow.
+  virtual std::vector<CheckStatus> statuses() = 0;
+  /// Drops the final checks that say something else of further calls.
   virtual void keep_only(std::optional<bool> allows_further_calls) = 0;
 };
 
@@ -47,10 +74,10 @@ class Language {
  public:
   virtual ~Language() = default;
 
-  /// Like fork(2).
-  virtual int fork_process() = 0;
-  /// By name, whether each `sometimes` check has held in this process.
-  virtual std::map<std::string, bool> sometimes() = 0;
+  /// From now on, tells Model::note_sometimes when each `sometimes` check first holds.
+  virtual void watch_sometimes(const Model& model) = 0;
+  /// False for an agent of another language.
+  virtual bool read_fields(const agent::Agent& agent, std::vector<Field>& fields) = 0;
 
   // For an exhaustive search.
   /// Forgets any earlier search, and turns searching on.

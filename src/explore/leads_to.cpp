@@ -34,9 +34,9 @@ class FairActions {
   }
 
   /// Makes the move. The caller sets the ends of the edge.
-  FairGraph::Edge take(State& state, const Move& move, const std::string* request = nullptr) {
+  FairGraph::Edge take(State& state, const Move& move, const Step* step = nullptr) {
     FairGraph::Edge edge{.action = action_of(state, move)};
-    std::vector<MessageId> sent = space_.advance(state, move, request);
+    std::vector<MessageId> sent = space_.advance(state, move, step);
     if (is_lossy_) edge.sent = std::move(sent);
     if (is_lossy_ && move.action == Action::Deliver) edge.delivered = move.subject;
     return edge;
@@ -127,8 +127,9 @@ class PendingStates {
         result_.cut_by.insert("--depth");
       else if (move.action == Action::Timer && state.left.timers == 0)
         result_.cut_by.insert("--timers");
-      else if (!follow(node, state, move))
-        result_.cut_by.insert("a constraint");
+      else
+        for (std::optional each = move; each; each = space_.alternative(*each))
+          if (!follow(node, state, *each)) result_.cut_by.insert("a constraint");
     }
   }
 
@@ -200,7 +201,7 @@ LassoVerdict judge_lasso(StateSpace& space, const Schedule& lasso) {
     const auto move = move_for(space, state, step);
     if (!move) return {false, fmt::format("step {} does not repeat", i + 1)};
     const auto edge = static_cast<Index>(path.edges.size());
-    path.edges.push_back(actions.take(state, *move, &step.text));
+    path.edges.push_back(actions.take(state, *move, &step));
     path.edges.back().to = edge + 1;
     path.enabled.push_back(actions.enabled(state));
     const bool is_in_cycle = i >= lasso.cycle;

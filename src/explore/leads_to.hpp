@@ -27,9 +27,11 @@ class StateSpace {
   /// With the timers that the bound forbids.
   virtual std::vector<Move> moves(const State& state) = 0;
   virtual Step step_for(const State& state, const Move& move) = 0;
-  /// Like Rules::apply. Returns the messages that have entered the network.
-  virtual std::vector<MessageId> advance(State& state, const Move& move,
-                                         const std::string* request) = 0;
+  /// Returns the messages that have entered the network. A step overrides the move's request and
+  /// choices.
+  virtual std::vector<MessageId> advance(State& state, const Move& move, const Step* step) = 0;
+  /// After advance(): the same move with its next combination of choices.
+  virtual std::optional<Move> alternative(const Move& move) = 0;
   virtual bool is_expanded(StateSet::Position position) const = 0;
   virtual Schedule path_to(StateSet::Position position) = 0;
 };

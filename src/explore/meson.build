@@ -1,13 +1,18 @@
 explore_files = files(
+  'deadlines.cpp',
   'execution.cpp',
   'fairness.cpp',
+  'guide.cpp',
   'leads_to.cpp',
   'model.cpp',
+  'novelty.cpp',
   'process.cpp',
+  'rounds.cpp',
   'rules.cpp',
   'schedule.cpp',
   'search.cpp',
   'shrink.cpp',
   'state_set.cpp',
+  'transitions.cpp',
   'walk.cpp',
 )

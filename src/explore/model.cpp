@@ -15,6 +15,7 @@ namespace ovid::explore {
 
 void Coverage::add(const Coverage& other) {
   for (const auto& [name, held] : other.sometimes) sometimes[name] |= held;
+  examples.insert(other.examples.begin(), other.examples.end());
   has_acted |= other.has_acted;
   has_called |= other.has_called;
   has_replied |= other.has_replied;
@@ -69,6 +70,17 @@ Index Model::channel_between(Index from, Index to) const {
   for (const Index channel : agents[from].channels)
     if (channels[channel].to == to) return channel;
   return kNone;
+}
+
+void Model::watch_sometimes() const {
+  for (auto& [name, held] : coverage.sometimes) held = false;
+  if (language) language->watch_sometimes(*this);
+}
+
+void Model::note_sometimes(const std::string& name, bool holds) const {
+  bool& held = coverage.sometimes[name];
+  if (holds && !held && !coverage.examples.contains(name)) newly_held.push_back(name);
+  held |= holds;
 }
 
 Index Model::add_channel(Index from, Index to) {

@@ -58,10 +58,12 @@ struct Coverage {
   /// The first failure of a FinalChecks::Undeclared that only further calls have cured.
   std::string needed_calls{};
   bool has_acted = false;  ///< an agent has got a message, a call or a timer
+  /// By name, the file of the first schedule in which a condition of `sometimes` has held.
+  std::map<std::string, std::string> examples{};
 
   static auto fields(auto& self) {
     return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
-                    self.needed_calls, self.has_acted);
+                    self.needed_calls, self.has_acted, self.examples);
   }
   void add(const Coverage& other);
 };
@@ -76,6 +78,9 @@ class Model {
   /// kNone if there is none.
   Index agent_named(std::string_view name) const;
   Index channel_between(Index from, Index to) const;
+  /// Forgets which `sometimes` checks have held, but not their examples.
+  void watch_sometimes() const;
+  void note_sometimes(const std::string& name, bool holds) const;
 
   const config::Configuration grid;
   const sim::Delivery network;
@@ -83,10 +88,13 @@ class Model {
   std::vector<Channel> channels;
   std::vector<Index> callers;  ///< the agent of each
   Language* language = nullptr;
+  bool orders_timers = false;  ///< those of one agent fire in an order that their durations allow
 
   /// Called before each step of an agent; may be empty.
   std::function<void()> on_step;
   mutable Coverage coverage;
+  /// The `sometimes` checks that have first held in the current move, and need it as an example.
+  mutable std::vector<std::string> newly_held;
 
  private:
   Index add_channel(Index from, Index to);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -56,7 +57,7 @@ Process::Process(const Model& model, Index agent, std::uint64_t seed, std::uint6
       variant_(variant),
       instance_(model.agents[agent].plan, &model.agents[agent].factory, [](std::string_view) {}) {}
 
-Performed Process::start(base::Duration now) {
+Performed Process::start(base::Duration now, cluster::Chooser& chooser) {
   struct Saved {
     cluster::Image image;
     std::vector<std::string_view> appended{};
@@ -70,22 +71,35 @@ Performed Process::start(base::Duration now) {
                            cluster::kLevels.max,
                            script_obstacle != nullptr && script_obstacle().has_value()};
   timers_.clear();
-  Performed done{index_, boot.event(saved->appended), instance_.run(boot, time_at(now)), saved};
+  if (model_.orders_timers) deadlines_.emplace();
+  Performed done{index_, boot.event(saved->appended), instance_.run(boot, time_at(now), &chooser),
+                 saved};
   perform(done.step, now);
   return done;
 }
 
-Performed Process::run(const agent::Event& event, base::Duration now) {
+Performed Process::run(const agent::Event& event, base::Duration now, cluster::Chooser& chooser) {
   if (model_.on_step) model_.on_step();
-  if (const auto* fired = std::get_if<agent::Timer>(&event))
+  if (const auto* fired = std::get_if<agent::Timer>(&event)) {
     std::erase_if(timers_, [&](const Timer& each) { return each.id == fired->id; });
-  Performed done{index_, event, instance_.run(event, time_at(now))};
+    if (deadlines_) deadlines_->fire(fired->id);
+  }
+  Performed done{index_, event, instance_.run(event, time_at(now), &chooser)};
   perform(done.step, now);
   return done;
+}
+
+Performed Process::stop() {
+  instance_.discard();
+  timers_.clear();
+  has_stopped_ = true;
+  ++steps_;
+  return {.agent = index_, .stops = true};
 }
 
 void Process::perform(const cluster::Step& step, base::Duration now) {
   using Kind = cluster::Operation::Kind;
+  ++steps_;
   for (const cluster::Operation& each : step.operations) {
     if (each.kind == Kind::Checkpoint) disk_ = {.has_checkpoint = true};
     if (each.kind == Kind::Checkpoint || each.kind == Kind::Append)
@@ -93,11 +107,16 @@ void Process::perform(const cluster::Step& step, base::Duration now) {
     if (each.kind != Kind::Timer && each.kind != Kind::Cancel) continue;
     const agent::TimerId id{static_cast<std::uint32_t>(each.id)};
     std::erase_if(timers_, [&](const Timer& timer) { return timer.id == id; });
-    if (each.kind == Kind::Timer)
-      timers_.push_back({{}, id, now + base::Duration(each.min), now + base::Duration(each.max)});
+    if (deadlines_) deadlines_->cancel(id);
+    if (each.kind == Kind::Cancel) continue;
+    if (deadlines_) deadlines_->set(id, base::Duration(each.min), base::Duration(each.max));
+    timers_.push_back({{}, id, now + base::Duration(each.min), now + base::Duration(each.max)});
   }
   if (step.end != cluster::Step::End::Normal) timers_.clear();
   if (!timers_.empty() && timers_.back().name.empty()) name_timers(now);
+  if (!deadlines_) return;
+  deadlines_->wait();
+  for (Timer& timer : timers_) timer.may_fire = deadlines_->may_fire(timer.id);
 }
 
 void Process::name_timers(base::Duration now) {
@@ -121,6 +140,7 @@ const agent::Describing& Process::describing() const {
 }
 
 std::optional<std::string> Process::comparable_state() const {
+  if (has_stopped_) return fmt::format("{} stopped", index_);
   std::optional<std::string> own;
   if (const auto* comparable = dynamic_cast<const agent::Comparable*>(agent())) {
     own = comparable->comparable_state();
@@ -135,6 +155,12 @@ std::optional<std::string> Process::comparable_state() const {
       fmt::format("{} {} {} {} ", index_, starts_, timers_.size(), disk_.has_checkpoint);
   for (const Timer& timer : timers_)
     add_part(state, fmt::format("{} {}", timer.due.count(), timer.name));
+  if (deadlines_) {
+    std::vector<agent::TimerId> ids;
+    ids.reserve(timers_.size());
+    for (const Timer& timer : timers_) ids.push_back(timer.id);
+    add_part(state, deadlines_->comparable_state(ids));
+  }
   add_part(state, *own);
   if (const auto* peer = dynamic_cast<const agent::PeerAgent*>(agent()))
     for (const auto& [route, messages] : peer->held_messages()) {
@@ -152,16 +178,51 @@ Invariants::Invariants(const Model& model) : model_(model) {
     by_agent_.push_back(at->second.get());
   }
   std::erase_if(by_type_, [](const auto& each) { return !each.second; });
+  for (const auto& [type, promises] : by_type_) {
+    conditions_[promises.get()] = dynamic_cast<agent::SearchConditions*>(promises.get());
+    if (auto* inspector = dynamic_cast<agent::Inspector*>(promises.get()))
+      inspectors_.push_back(inspector);
+  }
+}
+
+void Invariants::show(const std::vector<const Process*>& processes) {
+  have_all_started_ = std::ranges::count(processes, nullptr) == 0;
+  agent::Inspector::Agents agents;
+  for (Index i = 0; i < processes.size(); ++i)
+    if (processes[i] && processes[i]->agent())
+      agents[model_.agents[i].name] = processes[i]->agent();
+  for (agent::Inspector* each : inspectors_) each->show(agents);
+}
+
+const agent::SearchConditions* Invariants::conditions_of(const agent::Promises* promises) const {
+  const bool waits = !have_all_started_ && std::ranges::count(inspectors_, promises) > 0;
+  return waits ? nullptr : conditions_.at(promises);
+}
+
+void Invariants::note_sometimes(const agent::Promises* promises) const {
+  if (const auto* conditions = conditions_of(promises))
+    for (const auto& [name, holds] : conditions->sometimes()) model_.note_sometimes(name, holds);
 }
 
 std::optional<std::string> Invariants::observe(const Performed& performed) {
-  agent::Promises* const promises = by_agent_[performed.agent];
-  if (!promises) return std::nullopt;
-  box::show_step(*promises, model_.agents[performed.agent].id, performed.event, performed.step);
-  if (const auto* conditions = dynamic_cast<const agent::SearchConditions*>(promises))
-    for (const auto& [name, holds] : conditions->sometimes())
-      model_.coverage.sometimes[name] |= holds;
-  return promises->violation();
+  if (agent::Promises* const promises = by_agent_[performed.agent]) {
+    const config::PhysicalId id = model_.agents[performed.agent].id;
+    if (!performed.stops)
+      box::show_step(*promises, id, performed.event, performed.step);
+    else if (auto* mixed = dynamic_cast<MixedChecks*>(promises))
+      mixed->remove_agent(id.value);
+    else if (auto* conditions = conditions_.at(promises))
+      conditions->crashed_permanently(id.value);
+    note_sometimes(promises);
+    if (promises->violation()) return promises->violation();
+  }
+  if (!have_all_started_) return std::nullopt;
+  for (agent::Inspector* each : inspectors_) {
+    each->check();
+    note_sometimes(each);
+    if (each->violation()) return each->violation();
+  }
+  return std::nullopt;
 }
 
 std::optional<std::string> Invariants::finish(FinalChecks which) {
@@ -177,8 +238,8 @@ std::optional<std::string> Invariants::finish(FinalChecks which) {
 }
 
 bool Invariants::in_bounds() const {
-  return std::ranges::all_of(by_type_, [](const auto& each) {
-    const auto* conditions = dynamic_cast<const agent::SearchConditions*>(each.second.get());
+  return std::ranges::all_of(by_type_, [this](const auto& each) {
+    const auto* conditions = conditions_of(each.second.get());
     return !conditions || conditions->in_bounds();
   });
 }
@@ -186,9 +247,38 @@ bool Invariants::in_bounds() const {
 Properties Invariants::leads_to() const {
   Properties all;
   for (const auto& [type, promises] : by_type_)
-    if (const auto* conditions = dynamic_cast<const agent::SearchConditions*>(promises.get()))
+    if (const auto* conditions = conditions_of(promises.get()))
       for (const auto& [name, holds] : conditions->leads_to())
         all[fmt::format("{} ({})", name, type)] = holds;
+  return all;
+}
+
+std::vector<CheckStatus> Invariants::statuses() const {
+  std::vector<CheckStatus> all;
+  bool has_mixed = false;  // those of all kinds share their checks
+  for (const auto& [type, promises] : by_type_) {
+    if (auto* mixed = dynamic_cast<MixedChecks*>(promises.get())) {
+      if (!std::exchange(has_mixed, true))
+        std::ranges::move(mixed->statuses(), std::back_inserter(all));
+      continue;
+    }
+    all.push_back(
+        {"invariant", promises->invariant_names(), promises->violation() ? "violated" : "holds"});
+    if (!have_all_started_) continue;
+    if (auto* liveness = dynamic_cast<agent::Liveness*>(promises.get()))
+      all.push_back(
+          {"eventually", liveness->liveness_names(), liveness->eventually() ? "not yet" : "holds"});
+    if (const auto* conditions = conditions_of(promises.get());
+        conditions && !conditions->in_bounds())
+      all.push_back({"constraint", type, "exceeded"});
+  }
+  for (const auto& [name, holds] : leads_to())
+    all.push_back({"leads-to", name,
+                   holds.q   ? "Q holds"
+                   : holds.p ? "only P holds"
+                             : "neither holds"});
+  for (const auto& [name, held] : model_.coverage.sometimes)
+    all.push_back({"sometimes", name, held ? "has held" : "not yet"});
   return all;
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/machine/instance.hpp"
+#include "explore/deadlines.hpp"
 #include "explore/model.hpp"
 #include "ovid/agent/describe.hpp"
 
@@ -23,6 +24,7 @@ struct Timer {
   base::Duration earliest{};
   base::Duration latest{};
   base::Duration due{};  ///< drawn between the two
+  bool may_fire = true;  ///< see Model::orders_timers
 };
 
 /// A step of an agent.
@@ -31,6 +33,7 @@ struct Performed {
   agent::Event event{};
   cluster::Step step{};
   std::shared_ptr<const void> saved{};  ///< owns what a Start refers to
+  bool stops = false;                   ///< instead of an event, the agent has crashed for good
 
   /// An exception, a breach of the contract, or a crash during the start.
   bool failed() const;
@@ -43,13 +46,17 @@ class Process {
   Process(const Process&) = delete;
 
   /// Starts or restarts the agent from what it has saved.
-  Performed start(base::Duration now);
+  Performed start(base::Duration now, cluster::Chooser& chooser);
   /// The result borrows what the event borrows.
-  Performed run(const agent::Event& event, base::Duration now);
+  Performed run(const agent::Event& event, base::Duration now, cluster::Chooser& chooser);
+  /// Ends the agent for good.
+  Performed stop();
 
-  /// Null before the start, and after one that has failed.
+  /// Null before the start, after one that has failed, and after stop().
   const agent::Agent* agent() const { return instance_.agent(); }
   const agent::Describing& describing() const;
+  std::uint64_t starts() const { return starts_; }
+  std::uint64_t steps() const { return steps_; }
   /// Sorted by name.
   const std::vector<Timer>& timers() const { return timers_; }
   /// Equal for processes of one agent that will behave alike; nullopt if that is unknown.
@@ -66,7 +73,10 @@ class Process {
   cluster::Instance instance_;
   cluster::Image disk_;
   std::vector<Timer> timers_;
+  std::optional<Deadlines> deadlines_;  // if the model orders timers
   std::uint64_t starts_ = 0;
+  std::uint64_t steps_ = 0;
+  bool has_stopped_ = false;
 };
 
 /// The agent::Promises of all kinds, for one schedule.
@@ -75,20 +85,33 @@ class Invariants {
   explicit Invariants(const Model& model);
 
   bool empty() const { return by_type_.empty(); }
+  /// Whether one is an agent::Inspector. Then show() must precede each observe().
+  bool inspect() const { return !inspectors_.empty(); }
+  /// By agent; null before its start.
+  void show(const std::vector<const Process*>& processes);
   /// These return the first violation.
   std::optional<std::string> observe(const Performed& performed);
   std::optional<std::string> finish(FinalChecks which = FinalChecks::All);
 
   bool in_bounds() const;
   Properties leads_to() const;
+  /// No step may follow.
+  std::vector<CheckStatus> statuses() const;
   std::optional<std::string> comparable_state() const;
   /// Null if the agent's kind has none.
   agent::Promises* of(Index agent) const { return by_agent_[agent]; }
 
  private:
+  /// Null if it has none, or reads agents that have yet to start.
+  const agent::SearchConditions* conditions_of(const agent::Promises* promises) const;
+  void note_sometimes(const agent::Promises* promises) const;
+
   const Model& model_;
   std::map<std::string, std::unique_ptr<agent::Promises>> by_type_;
   std::vector<agent::Promises*> by_agent_;
+  std::vector<agent::Inspector*> inspectors_;
+  std::map<const agent::Promises*, agent::SearchConditions*> conditions_;  // only for lookups
+  bool have_all_started_ = true;
 };
 
 }  // namespace ovid::explore

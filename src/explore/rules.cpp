@@ -61,18 +61,23 @@ bool Rules::allows(const State& state, const Move& move) {
     case Action::Lose:
       return !ordered && std::ranges::binary_search(state.messages, move.subject);
     case Action::Call:
-      return state.left.calls > 0 &&
+      return state.left.calls > 0 && !state.has_crashed(model_.callers[move.subject]) &&
              workloads().request(move.subject, state.callers[move.subject].calls) != nullptr;
     case Action::Timer:
-      return state.left.timers > 0 && move.timer < timers(state, move.subject).size();
+      return state.left.timers > 0 && move.timer < timers(state, move.subject).size() &&
+             timers(state, move.subject)[move.timer].may_fire;
     case Action::Restart:
-      return state.left.restarts > 0;
+      return state.left.restarts > 0 && !state.has_crashed(move.subject);
+    case Action::Crash:
+      return state.left.crashes > 0 && !state.has_crashed(move.subject);
     case Action::Disconnect:
       return state.links[move.subject] == Link::Stale ||
              (state.links[move.subject] == Link::Up && state.left.disconnects > 0);
     case Action::Connect:
       return state.links[move.subject] == Link::Invited ||
              (state.links[move.subject] == Link::Down &&
+              !state.has_crashed(model_.channels[move.subject].from) &&
+              !state.has_crashed(model_.channels[move.subject].to) &&
               (!ordered || !is_up(state.links[model_.channels[move.subject].reverse])));
   }
   return false;
@@ -98,9 +103,12 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves) {
   for (Index caller = 0; caller < state.callers.size(); ++caller)
     if (state.callers[caller].port == 0) offer({Action::Call, caller});
   for (Index agent = 0; agent < state.agents.size(); ++agent) {
-    const std::size_t count = state.left.timers > 0 ? timers(state, agent).size() : 0;
-    for (std::uint32_t i = 0; i < count; ++i) moves.push_back({Action::Timer, agent, i});
+    if (state.has_crashed(agent)) continue;
+    const std::vector<Timer>& own = timers(state, agent);
+    for (std::uint32_t i = 0; state.left.timers > 0 && i < own.size(); ++i)
+      if (own[i].may_fire) moves.push_back({Action::Timer, agent, i});
     if (state.left.restarts > 0) moves.push_back({Action::Restart, agent});
+    if (state.left.crashes > 0) moves.push_back({Action::Crash, agent});
   }
   if (all_up && state.left.disconnects == 0) return;
   for (Index channel = 0; channel < state.links.size(); ++channel)
@@ -131,6 +139,9 @@ void Rules::apply(State& state, const Move& move, const std::string* request) {
     case Action::Restart:
       spend(state.left.restarts);
       return restart(state, move.subject);
+    case Action::Crash:
+      spend(state.left.crashes);
+      return crash(state, move.subject);
     case Action::Disconnect:
       if (state.links[move.subject] == Link::Up) spend(state.left.disconnects);
       leave_session(state, move.subject);
@@ -157,6 +168,7 @@ Step Rules::step_of(const State& state, const Move& move) {
     case Action::Start:
     case Action::StartDisconnected:
     case Action::Restart:
+    case Action::Crash:
     case Action::Disconnect:
     case Action::Connect:
       break;
@@ -229,8 +241,17 @@ void Rules::restart(State& state, Index agent) {
   for (const Index channel : actor.channels) leave_session(state, channel);
   step(state, agent, {});
   if (model_.network == sim::Delivery::Ordered) return;
-  for (const Index channel : actor.channels) state.links[channel] = Link::Up;
+  for (const Index channel : actor.channels)
+    if (!state.has_crashed(model_.channels[channel].to)) state.links[channel] = Link::Up;
   tell_reach(state, agent, kNone);
+}
+
+/// Each peer learns of it by a disconnect. Until then, what the agent has sent may arrive.
+void Rules::crash(State& state, Index agent) {
+  state.crashed.insert(std::ranges::lower_bound(state.crashed, agent), agent);
+  for (const Index caller : model_.agents[agent].callers) state.callers[caller].port = 0;
+  for (const Index channel : model_.agents[agent].channels) leave_session(state, channel);
+  step(state, agent, {Input::Kind::Stop});
 }
 
 void Rules::connect(State& state, Index channel) {
@@ -249,7 +270,9 @@ void Rules::connect(State& state, Index channel) {
 /// What this side has sent may still arrive, until the other side leaves too.
 void Rules::leave_session(State& state, Index channel) {
   const Index reverse = model_.channels[channel].reverse;
-  if (model_.network == sim::Delivery::Ordered) {
+  if (model_.network == sim::Delivery::Ordered ||
+      state.has_crashed(model_.channels[channel].from) ||
+      state.has_crashed(model_.channels[channel].to)) {
     drop_messages(state, reverse);
     if (state.links[reverse] == Link::Up) state.links[reverse] = Link::Stale;
   }
@@ -272,28 +295,32 @@ void Rules::tell_reach(State& state, Index agent, Index channel) {
   }
 }
 
-Performed Rules::perform(Process& process, const Input& input, base::Duration now) const {
+Performed Rules::perform(Process& process, const Input& input, base::Duration now,
+                         Choices& choices) const {
   switch (input.kind) {
     case Input::Kind::Start:
       break;
+    case Input::Kind::Stop:
+      return process.stop();
     case Input::Kind::Message: {
       const Message& message = messages_[input.subject];
       if (message.channel == kNone && message.port == kTerminalPort)
-        return process.run(agent::Line{agent::kTerminal, message.text}, now);
-      return process.run(agent::Delivery{{message.port}, message.text}, now);
+        return process.run(agent::Line{agent::kTerminal, message.text}, now, choices);
+      return process.run(agent::Delivery{{message.port}, message.text}, now, choices);
     }
     case Input::Kind::Timer:
-      return process.run(agent::Timer{process.timers().at(input.subject).id}, now);
+      return process.run(agent::Timer{process.timers().at(input.subject).id}, now, choices);
     case Input::Kind::Reach:
       return process.run(agent::Reach{{static_cast<std::uint16_t>(input.subject)},
                                       static_cast<int>(input.reached)},
-                         now);
+                         now, choices);
   }
-  return process.start(now);
+  return process.start(now, choices);
 }
 
 Rules::Output Rules::output_of(const Performed& performed) {
   using Kind = cluster::Operation::Kind;
+  if (performed.stops) return {};
   const auto& routes = model_.agents[performed.agent].routes;
   model_.coverage.has_acted |= !std::holds_alternative<agent::Start>(performed.event) &&
                                !std::holds_alternative<agent::Reach>(performed.event);

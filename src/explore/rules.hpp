@@ -3,6 +3,7 @@
 // The transition system: which moves a state allows, and what they do. An Execution runs it on live
 // agents, and the exhaustive search on numbers that stand for their states.
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <deque>
@@ -23,6 +24,7 @@ struct Bounds {
   std::uint32_t timers = kUnbounded;
   std::uint32_t restarts = kUnbounded;
   std::uint32_t disconnects = kUnbounded;
+  std::uint32_t crashes = 0;
 };
 
 using MessageId = std::uint32_t;
@@ -62,7 +64,9 @@ struct State {
   /// Ordered network: by channel, then oldest first. Unreliable network: a sorted set, from which a
   /// delivery removes nothing.
   std::vector<MessageId> messages{};
+  std::vector<Index> crashed{};  ///< for good; sorted
 
+  bool has_crashed(Index agent) const { return std::ranges::binary_search(crashed, agent); }
   bool all_links_up() const {
     return links.empty() || (links.front() == Link::Up &&
                              std::memcmp(links.data(), links.data() + 1, links.size() - 1) == 0);
@@ -71,8 +75,9 @@ struct State {
 
 struct Move {
   Action action = Action::Start;
-  Index subject = 0;        ///< the message, caller, agent or channel
-  std::uint32_t timer = 0;  ///< its position among the agent's timers
+  Index subject = 0;          ///< the message, caller, agent or channel
+  std::uint32_t timer = 0;    ///< its position among the agent's timers
+  std::uint32_t choices = 0;  ///< only in a search, which numbers their combinations
 };
 
 class Rules {
@@ -84,10 +89,14 @@ class Rules {
   const Message& message(MessageId id) const { return messages_[id]; }
   /// Faster than through message().
   Index channel_of(MessageId id) const { return channels_[id]; }
+  /// The id that the next message gets.
+  MessageId next_message() const { return static_cast<MessageId>(channels_.size()); }
+  /// Those of the last move.
+  const Choices& choices() const { return choices_; }
 
  protected:
   struct Input {
-    enum class Kind : std::uint8_t { Start, Message, Timer, Reach };
+    enum class Kind : std::uint8_t { Start, Message, Timer, Reach, Stop };
     Kind kind = Kind::Start;
     std::uint32_t subject = 0;  ///< the message, the position of the timer, or the route
     std::uint32_t reached = 0;
@@ -116,7 +125,8 @@ class Rules {
   /// The move as a line of a schedule, with the raw text of its message.
   Step step_of(const State& state, const Move& move);
 
-  Performed perform(Process& process, const Input& input, base::Duration now) const;
+  Performed perform(Process& process, const Input& input, base::Duration now,
+                    Choices& choices) const;
   Output output_of(const Performed& performed);
   /// Gives it the next id.
   MessageId store(Message message);
@@ -132,6 +142,7 @@ class Rules {
   const Model& model_;
   const std::uint64_t seed_;
   std::deque<Message> messages_;
+  Choices choices_;         ///< of the current move; the subclass begins them
   bool keeps_time_ = true;  ///< otherwise the clock stands still
 
  private:
@@ -141,6 +152,7 @@ class Rules {
   void call(State& state, Index caller, const std::string* request);
   void start(State& state, bool connected);
   void restart(State& state, Index agent);
+  void crash(State& state, Index agent);
   void connect(State& state, Index channel);
   void leave_session(State& state, Index channel);
   void drop_messages(State& state, Index channel) const;

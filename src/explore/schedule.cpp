@@ -15,9 +15,10 @@ namespace ovid::explore {
 namespace {
 
 /// In the order of Action.
-constexpr std::array<std::string_view, 9> kVerbs{
+constexpr std::array<std::string_view, 10> kVerbs{
     "start",   "start-disconnected", "deliver", "lose", "call", "timer",
-    "restart", "disconnect",         "connect"};
+    "restart", "disconnect",         "connect", "crash"};
+constexpr std::string_view kOrderedTimers = "ordered-timers";
 
 constexpr std::size_t kReadingsMax = 16;
 constexpr std::string_view kBlanks = " \t\r";
@@ -149,12 +150,21 @@ Step parse_step(const Model& model, std::string_view verb, std::string_view line
   Step step{static_cast<Action>(found - kVerbs.begin())};
   if (step.action == Action::Call)
     step.subject = parse_caller(model, line);
-  else if (step.action == Action::Timer || step.action == Action::Restart)
+  else if (is_local(step.action))
     step.subject = parse_agent(model, take(line));
   else if (step.action != Action::Start && step.action != Action::StartDisconnected)
     parse_channel(model, line, step);
   parse_text(line, step);
   return step;
+}
+
+void parse_choices(std::string_view line, Schedule& schedule) {
+  if (schedule.steps.empty() || schedule.cycle == schedule.steps.size())
+    throw std::invalid_argument("choose must follow the step that makes the choice");
+  do {
+    schedule.steps.back().choices.push_back(
+        static_cast<std::uint32_t>(parse_number(take(line), 1, kNone) - 1));
+  } while (!line.empty());
 }
 
 }  // namespace
@@ -172,7 +182,7 @@ std::string text_of(const Model& model, const Step& step) {
   if (step.action == Action::Call) {
     line += fmt::format(" {} -> {}", caller_name(step.subject),
                         model.agents[model.callers[step.subject]].name);
-  } else if (step.action == Action::Timer || step.action == Action::Restart) {
+  } else if (is_local(step.action)) {
     line += " " + model.agents[step.subject].name;
   } else if (step.action != Action::Start && step.action != Action::StartDisconnected) {
     const Channel& channel = model.channels[step.subject];
@@ -181,11 +191,15 @@ std::string text_of(const Model& model, const Step& step) {
     if (channel.ports.size() > 1 && (step.action == Action::Deliver || step.action == Action::Lose))
       line += fmt::format(":{}", step.port);
   }
-  return step.text.empty() ? line : line + " " + escaped(step.text);
+  if (!step.text.empty()) line += " " + escaped(step.text);
+  if (!step.choices.empty()) line += "\n  choose";
+  for (const std::uint32_t option : step.choices) line += fmt::format(" {}", option + 1);
+  return line;
 }
 
 std::string text_of(const Model& model, const Schedule& schedule) {
   std::string file = fmt::format("network {}\nseed {}\n", text_of(model.network), schedule.seed);
+  if (model.orders_timers) file += fmt::format("{}\n", kOrderedTimers);
   for (std::size_t i = 0; i < schedule.steps.size(); ++i)
     file += text_of(model, schedule.steps[i]) + (schedule.cycle == i + 1 ? "\ncycle\n" : "\n");
   return schedule.settles ? file + "settle\n" : file;
@@ -199,6 +213,12 @@ sim::Delivery network_of(std::string_view file) {
   return sim::Delivery::Ordered;
 }
 
+bool orders_timers(std::string_view file) {
+  while (!file.empty())
+    if (std::string_view line = take(file, "\n"); take(line) == kOrderedTimers) return true;
+  return false;
+}
+
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file) {
   Schedule schedule;
   for (int number = 1; !file.empty(); ++number) {
@@ -209,6 +229,9 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
       if (schedule.settles) throw std::invalid_argument("nothing may follow settle");
       if (schedule.cycle && (verb == "settle" || verb == "cycle"))
         throw std::invalid_argument("only steps may follow cycle");
+      if (verb == kOrderedTimers && !model.orders_timers)
+        return "the schedule needs --ordered-timers";
+      if (verb == kOrderedTimers) continue;
       if (verb == "seed" || verb == "network") line = value_of(line);
       if (verb == "seed")
         schedule.seed = parse_number(line, 0, std::numeric_limits<std::uint64_t>::max());
@@ -216,6 +239,8 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
         schedule.settles = true;
       else if (verb == "cycle")
         schedule.cycle = schedule.steps.size();
+      else if (verb == "choose")
+        parse_choices(value_of(line), schedule);
       else if (verb != "network")
         schedule.steps.push_back(parse_step(model, verb, line));
       else if (line != "ordered" && line != "unreliable")

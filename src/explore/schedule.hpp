@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "explore/choices.hpp"
 #include "explore/model.hpp"
 
 namespace ovid::explore {
@@ -25,17 +26,24 @@ enum class Action : std::uint8_t {
   Restart,
   Disconnect,  ///< the sender of a channel is told that it does not reach the receiver
   Connect,
+  Crash,  ///< for good
 };
 
 inline bool is_message(Action action) {
   return action == Action::Deliver || action == Action::Lose;
 }
 
+/// Whether its subject is an agent.
+inline bool is_local(Action action) {
+  return action == Action::Timer || action == Action::Restart || action == Action::Crash;
+}
+
 struct Step {
   Action action = Action::Start;
-  Index subject = 0;   ///< the channel, the caller, or for a timer and a restart the agent
+  Index subject = 0;   ///< the channel, the caller or the agent
   std::string text{};  ///< the message, raw or as its receiver describes it; the request; the timer
   std::uint16_t port = 0;
+  Options choices{};  ///< that the agents make in it
   // Set by an Execution, for shrinking:
   std::uint32_t id = 0;      ///< with one, a call takes its request from the workload again
   std::uint32_t sender = 0;  ///< the id of the step that has sent the message
@@ -55,12 +63,14 @@ struct Schedule {
 std::string_view text_of(sim::Delivery network);
 /// "caller1" ..., over all agents.
 std::string caller_name(Index caller);
-/// One printable line: "deliver node1 -> node2 Prepare(ballot=(3, 1))".
+/// One printable line: "deliver node1 -> node2 Prepare(ballot=(3, 1))". A second has its choices.
 std::string text_of(const Model& model, const Step& step);
 std::string text_of(const Model& model, const Schedule& schedule);
 
 /// The network that a file names.
 sim::Delivery network_of(std::string_view file);
+/// Whether a file needs Model::orders_timers.
+bool orders_timers(std::string_view file);
 /// The schedule, or an error that names the line.
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file);
 

@@ -1,7 +1,6 @@
 #pragma once
 
-// Breadth-first search of all schedules within bounds. Each agent's distinct states are numbered,
-// and each pair of a state and an input runs once, so most transitions run no code of the user.
+// Breadth-first search of all schedules within bounds.
 
 #include <cstddef>
 #include <cstdint>

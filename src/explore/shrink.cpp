@@ -9,12 +9,14 @@ namespace {
 
 /// Passes whose cost is quadratic wait for a schedule of at most this length.
 constexpr std::size_t kShortSteps = 60;
+/// Over all attempts. Every pass pays for this, so it is small.
+constexpr std::size_t kExampleStepsMax = 20'000;
 
 class Shrinker {
  public:
-  Shrinker(const Model& model, Trial failure, const std::function<bool()>& go_on, std::size_t kept,
-           int patience)
-      : model_(model), go_on_(go_on), kept_(kept), patience_(patience), best_(std::move(failure)) {}
+  using Test = std::function<Trial(const Schedule&)>;
+  Shrinker(Test test, Trial failure, const std::function<bool()>& go_on, std::size_t kept)
+      : test_(std::move(test)), go_on_(go_on), kept_(kept), best_(std::move(failure)) {}
 
   Trial run() && {
     for (std::size_t before = 0; std::exchange(before, size()) != size();) {
@@ -31,8 +33,7 @@ class Shrinker {
 
   bool attempt(std::vector<Step> steps) {
     if (steps.size() > size() || !go_on_()) return false;
-    Trial trial = run_schedule(
-        model_, {best_.schedule.seed, std::move(steps), best_.schedule.settles}, patience_);
+    Trial trial = test_({best_.schedule.seed, std::move(steps), best_.schedule.settles});
     if (!trial.violation || trial.schedule.steps.size() >= size()) return false;
     best_ = std::move(trial);
     return true;
@@ -53,7 +54,8 @@ class Shrinker {
       steps.front().action = Action::Start;
       attempt(std::move(steps));
     }
-    for (const Action action : {Action::Lose, Action::Disconnect, Action::Restart, Action::Call})
+    for (const Action action :
+         {Action::Lose, Action::Disconnect, Action::Restart, Action::Crash, Action::Call})
       remove([&](std::size_t, const Step& step) { return step.action == action; });
   }
 
@@ -82,10 +84,9 @@ class Shrinker {
       }
   }
 
-  const Model& model_;
+  const Test test_;
   const std::function<bool()>& go_on_;
   const std::size_t kept_;
-  const int patience_;
   Trial best_;
 };
 
@@ -95,11 +96,29 @@ class Shrinker {
 Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& go_on,
              std::size_t kept) {
   for (const int patience : {2, 4, 6, 7, kSettleStages}) {
-    Trial trial =
-        run_schedule(model, Shrinker(model, failure, go_on, kept, patience).run().schedule);
+    const auto test = [&](const Schedule& each) { return run_schedule(model, each, patience); };
+    Trial trial = run_schedule(model, Shrinker(test, failure, go_on, kept).run().schedule);
     if (trial.violation) return trial;
   }
   return failure;
+}
+
+Schedule shrink_example(const Model& model, const Schedule& example, const std::string& name) {
+  std::size_t steps = 0;
+  const auto test = [&](const Schedule& schedule) {
+    model.watch_sometimes();
+    Execution execution(model, schedule.seed);
+    for (const Step& step : schedule.steps) {
+      ++steps;
+      if (execution.take(step) && model.coverage.sometimes[name])
+        return Trial{execution.schedule(), name};
+    }
+    return Trial{schedule};
+  };
+  return Shrinker(
+             test, test(example), [&] { return steps < kExampleStepsMax; }, 1)
+      .run()
+      .schedule;
 }
 
 }  // namespace ovid::explore

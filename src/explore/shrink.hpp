@@ -14,4 +14,7 @@ namespace ovid::explore {
 Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& go_on,
              std::size_t kept = 1);
 
+/// For a schedule in which the `sometimes` check of this name holds. Calls Model::watch_sometimes.
+Schedule shrink_example(const Model& model, const Schedule& example, const std::string& name);
+
 }  // namespace ovid::explore

@@ -33,18 +33,20 @@ void get(const char*& from, Number& number) {
 
 std::size_t encode(const State& state, std::string& buffer, std::size_t begin) {
   const std::size_t numbers =
-      10 + state.agents.size() + 2 * state.callers.size() + state.messages.size();
+      12 + 2 * state.agents.size() + 2 * state.callers.size() + state.messages.size();
   if (const std::size_t end = begin + state.links.size() + kWordBytesMax * numbers;
       buffer.size() < end)
     buffer.resize(end);
   char* to = buffer.data() + begin;
   const bool all_up = state.all_links_up();
-  put(to, 2U * all_up + state.started);
+  put(to, 4 * state.crashed.size() + (all_up ? 2 : 0) + state.started);
+  for (const Index each : state.crashed) put(to, each);
   put(to, static_cast<std::uint64_t>(state.now.count()));
   put(to, state.checks);
   put(to, state.memory);
   const Bounds& left = state.left;
-  for (const std::uint32_t each : {left.calls, left.timers, left.restarts, left.disconnects})
+  for (const std::uint32_t each :
+       {left.calls, left.timers, left.restarts, left.disconnects, left.crashes})
     put(to, each + 1U);  // kUnbounded becomes 0
   for (const std::uint32_t each : state.agents) put(to, each);
   if (!all_up)
@@ -63,11 +65,14 @@ void decode(std::string_view bytes, State& state) {
   unsigned flags = 0;
   get(from, flags);
   state.started = (flags & 1) != 0;
+  state.crashed.resize(flags >> 2);
+  for (Index& each : state.crashed) get(from, each);
   get(from, state.now);
   get(from, state.checks);
   get(from, state.memory);
   Bounds& left = state.left;
-  for (std::uint32_t* each : {&left.calls, &left.timers, &left.restarts, &left.disconnects}) {
+  for (std::uint32_t* each :
+       {&left.calls, &left.timers, &left.restarts, &left.disconnects, &left.crashes}) {
     get(from, *each);
     --*each;
   }

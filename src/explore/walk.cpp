@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cmath>
 #include <span>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
-#include "sim/network/seeded_random.hpp"
+#include "explore/dice.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -38,7 +37,7 @@ std::optional<Move> next_timer(const Execution& execution) {
   for (Index agent = 0; agent < execution.model().agents.size(); ++agent) {
     const std::vector<Timer>& timers = execution.process(agent).timers();
     for (std::uint32_t i = 0; i < timers.size(); ++i)
-      if (timers[i].due < due)
+      if (timers[i].may_fire && timers[i].due < due)
         std::tie(next, due) = std::pair(Move{Action::Timer, agent, i}, timers[i].due);
   }
   return next;
@@ -52,25 +51,28 @@ bool make_progress(Execution& execution) {
         link != Link::Up &&
         execution.make({link == Link::Stale ? Action::Disconnect : Action::Connect, channel}))
       return true;
-  return !state.messages.empty() &&
-         execution.make({Action::Deliver, std::ranges::min(state.messages)});
+  MessageId oldest = kNone;
+  for (const MessageId id : state.messages)  // that of a crashed agent may never arrive
+    if (state.links[execution.model().channels[execution.channel_of(id)].reverse] == Link::Up)
+      oldest = std::min(oldest, id);
+  return execution.make({Action::Deliver, oldest});
 }
 
 /// Swarm testing (A. Groce et al., ISSTA 2012): each walk has its own rates, and omits some faults.
-class Walker {
+class Walker : Dice {
  public:
   Walker(Execution& execution, std::uint64_t seed)
-      : execution_(execution),
+      : Dice(seed ^ 0x77616c6b),
+        execution_(execution),
         model_(execution.model()),
         ordered_(model_.network == sim::Delivery::Ordered),
-        random_(seed ^ 0x77616c6b),
         isolated_(model_.channels.size()) {}
 
-  void run() {
+  void run(const std::function<bool()>& go_on) {
     if (chance(0.1)) execution_.make({Action::StartDisconnected});
     execution_.make({Action::Start});
     const int steps = chance(0.05) ? 1500 : 300;
-    for (; step_ < steps && !execution_.violation(); ++step_) {
+    for (; step_ < steps && !execution_.violation() && go_on(); ++step_) {
       sort_moves();
       if (!arrivals_.empty() && !chance(interruption_))
         arrive();
@@ -80,13 +82,6 @@ class Walker {
   }
 
  private:
-  double uniform() { return static_cast<double>(random_.next() >> 11) * 0x1p-53; }
-  bool chance(double of) { return uniform() < of; }
-  double log_uniform(double min, double max) { return min * std::pow(max / min, uniform()); }
-  double fault_rate(double min, double max) { return chance(0.5) ? log_uniform(min, max) : 0; }
-  Index below(std::size_t count) { return static_cast<Index>(random_.below(count)); }
-  const Move& any(const std::vector<Move>& moves) { return moves[below(moves.size())]; }
-
   /// If the move takes an older copy of its message, the remaining one inherits that copy's delay.
   bool make(const Move& move) {
     if (is_message(move.action))
@@ -159,20 +154,21 @@ class Walker {
 
   void interrupt() {
     const bool has_channels = !model_.channels.empty();
-    const std::array weights{timers_.empty() ? 0.0 : 1.0,    calls_.empty() ? 0 : call_,
-                             has_channels ? isolation_ : 0,  restart_,
-                             has_channels ? disconnect_ : 0, model_.callers.empty() ? 0 : timeout_};
-    double point = 0;
-    for (const double weight : weights) point += weight;
-    point *= uniform();
-    std::size_t kind = 0;
-    while (kind < weights.size() && (point -= weights[kind]) >= 0) ++kind;
+    const std::array weights{timers_.empty() ? 0.0 : 1.0,
+                             calls_.empty() ? 0 : call_,
+                             has_channels ? isolation_ : 0,
+                             restart_,
+                             has_channels ? disconnect_ : 0,
+                             model_.callers.empty() ? 0 : timeout_,
+                             crash_};
+    const std::size_t kind = weighted(weights);
     if (kind == 0) execution_.make(punctual_ ? *next_timer(execution_) : any(timers_));
     if (kind == 1) execution_.make(any(calls_));
     if (kind == 2) change_isolation();
     if (kind == 3) execution_.make({Action::Restart, restart_victim()});
     if (kind == 4) execution_.make({Action::Disconnect, below(model_.channels.size())});
     if (kind == 5) execution_.make({Action::Call, below(model_.callers.size())});
+    if (kind == 6) execution_.make({Action::Crash, restart_victim()});
   }
 
   /// Often the agent that has just acted, which may not have saved what it has told others.
@@ -198,7 +194,6 @@ class Walker {
   Execution& execution_;
   const Model& model_;
   const bool ordered_;
-  sim::SeededRandom random_;
 
   // Broadcasts reach only half of their receivers, calls compete, and there are few other faults:
   // the protocol keeps making progress, but on quorums that barely overlap.
@@ -216,6 +211,7 @@ class Walker {
   const double disconnect_ = ordered_ || chance(0.2) ? fault_rate(0.02, 0.5) : 0;
   const double timeout_ = fault_rate(0.01, 0.1);  // a caller stops waiting, and calls again
   const bool punctual_ = chance(0.25);
+  const double crash_ = execution_.state().left.crashes > 0 ? log_uniform(0.01, 1) : 0;
 
   int step_ = 0;
   std::unordered_map<MessageId, double> due_;  // the step from which each may arrive
@@ -256,6 +252,7 @@ void settle(Execution& execution, int stages, FinalChecks checks) {
     while (count < kDeliveriesMax && make_progress(execution)) ++count;
     return count > 0;
   };
+  execution.seed_choices(execution.schedule().seed);
   for (int number = 0; number < stages; ++number) {
     const Stage& stage = kStages.at(static_cast<std::size_t>(number));
     const std::size_t end = execution.schedule().steps.size() + kStageStepsMax;
@@ -285,13 +282,24 @@ Trial run_schedule(const Model& model, const Schedule& schedule, int patience) {
   return strict.violation ? strict : trial;
 }
 
+void take_random_steps(Execution& execution, std::uint64_t seed,
+                       const std::function<bool()>& go_on) {
+  execution.seed_choices(~seed);
+  Walker(execution, seed).run(go_on);
+}
+
+Trial run_final_checks(Execution& execution) {
+  execution.lift_bounds();
+  const Trial trial = conclude(execution, 1, FinalChecks::All);
+  return trial.violation && trial.schedule.settles ? run_schedule(execution.model(), trial.schedule)
+                                                   : trial;
+}
+
 Trial walk(const Model& model, std::uint64_t seed, const Bounds& bounds, const Schedule& prefix) {
   Execution execution(model, prefix.steps.empty() ? seed : prefix.seed, false, bounds);
   for (const Step& step : prefix.steps) execution.take(step);
-  Walker(execution, seed).run();
-  execution.lift_bounds();
-  const Trial trial = conclude(execution, 1, FinalChecks::All);
-  return trial.violation && trial.schedule.settles ? run_schedule(model, trial.schedule) : trial;
+  take_random_steps(execution, seed, [] { return true; });
+  return run_final_checks(execution);
 }
 
 }  // namespace ovid::explore

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -29,6 +30,12 @@ void settle(Execution& execution, int stages, FinalChecks checks);
 /// If they hold only after calls, it settles again without any, for the checks that do not allow
 /// them.
 Trial run_schedule(const Model& model, const Schedule& schedule, int patience = kSettleStages);
+
+/// Starts the agents if necessary. Ends after the length of a walk, or when `go_on` is false.
+void take_random_steps(Execution& execution, std::uint64_t seed,
+                       const std::function<bool()>& go_on);
+/// Settles for as long as they need. No step may follow.
+Trial run_final_checks(Execution& execution);
 
 /// Continues `prefix` with random steps, whose rates depend on the seed too, and then settles. An
 /// empty prefix takes this seed for its own.

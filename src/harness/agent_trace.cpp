@@ -6,23 +6,35 @@
 #include <span>
 
 #include "cluster/machine/tracer.hpp"
+#include "core/base/shown.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
 namespace {
+
+constexpr std::size_t kInputBytesMax = 200;
+
+std::string input_text(const observe::AgentEvent& event) {
+  using Kind = observe::AgentEvent::Kind;
+  const std::string text(base::truncated(event.text, kInputBytesMax));
+  if (event.kind == Kind::Deliver || event.kind == Kind::Call) return text + " from " + event.peer;
+  return event.kind == Kind::Timer ? "timer " + text : text;
+}
 
 class AgentTracePlugin final : public Plugin, public cluster::TraceSink {
  public:
   explicit AgentTracePlugin(ServiceRun& run) : run_(run) {}
 
   void configure(cluster::Settings& settings) override {
-    if (run_.world().traces_agents()) settings.trace = this;
+    run_.groups.is_traced = run_.world().traces_agents();
+    if (run_.groups.is_traced) settings.trace = this;
   }
 
   void take(std::span<observe::AgentEvent> events, bool /*is_replay*/) override {
     const std::uint64_t step = events.front().step;
     if (has_failed_ || (step != 0 && !reported_.insert(step).second)) return;
     run_.world().trace_agents(events);
+    if (events.front().begins_step()) run_.groups.report_failed_step(input_text(events.front()));
     has_failed_ = run_.groups.violation().has_value();
     for (const observe::AgentEvent& each : events) {
       if (each.kind != observe::AgentEvent::Kind::Send || !run_.scenario.is_unreliable) continue;

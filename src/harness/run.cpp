@@ -12,6 +12,7 @@
 #include "core/agent/forwarding.hpp"
 #include "core/base/shown.hpp"
 #include "harness/judged.hpp"
+#include "ovid/agent/explore.hpp"
 #include "ovid/agent/liveness.hpp"
 #include "sim/network/seeded_random.hpp"
 
@@ -179,6 +180,7 @@ std::string Run::describe() const {
     std::set<std::string> checks{builtin_check(id)};
     for (const auto& [type, invariants] : invariants_) {
       if (type != plan.type && !invariants->covers_agent(id.value)) continue;
+      if (!grid.is_service() && dynamic_cast<const agent::Inspector*>(invariants.get())) continue;
       checks.insert(invariants->invariant_names());
       if (const std::string names = liveness_names(*invariants); !names.empty())
         checks.insert("eventually " + names);

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 
+#include "config/kind_loader.hpp"
 #include "config/topology.hpp"
 #include "core/base/text_hash.hpp"
 #include "harness/agent_trace.hpp"
@@ -52,6 +53,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
     ids_[plan.name] = id;
     add_kind(plan.type, kind_of(id));
   }
+  for (const auto& [type, invariants] : invariants_) inspection_.add(invariants.get());
   plugins_.push_back(std::make_unique<BoxServices>(*this));  // first: its wipes are unconditional
   plugins_.push_back(make_disk_losses(*this));
   plugins_.push_back(make_planned_restarts(*this));
@@ -133,10 +135,21 @@ void ServiceRun::check_invariants(const std::string& name, const agent::Event& e
                                   const cluster::Step& step) {
   const config::PhysicalId id = id_of(name);
   const auto invariants = invariants_of(id);
-  if (!invariants) return;
-  if (!kind_of(id).talks_to_person)  // those are instrumented
+  if (invariants && !kind_of(id).talks_to_person)  // those are instrumented
     box::show_step(*invariants, id, event, step);
-  if (invariants->violation()) fail(name + ": " + *invariants->violation());
+  if (invariants && invariants->violation()) fail(name + ": " + *invariants->violation());
+  const auto is_awaited = [this](const auto& each) {
+    return is_inspected(each.first) && !inspection_.has_started(each.first);
+  };
+  if (inspection_.empty() || std::ranges::any_of(scenario.specs.front().agents, is_awaited)) return;
+  if (const auto what = inspection_.check()) fail(name + ": " + *what);
+}
+
+/// Not those of other languages, nor those that the harness wraps in a terminal client.
+bool ServiceRun::is_inspected(const std::string& agent) const {
+  if (inspection_.empty() || !ids_.contains(agent)) return false;
+  const app::AgentKind& kind = kind_of(id_of(agent));
+  return !kind.talks_to_person && !app::loader_of(*kinds, kind.type.name);
 }
 
 bool ServiceRun::permit_wipe(base::NodeId box) {
@@ -198,6 +211,7 @@ bool SimulatedBox::serves(const std::string& agent) const {
 
 void SimulatedBox::step(const agent::Event& event, agent::Effects& effects) try {
   if (!is_refused_) handle(event, effects);
+  run_.groups.report_failed_step();
 } catch (const cluster::ProgramTooOld& error) {
   is_refused_ = true;
   run_.find<Upgrades>()->refused(*this, error.what());
@@ -253,6 +267,8 @@ base::Duration SimulatedBox::timer_duration(const cluster::Machine& machine,
 
 void SimulatedBox::stepped(const cluster::Machine& machine, const cluster::Input& input,
                            const cluster::Step& step, bool is_read) {
+  if (!is_read && run_.is_inspected(machine.wiring().plan.agent))
+    run_.inspection_.follow(machine, input);
   run_.groups.stepped(machine, input, step, is_read);
   for (const auto& plugin : run_.plugins_) plugin->stepped(*this, machine, input, step, is_read);
 }

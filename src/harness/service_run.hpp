@@ -15,6 +15,7 @@
 #include "cluster/box/supervisor.hpp"
 #include "harness/checkers/cost_checker.hpp"
 #include "harness/checkers/group_checker.hpp"
+#include "harness/checkers/inspection.hpp"
 #include "harness/plugin.hpp"
 #include "harness/run.hpp"
 #include "harness/scenario.hpp"
@@ -79,6 +80,9 @@ class ServiceRun final : public Run {
   void check_invariants(const std::string& name, const agent::Event& event,
                         const cluster::Step& step);
 
+  bool is_inspected(const std::string& agent) const;
+
+  Inspection inspection_;
   sim::Control* world_ = nullptr;
   std::map<std::string, config::PhysicalId> ids_;
   std::map<std::string, cluster::Kind> cluster_kinds_;  // by type

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "python/fields.hpp"
 #include "python/hosted_agent.hpp"
 
 #include "explore/process.hpp"
@@ -33,14 +34,17 @@ py::tuple calls_of(const explore::Performed& performed) {
 
 }  // namespace
 
-int PythonLanguage::fork_process() {
+void PythonLanguage::watch_sometimes(const explore::Model& model) {
   const Gil gil;
-  return py::module_::import("os").attr("fork")().cast<int>();
+  bound_->attr("watch_sometimes")(py::cpp_function(
+      [&model](const std::string& name, bool holds) { model.note_sometimes(name, holds); }));
 }
 
-std::map<std::string, bool> PythonLanguage::sometimes() {
+bool PythonLanguage::read_fields(const agent::Agent& agent, std::vector<explore::Field>& fields) {
   const Gil gil;
-  return bound_->attr("reached").cast<std::map<std::string, bool>>();
+  const py::object host = host_of(&agent);
+  if (!host.is_none()) append_fields(host.attr("agent"), fields);
+  return !host.is_none();
 }
 
 void PythonLanguage::begin_search(const explore::Model& model) {

@@ -20,8 +20,8 @@ class PythonLanguage : public explore::Language {
   /// `runtime` is an ovid._runtime.Runtime.
   explicit PythonLanguage(Reference runtime) : bound_(std::move(runtime)) {}
 
-  int fork_process() override;
-  std::map<std::string, bool> sometimes() override;
+  void watch_sometimes(const explore::Model& model) override;
+  bool read_fields(const agent::Agent& agent, std::vector<explore::Field>& fields) override;
   void begin_search(const explore::Model& model) override;
   void set_searching(bool on) override;
   bool has_checks() const override { return has_checks_; }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -26,13 +27,24 @@ enum class Code : std::uint8_t {
   Fail
 };
 
-void perform_effect(const py::tuple& effect, agent::Effects& effects) {
-  const auto bytes = [&] { return effect[1].cast<std::string>(); };
-  const auto timer = [&] { return agent::TimerId{effect[1].cast<std::uint32_t>()}; };
-  const auto number = [&](std::size_t at) { return effect[at].cast<std::int64_t>(); };
+thread_local agent::Effects* current_effects = nullptr;
+
+/// Of a literal. Python caches the lookup of a method only by an interned name.
+py::handle interned(const char* name) {
+  static std::map<const char*, py::handle> known;  // guarded by the GIL
+  py::handle& found = known[name];
+  if (!found) found = PyUnicode_InternFromString(name);
+  return found;
+}
+
+void perform_effect(py::handle effect, agent::Effects& effects) {
+  const auto item = [&](py::ssize_t at) { return py::handle(PyTuple_GetItem(effect.ptr(), at)); };
+  const auto bytes = [&] { return item(1).cast<std::string_view>(); };
+  const auto timer = [&] { return agent::TimerId{item(1).cast<std::uint32_t>()}; };
+  const auto number = [&](py::ssize_t at) { return item(at).cast<std::int64_t>(); };
   switch (static_cast<Code>(number(0))) {
     case Code::Send:
-      return effects.send(agent::Route{{effect[2].cast<std::uint16_t>()}}, bytes());
+      return effects.send(agent::Route{{item(2).cast<std::uint16_t>()}}, bytes());
     case Code::SetTimer:
       return effects.timer(timer(), base::Duration(number(2)), base::Duration(number(3)));
     case Code::CancelTimer:
@@ -47,7 +59,7 @@ void perform_effect(const py::tuple& effect, agent::Effects& effects) {
     case Code::Count:
       return effects.count_state(bytes());
     case Code::Fail:
-      throw std::runtime_error(bytes());
+      throw std::runtime_error(std::string(bytes()));
   }
 }
 
@@ -55,16 +67,10 @@ class HostedAgent : public agent::Agent, public agent::Describing {
  public:
   HostedAgent(const py::object& host, Watchdog& watchdog)
       : step_(hold(host.attr("step"))),
-        describe_timer_(hold(host.attr("describe_timer"))),
+        timer_names_(hold(host.attr("timer_names"))),
         label_(host.attr("label").cast<std::string>()),
         durable_(host.attr("kind").attr("durable").cast<bool>()),
-        watchdog_(watchdog) {
-    host.attr("clock") = py::cpp_function([current = current_]() -> py::object {
-      if (!*current) return py::none();
-      const agent::StepTime time = (*current)->step_time();
-      return py::make_tuple(time.elapsed.count(), time.unix_time.count());
-    });
-  }
+        watchdog_(watchdog) {}
 
   bool needs_store() const override { return durable_; }
 
@@ -83,7 +89,7 @@ class HostedAgent : public agent::Agent, public agent::Describing {
     }
   }
 
-  py::object host() const { return step_->attr("__self__"); }
+  py::object host() const { return step_->attr(interned("__self__")); }
   py::object ask_host(const char* method, const auto&... arguments) const {
     return host().attr(method)(arguments...);
   }
@@ -93,7 +99,10 @@ class HostedAgent : public agent::Agent, public agent::Describing {
   }
   std::string describe_timer(agent::TimerId id) const override {
     const Gil gil;
-    return (*describe_timer_)(id.value).cast<std::string>();
+    PyObject* const name = PyDict_GetItem(timer_names_->ptr(), py::int_(id.value).ptr());
+    if (name && PyUnicode_CheckExact(name) && PyUnicode_IS_ASCII(name))
+      return py::cast<std::string>(name);
+    return ask_host("describe_timer", id.value).cast<std::string>();
   }
   Fields describe_fields() const override {
     const Gil gil;
@@ -103,23 +112,19 @@ class HostedAgent : public agent::Agent, public agent::Describing {
  protected:
   py::list effects_of(const char* handler, const auto&... arguments) const {
     const Watchdog::Watch watch(watchdog_, label_, handler);
-    // Python caches the lookup of a method only by an interned name.
-    return (*step_)(py::reinterpret_steal<py::object>(PyUnicode_InternFromString(handler)),
-                    arguments...);
+    return (*step_)(interned(handler), arguments...);
   }
 
   void handle(agent::Effects& effects, const char* handler, const auto&... arguments) {
-    *current_ = &effects;
-    for (const py::handle effect : effects_of(handler, arguments...))
-      perform_effect(effect.cast<py::tuple>(), effects);
+    current_effects = &effects;
+    const py::list all = effects_of(handler, arguments...);  // catches the agent's exceptions
+    current_effects = nullptr;
+    for (const py::handle effect : all) perform_effect(effect, effects);
   }
-
-  /// Of the handler that runs; null in export_keys. Shared with the host's `clock`.
-  const std::shared_ptr<agent::Effects*> current_ = std::make_shared<agent::Effects*>();
 
  private:
   const Reference step_;
-  const Reference describe_timer_;
+  const Reference timer_names_;
   const std::string label_;
   const bool durable_;
   Watchdog& watchdog_;
@@ -133,7 +138,6 @@ class HostedShard final : public HostedAgent, public agent::Shardable {
   base::Rope export_slots(agent::SlotRange slots) const override {
     const Gil gil;
     base::Rope pieces;
-    *current_ = nullptr;
     for (const py::handle each : effects_of("export_keys", slots.first, slots.end)) {
       const auto effect = each.cast<py::tuple>();
       const auto code = static_cast<Code>(effect[0].cast<int>());
@@ -165,6 +169,17 @@ std::unique_ptr<agent::Agent> make_hosted_agent(const py::object& host, Watchdog
   if (host.attr("kind").attr("shardable").cast<bool>())
     return std::make_unique<HostedShard>(host, watchdog);
   return std::make_unique<HostedAgent>(host, watchdog);
+}
+
+py::object step_time() {
+  if (!current_effects) return py::none();
+  const agent::StepTime time = current_effects->step_time();
+  return py::make_tuple(time.elapsed.count(), time.unix_time.count());
+}
+
+std::uint32_t choose(std::uint32_t count) {
+  if (!current_effects) throw std::logic_error("an agent can choose only in a step");
+  return current_effects->choose(count);
 }
 
 py::object host_of(const agent::Agent* agent) {

@@ -15,6 +15,11 @@ namespace ovid::python {
 /// Call it with the GIL. The watchdog must outlive the agent.
 std::unique_ptr<agent::Agent> make_hosted_agent(const py::object& host, Watchdog& watchdog);
 
+// For the handler that runs on this thread.
+/// Elapsed and Unix time in ns; None in export_keys and between steps.
+py::object step_time();
+std::uint32_t choose(std::uint32_t count);
+
 /// None if the agent is null or not written in Python. Call it with the GIL.
 py::object host_of(const agent::Agent* agent);
 

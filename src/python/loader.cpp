@@ -10,14 +10,12 @@
 #include "python/hosted_agent.hpp"
 #include "python/simulation.hpp"
 
-#include "app/commands/sim/seed_runs.hpp"
+#include "app/commands/sim/interpreter.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::python {
 namespace {
-
-using RunSeed = std::function<sim::Verdict(std::uint64_t)>;
 
 /// `kind` is an ovid._kind.Kind.
 config::AgentType type_of(const std::string& name, const Reference& kind) {
@@ -57,19 +55,7 @@ agent::Scope scope_of(const py::object& kind, std::string_view message) {
   return {.slots = agent::SlotRange::of_key(key), .read_only = read_only};
 }
 
-/// What a worker process sends of a verdict.
-auto fields_of(sim::Verdict& verdict) {
-  return std::tie(verdict.violation, verdict.trace_hash, verdict.delivered, verdict.faults,
-                  verdict.coverage.operations, verdict.coverage.states, verdict.coverage.warnings,
-                  verdict.coverage.skipped);
-}
-
-template <typename... Fields>
-void assign(std::tuple<Fields&...> fields, const py::object& values) {
-  fields = values.cast<std::tuple<Fields...>>();
-}
-
-class Loader final : public app::CampaignRunner, public PythonLanguage {
+class Loader final : public app::Interpreter, public PythonLanguage {
  public:
   explicit Loader(const py::object& runtime)
       : PythonLanguage(hold(runtime)), runtime_(hold(runtime)) {
@@ -102,20 +88,35 @@ class Loader final : public app::CampaignRunner, public PythonLanguage {
     return kinds_.emplace(type, std::move(kind)).first->second;
   }
 
-  app::SeedRuns run_campaign(const app::SeedRange& range, int jobs, const RunSeed& run,
-                             const std::function<void(std::uint64_t)>& tell) override {
-    const auto lent = std::make_shared<RunSeed>(run);
-    const Reference pool = start_pool(range, jobs, lent);
-    if (pool->is_none()) return app::run_seeds(range, jobs, run, tell);
-    app::SeedRuns runs = app::run_seeds(range, jobs, [&pool](std::uint64_t seed) {
-      const Gil gil;
-      sim::Verdict verdict;
-      assign(fields_of(verdict), pool->attr("run")(seed));
-      return verdict;
-    });
+  std::vector<std::string> command() const override {
     const Gil gil;
-    pool->attr("finish")(runs.failed);
-    return runs;
+    return runtime_->attr("command").cast<std::vector<std::string>>();
+  }
+
+  void work(const std::function<void()>& tasks) override {
+    const Gil gil;  // throughout, so that each step takes it cheaply
+    py::module_::import("gc").attr("freeze")();
+    tasks();
+    py::module_::import("ovid._coverage").attr("save")();
+  }
+
+  Checked check_seed(std::uint64_t seed, const Run& run) override {
+    const Gil gil;
+    const auto [problem, steps] =
+        runtime_->attr("check_seed")(seed, fails(run)).cast<std::array<std::string, 2>>();
+    return {problem, steps};
+  }
+
+  std::string repeat_seed(const Run& run, const std::string& violation,
+                          const std::string& steps) override {
+    const Gil gil;
+    return runtime_->attr("repeat_seed")(fails(run), base::on_one_line(violation), py::bytes(steps))
+        .cast<std::string>();
+  }
+
+  std::string traceback() const override {
+    const Gil gil;
+    return runtime_->attr("traceback")().cast<std::string>();
   }
 
   std::string skipped_checks() const override {
@@ -124,17 +125,8 @@ class Loader final : public app::CampaignRunner, public PythonLanguage {
   }
 
  private:
-  /// An ovid._campaign.Pool, or None if no Python code takes part. Never returns in a worker.
-  Reference start_pool(const app::SeedRange& range, int jobs, const std::weak_ptr<RunSeed>& lent) {
-    const Gil gil;
-    const py::cpp_function run_seed([lent](std::uint64_t seed) {
-      const auto run = lent.lock();
-      if (!run) throw std::runtime_error("the campaign has ended");
-      sim::Verdict verdict = (*run)(seed);
-      if (verdict.violation) verdict.violation = base::on_one_line(*verdict.violation);
-      return py::cast(fields_of(verdict));
-    });
-    return hold(runtime_->attr("campaign")(run_seed, range.first, range.last, jobs));
+  static py::cpp_function fails(const Run& run) {
+    return {[&run] { return run().has_value(); }};
   }
 
   const Reference runtime_;

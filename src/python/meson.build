@@ -18,6 +18,7 @@ endif
 
 python_files = files(
   'exploration.cpp',
+  'fields.cpp',
   'hosted_agent.cpp',
   'loader.cpp',
   'module.cpp',

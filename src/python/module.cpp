@@ -2,17 +2,18 @@
 
 #include <atomic>
 #include <cerrno>
-#include <csignal>
 #include <cstdio>
 #include <mutex>
 #include <string>
 #include <tuple>
 #include <vector>
 
+#include "python/hosted_agent.hpp"
 #include "python/loader.hpp"
 #include <sys/prctl.h>
 
 #include "analysis/history/drawing.hpp"
+#include "app/commands/sim/report.hpp"
 #include "ovid/agent/peers.hpp"
 #include "ovid/app/program.hpp"
 #include "server/service/call_client.hpp"
@@ -90,7 +91,9 @@ PYBIND11_MODULE(_native, native) {
   native.def("connect", connect);
   native.def("hash_slot", [](const std::string& key) { return agent::hash_slot(key); });
   native.def("flush", [] { std::fflush(stdout); });
-  native.def("exit_with_parent", [] { prctl(PR_SET_PDEATHSIG, SIGKILL); });
+  native.def("give_up", app::RunReport::give_up);
+  native.def("step_time", step_time);
+  native.def("choose", choose);
 }
 
 }  // namespace ovid::python

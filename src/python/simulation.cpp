@@ -51,6 +51,21 @@ class PythonInvariants final : public agent::Promises,
     judge((*stepped_)(agent_, step_.started, as_list(step_.requests), as_list(step_.replies)));
   }
 
+  void remove_agent(std::uint16_t agent) override {
+    const Gil gil;
+    judge(run_->attr("remove_agent")(agent));
+  }
+
+  std::vector<explore::CheckStatus> statuses() override {
+    std::vector<explore::CheckStatus> all;
+    const Gil gil;
+    for (const py::handle each : run_->attr("statuses")()) {
+      const auto [kind, name, status] = each.cast<std::array<std::string, 3>>();
+      all.push_back({kind, name, status});
+    }
+    return all;
+  }
+
   void keep_only(std::optional<bool> allows_further_calls) override {
     if (allows_further_calls) own_.reset();  // those of the built-in kinds do not say
     const Gil gil;

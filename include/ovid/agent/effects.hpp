@@ -108,6 +108,11 @@ class Effects {
   virtual StepTime step_time() {
     throw std::logic_error("only agents of a service file have a clock");
   }
+
+  /// Any number below `count`; the exhaustive search of `ovid explore` tries each. In a service it
+  /// is pseudorandom, and equal on all replicas and in every replay. Elsewhere it is 0.
+  /// Breach: `count` is 0.
+  virtual std::uint32_t choose(std::uint32_t /*count*/) { return 0; }
 };
 
 }  // namespace ovid::agent

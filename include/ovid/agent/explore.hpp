@@ -2,9 +2,14 @@
 // Optional capabilities for `ovid explore`. Random walks need none of them.
 
 #include <compare>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
+
+#include "ovid/agent/agent.hpp"
+#include "ovid/agent/promises.hpp"
 
 namespace ovid::agent {
 
@@ -40,6 +45,37 @@ class SearchConditions {
   /// Whether callers may make further calls so that the final checks hold. If this does not say,
   /// they may, but a search that needs them is not exhaustive.
   virtual std::optional<bool> allows_further_calls() const { return std::nullopt; }
+  /// An agent of this kind has stopped for good (`--crashes`). The id is as in Promises::turn_of.
+  virtual void crashed_permanently(std::uint16_t /*agent*/) {}
+};
+
+/// Invariants that read the C++ agents of a service file, in `ovid explore` and in `ovid sim`. All
+/// its functions may read them, also those of further base classes. It must keep no pointer to one.
+class Inspector : public Promises {
+ public:
+  using Agents = std::map<std::string, const Agent*>;
+
+  /// Called after each step of any agent, once all have started. Report a violation with broken().
+  virtual void check() = 0;
+
+  void event(const Event& /*event*/) override {}
+  void effect(const Effect& /*effect*/) override {}
+  void stepped() override {}
+  /// For the host.
+  void show(Agents shown) { agents_ = std::move(shown); }
+
+ protected:
+  /// The agents of this class by name, without those that have crashed for good.
+  template <typename Type>
+  std::map<std::string, const Type*> agents() const {
+    std::map<std::string, const Type*> found;
+    for (const auto& [name, each] : agents_)
+      if (const auto* typed = dynamic_cast<const Type*>(each)) found[name] = typed;
+    return found;
+  }
+
+ private:
+  Agents agents_;
 };
 
 }  // namespace ovid::agent

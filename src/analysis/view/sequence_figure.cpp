@@ -197,7 +197,8 @@ class Drawing {
       const bool is_initial = row.event->kind == Kind::Start && !row.is_repeated;
       if (each.kind == Kind::Change && !is_initial && ++lines <= kFieldsMax)
         labels.changes.add(each.peer + " = " + each.text);
-      if (each.kind == Kind::Note && ++lines <= kFieldsMax) labels.changes.add("# " + each.text);
+      if (each.kind == Kind::Note && ++lines <= kFieldsMax)
+        labels.changes.add((each.peer.empty() ? "#" : each.peer) + " " + each.text);
       if (each.kind != Kind::Reply) continue;
       Labels::Reply& reply = labels.replies.emplace_back();
       std::deque<std::size_t>& calls = open_calls_[{row.lifeline, each.id}];

@@ -1,6 +1,8 @@
 #include "cluster/machine/instance.hpp"
 
 #include <algorithm>
+#include <random>
+#include <stdexcept>
 
 #include "core/agent/cost_meter.hpp"
 #include "core/agent/scripting.hpp"
@@ -85,7 +87,8 @@ std::uint64_t handler_of(const Input& input) {
 
 class Instance::Recording final : public agent::Effects, public agent::CostMeter {
  public:
-  Recording(const Instance& instance, agent::StepTime time) : instance_(instance), time_(time) {}
+  Recording(const Instance& instance, const Input& input, agent::StepTime time, Chooser* chooser)
+      : instance_(instance), input_(input), time_(time), chooser_(chooser) {}
 
   Step take() {
     step_.asked_time = asked_time_;
@@ -129,6 +132,17 @@ class Instance::Recording final : public agent::Effects, public agent::CostMeter
     asked_time_ = true;
     return time_;
   }
+  /// Logged inputs depend on this formula.
+  std::uint32_t choose(std::uint32_t count) override {
+    if (count == 0) throw std::invalid_argument("choose needs at least one option");
+    if (chooser_) return chooser_->choose(count);
+    const auto* delivery = std::get_if<agent::Delivery>(std::get_if<agent::Event>(&input_));
+    const std::uint64_t seed =
+        base::text_hash(delivery ? delivery->contents : "",
+                        static_cast<std::uint64_t>(step_time().unix_time.count()));
+    return static_cast<std::uint32_t>(
+        std::mt19937_64(base::text_hash(instance_.name_, seed) + ++choices_)() % count);
+  }
   void report_cost(base::Duration cost) override {
     step_.cost = std::chrono::floor<std::chrono::microseconds>(cost);
   }
@@ -154,13 +168,16 @@ class Instance::Recording final : public agent::Effects, public agent::CostMeter
   }
 
   const Instance& instance_;
+  const Input& input_;
   const agent::StepTime time_;
+  Chooser* const chooser_;
+  std::uint32_t choices_ = 0;
   bool asked_time_ = false;
   Step step_;
 };
 
-Step Instance::run(const Input& input, agent::StepTime time) {
-  Recording effects(*this, time);
+Step Instance::run(const Input& input, agent::StepTime time, Chooser* chooser) {
+  Recording effects(*this, input, time, chooser);
   try {
     std::visit(base::Match{
                    [&](const agent::Event& event) { agent_->step(event, effects); },

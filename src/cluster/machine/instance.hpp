@@ -87,6 +87,13 @@ std::string text_of(const Input& input);
 /// Equal for inputs of one kind, such as timers.
 std::uint64_t handler_of(const Input& input);
 
+/// Decides the results of agent::Effects::choose.
+class Chooser {
+ public:
+  virtual ~Chooser() = default;
+  virtual std::uint32_t choose(std::uint32_t count) = 0;
+};
+
 class Instance {
  public:
   using CountState = std::function<void(std::string_view)>;
@@ -107,7 +114,8 @@ class Instance {
   void set_served_slots(const SlotSet& slots);
   /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
   /// failure. So does agent::ScriptsUnavailable. `time` is what Effects::step_time() returns.
-  Step run(const Input& input, agent::StepTime time = {});
+  /// Without a chooser, the agent's choices are a hash of its name, the time and the message.
+  Step run(const Input& input, agent::StepTime time = {}, Chooser* chooser = nullptr);
   /// Announces that these calls are next.
   void prefetch(std::span<const Request> calls) const;
   /// Throws if the agent does.

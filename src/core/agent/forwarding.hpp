@@ -29,6 +29,7 @@ class Forwarding : public agent::Effects {
   void crash(agent::Crash how) override { to_.crash(how); }
   void count_state(std::string_view name) override { to_.count_state(name); }
   agent::StepTime step_time() override { return to_.step_time(); }
+  std::uint32_t choose(std::uint32_t count) override { return to_.choose(count); }
 
  private:
   agent::Effects& to_;

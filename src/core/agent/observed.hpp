@@ -34,6 +34,7 @@ class Observed : public Agent {
    public:
     Seen(Observed& observed, Effects& effects) : observed_(observed), effects_(effects) {}
     StepTime step_time() override { return effects_.step_time(); }
+    std::uint32_t choose(std::uint32_t count) override { return effects_.choose(count); }
 
    private:
     void done(Effect effect) override {

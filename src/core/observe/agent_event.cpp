@@ -49,14 +49,14 @@ std::string AgentTrace::describe(const AgentEvent& event) {
     case Kind::Change:
       return fmt::format("  {} = {}", peer, text);
     case Kind::Note:
-      return "  logs " + text;
+      return fmt::format("  {} {}", peer.empty() ? "logs" : peer, text);
     case Kind::Crash:
       return fmt::format("{} crashes{}{}", agent, text.empty() ? "" : ": ", text);
     case Kind::Lose:
       take_send();
       return fmt::format("{} -x {} {} (lost)", peer, agent, text);
     case Kind::Fault:
-      return "fault: " + text;
+      return fmt::format("{}: {}", peer.empty() ? "fault" : peer, text);
     case Kind::Violation:
       return "violated: " + text;
     case Kind::Refuse:

@@ -31,11 +31,11 @@ struct AgentEvent {
     Send,    ///< `text` leaves for `peer`; one event for each receiver
     Reply,   ///< `text` answers the call `id` of `peer`
     Change,  ///< the field `peer` now has the value `text`
-    Note,    ///< a line of the agent's log
+    Note,    ///< a line of the agent's log, or what it does if `peer` has a verb
     // Outside of steps.
     Crash,      ///< the agent has failed or lost its box; `text` may say why
     Lose,       ///< the message `id` from `peer` to `agent` will never arrive
-    Fault,      ///< such as "node1 is isolated"; `agent` is empty
+    Fault,      ///< such as "node1 is isolated"; `agent` is empty; `peer` may be a heading
     Violation,  ///< the check that failed; `agent` may be empty
     // As the caller `peer` sees a call of `agent`; optional. Histories are made of these.
     Invoke,   ///< it makes the request `text`

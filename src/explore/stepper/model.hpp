@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/observe/agent_event.hpp"
+#include "explore/language.hpp"
 #include "ovid/agent/describe.hpp"
 
 namespace ovid::stepper {
@@ -26,11 +27,16 @@ struct Position {
   struct Agent {
     std::string name;
     agent::Describing::Fields fields{};
+    bool has_crashed = false;
   };
   std::vector<Agent> agents{};
   std::vector<Choice> choices{};  ///< those that are enabled
   std::vector<observe::AgentEvent> events{};
   std::string violation{};
+  std::vector<explore::CheckStatus> checks{};
+  /// For each choice of an agent in the last step, and each option: the step that would take it
+  /// instead. Empty for the one that was taken.
+  std::vector<std::vector<std::string>> alternatives{};
 };
 
 struct Found {

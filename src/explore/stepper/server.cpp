@@ -51,7 +51,7 @@ json json_of(const Position& position) {
     json fields = json::array();
     for (const auto& [name, value] : agent.fields)
       fields.push_back(json::array({base::on_one_line(name), base::on_one_line(value)}));
-    agents.push_back({{"name", agent.name}, {"fields", fields}});
+    agents.push_back({{"name", agent.name}, {"fields", fields}, {"crashed", agent.has_crashed}});
   }
   json choices = json::array();
   for (const Choice& each : position.choices)
@@ -60,7 +60,13 @@ json json_of(const Position& position) {
                        {"agent", each.agent},
                        {"peer", each.peer},
                        {"text", base::on_one_line(each.text)}});
+  json checks = json::array();
+  for (const explore::CheckStatus& each : position.checks)
+    checks.push_back(
+        {{"kind", each.kind}, {"name", base::on_one_line(each.name)}, {"status", each.status}});
   return {{"agents", agents},
+          {"checks", checks},
+          {"alternatives", position.alternatives},
           {"choices", choices},
           {"violation", base::printable_lines(position.violation)},
           {"diagram", view::sequence_svg(position.events)}};

@@ -104,9 +104,11 @@ void GroupChecker::stepped(const cluster::Machine& machine, const cluster::Input
   const cluster::Wiring& wiring = machine.wiring();
   const std::string& name = wiring.plan.agent;
   Group& group = groups_[wiring.group];
-  if (step.end == cluster::Step::End::Failure && !step.failure.ends_with(kExpectedException))
-    return broken(
-        fmt::format("agent {} at \"{}\": {}", name, cluster::text_of(input), step.failure));
+  if (step.end == cluster::Step::End::Failure && !step.failure.ends_with(kExpectedException)) {
+    if (!failed_step_) failed_step_ = {name, cluster::text_of(input), step.failure};
+    if (!is_traced) report_failed_step();
+    return;
+  }
   if (machine.state().steps == 1 && !is_read && wiring.plan.is_durable()) {
     if (group.first_layout != 0 && group.first_layout != wiring.layout.version)
       broken("replicas of " + name + " started from different layouts");
@@ -132,6 +134,12 @@ void GroupChecker::stepped(const cluster::Machine& machine, const cluster::Input
   }
   if (!is_read)
     for (const cluster::Operation& each : step.operations) record(wiring, each);
+}
+
+void GroupChecker::report_failed_step(const std::string& input) {
+  if (failed_step_)
+    broken(fmt::format("agent {} at \"{}\": {}", failed_step_->agent,
+                       input.empty() ? failed_step_->input : input, failed_step_->failure));
 }
 
 bool GroupChecker::survives(GroupId group, const cluster::GroupPlan& plan, BoxNumber victim) {

@@ -56,6 +56,12 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   /// What a grid without faults should not show for long.
   std::optional<std::string> unsettled() const;
 
+  /// Reports the step that has just failed, if there is one, with this text for its input or else
+  /// with numbers.
+  void report_failed_step(const std::string& input = {});
+  /// Then that report waits for the trace, which knows the names of senders and timers.
+  bool is_traced = false;
+
   /// Sees what called() is told.
   std::function<void(const std::string& agent, const std::string& request)> on_call{};
 
@@ -86,7 +92,12 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   void record(const cluster::Wiring& wiring, const cluster::Operation& operation);
   bool survives(cluster::GroupId group, const cluster::GroupPlan& plan, cluster::BoxNumber victim);
 
+  struct FailedStep {
+    std::string agent, input, failure;
+  };
+
   OnStep on_step_;
+  std::optional<FailedStep> failed_step_;
   cluster::Layout layout_;
   cluster::Reports reports_;  // each box's last own one
   std::set<cluster::ReplicaId> wiped_;

@@ -4,6 +4,7 @@ harness_checkers_files = files(
   'disk_copy.cpp',
   'expiry_checker.cpp',
   'group_checker.cpp',
+  'inspection.cpp',
   'message_checker.cpp',
   'progress_checker.cpp',
   'redis_history.cpp',

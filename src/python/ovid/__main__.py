@@ -55,7 +55,7 @@ def main() -> int:
         write(2, f"ovid: {explain(error)[1]}")
         return 1
     _coverage.save()
-    if runtime.run:
+    if arguments[:1] == ["replay"] and runtime.run:
         write(1, runtime.run.traceback)
     return status
 

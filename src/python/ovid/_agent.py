@@ -1,12 +1,14 @@
 """The base classes of agents, and the arguments of their handlers."""
 import abc
 import dataclasses
-from collections.abc import Callable, Hashable, Iterable, Mapping
+import functools
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from operator import attrgetter
 from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
-from . import _step
-from ._codec import Payload, encode
+from . import _native, _step
+from ._codec import Payload, T, encode
 from ._native import FIRST_CALL_PORT, MESSAGE_BYTES_MAX, TIMER_NS_MAX, VALUE_BYTES_MAX, hash_slot
 from ._peer import Directory, Peer
 from ._step import Context, StepError, encode_at_most
@@ -56,6 +58,14 @@ class Saved:
 
     checkpoint: Payload | None
     appended: list[Payload]
+
+
+@functools.lru_cache(typed=True)
+def _nanoseconds(seconds: float, seconds_max: float | None) -> tuple[int, int]:
+    first, last = seconds * 1e9, (seconds if seconds_max is None else seconds_max) * 1e9
+    if not 0 <= first <= last <= TIMER_NS_MAX:
+        raise ValueError("expected 0 <= seconds <= seconds_max <= one year")
+    return round(first), round(last)
 
 
 class _OfInstance:
@@ -118,20 +128,24 @@ class Agent:
         majority: int
         """The smallest number of instances that is more than half of its set."""
     else:
-        id = _OfInstance(lambda directory: directory.id)
-        peers = _OfInstance(lambda directory: directory.others)
-        majority = _OfInstance(lambda directory: len(directory.instances) // 2 + 1)
+        id = _OfInstance(attrgetter("id"))
+        peers = _OfInstance(attrgetter("others"))
+        majority = _OfInstance(attrgetter("majority"))
 
     def __init_subclass__(cls, **options: Any) -> None:
         """These names are younger than some agents, whose mixins must keep their meaning."""
         super().__init_subclass__(**options)
-        for name in ("id", "peers", "majority", "instances", "broadcast", "now", "unix_time"):
+        for name in ("id", "peers", "majority", "instances", "broadcast", "now", "unix_time",
+                     "choose"):
             owners = [base for base in cls.__mro__ if name in vars(base)]
             if len(owners) > 1 and owners[0] is Agent:
                 setattr(cls, name, vars(owners[1])[name])
 
     def on_start(self, saved: Saved) -> None:
-        """Runs first, and on a new object after each restart. Only `saved` survives a restart."""
+        """Runs first, and on a new object after each restart.
+
+        Only `saved` and the `Durable` fields survive a restart.
+        """
 
     def on_message(self, message: Message) -> None:
         """Handles a call or a message that no method with `on` takes."""
@@ -165,10 +179,24 @@ class Agent:
         `route` is a `Peer`, the id of an instance of the same set, the name of a connected agent
         or set, the name or number of a route, or a collection of these.
         """
-        context, routes = self._ovid, type(self).routes
-        context.current(changes_state=False)
-        directory, numbers = context.directory, []
-        if isinstance(route, (int, str)) or not isinstance(route, Iterable):
+        context = self._ovid
+        effects = context.current(False)
+        if type(route) is Peer or type(route) is int and 0 <= route <= 65535:
+            numbers = [context.directory.route_to(route)]
+        elif route is context.directory.others:
+            numbers = context.directory.routes_to_others
+        else:
+            numbers = self.__routes_to(route)
+        data = encode_at_most(value, MESSAGE_BYTES_MAX)
+        for number in numbers:
+            if context.held:
+                context.send(number, data)
+            else:
+                effects.append((_step.SEND, data, number))
+
+    def __routes_to(self, route: str | int | Iterable[str | int]) -> list[int]:
+        directory, routes, numbers = self._ovid.directory, type(self).routes, []
+        if isinstance(route, (int, str)) or not hasattr(route, "__iter__"):
             route = [route]
         for to in route:
             if isinstance(to, int) and 0 <= to <= 65535:
@@ -180,9 +208,7 @@ class Agent:
             else:
                 raise ValueError(f"unknown route {to!r}; expected a number from 0 to 65535 or a "
                                  f"name in {type(self).__name__}.routes or in `connect`")
-        data = encode_at_most(value, MESSAGE_BYTES_MAX)
-        for number in numbers:
-            context.send(number, data)
+        return numbers
 
     def broadcast(self, value: object) -> None:
         """Sends to all instances of this agent's set, itself included."""
@@ -192,25 +218,36 @@ class Agent:
         """Returns all instances of this agent's set, or of a set that it is connected to."""
         return self._ovid.directory.find(name)
 
+    def choose(self, options: Sequence[T]) -> T:
+        """Returns any of the options. An exhaustive search tries each; otherwise it is random."""
+        context = self._ovid
+        context.current()
+        if not isinstance(options, Sequence):
+            raise TypeError(f"choose takes a list, tuple or range, not a {type(options).__name__}; "
+                            "use sorted()")
+        if not 0 < len(options) < 2**32:
+            raise ValueError("choose needs at least one option, and fewer than 2**32")
+        if context.is_explored:
+            return options[_native.choose(len(options))]
+        return context.random().choice(options)
+
     if not TYPE_CHECKING:
-        broadcast, instances = _ObjectMethod(broadcast), _ObjectMethod(instances)
+        broadcast, instances, choose = map(_ObjectMethod, (broadcast, instances, choose))
 
     def set_timer(self, name: Hashable, seconds: float, seconds_max: float | None = None) -> None:
         """Sets or replaces a one-shot timer. With `seconds_max`, the delay is random."""
         context = self._ovid
         effects = context.current()
         try:
-            first, last = seconds * 1e9, (seconds if seconds_max is None else seconds_max) * 1e9
+            first, last = _nanoseconds(seconds, seconds_max)
         except TypeError:
             raise TypeError("set_timer takes a name, then a number of seconds") from None
-        if not 0 <= first <= last <= TIMER_NS_MAX:
-            raise ValueError("expected 0 <= seconds <= seconds_max <= one year")
         while name not in context.timer_ids:
             context.last_timer = (context.last_timer + 1) % 2**31
             if context.last_timer not in context.timer_names:
                 context.timer_ids[name] = context.last_timer
                 context.timer_names[context.last_timer] = name
-        effects.append((_step.SET_TIMER, context.timer_ids[name], round(first), round(last)))
+        effects.append((_step.SET_TIMER, context.timer_ids[name], first, last))
 
     def cancel_timer(self, name: Hashable) -> None:
         """Cancels the timer, if it is set."""
@@ -241,15 +278,14 @@ class Agent:
     @property
     def random(self) -> Random:
         """A generator that repeats with the seed and agrees on all replicas. Not for secrets."""
-        context = self._ovid
-        context.current()
-        if context.generator is None:
-            context.generator = _step.Generator(context)
-        return context.generator
+        return self._ovid.random()
 
     def __save(self, code: int, value: object) -> None:
         if not type(self).durable:
             raise ValueError(f"{type(self).__name__} cannot save, because `durable` is False")
+        if self._ovid.has_durable_fields:
+            raise ValueError(f"{type(self).__name__} has durable fields, which Ovid saves; it "
+                             "cannot also use append or checkpoint")
         self._ovid.current().append((code, encode_at_most(value, VALUE_BYTES_MAX)))
 
 

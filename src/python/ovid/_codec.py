@@ -12,6 +12,7 @@ from collections import Counter, OrderedDict
 from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any, TypeVar, overload
 
+from ._copying import NotPlain, copier
 from ._peer import Peer
 
 T = TypeVar("T")
@@ -21,6 +22,10 @@ _UNIONS = (typing.Union, types.UnionType)
 _CONCRETE: dict[Any, Any] = {Sequence: list, Mapping: dict, Set: set}
 RECORDS: dict[str, Any] = {}  # by name: the classes that were encoded or decoded, for traces
 _raw_decode = json.JSONDecoder().raw_decode
+_DECODED_MAX, _DECODED_BYTES_MAX = 20_000, 1000
+_decoded: dict[tuple[bytes, object], Callable[[], Any]] = {}  # see remember_decoded
+_remembers = False
+_record_writers: dict[type, Callable[[Any], str]] = {}
 
 
 def _json_writer() -> Callable[[Any], str]:
@@ -38,6 +43,8 @@ def _json_writer() -> Callable[[Any], str]:
 
 
 _to_json = _json_writer()
+_SCALAR_TEXTS = {int: int.__repr__, str: getattr(json.encoder, "encode_basestring_ascii"),
+                 bool: ("false", "true").__getitem__, type(None): lambda _: "null"}
 
 
 def _from_json(text: str) -> Any:
@@ -78,11 +85,7 @@ class Payload:
 
         Raises `DecodeError` for anything else, and constructs no classes but the expected ones.
         """
-        read = _payload_reader(expected)
-        try:
-            return read(self)
-        except (ValueError, OverflowError, RecursionError) as error:
-            raise DecodeError(f"cannot decode {self.data[:80]!r}: {error}") from None
+        return decode(self.data, expected)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Payload) and self.data == other.data
@@ -94,14 +97,85 @@ class Payload:
         return f"{type(self).__name__}({self.data!r})"
 
 
+def remember_decoded() -> None:
+    """Makes `decode` copy its earlier results, because an exploration repeats most messages."""
+    global _remembers
+    _remembers = True
+
+
+def decode(data: bytes, expected: Any) -> Any:
+    if expected is str:
+        return data.decode("utf-8", "surrogateescape")
+    if _remembers and (copy := _decoded.get((data, expected))):
+        return copy()
+    read = _payload_reader(expected)
+    try:
+        value = read(Payload(data))
+    except (ValueError, OverflowError, RecursionError) as error:
+        raise DecodeError(f"cannot decode {data[:80]!r}: {error}") from None
+    if _remembers and len(data) <= _DECODED_BYTES_MAX:
+        if len(_decoded) >= _DECODED_MAX:
+            _decoded.clear()
+        try:
+            _decoded[data, expected] = copier(value) or (lambda: value)
+        except (NotPlain, RecursionError):
+            pass
+    return value
+
+
 def encode(value: object) -> bytes:
-    if isinstance(value, str) and not isinstance(value, enum.Enum):
+    if write := _record_writers.get(type(value)):
+        return write(value).encode()
+    if type(value) is str or isinstance(value, str) and not isinstance(value, enum.Enum):
         return value.encode("utf-8", "surrogateescape")
     if type(value) is int or type(value) is Peer:
         return b"%d" % value
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
-    return value.data if isinstance(value, Payload) else _to_json(_plain(value)).encode()
+    if isinstance(value, Payload):
+        return value.data
+    if hasattr(type(value), "__dataclass_fields__"):
+        return _record_writer(type(value))(value).encode()
+    return _to_json(_plain(value)).encode()
+
+
+@functools.cache
+def json_writer(hint: Any) -> Callable[[Any], str]:
+    """Like `_writer`, but returns JSON, and writes the commonest values directly."""
+    general, (origin, arguments) = _writer(hint), _parts(hint)
+    exact = arguments if origin in _UNIONS else (origin,)
+    direct: dict[type, Any] = {each: _SCALAR_TEXTS[each] for each in exact if each in _SCALAR_TEXTS}
+    records = [each for each in exact if dataclasses.is_dataclass(each)]
+    if int in exact and not _has_peers(hint):
+        direct[Peer] = int.__repr__
+    if origin is list and arguments:
+        direct[list] = lambda items: (
+            f"[{','.join(map(json_writer(arguments[0]), items))}]" if items else "[]")
+
+    def write(value: Any) -> Any:
+        if own := direct.get(cls := type(value)):
+            return own(value)
+        if cls in records:  # lazily, because it may be recursive
+            return direct.setdefault(cls, _record_writer(cls))(value)
+        return _to_json(general(value))
+
+    return write
+
+
+def _record_writer(cls: type) -> Callable[[Any], str]:
+    """Generates one expression for all fields. After an error, `_plain` names the field."""
+    if cls not in _record_writers:
+        hints, names = _fields(cls), [name for name, _, _ in _field_writers(cls)]
+        scope: dict[str, Any] = {f"write_{name}": json_writer(hints[name]) for name in names}
+        template = _to_json({cls.__name__: dict.fromkeys(names, "%s")}).replace('"%s"', "%s")
+        parts = "".join(f"it.{name} if type(it.{name}) is int else " * (hints[name] is int)
+                        + f"write_{name}(it.{name}), " for name in names)
+        source = (f"def write(it):\n try: return {template!r} % ({parts})\n"
+                  " except (TypeError, ValueError): pass\n return general(it)")
+        exec(compile(source, "<ovid>", "exec"), scope)
+        scope["general"] = lambda record: _to_json(_plain(record))
+        _record_writers[cls] = scope["write"]
+    return _record_writers[cls]
 
 
 def _is_alias(hint: Any) -> bool:

@@ -8,7 +8,7 @@ from typing import NoReturn
 
 from . import _coverage, _native
 
-_INTERNAL = (os.path.dirname(__file__) + os.sep, "<frozen ")
+_INTERNAL = (os.path.dirname(__file__) + os.sep, "<frozen ", "<ovid>")
 
 
 def _users(frames: Iterable[traceback.FrameSummary]) -> traceback.StackSummary:
@@ -49,6 +49,12 @@ def exit_now(status: int) -> NoReturn:
     _native.flush()
     _coverage.save()
     os._exit(status)
+
+
+def give_up(problem: str) -> NoReturn:
+    """Ends a simulation or an exploration with a failure that has no counterexample."""
+    _coverage.save()
+    _native.give_up(problem.rstrip().encode(errors="backslashreplace"))
 
 
 def handler_stack() -> str:

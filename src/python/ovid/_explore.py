@@ -1,8 +1,8 @@
 """`ovid explore` as a function, for tests."""
 import dataclasses
 import os
-import re
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 
 from ._search import Condition
 from ._simulate import listed, run_test
@@ -24,6 +24,10 @@ class Exploration:
     walks: int = 0
     skipped: int = 0
     """The steps of a replayed schedule that were no longer possible."""
+    substituted: int = 0
+    """Those that took another message or choice than they name."""
+    examples: Mapping[str, Path] = dataclasses.field(default_factory=dict, compare=False)
+    """For each `sometimes` check, a schedule in which it holds."""
 
     def __str__(self) -> str:
         return self.summary
@@ -33,6 +37,7 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
             seconds: float | None = None, walks: int | None = None, exhaustive: bool = False,
             calls: int | None = None, timers: int | None = None, restarts: int | None = None,
             disconnects: int | None = None, depth: int | None = None,
+            crashes: int | None = None, ordered_timers: bool = False,
             invariants: Iterable[Check] = (), workloads: Mapping[str, Workload] | None = None,
             replay: str | os.PathLike[str] | None = None,
             options: Iterable[str] = ()) -> Exploration:
@@ -46,6 +51,8 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
         exhaustive: Only searches breadth-first, until all states within the bounds are visited.
         calls, timers, restarts, disconnects: The most steps of each kind in a schedule.
         depth: The most steps in a schedule of the search.
+        crashes: The most agents that crash and never restart; 0 by default.
+        ordered_timers: Fires each agent's timers only in an order that their durations allow.
         invariants: Checks, including `sometimes`, `leads_to` and `constraint`, in addition to
             those in the agents' modules.
         workloads: By agent name, functions that yield the requests of a `Caller`.
@@ -60,17 +67,17 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
     __tracebackhide__ = True  # for pytest
     given = {"network": network, "seconds": seconds, "walks": walks, "calls": calls,
              "timers": timers, "restarts": restarts, "disconnects": disconnects, "depth": depth,
-             "replay": replay and os.path.abspath(replay)}
+             "crashes": crashes, "replay": replay and os.path.abspath(replay)}
     arguments = [f"--{name}={value}" for name, value in given.items() if value is not None]
     arguments += ["--exhaustive"] * bool(exhaustive) + list(map(str, listed("options", options)))
+    arguments += ["--ordered-timers"] * bool(ordered_timers)
     checks = listed("invariants", invariants)
-    report = "".join(run_test(
+    result = run_test(
         "explore", file, arguments, [each for each in checks if not isinstance(each, Condition)],
-        workloads, [each for each in checks if isinstance(each, Condition)]))
-    if replayed := re.search(r"^(\d+) of (\d+) steps? replayed", report, re.MULTILINE):
-        return Exploration(report, skipped=int(replayed[2]) - int(replayed[1]))
-    search = re.search(r"^search: (\d+) states?, depth (\d+); (complete)?", report, re.MULTILINE)
-    walked = re.search(r"^random walks: (\d+)", report, re.MULTILINE)
-    assert search, report
-    return Exploration(report, int(search[1]), int(search[2]), bool(search[3]),
-                       int(walked[1]) if walked else 0)
+        workloads, [each for each in checks if isinstance(each, Condition)])
+    search = result.get("search", {})
+    return Exploration(
+        result["report"] + "".join(map("warning: {}\n".format, result["warnings"])),
+        search.get("states", 0), search.get("depth", 0), search.get("complete", False),
+        result.get("walks", 0), result.get("skipped", 0), result.get("substituted", 0),
+        {name: Path(path) for name, path in result.get("examples", {}).items()})

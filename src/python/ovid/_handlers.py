@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
 from ._agent import Agent, Message
-from ._codec import DecodeError, choices_of
-from ._peer import Peer
+from ._codec import DecodeError, choices_of, decode
+from ._step import Context
 from ._world import is_lazy
 
 Method = TypeVar("Method", bound=Callable[..., None])
@@ -65,6 +65,7 @@ class Handlers:
                     except TypeError as error:
                         raise TypeError(f"handler {base.__name__}.{name} {error}") from None
             self.by_name |= own
+        self._by_prefix = {b"{" + name: each for name, each in self.by_name.items() if name}
 
     @staticmethod
     def _add(table: dict[bytes, Handler], handlers: list[Handler]) -> None:
@@ -73,23 +74,27 @@ class Handlers:
             if table.setdefault(key, each) is not each:
                 raise TypeError(f"takes the same messages as {table[key].method}")
 
-    def dispatch(self, agent: Agent, message: Message) -> None:
-        if not self.by_name:
-            return agent.on_message(message)
-        named = _CLASS_NAME.match(message.data)
+    def dispatch(self, agent: Agent, data: bytes, port: int, context: Context) -> None:
+        own = self._by_prefix.get(data[:data.find(b":")])  # as `encode` writes it
+        if not own and self.by_name and (named := _CLASS_NAME.match(data)):
+            own = self.by_name.get(named[1])
         problem = None
-        for handler in (self.by_name.get(named[1]) if named else None, self.by_name.get(b"")):
+        for handler in (own, self.by_name.get(b"")):
             if not handler:
                 continue
+            method, expected, takes_sender = handler
             try:
-                value = message.decode(handler.type)
+                value = decode(data, expected)
             except DecodeError as error:
                 problem = str(error)
                 continue
-            sender: tuple[Peer, ...] = (message.sender,) if handler.takes_sender else ()
-            getattr(agent, handler.method)(value, *sender)
+            if takes_sender:
+                getattr(agent, method)(value, context.directory.sender(port))
+            else:
+                getattr(agent, method)(value)
             return
-        if self._has_fallback:
+        message = Message(data, port, context)
+        if self._has_fallback or not self.by_name:
             return agent.on_message(message)
         expected = " or ".join(each.type.__name__ for each in self.by_name.values())
         problem = problem or f"no handler for {message.data[:80]!r}; expected {expected}"

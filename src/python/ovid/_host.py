@@ -1,16 +1,15 @@
 """Steps one agent object for hosted_agent.cpp."""
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from . import _describe
-from ._agent import Keys, Message, Saved
+from ._agent import Keys, Saved
 from ._codec import Payload, encode
+from ._durable import Store
 from ._errors import explain, write
 from ._kind import Kind
 from ._native import FIRST_CALL_PORT
-from ._peer import Directory
 from ._replicas import Replicas
-from ._step import APPEND, FAIL, Context, Effect, Time
+from ._step import APPEND, FAIL, Context, Effect
 
 if TYPE_CHECKING:
     from ._run import Run
@@ -20,18 +19,21 @@ class Host:
     """Only C++ holds a strong reference to it, so it is gone as soon as its box crashes."""
 
     def __init__(self, kind: Kind, attributes: dict[str, Any], run: "Run | None",
-                 repeat_reads: bool) -> None:
+                 repeat_reads: bool, is_explored: bool) -> None:
         self.kind = kind
         self.name: str = attributes.get("ovid.agent", attributes.get("ovid.id", ""))
         self.shard: int = attributes.get("ovid.shard", 1)
         self.label = f"{self.name} ({kind.path})"
         self.agent: Any = None
-        self.clock: Callable[[], Time | None] | None = None  # set by hosted_agent.cpp
         self.steps = 0
         self.history = 0  # in a simulation: a hash of the events since the start
         self._replicas: Replicas | None = None
         self._attributes = attributes
-        self._context = Context(self.name, Directory(attributes))
+        self._context = Context(self.name, kind.directory(attributes))
+        self._context.is_explored = is_explored
+        self._context.has_durable_fields = bool(kind.durable_fields)
+        self._store: Store | None = None
+        self.timer_names = self._context.timer_names
         self._run = run
         self._repeat_reads = repeat_reads
 
@@ -39,9 +41,10 @@ class Host:
         effects: list[Effect] = []
         context, run = self._context, self._run
         context.effects, context.read_only = effects, False
-        context.clock = self.clock
         try:
             getattr(self, handler)(*arguments)
+            if (store := self._store) and not context.read_only:
+                store.save(effects)
         except BaseException as error:
             summary, trace = explain(error)
             effects.append((FAIL, summary.encode()))
@@ -50,7 +53,7 @@ class Host:
             else:
                 write(2, f"ovid: agent {self.label}: exception in {handler}\n{trace}")
         context.effects = None
-        time, context.time, context.clock = context.time, None, None
+        time, context.time = context.time, None
         self.steps += not context.read_only
         if self._replicas and not context.read_only:
             if self.steps > 1:
@@ -73,8 +76,13 @@ class Host:
         self._context.incarnation = incarnation
         self.agent = self.kind.construct(self._attributes)
         object.__setattr__(self.agent, "_ovid", self._context)
-        self.agent.on_start(Saved(None if checkpoint is None else Payload(checkpoint),
-                                  list(map(Payload, appended))))
+        saved = Saved(None if checkpoint is None else Payload(checkpoint),
+                      list(map(Payload, appended)))
+        if self.kind.durable_fields:
+            self._store = Store(self.agent, self.kind.durable_fields)
+            self._store.start(saved)
+        else:
+            self.agent.on_start(saved)
         if self._run:
             self._replicas = self._run.started(self, incarnation)
 
@@ -82,9 +90,9 @@ class Host:
         if self.kind.has_reads and port >= FIRST_CALL_PORT:
             self._context.read_only = self.kind.scope(data)[1]
             if self._repeat_reads and self._context.read_only:  # invisible unless it changes state
-                self.kind.handlers.dispatch(self.agent, Message(data, port, self._context))
+                self.kind.handlers.dispatch(self.agent, data, port, self._context)
                 self._context.current(changes_state=False).clear()
-        self.kind.handlers.dispatch(self.agent, Message(data, port, self._context))
+        self.kind.handlers.dispatch(self.agent, data, port, self._context)
 
     def on_timer(self, number: int) -> None:
         name = self._context.timer_names.pop(number)

@@ -10,6 +10,7 @@ from typing import Any
 
 from ._agent import Agent, ShardedAgent
 from ._codec import Payload, encode, resolve
+from ._durable import fields_of, set_defaults
 from ._errors import explain
 from ._handlers import Handlers
 from ._launch import MissingGuard
@@ -109,6 +110,7 @@ class Kind:
         _validate(cls)
         try:
             self.handlers = Handlers(cls)
+            self.durable_fields = fields_of(cls)
             self.version = version_of(cls)
         except TypeError as error:
             raise LoadError(str(error)) from None
@@ -128,15 +130,24 @@ class Kind:
         takes_calls = cls.workload is not Agent.workload or b"" in self.handlers.by_name
         self.workload = cls.workload if takes_calls else None
         self.invariants = [each for each in vars(module).values() if isinstance(each, Invariant)]
+        self._directories: dict[object, tuple[dict[str, Any], Directory]] = {}  # by agent
+
+    def directory(self, attributes: dict[str, Any]) -> Directory:
+        """Keeps the latest of each agent, because an exploration starts it thousands of times."""
+        known = self._directories.get(name := attributes.get("ovid.agent"))
+        if not known or known[0] != attributes:
+            known = self._directories[name] = attributes, Directory(attributes)
+        return known[1]
 
     def construct(self, attributes: dict[str, Any]) -> Any:
         arguments = {name: _FROM_TEXT.get(holds, lambda value: value)(attributes[name])
                      for name, holds, _ in self.attributes if name in attributes}
-        directory = Directory(attributes)
-        if not directory.routes:
+        directory = self.directory(attributes)
+        if not directory.routes and not self.durable_fields:
             return self.cls(**arguments)
         agent = self.cls.__new__(self.cls, **arguments)  # so that __init__ knows its peers
         object.__setattr__(agent, "_ovid", Context("", directory))
+        set_defaults(agent, self.durable_fields)
         agent.__init__(**arguments)
         return agent
 

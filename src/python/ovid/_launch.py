@@ -15,7 +15,7 @@ from typing import Any
 from ._world import Invariant, Workload
 
 COMMAND = [sys.executable, "-P", "-m", "ovid"]
-WORKER_VARIABLE = "OVID_WORKER"  # the descriptor on which a worker gets its seeds
+WORKER_VARIABLE = "OVID_WORKER"  # set in a worker process; see workers.cpp
 TEST_VARIABLE = "OVID_TEST"  # the file of a TestCode
 in_command = False  # this process is an `ovid` command, which imports the modules of agents
 

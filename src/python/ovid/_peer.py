@@ -17,7 +17,7 @@ class Peer(int):
     """The name of its set, or of a single agent. Empty for a caller or a numbered port."""
 
     def __new__(cls, number: int, group: str = "") -> "Peer":
-        peer = super().__new__(cls, number)
+        peer = int.__new__(cls, number)
         peer.group = group
         return peer
 
@@ -70,6 +70,8 @@ class Directory:
         self.instances = self.by_name.get(attributes.get("ovid.set", ""), ())
         self.id = self.instances[attributes["ovid.instance"] - 1] if self.instances else None
         self.others = tuple(each for each in self.instances if each != self.id)
+        self.majority = len(self.instances) // 2 + 1
+        self.routes_to_others = [self.routes[each] for each in self.others]
 
     def sender(self, port: int) -> Peer:
         return self.by_route.get(port) or Peer(port)
@@ -86,7 +88,9 @@ class Directory:
 
     def route_to(self, target: int) -> int:
         if isinstance(target, Peer):
-            return self.routes[self.find(target.name)[0]] if target.group else int(target)
+            if not target.group:
+                return int(target)
+            return self.routes.get(target) or self.routes[self.find(target.name)[0]]
         if 1 <= target <= len(self.instances):
             return self.routes[self.instances[target - 1]]
         return target

@@ -26,7 +26,7 @@ class Run:
         self.is_starting = False  # the step that starts all agents is in progress
         self.traceback = ""
         self._is_traceback_unmet = False
-        self._agents = agents
+        self._agents, self._invariants = agents, invariants
         self._each_step = [each for each in invariants if not each.at_end] + list(watchers)
         self._at_end = [each for each in invariants if each.at_end and not each.eventually]
         self._world = World(self._running)
@@ -45,8 +45,8 @@ class Run:
                 replies: ByPort) -> str | None:
         """Gets each logical step once, however many replicas execute it."""
         self._time += 1
-        name = self._agents[agent]
-        if incarnation is not None and (start := self._started.get((name, incarnation))):
+        if incarnation is not None and (
+                start := self._started.get((self._agents[agent], incarnation))):
             self._current[start.name] = start
         if requests or replies:
             self._add_calls(agent, requests, replies)

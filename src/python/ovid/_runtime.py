@@ -2,22 +2,24 @@
 import functools
 import itertools
 import os
+import pickle
 import sys
 from collections.abc import Callable
 from typing import Any
 
-from . import _native
-from ._campaign import Pool, Verdict, abandon, serve
 from ._checks import inherited_checks, unimported_checks, unused_checks
-from ._determinism import Clocks, Step
-from ._errors import exit_now, explain, handler_stack, write
+from ._codec import remember_decoded
+from ._determinism import Clocks, Step, first_difference
+from ._errors import exit_now, explain, give_up, handler_stack, write
 from ._hidden_state import Entropy, HiddenState
 from ._host import Host
 from ._kind import Kind, LoadError
-from ._launch import TEST_VARIABLE, WORKER_VARIABLE, TestCode
+from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode
 from ._run import Run
 from ._search import Condition, ExploredRun, Search, conditions_of, unused_conditions, watchers
 from ._world import Invariant
+
+_RERUN_EVERY = 32
 
 
 def _called(name: str, agents: list[str]) -> list[str]:
@@ -31,16 +33,16 @@ def _called(name: str, agents: list[str]) -> list[str]:
 class Runtime:
     def __init__(self, simulating: bool, replaying: bool) -> None:
         self.simulating, self.replaying = simulating, replaying
-        self._seed: int | None = None
+        self._has_checked = False
         self._agents: list[str] = []  # of the latest run
         self.run: Run | None = None  # the latest
-        self._worker = os.environ.pop(WORKER_VARIABLE, None)
-        if self._worker:
-            _native.exit_with_parent()
+        self.command = list(map(os.fsencode, COMMAND + sys.argv[1:]))
         self._exploring = sys.argv[1:2] == ["explore"]
         # Before the user's modules import the functions that these replace.
-        self._clocks = Clocks() if self._worker or self._exploring else None
+        self._clocks = Clocks() if WORKER_VARIABLE in os.environ or self._exploring else None
         self._entropy = Entropy() if self._exploring else None
+        if self._exploring:
+            remember_decoded()
         self._test_file = os.environ.get(TEST_VARIABLE) if simulating else None
         self._test = TestCode.load(self._test_file) if self._test_file else TestCode([], {})
         self.has_test_code = bool(self._test.invariants or self._test.workloads
@@ -50,9 +52,9 @@ class Runtime:
         self._logged: set[str] = set()
         self._steps: list[Step] | None = None
         self._rerun = False
-        self._explored: tuple[list[Invariant], list[Invariant]] | None = None  # checks, watchers
+        self._explored: tuple[list[Invariant], list[Condition]] | None = None
         self.searching = False  # `run` is a Search
-        self.reached: dict[str, bool] = {}  # the `sometimes` checks of `ovid explore`
+        self._sometimes: list[Invariant] = []  # watch those that have not held yet
 
     def search_beside(self, file: bytes) -> None:
         self._directory = os.path.dirname(os.path.abspath(os.fsdecode(file)))
@@ -77,7 +79,7 @@ class Runtime:
         return f"cannot load {name}: {summary}"
 
     def make(self, kind: Kind, attributes: dict[str, Any]) -> Host:
-        return Host(kind, attributes, self.run, repeat_reads=self._rerun)
+        return Host(kind, attributes, self.run, self._rerun, self._exploring)
 
     def run_for(self, type_name: str, agents: dict[int, str], in_python: int) -> Run:
         """The simulator asks once for each type and run, so a repeated type begins a new run."""
@@ -89,8 +91,10 @@ class Runtime:
                          f"expected one of {', '.join(agents.values())}\n")
                 exit_now(2)
             if self._exploring:  # its runs are short, so finding the checks would dominate them
-                self._explored = self._explored or (self._checks(), self._watchers())
-                self.run = ExploredRun(agents, self._explored[0], None, self._explored[1])
+                self._explored = self._explored or (
+                    self._checks(), self._conditions(True) + self._conditions(False))
+                self.run = ExploredRun(agents, self._explored[0], None, self._sometimes)
+                self.run.conditions = self._explored[1]
                 self.run.await_starts(in_python)
             else:
                 self.run = Run(agents, self._checks(), self._steps)
@@ -106,13 +110,13 @@ class Runtime:
         found = conditions_of(kind.cls for kind in self._kinds.values()) + self._test.conditions
         return [each for each in dict.fromkeys(found) if each.is_constraint == constraints]
 
-    def _watchers(self) -> list[Invariant]:
-        return watchers(self._conditions(constraints=False), self.reached)
+    def watch_sometimes(self, note: Callable[[str, bool], None]) -> None:
+        self._sometimes = watchers(self._conditions(constraints=False), note)
 
     def new_search(self, agents: list[str]) -> Search:
         assert self._clocks and self._entropy
         classes = [kind.cls for kind in self._kinds.values()]
-        return Search(agents, self._checks(), self._conditions(constraints=True), self._watchers(),
+        return Search(agents, self._checks(), self._conditions(constraints=True), self._sometimes,
                       self._conditions(constraints=False),
                       HiddenState(classes, self._clocks, self._entropy))
 
@@ -143,25 +147,34 @@ class Runtime:
 
     def stuck(self, problem: str) -> None:
         """Called by the watchdog's thread. Ends the process."""
-        problem += ("\n  A handler must return; to wait or to repeat something, set a timer.\n"
-                    + handler_stack().rstrip())
-        if self._worker:
-            abandon(int(self._worker), problem)
-        write(1, ("" if self._seed is None else f"seed {self._seed}: ") + problem + "\n")
-        exit_now(1)
+        give_up(f"{problem}\n  A handler must return; to wait or to repeat something, set a timer."
+                f"\n{handler_stack()}")
 
-    def campaign(self, run_seed: Callable[[int], Verdict], first: int, last: int,
-                 jobs: int) -> Pool | None:
-        def run(seed: int, steps: list[Step] | None, rerun: bool) -> Verdict:
-            self._seed, self._steps, self._rerun = seed, steps, rerun
-            if self._clocks:
-                self._clocks.shifted = rerun
-            verdict = run_seed(seed)
-            self._steps = None
-            return verdict
+    def traceback(self) -> bytes:
+        return self.run.traceback.encode(errors="backslashreplace") if self.run else b""
 
-        if self._worker:
-            serve(int(self._worker), run)
-        if not self._kinds and not self.has_test_code:
-            return None
-        return Pool(run, last - first + 1, jobs, in_test=bool(self._test_file))
+    def check_seed(self, seed: int, fails: Callable[[], bool]) -> tuple[str, bytes]:
+        """A worker's first seed always runs twice, because only it sees the modules as imported."""
+        is_sampled = not self._has_checked or seed % _RERUN_EVERY == 0
+        self._has_checked = True
+        first: list[Step] = []
+        second: list[Step] = []
+        has_failed = self._recorded(fails, first if is_sampled else None, False)
+        if self.run and (is_sampled or has_failed):
+            self._recorded(fails, second, True)
+        return first_difference(first, second) or "", pickle.dumps(second if has_failed else [])
+
+    def repeat_seed(self, fails: Callable[[], bool], violation: str, theirs: bytes) -> str:
+        steps: list[Step] = []
+        repeats = self._recorded(fails, steps, False)
+        return first_difference(pickle.loads(theirs), steps) or ("" if repeats else (
+            f"a failure does not repeat: {violation}\n"
+            "  Keep the state of agents in self, and of invariants in world.memory."))
+
+    def _recorded(self, fails: Callable[[], bool], steps: list[Step] | None, rerun: bool) -> bool:
+        self._steps, self._rerun = steps, rerun
+        if self._clocks:
+            self._clocks.shifted = rerun
+        has_failed = fails()
+        self._steps = None
+        return has_failed

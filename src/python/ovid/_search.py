@@ -3,10 +3,10 @@ import contextlib
 import copy
 import dataclasses
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from ._errors import exit_now, explain, write
+from ._errors import explain, give_up
 from ._fingerprint import MutableParts, NotComparable, fingerprint
 from ._hidden_state import HiddenState
 from ._host import Host
@@ -62,13 +62,16 @@ def conditions_of(classes: Iterable[type]) -> list[Condition]:
 class _Watcher:
     """An invariant that only notes whether a condition holds."""
 
-    def __init__(self, condition: Condition, name: str, results: dict[str, bool]) -> None:
-        self._condition, self.__name__, self._results = condition, name, results
-        results.setdefault(name, False)
+    def __init__(self, condition: Condition, name: str, note: Callable[[str, bool], None]) -> None:
+        self._condition, self.__name__, self._note = condition, name, note
+        self._holds = False
+        note(name, False)
 
     def __call__(self, world: World) -> None:
-        if self._condition.is_constraint or not self._results[self.__name__]:
-            self._results[self.__name__] = bool(self._condition.predicate.check(world))
+        if self._condition.is_constraint or not self._holds:
+            if bool(self._condition.predicate.check(world)) != self._holds:
+                self._holds = not self._holds
+                self._note(self.__name__, self._holds)
 
 
 def _by_name(conditions: Iterable[Condition]) -> dict[str, Condition]:
@@ -78,8 +81,8 @@ def _by_name(conditions: Iterable[Condition]) -> dict[str, Condition]:
     return named
 
 
-def watchers(conditions: Iterable[Condition], results: dict[str, bool]) -> list[Invariant]:
-    return [Invariant(_Watcher(each, name, results), at_end=False)
+def watchers(conditions: Iterable[Condition], note: Callable[[str, bool], None]) -> list[Invariant]:
+    return [Invariant(_Watcher(each, name, note), at_end=False)
             for name, each in _by_name(conditions).items() if not each.leads_to]
 
 
@@ -97,6 +100,7 @@ class ExploredRun(Run):
 
     _shown: dict[str, Any] = {}  # replaced but never changed, since a check may keep it
     _awaited = 0
+    conditions: list[Condition] = []  # only for statuses()
 
     def await_starts(self, agents: int) -> None:
         """Postpones the invariants until so many Python agents have started."""
@@ -104,7 +108,42 @@ class ExploredRun(Run):
 
     def started(self, host: Host, incarnation: int) -> None:
         self._shown = {**self._shown, host.name: host.agent}
-        self.is_starting = len(self._shown) < self._awaited
+        self.is_starting &= len(self._shown) < self._awaited
+
+    def remove_agent(self, agent: int) -> str | None:
+        self._shown = {name: each for name, each in self._shown.items()
+                       if name != self._agents[agent]}
+        return self.stepped(agent, None, [], [])
+
+    def statuses(self) -> list[tuple[str, str, str]]:
+        """Returns the kind, name and status of all checks but `sometimes`. Ends the run."""
+        failure = self._failure or ""
+
+        def passes(check: Invariant) -> bool:
+            self._failure = None
+            return not self._check([check])
+
+        def is_true(predicate: Invariant) -> bool:
+            return passes(Invariant(lambda world: bool(predicate(world)), at_end=False))
+
+        found = []
+        for check in self._invariants:
+            kind = "eventually" if check.eventually else "at end" if check.at_end else "invariant"
+            if failure.startswith((f"{check.name}: ", f"{check.name} returned ")):
+                status = "violated"
+            elif check.at_end:
+                status = "holds" if passes(check) else "not yet"
+            else:
+                status = "holds" if not failure or passes(check) else "violated"
+            found.append((kind, check.name, status))
+        for each in self.conditions:
+            holds = is_true(each.predicate)
+            if each.is_constraint:
+                found.append(("constraint", each.name, "holds" if holds else "exceeded"))
+            elif each.leads_to:
+                found.append(("leads-to", each.name, "Q holds" if is_true(each.leads_to)
+                              else "only P holds" if holds else "neither holds"))
+        return found
 
     def _running(self) -> dict[str, Any]:
         return self._shown
@@ -113,8 +152,7 @@ class ExploredRun(Run):
         """Exits if the workload raises. No schedule would show that, since they hold requests."""
         yield from super().requests(workload, agent, seed)
         if self._failure and self._failure.startswith("the workload of"):
-            write(1, f"{self._failure}\n{self.traceback}")
-            exit_now(1)
+            give_up(f"{self._failure}\n{self.traceback}")
 
 
 @dataclasses.dataclass
@@ -138,7 +176,7 @@ class Search(ExploredRun):
                             for name, each in _by_name(properties).items() if each.leads_to]
         self._hidden = hidden
         self._bounds: dict[str, bool] = {}
-        watched = watched + watchers(constraints, self._bounds)
+        watched = watched + watchers(constraints, self._bounds.__setitem__)
         super().__init__(dict(enumerate(agents)), invariants, None, watched)
         self._final = [each for each in invariants if each.at_end]
         self.has_checks = bool(invariants or watched or self._properties)
@@ -155,7 +193,7 @@ class Search(ExploredRun):
         self._states = [(b"", b"")]
         self._numbers = {(b"", b""): 0}
         self._loaded: int | None = None  # the number of what the world holds
-        self._has_others = False  # agents that are not written in Python
+        self._has_others = False  # agents that have crashed, or are not written in Python
 
     def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
         def watched(caller: Caller) -> Iterable[object]:
@@ -229,8 +267,7 @@ class Search(ExploredRun):
             try:
                 found.append((name, bool(p(self._world)), bool(q(self._world))))
             except BaseException as error:
-                write(1, "{}: {}\n{}".format(name, *explain(error)))
-                exit_now(1)
+                give_up("{}: {}\n{}".format(name, *explain(error)))
         return found
 
     def _keep_memory(self) -> bytes:

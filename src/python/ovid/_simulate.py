@@ -1,4 +1,5 @@
 """`ovid sim` as a function, for tests."""
+import json
 import os
 import re
 import shlex
@@ -8,6 +9,7 @@ import sys
 import tempfile
 from collections.abc import Iterable, Mapping
 from pathlib import Path
+from typing import Any
 
 from . import _coverage
 from ._checks import unused_checks
@@ -74,17 +76,19 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         options += ["--seconds", str(seconds)]
     if isinstance(file, Cluster) and not file.takes_calls and not workloads:
         expect_replies = False
-    report, warnings = run_test("sim", file, ["--seeds", seeds, "--faults", faults, *options],
-                                invariants, workloads, expect_replies=expect_replies)
-    if expect_replies and "0 operations completed" in report.splitlines():
+    result = run_test("sim", file, ["--seeds", seeds, "--faults", faults, *options],
+                      invariants, workloads, expect_replies=expect_replies)
+    if expect_replies and result.get("operations") == 0:
         raise AssertionError(_NO_REPLIES)
-    return report.replace("\ntrace hash ", f"\n{warnings}trace hash ")
+    warnings = "".join(line for line in map("warning: {}\n".format, result["warnings"])
+                       if expect_replies or not _UNANSWERED.match(line))
+    return str(result["report"]).replace("\ntrace hash ", f"\n{warnings}trace hash ")
 
 
 def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
              invariants: Iterable[Check], workloads: Mapping[str, Workload] | None,
-             conditions: Iterable[object] = (), expect_replies: bool = True) -> tuple[str, str]:
-    """Runs ``ovid sim`` or ``ovid explore`` with a test's code. Returns its report and warnings."""
+             conditions: Iterable[object] = (), expect_replies: bool = True) -> dict[str, Any]:
+    """Runs ``ovid sim`` or ``ovid explore`` with a test's code. Returns its JSON object."""
     __tracebackhide__ = True
     if workloads and not (isinstance(workloads, Mapping)
                           and all(map(callable, workloads.values()))):
@@ -93,24 +97,23 @@ def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
                     dict(workloads or {}), conditions=list(conditions))
     test.other_checks = unused_checks(test.invariants)
     directory = tempfile.mkdtemp(prefix="ovid-sim-")
-    test_file, failure = os.path.join(directory, "test.pickle"), None
+    test_file = os.path.join(directory, "test.pickle")
+    result: dict[str, Any] = {}
     try:
         test.save(test_file)
         with _coverage.collected() as measuring:
-            status, report, errors = _run(
-                [command, file_in(file, directory), *arguments],
+            status, output, errors = _run(
+                [command, file_in(file, directory), "--json", *arguments],
                 {TEST_VARIABLE: test_file, "TMPDIR": directory, **measuring}, expect_replies)
-        if status == 0:
-            return report, "".join(re.findall(r"^warning: .*\n", errors, re.MULTILINE))
-        seed = re.match(r"seed (\d+)", report)
-        if not seed and not (command == "explore" and status == 1 and report):
+        if status not in (0, 1) or not output:
             raise (ValueError if status == 2 else RuntimeError)(
-                f"ovid {command} exited with status {status}\n{errors}{report}".strip())
-        failure = _failure(report, test_file)
-        failure.seed = int(seed[1]) if seed else 0
-        raise failure
+                f"ovid {command} exited with status {status}\n{errors}".strip())
+        result = json.loads(output[output.rfind("\n{\n") + 1:])  # an import may print before it
+        if status == 1:
+            raise _failure(result, test_file)
+        return result
     finally:
-        if not (failure and failure.replay):
+        if not result.get("replay") and not any(Path(directory).glob("*/*.schedule")):
             shutil.rmtree(directory)
 
 
@@ -153,15 +156,17 @@ def _run(arguments: list[str], variables: dict[str, str],
         return status, output.read(), errors
 
 
-def _failure(report: str, test_file: str) -> SimulationFailure:
-    failure = SimulationFailure()
-    if replay := re.search(r"^  replay: (.*)", report, re.MULTILINE):
-        failure.replay = f"{TEST_VARIABLE}={shlex.quote(test_file)} {replay[1]}"
-        report = report.replace(replay[0], f"  replay: {failure.replay}")
-    if recording := re.search(r"^  recording: (.*)\n(  picture: .*)", report, re.MULTILINE):
-        diagram = Path(recording[1]).with_suffix(".html")
-        if _run(["draw", recording[1], "-o", str(diagram)], {})[0] == 0:
+def _failure(result: dict[str, Any], test_file: str) -> SimulationFailure:
+    failure, report = SimulationFailure(), result["report"]
+    failure.seed = result.get("seed", 0)
+    if replay := result.get("replay"):
+        failure.replay = f"{TEST_VARIABLE}={shlex.quote(test_file)} {replay}"
+        report = report.replace(replay, failure.replay)
+    if recording := result.get("recording"):
+        diagram = Path(recording).with_suffix(".html")
+        if _run(["draw", recording, "-o", str(diagram)], {})[0] == 0:
             failure.diagram = diagram
-            report = report.replace(recording[2], f"  diagram: {diagram}")
+            report = report.replace(f"picture: ovid draw {recording} -o run.html",
+                                    f"diagram: {diagram}")
     failure.args = (report.strip(),)
     return failure

@@ -1,10 +1,10 @@
 """What an agent's methods and its host share: the effects of the current step, and the timers."""
 import random
-from collections.abc import Callable, Hashable
+from collections.abc import Hashable
 from typing import TYPE_CHECKING, Any
 
 from ._codec import encode
-from ._native import HELD_MESSAGES_MAX
+from ._native import HELD_MESSAGES_MAX, step_time
 from ._peer import Directory
 
 # The first element of an effect, as in hosted_agent.cpp.
@@ -30,7 +30,8 @@ class Context:
         self.timer_ids: dict[Hashable, int] = {}
         self.timer_names: dict[int, Hashable] = {}
         self.last_timer = 0
-        self.clock: Callable[[], Time | None] | None = None  # only during a step
+        self.is_explored = False
+        self.has_durable_fields = False
         self.time: Time | None = None  # of this step, once the agent has asked
         self.time_shift = 0.0
 
@@ -41,6 +42,12 @@ class Context:
         if changes_state and self.read_only:
             raise StepError("a read-only step can only reply")
         return self.effects
+
+    def random(self) -> random.Random:
+        self.current()
+        if self.generator is None:
+            self.generator = Generator(self)
+        return self.generator
 
     def send(self, route: int, data: bytes) -> None:
         effects = self.current(changes_state=False)
@@ -64,7 +71,7 @@ class StepSeconds:
         if agent is None:  # or a dataclass would take this for the default of a field
             raise AttributeError("the time belongs to a step of an agent, not to its class")
         context: Context = agent._ovid
-        context.time = context.time or (context.clock() if context.clock else None)
+        context.time = context.time or (None if context.effects is None else step_time())
         if context.time is None:
             raise StepError("the time is only known while a handler runs, and not in export_keys")
         return context.time[self._index] / 1e9

@@ -28,6 +28,7 @@ class World:
 
     def __init__(self, running: Callable[[], dict[str, Any]]) -> None:
         self._running = running
+        self._last_all: tuple[object, object, list[Any]] = None, None, []
         self.calls: list[Call] = []
         """All calls so far, in the order of their arrival."""
         self.replies: list[str] = []
@@ -42,7 +43,11 @@ class World:
 
     def all(self, cls: type[T]) -> list[T]:
         """Returns the running agents of this class."""
-        return [agent for agent in self._running().values() if isinstance(agent, cls)]
+        agents, known, found = self._last_all
+        if (running := self._running()) is not agents or cls is not known:
+            found = [agent for agent in running.values() if isinstance(agent, cls)]
+            self._last_all = running, cls, found
+        return found.copy()
 
 
 Check = Callable[[World], object]

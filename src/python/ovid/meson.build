@@ -2,14 +2,15 @@ package_files = [
   '__init__.py',
   '__main__.py',
   '_agent.py',
-  '_campaign.py',
   '_checks.py',
   '_client.py',
   '_cluster.py',
   '_codec.py',
+  '_copying.py',
   '_coverage.py',
   '_describe.py',
   '_determinism.py',
+  '_durable.py',
   '_errors.py',
   '_explore.py',
   '_fingerprint.py',
@@ -34,7 +35,7 @@ python_package += package_python.extension_module('_native', python_files,
   cpp_args: version_args, link_whole: libraries,
   # meson-python ignores the option `strip`.
   link_args: ['-Wl,--exclude-libs,ALL', get_option('wheel') ? '-Wl,--strip-all' : []],
-  dependencies: [app_dep, python_headers.as_system(), pybind11],
+  dependencies: [app_dep, nlohmann_json, python_headers.as_system(), pybind11],
   subdir: 'ovid', install: get_option('wheel'))
 if get_option('wheel')
   package_python.install_sources(package_files, subdir: 'ovid', pure: false)

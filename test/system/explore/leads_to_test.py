@@ -18,7 +18,7 @@ def report_of(service, p, q, **options):
             ovid.leads_to(p, q), *options.pop("checks", [])], **options))
     except ovid.SimulationFailure as failure:
         if failure.diagram:
-            assert ("the cycle begins" in failure.diagram.read_text()) == (CYCLE in str(failure))
+            assert ("the steps below repeat" in failure.diagram.read_text()) == (CYCLE in str(failure))
         return str(failure)
 
 

@@ -5,7 +5,7 @@ if python_package.length() > 0
     'PYTHONPATH': meson.project_build_root() / 'src/python',
   }
   package_runner = ['-B', files('run.py')]
-  foreach name : ['boxes', 'codec', 'examples', 'loading', 'mistakes', 'network', 'peers',
+  foreach name : ['boxes', 'codec', 'durable', 'examples', 'loading', 'mistakes', 'network', 'peers',
       'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial', 'versions'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],

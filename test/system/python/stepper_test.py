@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import urllib.parse
 
 import pytest
@@ -35,10 +36,11 @@ def address(tmp_path):
 
 
 @contextlib.contextmanager
-def serving(program, tmp_path, service, network):
+def serving(program, tmp_path, service, network, *options):
     (tmp_path / "service.toml").write_text(service)
-    command = [program, "explore", "service.toml", "--serve", "--network", network,
-               "--callers", "1", "--seconds", "60"]
+    command = [program] if program else [sys.executable, "-m", "ovid"]
+    command += ["explore", "service.toml", "--serve", "--network", network,
+                "--callers", "1", "--seconds", "60", *options]
     with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True) as server:
         try:

@@ -127,6 +127,78 @@ agents.node = { type = "greeter", instances = 3 })",
   EXPECT_TRUE(result.omissions.empty());
 }
 
+/// Picks a number, and never tells it.
+class Picker final : public agent::Agent, public agent::Comparable {
+ public:
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    if (std::holds_alternative<agent::Start>(event)) effects.timer({1}, 1ms, 1s);
+    if (std::holds_alternative<agent::Timer>(event)) number = 1 + effects.choose(3);
+  }
+  std::string comparable_state() const override { return std::to_string(number); }
+
+  std::uint32_t number = 0;
+};
+
+class SumBelow final : public agent::Inspector,
+                       public agent::Comparable,
+                       public agent::SearchConditions {
+ public:
+  explicit SumBelow(std::uint32_t limit) : limit_(limit) {}
+  void check() override {
+    if (sum() >= limit_) broken("the sum is too large");
+  }
+  std::map<std::string, bool> sometimes() const override { return {{"five", sum() == 5}}; }
+  std::string comparable_state() const override { return {}; }
+
+ private:
+  std::uint32_t sum() const {
+    std::uint32_t total = 0;
+    for (const auto& [name, picker] : agents<Picker>()) total += picker->number;
+    return total;
+  }
+
+  const std::uint32_t limit_;
+};
+
+TEST(Inspector, ReadsTheAgentsInSearchesWalksAndSimulations) {
+  for (const std::uint32_t limit : {6U, 7U}) {
+    const app::AgentKinds kinds{
+        {.type = {.name = "picker"},
+         .make = [](const config::Attributes&) { return std::make_unique<Picker>(); },
+         .promises =
+             [limit](const config::Configuration&) { return std::make_unique<SumBelow>(limit); }}};
+    const auto service = parsed(R"(name = "picks"
+boxes = { x = "127.0.0.1:5401", y = "127.0.0.1:5402", z = "127.0.0.1:5403" }
+agents.a = { type = "picker", replicas = 3, routes = { 1 = "b:1" } }
+agents.b = { type = "picker", routes = { 1 = "a:1" } })",
+                                kinds);
+    const Model model(service, kinds, sim::Delivery::Ordered, 1);
+    const SearchResult result =
+        search(model, {{.calls = 0, .restarts = 0, .disconnects = 0, .crashes = 1}});
+    sim::CampaignOptions campaign{.mode = sim::ServiceMode(),
+                                  .length = 10s,
+                                  .faults = {},
+                                  .links = link::Config::for_grid({}, 3, 3),
+                                  .make_agents = {},
+                                  .broadcasts = false};
+    harness::simulate({service}, kinds, campaign);
+    std::set<std::string> walked, simulated;
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+      if (const auto why = walk(model, seed).violation) walked.insert(why->substr(3));
+      if (const auto why = sim::run_seed(campaign, seed).violation)
+        simulated.insert(why->substr(why->rfind(": ") + 2));
+    }
+    EXPECT_EQ(walked.size(), limit == 6 ? 1U : 0U);
+    EXPECT_EQ(simulated, walked);
+    if (limit == 6) {
+      EXPECT_TRUE(run_schedule(model, result.counterexample.value()).violation);
+    } else {
+      EXPECT_EQ(result.states, 4U * 4 + 2 * 4);
+      EXPECT_TRUE(result.omissions.empty() && model.coverage.examples.contains("five"));
+    }
+  }
+}
+
 TEST(Walk, RepeatsWithItsSeedAndShrinksToTheShortest) {
   const Model model = commit_model(3, 2);
   std::uint64_t seed = 1;

@@ -1,23 +1,20 @@
 #include "app/commands/explore/explore_command.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
-#include <fstream>
 #include <limits>
 #include <map>
 #include <optional>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include "app/commands/explore/explore_report.hpp"
 #include "app/commands/explore/explore_serve.hpp"
-#include "app/commands/explore/workers.hpp"
+#include "app/commands/explore/findings.hpp"
+#include "app/commands/explore/interruption.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/codec.hpp"
 #include "core/base/counted.hpp"
@@ -35,57 +32,7 @@ constexpr double kExploreSeconds = 10;
 constexpr double kSearchShare = 0.1;  ///< of the time, when walks follow
 constexpr double kShortSearchSecondsMax = 3;
 constexpr double kShrinkSecondsMax = 60;
-constexpr std::uint64_t kRepeatedWalks = 32;  ///< one in so many runs twice
-constexpr explore::Bounds kSearchBounds{.calls = 2, .restarts = 0, .disconnects = 0};
 constexpr int kInterruptedStatus = 130;
-
-class Stopwatch {
- public:
-  double seconds() const {
-    return std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count();
-  }
-
- private:
-  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-};
-
-std::uint64_t resident_bytes() {
-  std::uint64_t pages = 0;
-  std::ifstream("/proc/self/statm") >> pages >> pages;
-  return pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-}
-
-/// Half of the machine's memory, or of the container's.
-std::uint64_t default_memory_mib() {
-  auto bytes = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
-  if (std::uint64_t limit = 0; std::ifstream("/sys/fs/cgroup/memory.max") >> limit)
-    bytes = std::min(bytes, limit);
-  return bytes >> 21;
-}
-
-/// What a worker tells its parent.
-struct Findings {
-  std::string schedule{};  ///< that fails
-  // Of a search.
-  std::uint32_t depth = 0;
-  bool constrained = false;
-  explore::Reasons omissions{};
-  explore::Reasons remarks{};
-  std::map<std::string, std::string> leads_to{};
-  // Of walks.
-  bool is_nondeterministic = false;
-  explore::Coverage coverage{};
-
-  static auto fields(auto& self) {
-    return std::tie(self.schedule, self.depth, self.constrained, self.omissions, self.remarks,
-                    self.leads_to, self.is_nondeterministic, self.coverage);
-  }
-};
-
-bool is_failure(const Workers::Result& result) {
-  const auto findings = cluster::decode<Findings>(result.output);
-  return !findings || !findings->schedule.empty() || findings->is_nondeterministic;
-}
 
 std::vector<std::string> texts_of(const explore::Reasons& reasons) {
   std::vector<std::string> texts;
@@ -97,9 +44,11 @@ std::vector<std::string> texts_of(const explore::Reasons& reasons) {
 
 class Exploration {
  public:
-  Exploration(const ExploreOptions& options, explore::Model& model, std::uint64_t seed)
+  Exploration(const ExploreOptions& options, explore::Model& model, std::uint64_t seed,
+              RunReport& report)
       : options_(options),
         model_(model),
+        report_(report),
         seed_(seed),
         seconds_(options.seconds >= 0                       ? options.seconds
                  : options.exhaustive || options.walks >= 0 ? std::numeric_limits<double>::max()
@@ -115,114 +64,79 @@ class Exploration {
     }
     std::vector<std::string> reached;
     std::vector<std::string> unreached;
-    for (const auto& [name, held] : model_.coverage.sometimes)
+    for (const auto& [name, held] : coverage_.sometimes)
       (held ? reached : unreached).push_back(name);
+    const std::string examples = save_examples(options_, model_, coverage_, report_);
     if (!unreached.empty()) {
+      report_.fields["violation"] = fmt::format("{} never held", fmt::join(unreached, ", "));
       print_result(base::printable_lines(
           fmt::format("the exploration violates a sometimes check: {} never held\n{}",
-                      fmt::join(unreached, ", "), summary_)));
+                      fmt::join(unreached, ", "), summary_ + examples)));
       return 1;
     }
-    if (!model_.coverage.needed_calls.empty())
+    if (!coverage_.needed_calls.empty())
       summary_ += fmt::format(
           "held only after further calls: {}\n  Say whether this check allows them, with "
           "further_calls=True or False (C++: allows_further_calls).\n",
-          model_.coverage.needed_calls);
+          coverage_.needed_calls);
     if (!reached.empty())
-      summary_ += fmt::format("checked: sometimes {}\n", fmt::join(reached, ", "));
+      summary_ += fmt::format("checked: sometimes {}\n{}", fmt::join(reached, ", "), examples);
     print_result(base::printable_lines(
         fmt::format("{} network, {:.2f} s: all invariants held\n{}{}",
                     explore::text_of(model_.network), clock_.seconds(), summary_, checks)));
-    if (!model_.coverage.has_acted)
-      print_error(
-          "warning: nothing happened after the start: no agent got a message, a call or a timer\n");
-    if (!model_.coverage.has_called && options_.calls != 0 &&
-        (options_.calls > 0 || !model_.coverage.has_acted))
-      print_error(
-          "warning: no calls were made; an agent that other agents send to may need a workload\n");
-    if (model_.coverage.has_called && !model_.coverage.has_replied)
-      print_error("warning: no request got a reply; check the return routes and the workload\n");
+    if (!coverage_.has_acted)
+      report_.warn("nothing happened after the start: no agent got a message, a call or a timer");
+    if (!coverage_.has_called && options_.calls != 0 &&
+        (options_.calls > 0 || !coverage_.has_acted))
+      report_.warn("no calls were made; an agent that other agents send to may need a workload");
+    if (coverage_.has_called && !coverage_.has_replied)
+      report_.warn("no request got a reply; check the return routes and the workload");
     return 0;
   }
 
  private:
-  explore::Bounds bounds_or(explore::Bounds bounds) const {
-    const auto set = [](std::uint32_t& bound, int given) {
-      if (given >= 0) bound = static_cast<std::uint32_t>(given);
-    };
-    set(bounds.calls, options_.calls);
-    set(bounds.timers, options_.timers);
-    set(bounds.restarts, options_.restarts);
-    set(bounds.disconnects, options_.disconnects);
-    return bounds;
-  }
-
   std::string bounds_text(bool constrained) const {
-    const explore::Bounds bounds = bounds_or(kSearchBounds);
+    const explore::Bounds bounds = search_bounds(options_);
     std::vector<std::string> parts;
     if (!model_.callers.empty())
       parts.push_back(fmt::format("--calls {} --callers {}", bounds.calls, options_.callers));
     if (options_.timers >= 0) parts.push_back(fmt::format("--timers {}", bounds.timers));
     parts.push_back(
         fmt::format("--restarts {} --disconnects {}", bounds.restarts, bounds.disconnects));
+    if (bounds.crashes > 0) parts.push_back(fmt::format("--crashes {}", bounds.crashes));
+    if (model_.orders_timers) parts.emplace_back("--ordered-timers");
     if (options_.depth >= 0) parts.push_back(fmt::format("--depth {}", options_.depth));
     if (constrained) parts.emplace_back("and the constraints");
     return fmt::format("{}", fmt::join(parts, " "));
   }
 
-  /// In a worker.
-  void count_steps(WorkerCounters& counters) {
-    model_.on_step = [&counters] { counters.steps.fetch_add(1, std::memory_order_relaxed); };
-  }
-  std::string encoded(Findings findings) const {
-    findings.coverage = model_.coverage;
-    if (model_.language) findings.coverage.add({model_.language->sometimes()});
-    return cluster::encode(findings);
-  }
-
-  std::string search_job(WorkerCounters& counters, double seconds) {
-    count_steps(counters);
-    const std::uint64_t mib = options_.memory_mib > 0
-                                  ? static_cast<std::uint64_t>(options_.memory_mib)
-                                  : default_memory_mib();
-    double measured = -1;
-    const auto poll = [&](const explore::SearchResult& so_far, std::size_t growth) -> std::string {
-      counters.states = so_far.states;
-      ++counters.polls;
-      const double now = clock_.seconds();
-      if (now >= seconds) return "the time limit was reached";
-      if (counters.stop) return "it was interrupted";
-      if (now < measured + 0.005) return {};
-      measured = now;
-      if (resident_bytes() + growth <= mib << 20) return {};
-      return fmt::format("the memory limit of {} MiB was reached", mib);
-    };
-    explore::SearchResult result = explore::search(
-        model_,
-        {bounds_or(kSearchBounds), static_cast<std::uint32_t>(options_.depth), seed_, poll});
-    counters.states = result.states;
-    return encoded({result.counterexample ? text_of(model_, *result.counterexample) : "",
-                    result.depth, result.constrained, std::move(result.omissions),
-                    std::move(result.remarks), std::move(result.leads_to)});
-  }
-
   /// False after reporting a failure.
   bool run_search() {
+    if (Workers::assignment() == "walks") return true;
     const double seconds =
         options_.exhaustive ? seconds_ : std::min(seconds_ * kSearchShare, kShortSearchSecondsMax);
-    Workers worker(1, model_.language,
-                   [&](int, WorkerCounters& counters) { return search_job(counters, seconds); });
-    const auto progress = [&] {
-      show_progress(base::counted(worker.sum(&WorkerCounters::states), "state"));
-      return true;
+    const auto task = [&](std::uint64_t /*number*/, WorkerCounters& counters) {
+      return tasks_.search(seed_, seconds, counters);
     };
-    const Workers::Result result = worker.wait(interruption_, progress, is_failure).front();
-    show_progress({});
-    if (is_failure(result)) return report_failure("the search", result, std::nullopt);
-    const Findings findings = add(result);
+    Workers worker({"search", 0, 1, task, interpreter_of(options_.kinds), true});
+    const std::atomic<std::uint64_t>& states = worker.first_counters().states;
+    const auto result = worker.next([&] {
+      show_progress(base::counted(states, "state"));
+      if (interruption_.happened()) worker.stop(true);
+    });
+    progress_.reset();
+    if (!result) return true;
+    if (!result->problem.empty()) return report_.fail("the search", result->problem) == 0;
+    const ExploreFindings findings = add(*result);
+    if (findings.failed()) return report_failure(findings, std::nullopt);
+    report_.fields["search"] = {{"states", states.load()},
+                                {"depth", findings.depth},
+                                {"complete", findings.omissions.empty()},
+                                {"omissions", texts_of(findings.omissions)},
+                                {"remarks", texts_of(findings.remarks)},
+                                {"leads_to", findings.leads_to}};
     summary_ = fmt::format(
-        "search: {}, depth {}; {}\n", base::counted(worker.sum(&WorkerCounters::states), "state"),
-        findings.depth,
+        "search: {}, depth {}; {}\n", base::counted(states, "state"), findings.depth,
         findings.omissions.empty()
             ? "complete within " + bounds_text(findings.constrained)
             : fmt::format("not exhaustive: {}", fmt::join(texts_of(findings.omissions), "; ")));
@@ -231,54 +145,49 @@ class Exploration {
     return true;
   }
 
-  std::string walk_job(int worker, WorkerCounters& counters) {
-    count_steps(counters);
-    Findings findings;
-    for (auto number = static_cast<std::uint64_t>(worker);
-         number < static_cast<std::uint64_t>(options_.walks) && !counters.stop;
-         number += static_cast<std::uint64_t>(options_.jobs)) {
-      counters.seed = seed_ + number;
-      const explore::Trial trial = explore::walk(model_, counters.seed, bounds_or({}));
-      if (trial.violation)
-        findings.schedule = text_of(model_, trial.schedule);
-      else if (counters.walks++ % kRepeatedWalks == 0 &&
-               explore::walk(model_, counters.seed, bounds_or({})).digest != trial.digest)
-        findings.is_nondeterministic = true;
-      if (trial.violation || findings.is_nondeterministic) break;
-    }
-    return encoded(std::move(findings));
-  }
-
   bool run_walks() {
     const Stopwatch walking;
-    Workers workers(options_.jobs, model_.language, [&](int number, WorkerCounters& counters) {
-      return walk_job(number, counters);
-    });
+    std::uint64_t walks = 0, steps = 0, rollouts = 0;
     const auto figures = [&] {
-      return fmt::format("{}, {}", base::counted(workers.sum(&WorkerCounters::walks), "walk"),
-                         base::counted(workers.sum(&WorkerCounters::steps), "step"));
+      return fmt::format("{}, {}", base::counted(walks, "walk"), base::counted(steps, "step"));
     };
-    const auto progress = [&] {
-      show_progress(figures());
-      return clock_.seconds() < seconds_;
-    };
-    const std::vector<Workers::Result> results = workers.wait(interruption_, progress, is_failure);
-    show_progress({});
-    std::map<std::uint64_t, const Workers::Result*> failures;  // by seed
-    for (std::size_t i = 0; i < results.size(); ++i)
-      if (is_failure(results[i]))
-        failures[workers.counters(i).seed] = &results[i];
-      else
-        add(results[i]);
-    summary_ += fmt::format("random walks: {} in {:.2f} s\n", figures(), walking.seconds());
-    if (failures.empty()) return true;
-    const auto [seed, result] = *failures.begin();
-    return report_failure(fmt::format("seed {}", seed), *result, seed);
+    std::optional<Workers::Result> result;
+    ExploreFindings findings;
+    if (options_.walks != 0) {
+      const auto task = [&](std::uint64_t number, WorkerCounters& counters) {
+        return tasks_.walk(seed_ + number, counters);
+      };
+      Workers workers({"walks", static_cast<std::uint64_t>(options_.walks) - 1, options_.jobs, task,
+                       interpreter_of(options_.kinds), true});
+      const auto tick = [&] {
+        show_progress(figures());
+        if (interruption_.happened() || clock_.seconds() >= seconds_)
+          workers.stop(interruption_.happened());
+      };
+      while (!findings.failed() && (result = workers.next(tick)) && result->problem.empty()) {
+        findings = add(*result);
+        ++walks;
+        steps += findings.steps;
+        rollouts += findings.rollouts;
+      }
+    }
+    progress_.reset();
+    report_.fields.update({{"walks", walks}, {"rollouts", rollouts}, {"steps", steps}});
+    summary_ += fmt::format("random walks: {} in {:.2f} s, with {}\n", figures(), walking.seconds(),
+                            base::counted(rollouts, "guided rollout"));
+    if (!result) return true;
+    // A rollout depends on all earlier ones of its worker.
+    const bool is_walk = result->problem.empty() && findings.rollouts == 0;
+    const std::uint64_t seed = is_walk ? seed_ + result->number : seed_;
+    report_.fields["seed"] = seed;
+    if (result->problem.empty()) return report_failure(findings, seed);
+    return report_.fail(fmt::format("seed {}", seed), result->problem) == 0;
   }
 
-  Findings add(const Workers::Result& result) {
-    Findings findings = cluster::decode<Findings>(result.output).value();
-    model_.coverage.add(findings.coverage);
+  ExploreFindings add(const Workers::Result& result) {
+    auto findings = cluster::decode<ExploreFindings>(result.output).value();
+    coverage_.add(findings.coverage);
+    model_.coverage.warnings = coverage_.warnings;
     return findings;
   }
 
@@ -289,27 +198,24 @@ class Exploration {
   }
 
   /// Repeats the failure in this process, and shrinks that of a walk. Returns false.
-  bool report_failure(const std::string& subject, const Workers::Result& result,
-                      std::optional<std::uint64_t> walk) {
-    const auto findings = cluster::decode<Findings>(result.output);
-    if (!findings) {
-      print_result(fmt::format("{}: {}\n", subject, result.problem));
-      return false;
-    }
+  bool report_failure(const ExploreFindings& findings, std::optional<std::uint64_t> walk) {
+    const std::string subject = walk ? fmt::format("seed {}", *walk) : "the search";
     if (model_.language) {  // only to learn whether the schedule uses state that no replay restores
       model_.language->begin_search(model_);
       model_.language->set_searching(false);
     }
     explore::Trial failure;
-    if (const auto parsed = explore::parse_schedule(model_, findings->schedule);
+    if (const auto parsed = explore::parse_schedule(model_, findings.schedule);
         const auto* schedule = std::get_if<explore::Schedule>(&parsed))
-      failure = walk ? explore::walk(model_, *walk, bounds_or({})) : repeat(*schedule);
+      failure = walk && findings.rollouts == 0 ? explore::walk(model_, *walk, walk_bounds(options_))
+                                               : repeat(*schedule);
     if (!failure.violation) {
-      print_result(base::printable_lines(fmt::format(
-          "{}: {} is not deterministic: a schedule does not repeat\n  Use no clock, no random "
-          "numbers and no state but those that Ovid provides. Checks must not change agents.\n",
+      report_.fail(
           subject,
-          findings->is_nondeterministic ? "an agent or a workload" : "an agent or a check")));
+          fmt::format(
+              "{} is not deterministic: a schedule does not repeat\n  Use no clock, no random "
+              "numbers and no state but those that Ovid provides. Checks must not change agents.",
+              findings.is_nondeterministic ? "an agent or a workload" : "an agent or a check"));
       return false;
     }
     has_violation_ = true;
@@ -321,8 +227,8 @@ class Exploration {
       return shrinking.seconds() < kShrinkSecondsMax && !interruption_.happened();
     };
     if (walk) failure = explore::shrink(model_, failure, go_on);
-    show_progress({});
-    report_violation(options_, model_, failure, walk ? subject : "a schedule", origin);
+    progress_.reset();
+    report_violation(options_, model_, failure, walk ? subject : "a schedule", origin, report_);
     if (model_.language && !failure.schedule.cycle)
       for (const std::string& reason : texts_of(model_.language->omissions()))
         print_result(
@@ -330,24 +236,21 @@ class Exploration {
     return false;
   }
 
-  /// One line on a terminal; otherwise a line every 5 s. An empty text clears it.
   void show_progress(const std::string& text) {
-    const double now = clock_.seconds();
-    if (text.empty() && is_terminal_) print_error("\r\x1b[K");
-    if (text.empty() || now < shown_ + (is_terminal_ ? 0.2 : 5)) return;
-    shown_ = now;
-    print_error(is_terminal_ ? fmt::format("\r\x1b[K{:.0f} s: {}", now, text)
-                             : fmt::format("{:.0f} s: {}\n", now, text));
+    if (!progress_) progress_.emplace(true);
+    progress_->show(fmt::format("{:.0f} s: {}", clock_.seconds(), text));
   }
 
   const ExploreOptions& options_;
   explore::Model& model_;
+  RunReport& report_;
+  ExploreTasks tasks_{options_, model_};
+  explore::Coverage coverage_;  // of all workers
   const std::uint64_t seed_;
   const double seconds_;
-  const bool is_terminal_ = isatty(STDERR_FILENO) != 0;
   const Stopwatch clock_;
   Interruption interruption_;
-  double shown_ = 0;
+  std::optional<ProgressLine> progress_;
   std::string summary_;
   bool has_violation_ = false;
 };
@@ -355,12 +258,6 @@ class Exploration {
 int refuse_exploration(const std::string& why) {
   print_error(fmt::format("ovid: {}\n", base::on_one_line(why)));
   return 2;
-}
-
-/// Returns the status.
-int after_warnings(const explore::Model& model, int status) {
-  for (const std::string& each : model.coverage.warnings) print_error("warning: " + each + "\n");
-  return status;
 }
 
 }  // namespace
@@ -386,6 +283,10 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
   add_integer(explore, "--disconnects", options.disconnects, 0, kMax,
               "most broken channels in a schedule")
       .shown_default("0 in a search; any in a walk");
+  add_integer(explore, "--crashes", options.crashes, 0, kMax,
+              "most agents that crash and never restart");
+  add_flag(explore, "--ordered-timers", options.ordered_timers,
+           "the timers of one agent fire only in an order that their durations allow");
   add_integer(explore, "--depth", options.depth, 1, kMax, "most steps in a schedule of the search")
       .shown_default("any");
   add_integer(explore, "--callers", options.callers, 1, 100,
@@ -403,6 +304,10 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
       .shown_default("a temporary file");
   add_text(explore, "--record", "FILE", options.record,
            "where to record a counterexample or a replay; view it with ovid draw");
+  add_text(explore, "--examples", "DIRECTORY", options.examples,
+           "where to save an example schedule for each sometimes check")
+      .shown_default("a temporary one");
+  add_flag(explore, "--json", options.json, "print the result as one JSON object");
   add_flag(explore, "--serve", options.serve, "step through the schedules in a browser");
   add_integer(explore, "--port", options.port, 0, 65535, "port of --serve, on 127.0.0.1")
       .shown_default("any free one");
@@ -416,6 +321,7 @@ int run_explore(const ExploreOptions& options) {
     return refuse_exploration("--exhaustive excludes --walks and --replay");
   if (options.serve && options.exhaustive)
     return refuse_exploration("--exhaustive excludes --serve");
+  if (options.serve && options.json) return refuse_exploration("--json excludes --serve");
   if (!options.serve && options.port != 0) return refuse_exploration("--port needs --serve");
   auto file = read_offline(options.file, options.kinds);
   auto* const service = std::get_if<config::Configuration>(&file);
@@ -432,17 +338,18 @@ int run_explore(const ExploreOptions& options) {
                                 : options.network == "ordered" ? sim::Delivery::Ordered
                                                                : sim::Delivery::Unreliable;
   explore::Model model(std::move(*service), options.kinds, network, options.callers);
-  if (options.replay.empty() && options.serve)
-    return serve_exploration(options, model, {*seed, {explore::Step()}});
-  if (options.replay.empty())
-    return after_warnings(model, Exploration(options, model, *seed).run());
-  const auto schedule = explore::parse_schedule(model, saved);
-  if (const auto* error = std::get_if<std::string>(&schedule))
+  model.orders_timers = options.ordered_timers || explore::orders_timers(saved);
+  std::variant<explore::Schedule, std::string> parsed = explore::Schedule{*seed, {explore::Step()}};
+  if (!options.replay.empty()) parsed = explore::parse_schedule(model, saved);
+  if (const auto* error = std::get_if<std::string>(&parsed))
     return refuse_exploration("--replay " + options.replay + ": " + *error);
-  if (options.serve)
-    return serve_exploration(options, model, std::get<explore::Schedule>(schedule));
-  return after_warnings(model,
-                        replay_schedule(options, model, std::get<explore::Schedule>(schedule)));
+  const auto& schedule = std::get<explore::Schedule>(parsed);
+  if (options.serve) return serve_exploration(options, model, schedule);
+  RunReport report(options.json, interpreter_of(options.kinds));
+  const int status = options.replay.empty() ? Exploration(options, model, *seed, report).run()
+                                            : replay_schedule(options, model, schedule, report);
+  for (const std::string& each : model.coverage.warnings) report.warn(each);
+  return report.finish(status);
 }
 
 }  // namespace ovid::app

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "app/commands/sim/seed_runs.hpp"
+#include "app/commands/sim/workers.hpp"
 #include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
@@ -22,6 +22,8 @@ struct ExploreOptions {
   int timers = -1;
   int restarts = -1;
   int disconnects = -1;
+  int crashes = 0;
+  bool ordered_timers = false;
   int depth = -1;
   int callers = 2;
   int memory_mib = -1;
@@ -31,6 +33,8 @@ struct ExploreOptions {
   std::string replay{};
   std::string save{};
   std::string record{};
+  std::string examples{};
+  bool json = false;
   bool serve = false;
   int port = 0;
 };

@@ -1,9 +1,12 @@
 #include "app/commands/explore/explore_report.hpp"
 
 #include <algorithm>
+#include <cctype>
+#include <cstdlib>
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <set>
 #include <system_error>
 #include <vector>
 
@@ -18,6 +21,7 @@
 #include "core/record/agent_events.hpp"
 #include "drivers/disk/recordings.hpp"
 #include "explore/search.hpp"
+#include "explore/shrink.hpp"
 #include "os/files.hpp"
 #include "ovid/agent/liveness.hpp"
 
@@ -26,6 +30,7 @@ namespace {
 
 constexpr std::size_t kReportedLinesMax = 300;
 constexpr std::size_t kReportedLineBytesMax = 300;
+constexpr std::size_t kExampleNameBytesMax = 80;
 
 struct Traced {
   std::unique_ptr<explore::Execution> execution;
@@ -81,7 +86,7 @@ std::string replay_command(const ExploreOptions& options, const std::string& sch
 
 /// Returns lines that say where the files are. A failure does not hide the violation.
 std::string save_files(const ExploreOptions& options, const explore::Execution& execution,
-                       const std::string& schedule) try {
+                       const std::string& schedule, RunReport& report) try {
   const disk::Recording recording =
       options.record.empty()
           ? disk::make_next_recording(std::filesystem::temp_directory_path(), "ovid-explore")
@@ -91,6 +96,7 @@ std::string save_files(const ExploreOptions& options, const explore::Execution& 
   if (options.replay.empty()) write_file(path, schedule);
   const std::string command = replay_command(options, path);
   disk::append(recording, record::recording_of(execution.events(), {command, ""}));
+  report.fields.update({{"schedule", path}, {"replay", command}, {"recording", recording.path}});
   return fmt::format(
       "  schedule: {0}\n  replay: {1}\n  recording: {2}\n  picture: ovid draw {2} -o run.html\n",
       path, command, recording.path);
@@ -113,7 +119,8 @@ std::string cycle_note(const explore::Schedule& lasso) {
 std::string early_timer_note(const std::string& early_timer) {
   if (early_timer.empty()) return {};
   return fmt::format(
-      "  note: {}.\n  explore ignores durations; if safety depends on them, use ovid sim.\n",
+      "  note: {}.\n  explore ignores durations; if safety depends on them, use ovid sim.\n"
+      "  For the timers of one agent, --ordered-timers is enough.\n",
       early_timer);
 }
 
@@ -121,9 +128,10 @@ std::string early_timer_note(const std::string& early_timer) {
 
 void report_violation(const ExploreOptions& options, const explore::Model& model,
                       const explore::Trial& failure, const std::string& subject,
-                      const std::string& origin) {
+                      const std::string& origin, RunReport& report) {
   const Traced traced = trace_failure(model, failure);
   const std::string& violation = *failure.violation;
+  report.fields["violation"] = violation;
   std::string text = fmt::format("{} violates {}: {}\n  counterexample, {} ({}):\n", subject,
                                  kind_of_check(failure.schedule.cycle.has_value()), violation,
                                  base::counted(traced.schedule.steps.size(), "step"), origin);
@@ -140,7 +148,7 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
                                        explore::text_of(model, traced.schedule));
   print_result(base::printable_lines(text + cycle_note(traced.schedule) +
                                      early_timer_note(traced.early_timer) +
-                                     save_files(options, *traced.execution, file)));
+                                     save_files(options, *traced.execution, file, report)));
 }
 
 std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model,
@@ -149,7 +157,8 @@ std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model
 }
 
 int replay_schedule(const ExploreOptions& options, const explore::Model& model,
-                    const explore::Schedule& schedule) {
+                    const explore::Schedule& schedule, RunReport& report) {
+  model.watch_sometimes();
   explore::Execution execution(model, schedule.seed, true);
   std::size_t printed = 0;
   const auto print_trace = [&] {  // after each step, for a debugger
@@ -164,12 +173,15 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
       print_result(fmt::format("not possible: {}\n", explore::text_of(model, step)));
       ++skipped;
     } else if (execution.substitutions() > substitutions) {
-      print_result(
-          fmt::format("another message stands in for: {}\n", explore::text_of(model, step)));
+      print_result(fmt::format("another {} stands in for: {}\n",
+                               execution.choices().options() == step.choices ? "message" : "choice",
+                               explore::text_of(model, step)));
     }
     if (schedule.cycle == i + 1) execution.begin_cycle();
     print_trace();
   }
+  for (const auto& [name, held] : model.coverage.sometimes)
+    if (held) print_result(base::printable_lines("held: sometimes " + name + "\n"));
   std::string notes = early_timer_note(execution.early_timer());
   const bool is_lasso = schedule.cycle && !execution.violation();
   if (is_lasso) {
@@ -182,6 +194,8 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
   }
   std::optional<std::string> violation = execution.violation();
   if (!violation && schedule.settles) violation = explore::run_schedule(model, schedule).violation;
+  report.fields.update({{"skipped", skipped}, {"substituted", execution.substitutions()}});
+  if (violation) report.fields["violation"] = *violation;
   if (violation)
     print_result(base::printable_lines(fmt::format("the schedule violates {}: {}\n{}",
                                                    kind_of_check(is_lasso), *violation, notes)));
@@ -190,11 +204,43 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
                              schedule.steps.size() - skipped,
                              base::counted(schedule.steps.size(), "step")));
   if (violation || !options.record.empty())
-    print_result(base::printable_lines(save_files(options, execution, {})));
+    print_result(base::printable_lines(save_files(options, execution, {}, report)));
   if (skipped + execution.substitutions() > 0)
     print_result(fmt::format("the replay is not exact: {} skipped, {} substituted\n",
                              base::counted(skipped, "step"), execution.substitutions()));
   return violation ? 1 : 0;
+}
+
+std::string save_examples(const ExploreOptions& options, const explore::Model& model,
+                          const explore::Coverage& coverage, RunReport& report) try {
+  nlohmann::json& paths = report.fields["examples"] = nlohmann::json::object();
+  if (coverage.examples.empty()) return {};
+  std::string directory = options.examples;
+  if (directory.empty()) {
+    directory = std::filesystem::temp_directory_path() / "ovid-examples-XXXXXX";
+    if (!mkdtemp(directory.data()))
+      throw std::system_error(errno, std::generic_category(), directory);
+  }
+  std::filesystem::create_directories(directory);
+  std::string lines;
+  std::set<std::string> stems;
+  for (const auto& [name, file] : coverage.examples) {
+    const explore::Schedule example = explore::shrink_example(
+        model, std::get<explore::Schedule>(explore::parse_schedule(model, file)), name);
+    std::string stem = name.substr(0, kExampleNameBytesMax);
+    std::ranges::replace_if(
+        stem, [](unsigned char each) { return std::isalnum(each) == 0; }, '_');
+    while (!stems.insert(stem).second) stem += '_';
+    const std::string path = std::filesystem::path(directory) / (stem + ".schedule");
+    write_file(path, fmt::format("# sometimes {}\n{}", base::on_one_line(name),
+                                 text_of(model, trace_failure(model, {example}).schedule)));
+    paths[name] = path;
+    lines += fmt::format("  example of {}, {}: {}\n", name,
+                         base::counted(example.steps.size(), "step"), path);
+  }
+  return lines;
+} catch (const std::runtime_error& error) {
+  return fmt::format("  examples not saved: {}\n", error.what());
 }
 
 std::string describe_checks(const explore::Model& model) {
@@ -212,7 +258,7 @@ std::string describe_checks(const explore::Model& model) {
   std::string lines;
   for (const auto& [what, names] : agents)
     lines += fmt::format("{} ({})\n", what, fmt::join(names, ", "));
-  const auto* const runner = dynamic_cast<const CampaignRunner*>(model.language);
+  const auto* const runner = dynamic_cast<const Interpreter*>(model.language);
   return runner ? lines + runner->skipped_checks() : lines;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "app/commands/explore/explore_command.hpp"
+#include "app/commands/sim/report.hpp"
 #include "explore/walk.hpp"
 
 namespace ovid::app {
@@ -14,7 +15,7 @@ namespace ovid::app {
 /// violates an invariant, and `origin` says how the schedule was found.
 void report_violation(const ExploreOptions& options, const explore::Model& model,
                       const explore::Trial& failure, const std::string& subject,
-                      const std::string& origin);
+                      const std::string& origin, RunReport& report);
 
 /// Repeats the trial with a trace, and settles only as long as a violation needs.
 std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model,
@@ -22,7 +23,11 @@ std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model
 
 /// Runs a saved schedule and prints its trace. Returns the exit status.
 int replay_schedule(const ExploreOptions& options, const explore::Model& model,
-                    const explore::Schedule& schedule);
+                    const explore::Schedule& schedule, RunReport& report);
+
+/// Shrinks and saves the examples of the `sometimes` checks. Returns lines for the summary.
+std::string save_examples(const ExploreOptions& options, const explore::Model& model,
+                          const explore::Coverage& coverage, RunReport& report);
 
 /// Lines for the summary.
 std::string describe_checks(const explore::Model& model);

@@ -16,9 +16,10 @@
 #include <fmt/ranges.h>
 
 #include "app/commands/explore/explore_report.hpp"
-#include "app/commands/explore/workers.hpp"
+#include "app/commands/explore/interruption.hpp"
 #include "cli/results.hpp"
 #include "core/base/counted.hpp"
+#include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "explore/stepper/server.hpp"
 
@@ -26,6 +27,7 @@ namespace ovid::app {
 namespace {
 
 constexpr double kServedSearchSeconds = 10;
+constexpr std::uint32_t kShownOptionsMax = 32;
 constexpr const char* kSettleStep = "settle";
 
 class ServedModel final : public stepper::Model {
@@ -34,16 +36,23 @@ class ServedModel final : public stepper::Model {
               Interruption& interruption)
       : model_(model),
         seed_(seed),
+        bounds_{.crashes = static_cast<std::uint32_t>(options.crashes)},
         limit_(options.seconds >= 0 ? options.seconds : kServedSearchSeconds),
         next_walk_(seed),
         interruption_(interruption) {}
 
   stepper::Position after(const stepper::Schedule& lines) override {
     const explore::Schedule schedule = schedule_of(lines);
-    auto execution = std::make_unique<explore::Execution>(model_, schedule.seed, true);
-    for (const explore::Step& step : schedule.steps)
+    const explore::LassoVerdict lasso =
+        schedule.cycle ? explore::verify_lasso(model_, schedule) : explore::LassoVerdict();
+    model_.watch_sometimes();
+    auto execution = std::make_unique<explore::Execution>(model_, schedule.seed, true, bounds_);
+    for (const explore::Step& step : schedule.steps) {
       if (!execution->take(step))
         throw std::invalid_argument("not possible: " + text_of(model_, step));
+      if (schedule.cycle == execution->schedule().steps.size()) execution->begin_cycle();
+    }
+    if (lasso.is_violation) execution->fail(lasso.text, {});
     if (schedule.settles) {
       execution.reset();
       execution = traced_execution(model_, explore::run_schedule(model_, schedule));
@@ -51,9 +60,15 @@ class ServedModel final : public stepper::Model {
     stepper::Position position{.events = execution->events(),
                                .violation = execution->violation().value_or("")};
     for (explore::Index i = 0; i < model_.agents.size(); ++i)
-      position.agents.push_back(
-          {model_.agents[i].name, execution->process(i).describing().describe_fields()});
+      position.agents.push_back({model_.agents[i].name,
+                                 execution->process(i).describing().describe_fields(),
+                                 execution->state().has_crashed(i)});
     if (!schedule.settles && !execution->violation()) position.choices = choices_in(*execution);
+    if (!schedule.settles && schedule.cycle != schedule.steps.size())
+      position.alternatives = alternatives_in(*execution);
+    if (execution->state().started) position.checks = execution->statuses();
+    for (explore::CheckStatus& each : position.checks)
+      if (lasso.is_violation && lasso.text.starts_with(each.name + ": ")) each.status = "violated";
     return position;
   }
 
@@ -66,7 +81,7 @@ class ServedModel final : public stepper::Model {
     };
     std::uint64_t walks = 0;
     for (; go_on(); ++walks) {
-      const explore::Trial trial = explore::walk(model_, next_walk_++, {}, prefix);
+      const explore::Trial trial = explore::walk(model_, next_walk_++, bounds_, prefix);
       if (!trial.violation) continue;
       began = std::chrono::steady_clock::now();
       return {lines_of(explore::shrink(model_, trial, go_on, prefix.steps.size()).schedule),
@@ -77,17 +92,21 @@ class ServedModel final : public stepper::Model {
 
   stepper::Schedule parse(std::string_view file) override { return lines_of(parsed(file)); }
   std::string file_of(const stepper::Schedule& lines) override {
-    return text_of(model_, schedule_of(lines));
+    return text_of(model_, schedule_of(lines_of(schedule_of(lines))));  // with all choices
   }
 
   /// The steps that are possible, with messages as their receivers describe them.
   stepper::Schedule lines_of(const explore::Schedule& schedule) const {
     explore::Execution execution(model_, schedule.seed, true);
-    for (const explore::Step& step : schedule.steps) execution.take(step);
+    execution.take_all(schedule);
     stepper::Schedule lines;
     if (schedule.seed != seed_) lines.push_back(fmt::format("seed {}", schedule.seed));
     for (const explore::Step& step : execution.schedule().steps)
       lines.push_back(text_of(model_, step));
+    if (const auto cycle = execution.schedule().cycle)
+      lines.emplace(
+          lines.end() - static_cast<std::ptrdiff_t>(execution.schedule().steps.size() - *cycle),
+          "cycle");
     if (schedule.settles && !execution.violation()) lines.emplace_back(kSettleStep);
     return lines;
   }
@@ -121,7 +140,7 @@ class ServedModel final : public stepper::Model {
       choice.text = execution.process(agent).describing().describe_message(step.text);
     } else if (step.action == Action::Timer) {
       choice.verb = "fire";
-    } else if (step.action != Action::Restart) {
+    } else if (!explore::is_local(step.action)) {
       const explore::Channel& channel = model_.channels[step.subject];
       const bool is_message = explore::is_message(step.action);
       agent = is_message ? channel.to : channel.from;
@@ -129,6 +148,20 @@ class ServedModel final : public stepper::Model {
     }
     choice.agent = model_.agents[agent].name;
     return choice;
+  }
+
+  std::vector<std::vector<std::string>> alternatives_in(const explore::Execution& execution) const {
+    const explore::Choices& made = execution.choices();
+    std::vector<std::vector<std::string>> all(made.options().size());
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      explore::Step step = execution.schedule().steps.back();
+      for (std::uint32_t option = 0; option < std::min(made.counts()[i], kShownOptionsMax);
+           ++option) {
+        step.choices[i] = option;
+        all[i].push_back(option == made.options()[i] ? "" : text_of(model_, step));
+      }
+    }
+    return all;
   }
 
   std::vector<stepper::Choice> choices_in(explore::Execution& execution) const {
@@ -158,6 +191,7 @@ class ServedModel final : public stepper::Model {
 
   const explore::Model& model_;
   const std::uint64_t seed_;
+  const explore::Bounds bounds_;
   const std::chrono::duration<double> limit_;  // of a search, and again of its shrinking
   std::uint64_t next_walk_;
   Interruption& interruption_;

@@ -2,5 +2,5 @@ app_commands_explore_files = files(
   'explore_command.cpp',
   'explore_report.cpp',
   'explore_serve.cpp',
-  'workers.cpp',
+  'findings.cpp',
 )

@@ -50,6 +50,7 @@ struct RawSim {
   int jobs = default_jobs();
   std::string script;
   bool trace = false;
+  bool json = false;
   bool links = false;
   std::string record;  // empty: only a run that breaks a promise is recorded
 };
@@ -63,11 +64,19 @@ struct SimOptions {
   std::string record;  ///< the file for the recording of one run; may be empty
   bool trace = false;
   bool coverage = false;
+  bool json = false;
   bool shrink = true;
   std::string checks;       ///< lines for the summary of a configuration
   std::string only_faults;  ///< as typed
   std::string command;      ///< to be typed to repeat the run, without seeds
 };
+
+/// Longer than any scenario; a file without an end must not fill the memory.
+inline constexpr std::size_t kScriptBytesMax = std::size_t{64} << 20;
+
+/// Whether the options ask for faults: then a run without any is an error.
+bool faults_wanted(const sim::CampaignOptions& campaign);
+std::string nodes_text(int nodes);
 
 void declare_sim(CLI::App& sim, RawSim& raw);
 /// The options, or an error that names the wrong value.

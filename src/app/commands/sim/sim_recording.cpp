@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "app/commands/sim/report.hpp"
+
 namespace ovid::app {
 
 SimRecording::SimRecording(const std::string& path, std::uint64_t seed,
@@ -38,9 +40,10 @@ void SimRecording::append(std::string_view piece) {
   }
 }
 
-std::string SimRecording::tell() {
+std::string SimRecording::tell(RunReport& report) {
   if (!failure_.empty()) return fmt::format("  no recording: {}\n", failure_);
   is_kept_ = true;
+  report.fields["recording"] = file_->path;
   return fmt::format("  recording: {0}\n  picture: ovid draw {0} -o run.html\n", file_->path);
 }
 

@@ -11,6 +11,8 @@
 
 namespace ovid::app {
 
+class RunReport;
+
 /// A failure ends the recording and not the run.
 class SimRecording {
  public:
@@ -26,7 +28,7 @@ class SimRecording {
     return [this](std::string_view piece) { append(piece); };
   }
   /// Indented lines for people: where it is and the command that draws it, or why there is none.
-  std::string tell();
+  std::string tell(RunReport& report);
 
  private:
   void append(std::string_view piece);

@@ -100,7 +100,7 @@
     const fields = agent.fields.map(([name, value]) =>
       element("code", known.get(name) === value ? "" : "changed", `${name}=${value}`));
     const own = choices.filter((choice) => choice.agent === agent.name);
-    const isBare = (choice) => choice.verb === "restart";
+    const isBare = (choice) => ["restart", "crash"].includes(choice.verb);
     const isRare = (choice) => ["repeat", "disconnect"].includes(choice.verb);
     const rare = element("details", "",
       element("summary", "kind", [...new Set(own.filter(isRare).map((each) => each.verb))].join(", ")),
@@ -108,11 +108,26 @@
     rare.open = unfolded.has(agent.name);
     rare.addEventListener("toggle", () => unfolded[rare.open ? "add" : "delete"](agent.name));
     return element("div", "agent",
-      element("div", "line name", element("span", "", agent.name),
+      element("div", "line name", element("span", "", agent.name, agent.crashed ? " (crashed)" : ""),
         ...own.filter(isBare).map(choiceButton)),
       ...(fields.length > 0 ? [element("div", "fields", ...fields)] : []),
       ...choiceLines(own.filter((choice) => !isBare(choice) && !isRare(choice))),
       ...(own.some(isRare) ? [rare] : []));
+  }
+
+  function checkLine({kind, name, status}) {
+    const style = {"holds": "holds", "has held": "holds", "Q holds": "holds", "violated": "violated"};
+    return element("div", "line",
+      element("span", "", element("span", "kind", `${kind} `), element("code", "", name)),
+      element("span", style[status] ?? "kind", status));
+  }
+
+  // Each button takes the last step again, with another option.
+  function alternativesLine(steps, index) {
+    return element("div", "line", element("span", "", `Choice ${index + 1} of the last step`),
+      ...steps.map((step, option) => Object.assign(
+        button(step ? "" : "primary", `${option + 1}`, () => go([...scheduleOf(current.parent), step])),
+        {disabled: !step})));
   }
 
   function stepItems() {
@@ -122,7 +137,7 @@
     for (let node = root.next; node; node = node.next) {
       const branches = [...node.parent.children.values()].filter((other) => other !== node);
       const target = node;
-      const label = node.step.startsWith("seed ") ? node.step : `${++number}. ${node.step}`;
+      const label = /^(seed |cycle$)/.test(node.step) ? node.step : `${++number}. ${node.step}`;
       items.push(element("li", node === current ? "current" : isAhead ? "ahead" : "",
         button("", label, () => goTo(target)),
         ...branches.map((other) => button("branch", `or: ${other.step}`, () => goTo(other)))));
@@ -136,6 +151,8 @@
     position = reached;
     byId("agents").replaceChildren(...reached.agents.map((agent, index) =>
       agentCard(agent, reached.choices, before[index])));
+    byId("checks").replaceChildren(...reached.checks.map(checkLine));
+    byId("alternatives").replaceChildren(...reached.alternatives.map(alternativesLine));
     byId("global").replaceChildren(
       ...reached.choices.filter((choice) => !choice.agent).map(choiceButton));
     byId("steps").replaceChildren(...stepItems());

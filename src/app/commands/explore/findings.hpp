@@ -1,0 +1,62 @@
+#pragma once
+
+// The tasks of an exploration's workers, and what they tell their parent.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <tuple>
+
+#include "app/commands/explore/explore_command.hpp"
+#include "explore/guide.hpp"
+
+namespace ovid::app {
+
+struct ExploreFindings {
+  std::string schedule{};  ///< that fails
+  // Of a search.
+  std::uint32_t depth = 0;
+  bool constrained = false;
+  explore::Reasons omissions{};
+  explore::Reasons remarks{};
+  std::map<std::string, std::string> leads_to{};
+  // Of a walk, and of the rollouts after it.
+  std::uint64_t steps = 0;
+  std::uint64_t rollouts = 0;
+  bool is_nondeterministic = false;
+  explore::Coverage coverage{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.schedule, self.depth, self.constrained, self.omissions, self.remarks,
+                    self.leads_to, self.steps, self.rollouts, self.is_nondeterministic,
+                    self.coverage);
+  }
+  bool failed() const { return !schedule.empty() || is_nondeterministic; }
+};
+
+explore::Bounds search_bounds(const ExploreOptions& options);
+explore::Bounds walk_bounds(const ExploreOptions& options);
+
+/// Each worker has a copy. The results are encoded ExploreFindings.
+class ExploreTasks {
+ public:
+  ExploreTasks(const ExploreOptions& options, explore::Model& model)
+      : options_(options), model_(model) {}
+
+  std::string search(std::uint64_t seed, double seconds, WorkerCounters& counters);
+  /// A random walk, which depends on its seed alone, and then rollouts of this worker's guide.
+  std::string walk(std::uint64_t seed, WorkerCounters& counters);
+
+ private:
+  void count_steps(WorkerCounters& counters);
+  std::string encoded(ExploreFindings findings);
+
+  const ExploreOptions& options_;
+  explore::Model& model_;
+  std::optional<explore::Guide> guide_;
+  std::uint64_t walks_ = 0;
+  std::int64_t guided_steps_due_ = 0;
+};
+
+}  // namespace ovid::app

@@ -1,0 +1,64 @@
+#pragma once
+
+// The output of `ovid sim` and `ovid explore`: progress, warnings, and the object of `--json`.
+
+#include <chrono>
+#include <string>
+
+#include <nlohmann/json.hpp>
+
+#include "app/commands/sim/interpreter.hpp"
+
+namespace ovid::app {
+
+class Stopwatch {
+ public:
+  double seconds() const {
+    return std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count();
+  }
+
+ private:
+  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+};
+
+/// One line on the terminal, even if pytest captures the output. It is erased at the end.
+class ProgressLine {
+ public:
+  /// If `logs`, it prints a line every 5 s where there is no terminal.
+  explicit ProgressLine(bool logs);
+  ~ProgressLine();
+  ProgressLine(const ProgressLine&) = delete;
+
+  void show(const std::string& text);
+
+ private:
+  const bool logs_;
+  const int terminal_;  // -1 if there is none
+  Stopwatch since_shown_;
+};
+
+/// A process has at most one at a time.
+class RunReport {
+ public:
+  /// With `as_json`, all that goes to standard output becomes the field "report", also what agents
+  /// print. The interpreter may be null.
+  RunReport(bool as_json, const Interpreter* interpreter);
+  ~RunReport();
+  RunReport(const RunReport&) = delete;
+
+  void warn(const std::string& text);
+  /// For a failure without a counterexample. The subject may be empty. Returns the exit status.
+  int fail(const std::string& subject, const std::string& problem);
+  /// Prints the object, unless the status is that of a usage error. Returns the status.
+  int finish(int status);
+  /// Ends the run, or the worker, with this failure. On any thread.
+  [[noreturn]] static void give_up(const std::string& problem);
+
+  nlohmann::json fields{{"warnings", nlohmann::json::array()}};
+
+ private:
+  const Interpreter* interpreter_;
+  int output_ = -1;  // the real standard output, while that is captured
+};
+
+}  // namespace ovid::app

@@ -1,0 +1,86 @@
+#include "explore/guide.hpp"
+
+#include <algorithm>
+
+#include "explore/rounds.hpp"
+
+namespace ovid::explore {
+namespace {
+
+constexpr std::uint32_t kGuidedDepthMax = 150;
+constexpr std::uint32_t kRolloutSteps = 20;
+constexpr std::uint32_t kStepsAfterNovelty = 8;
+constexpr std::uint32_t kRestartCost = 10;
+constexpr int kSampledEntries = 12;
+/// A table that is full starts afresh.
+constexpr std::size_t kEntriesMax = 100'000;
+// Shares of the rollouts.
+constexpr double kFromStart = 0.02;
+constexpr double kWithRandomSteps = 0.1;
+constexpr double kWithFinalChecks = 0.1;
+
+}  // namespace
+
+Guide::Prefix Guide::pick() {
+  for (Table& table : tables_)
+    if (table.entries.size() > kEntriesMax) table = {};
+  std::vector<Entry>& entries = tables_[tables_[1].entries.empty() ? 0 : dice_.below(2)].entries;
+  if (entries.empty() || dice_.chance(kFromStart))
+    return {std::make_shared<Path>(Path{dice_.next() >> 40})};
+  const auto score = [](const Entry* entry) {
+    return (entry->uses + 1) * entry->prefix.cost * entry->prefix.cost;
+  };
+  Entry* best = nullptr;
+  for (int i = 0; i < kSampledEntries; ++i)
+    if (Entry* each = &entries[dice_.below(entries.size())]; !best || score(each) < score(best))
+      best = each;
+  ++best->uses;
+  return best->prefix;
+}
+
+bool Guide::record(const Features& features, const Prefix& prefix) {
+  bool has_new = false;
+  for (std::size_t kind = 0; kind < tables_.size(); ++kind)
+    for (const std::uint64_t feature : features[kind]) {
+      auto& [positions, entries] = tables_[kind];
+      const auto [at, is_new] = positions.try_emplace(feature, entries.size());
+      Entry& entry = is_new ? entries.emplace_back() : entries[at->second];
+      if (is_new || prefix.cost < entry.prefix.cost) entry.prefix = prefix;
+      if (std::exchange(entry.last_rollout, rollouts_) != rollouts_) ++entry.uses;
+      has_new |= is_new;
+    }
+  return has_new;
+}
+
+std::optional<Trial> Guide::roll_out() {
+  ++rollouts_;
+  const Prefix from = pick();
+  const auto path = std::make_shared<Path>(Path{from.path->seed});
+  Execution execution(model_, path->seed, false, bounds_);
+  Prefix reached{path};
+  std::uint32_t end = from.depth + kRolloutSteps;
+  reader_.begin(model_);
+  execution.on_move = [&](const Move& move) {
+    if (const Options& options = execution.choices().options(); !options.empty())
+      path->choices[reached.length] = options;
+    path->moves.push_back(move);
+    ++reached.length;
+    if (move.action == Action::Lose) return;
+    ++reached.depth;
+    reached.cost += move.action == Action::Restart ? 1 + kRestartCost : 1;
+    if (reached.length > from.length && reached.depth <= kGuidedDepthMax &&
+        !execution.violation() && record(reader_.read(execution), reached))
+      end = std::max(end, reached.depth + kStepsAfterNovelty);
+  };
+  for (std::size_t i = 0; i < from.length; ++i)
+    execution.make(from.path->moves[i],
+                   from.path->choices.contains(i) ? &from.path->choices.at(i) : nullptr);
+  const auto take_steps = dice_.chance(kWithRandomSteps) ? take_random_steps : take_rounds;
+  take_steps(execution, dice_.next(), [&] { return reached.depth < end; });
+  execution.on_move = nullptr;
+  if (!execution.violation() && !dice_.chance(kWithFinalChecks)) return std::nullopt;
+  Trial trial = run_final_checks(execution);
+  return trial.violation ? std::optional(std::move(trial)) : std::nullopt;
+}
+
+}  // namespace ovid::explore
