@@ -109,7 +109,9 @@ void Process::perform(const cluster::Step& step, base::Duration now) {
     std::erase_if(timers_, [&](const Timer& timer) { return timer.id == id; });
     if (deadlines_) deadlines_->cancel(id);
     if (each.kind == Kind::Cancel) continue;
-    if (deadlines_) deadlines_->set(id, base::Duration(each.min), base::Duration(each.max));
+    const base::Duration added = each.max == 0 ? kDelayMin : base::Duration();
+    if (deadlines_)
+      deadlines_->set(id, added + base::Duration(each.min), added + base::Duration(each.max));
     timers_.push_back({{}, id, now + base::Duration(each.min), now + base::Duration(each.max)});
   }
   if (step.end != cluster::Step::End::Normal) timers_.clear();

@@ -84,7 +84,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     **_SERVER,
     "harness": {*_LIBRARIES, *_SIM},
     "explore": {*_LIBRARIES, *_SIM, "harness"},
-    "explore/stepper": {"analysis/view", "core/agent", "core/observe"},
+    "explore/stepper": {"analysis/view", "core/agent", "core/observe", "explore"},
     **_COMMANDS,
     "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore/stepper"},
     "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "explore"},

@@ -1,7 +1,6 @@
 #include "cluster/machine/instance.hpp"
 
 #include <algorithm>
-#include <random>
 #include <stdexcept>
 
 #include "core/agent/cost_meter.hpp"
@@ -140,8 +139,8 @@ class Instance::Recording final : public agent::Effects, public agent::CostMeter
     const std::uint64_t seed =
         base::text_hash(delivery ? delivery->contents : "",
                         static_cast<std::uint64_t>(step_time().unix_time.count()));
-    return static_cast<std::uint32_t>(
-        std::mt19937_64(base::text_hash(instance_.name_, seed) + ++choices_)() % count);
+    const std::uint64_t hash = base::text_hash(instance_.name_, seed + ++choices_);
+    return static_cast<std::uint32_t>((hash * 0x9e3779b97f4a7c15 >> 32) % count);
   }
   void report_cost(base::Duration cost) override {
     step_.cost = std::chrono::floor<std::chrono::microseconds>(cost);

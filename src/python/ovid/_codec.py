@@ -98,7 +98,7 @@ class Payload:
 
 
 def remember_decoded() -> None:
-    """Makes `decode` copy its earlier results, because an exploration repeats most messages."""
+    """Makes `decode` copy its earlier results, because walks repeat most messages."""
     global _remembers
     _remembers = True
 
@@ -117,7 +117,7 @@ def decode(data: bytes, expected: Any) -> Any:
         if len(_decoded) >= _DECODED_MAX:
             _decoded.clear()
         try:
-            _decoded[data, expected] = copier(value) or (lambda: value)
+            _decoded[data, expected] = copier(value, always=True) or (lambda: value)
         except (NotPlain, RecursionError):
             pass
     return value

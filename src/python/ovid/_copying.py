@@ -22,11 +22,16 @@ def _plain_fields(cls: Any) -> tuple[str, ...]:
         raise NotPlain
     if not all(each.init and each.compare and not each.kw_only for each in dataclasses.fields(cls)):
         raise NotPlain
-    return tuple(each.name for each in dataclasses.fields(cls))
+    if len(dataclasses.fields(cls)) < len(cls.__dataclass_fields__):  # it has an InitVar
+        raise NotPlain
+    return tuple(cls.__dataclass_fields__)
 
 
-def copier(value: Any) -> Callable[[], Any] | None:
-    """Returns a function that copies the value as it is now, or None if it is immutable."""
+def copier(value: Any, always: bool = False) -> Callable[[], Any] | None:
+    """Returns a function that copies the value as it is now, or None if it is immutable.
+
+    With `always`, a tuple or a frozen dataclass is copied too, though not those within it.
+    """
     cls = type(value)
     if cls in IMMUTABLE or isinstance(value, enum.Enum):
         return None
@@ -41,7 +46,9 @@ def copier(value: Any) -> Callable[[], Any] | None:
     mutable = [] if IMMUTABLE.issuperset(map(type, parts)) else [
         (index, copy) for index, part in enumerate(parts) if (copy := copier(part))]
     if not mutable:
-        return None if is_frozen else functools.partial(*(make, parts) if make else (cls, *parts))
+        if is_frozen and not always:
+            return None
+        return functools.partial(*(make, parts) if make else (cls, *parts))
 
     def copy_all() -> Any:
         own = parts.copy()

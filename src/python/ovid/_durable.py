@@ -5,11 +5,13 @@ that a step has changed. There, the key "NAME:N" replaces the items of a list fr
 """
 import contextlib
 import copy
+import dataclasses
 import inspect
 import operator
 import re
 import sys
 import typing
+from collections import defaultdict
 from collections.abc import Callable
 from itertools import compress
 from typing import Annotated, Any, NamedTuple
@@ -18,7 +20,7 @@ from ._agent import Agent, Saved
 from ._codec import DecodeError, T, _from_json, _parts, _reader, _to_json, json_writer
 from ._copying import IMMUTABLE, NotPlain, copier
 from ._native import VALUE_BYTES_MAX
-from ._step import APPEND, CHECKPOINT, Effect
+from ._step import APPEND, CHECKPOINT, Effect, StepError
 
 Durable = Annotated[T, "ovid.Durable"]
 """In the body of an agent's class, ``term: ovid.Durable[int] = 0`` declares a field that is saved
@@ -27,7 +29,16 @@ before the messages of a step leave, and recovered before `on_start`."""
 _MARK = "ovid.fields.1 "
 # A smaller state is always saved whole, so that a search finds equal disks in equal states.
 _WHOLE_BYTES_MAX = 2048
-_UNKNOWN = object()  # differs from every value
+
+
+class _Unknown:
+    """On the left of ``==``, it differs from every value without asking that value."""
+
+    def __eq__(self, other: object) -> bool:
+        return False
+
+
+_UNKNOWN = _Unknown()
 
 
 class Field(NamedTuple):
@@ -51,6 +62,8 @@ def fields_of(cls: type[Agent]) -> list[Field]:
         origin, arguments = _parts(hint)
         is_list = origin is list and bool(arguments)
         try:
+            if isinstance(getattr(cls, name, None), dataclasses.Field):
+                raise TypeError("assign the default itself; each agent gets a copy")
             write = json_writer(arguments[0] if is_list else hint)
         except TypeError as error:
             raise TypeError(f"durable field {cls.__name__}.{name}: {error}") from None
@@ -67,11 +80,13 @@ def _declared(cls: type) -> dict[str, Any]:
     if ignored := re.search(rf"^\s*self\.(\w+)\s*:\s*{marker}", source, re.MULTILINE):
         raise TypeError(f"declare the durable field {ignored[1]} in the body of {cls.__name__}; "
                         "Python discards annotations within a method")
+    if called := re.search(rf"^\s*([\w.]+)\s*=\s*{marker}", source, re.MULTILINE):
+        raise TypeError(f"ovid.Durable is an annotation; write {called[1]}: ovid.Durable[TYPE]")
     for name, hint in inspect.get_annotations(cls).items():
         try:
             hint = eval(hint, scope, vars(cls)) if isinstance(hint, str) else hint
         except Exception as error:  # other annotations may use names that only a type checker has
-            if re.search(marker, hint):
+            if re.search(r"\bDurable\[", hint):
                 raise TypeError(f"durable field {cls.__name__}.{name}: {error}") from None
         if "ovid.Durable" in getattr(hint, "__metadata__", ()) and hint is not Durable:
             found[name] = typing.get_args(hint)[0]
@@ -97,13 +112,18 @@ def set_defaults(agent: Agent, fields: list[Field]) -> None:
             setattr(agent, field.name, field.default())
 
 
-def _snapshot(value: Any) -> Any:
-    """Returns something that is equal to the value only while that is unchanged."""
+def _snapshot(field: Field, value: Any) -> Any:
+    """Returns something that is equal to the value, or item, only while that is unchanged."""
     try:
         make = copier(value)
-    except NotPlain:
+        return make() if make else value
+    except NotPlain:  # so recovering it may run the user's code, or lose its class
+        text = field.write(value)
+        hint = _parts(field.hint)[1][0] if field.is_list else field.hint
+        again = _reader(hint)(_from_json(text))
+        if field.write(again) != text or isinstance(value, defaultdict):
+            raise ValueError(f"{value!r:.60} would be recovered as {again!r:.60}") from None
         return _UNKNOWN
-    return make() if make else value
 
 
 class Store:
@@ -132,7 +152,7 @@ class Store:
                 return super().__getattribute__(name)
 
         self._agent.on_start(Watched(saved.checkpoint, saved.appended))
-        if not read:
+        if any(getattr(saved, part) and part not in read for part in ("checkpoint", "appended")):
             raise DecodeError("earlier code has saved state with append or checkpoint; on_start "
                               "must move it from `saved` into the durable fields")
 
@@ -154,26 +174,28 @@ class Store:
                 raise DecodeError(f"cannot recover {cls.__name__}.{field.name}: {error}") from None
         self._members = {name: f'"{name}":{_to_json(plain)}' for name, plain in saved.items()}
 
-    def save(self, effects: list[Effect]) -> None:
+    def save(self, effects: list[Effect], read_only: bool = False) -> None:
         """Puts the changes of a step before its other effects, which then wait for the disk."""
         values = self._read(self._agent)
-        if values == self._snapshots:
+        if self._snapshots == values:
             return
         snapshots, changes = list(self._snapshots), []
-        for index in compress(self._positions, map(operator.ne, values, snapshots)):
+        for index in compress(self._positions, map(operator.ne, snapshots, values)):
             value, field = values[index], self._fields[index]
             try:
                 if field.is_list:
                     snapshots[index] = self._encode_list(field, value, snapshots[index], changes)
                     continue
                 member = f'"{field.name}":{field.write(value)}'
+                snapshots[index] = value if type(value) in IMMUTABLE else _snapshot(field, value)
             except (TypeError, ValueError) as error:
                 raise TypeError(
                     f"cannot save {type(self._agent).__name__}.{field.name}: {error}") from None
-            snapshots[index] = value if type(value) in IMMUTABLE else _snapshot(value)
             if member != self._members.get(field.name):
                 self._members[field.name] = member
                 changes.append(member)
+        if changes and read_only:
+            raise StepError("a read-only step has changed a durable field")
         self._snapshots = tuple(snapshots)
         if not changes:
             return
@@ -198,10 +220,10 @@ class Store:
         if is_first:
             before, self._items[name], self._members[name] = [], [], ""
         kept = min(len(value), len(before))
-        if value[:kept] != before[:kept]:
-            kept = list(map(operator.eq, value, before)).index(False)
+        if before[:kept] != value[:kept]:
+            kept = list(map(operator.eq, before, value)).index(False)
         items, added = self._items[name], list(map(write, value[kept:]))
         if is_first or items[kept:] != added:
             changes.append(f'"{name}:{kept}":[{",".join(added)}]')
-        items[kept:], before[kept:] = added, map(_snapshot, value[kept:])
+        items[kept:], before[kept:] = added, [_snapshot(field, each) for each in value[kept:]]
         return before

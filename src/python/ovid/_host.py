@@ -43,8 +43,8 @@ class Host:
         context.effects, context.read_only = effects, False
         try:
             getattr(self, handler)(*arguments)
-            if (store := self._store) and not context.read_only:
-                store.save(effects)
+            if self._store:
+                self._store.save(effects, context.read_only)
         except BaseException as error:
             summary, trace = explain(error)
             effects.append((FAIL, summary.encode()))

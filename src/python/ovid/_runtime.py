@@ -41,7 +41,7 @@ class Runtime:
         # Before the user's modules import the functions that these replace.
         self._clocks = Clocks() if WORKER_VARIABLE in os.environ or self._exploring else None
         self._entropy = Entropy() if self._exploring else None
-        if self._exploring:
+        if os.environ.get(WORKER_VARIABLE, "").startswith("walks"):
             remember_decoded()
         self._test_file = os.environ.get(TEST_VARIABLE) if simulating else None
         self._test = TestCode.load(self._test_file) if self._test_file else TestCode([], {})

@@ -114,3 +114,34 @@ def test_a_declaration_that_would_have_no_effect_is_refused():
     for cls in InMethod, InUnion:
         with pytest.raises(TypeError, match="term"):
             fields_of(cls)
+
+
+@dataclass
+class Quota:
+    total: int
+    left: int = 0
+
+    def __post_init__(self):
+        self.left = self.total
+
+    def __eq__(self, other):
+        return self.total == other.total
+
+
+def test_a_change_that_recovery_would_undo_is_refused():
+    class Spender(ovid.Agent):
+        quota: ovid.Durable[Quota] = Quota(5)
+
+    store = Store(Spender(), fields_of(Spender))
+    save(store, [])
+    Spender.quota.left -= 1
+    with pytest.raises(TypeError, match="would be recovered as"):
+        save(store, [])
+
+
+def test_a_read_only_step_cannot_change_a_field():
+    agent, store = started([])
+    save(store, [])
+    agent.term = 1
+    with pytest.raises(ovid.StepError):
+        store.save([], read_only=True)

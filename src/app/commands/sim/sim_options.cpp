@@ -1,4 +1,4 @@
-// Turns the command line of `ovid sim` into a campaign.
+#include "app/commands/sim/sim_options.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/commands/sim/sim_command.hpp"
 #include "app/commands/sim/sim_setting.hpp"
 #include "cli/arguments.hpp"
 #include "core/base/counted.hpp"

@@ -35,7 +35,7 @@ constexpr int kWorkerPollMs = 100;
 /// Counted, so that a suspended command accuses nobody. Longer than Python's own watchdog waits.
 constexpr int kSilentPollsMax = 200;
 constexpr int kUrgentPollsMax = 10;
-/// For an interpreter to finish a task and save its coverage.
+/// To finish a task, remove its temporary files and save its coverage.
 constexpr int kWorkerExitMsMax = 3000;
 
 struct ResultHeader {
@@ -152,6 +152,7 @@ void Workers::start(std::size_t worker, int counters) {
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != parent) _exit(1);
+  for (const Child& each : children_) ::close(each.results);
   if (command.empty()) serve(worker, ends[1]);
   fcntl(ends[1], F_SETFD, 0);
   dup2(::open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
@@ -187,7 +188,7 @@ void Workers::serve(std::size_t worker, int results) {
 Workers::~Workers() {
   stop();
   for (const Child& child : children_) ::close(child.results);
-  int patience_ms = tasks_.interpreter ? kWorkerExitMsMax : 0;
+  int patience_ms = kWorkerExitMsMax;
   for (const Child& child : children_) {
     while (child.pid > 0 && waitpid(child.pid, nullptr, WNOHANG) == 0) {
       if (--patience_ms < 0) ::kill(child.pid, SIGKILL);
