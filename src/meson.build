@@ -1,6 +1,7 @@
 # Each directory lists its own sources.
 subdir('analysis/feed')
 subdir('analysis/history')
+subdir('analysis/transactions')
 subdir('analysis/view')
 subdir('app')
 subdir('app/commands/chat')
@@ -12,6 +13,7 @@ subdir('app/commands/grid')
 subdir('app/commands/inspect')
 subdir('app/commands/keys')
 subdir('app/commands/labs')
+subdir('app/commands/maelstrom')
 subdir('app/commands/monitor')
 subdir('app/commands/new')
 subdir('app/commands/operate')
@@ -39,6 +41,7 @@ subdir('core/store')
 subdir('core/wire')
 subdir('drivers/disk')
 subdir('drivers/net')
+subdir('exec')
 subdir('explore')
 subdir('gateways')
 subdir('gateways/protocol')
@@ -53,6 +56,8 @@ subdir('kvs')
 subdir('labs/chatroom')
 subdir('labs/paxos')
 subdir('labs/three_phase_commit')
+subdir('maelstrom')
+subdir('maelstrom/workloads')
 subdir('operator')
 subdir('operator/salvage')
 subdir('os')
@@ -215,6 +220,12 @@ stepper_page = custom_target(input: 'explore/stepper/page/stepper.html',
 stepper = static_library('ovid_stepper', stepper_page, 'explore/stepper/server.cpp',
   cpp_args: httplib.found() or cpp.has_header('httplib.h') ? '-DOVID_HAS_HTTPLIB' : [],
   override_options: cold, dependencies: [view_dep, httplib, nlohmann_json, threads])
+# timer_create is in librt before glibc 2.34.
+exec = static_library('ovid_exec', exec_files,
+  override_options: cold, dependencies: [core_dep, cpp.find_library('rt', required: false)])
+maelstrom = static_library('ovid_maelstrom', analysis_transactions_files, maelstrom_files,
+  maelstrom_workloads_files, app_commands_maelstrom_files,
+  override_options: cold, dependencies: [core_dep, nlohmann_json])
 tools = static_library('ovid_tools', server_security_files, app_commands_deploy_files,
   app_commands_explore_files, app_commands_keys_files, app_commands_operate_files,
   override_options: cold, cpp_args: version_args,
@@ -235,7 +246,7 @@ commands = static_library('ovid_commands',
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, search, drivers, paxos, cluster, kvs, sim, three_phase_commit, server, gateways,
-  hosting, analysis, config, operator, tools, stepper, commands]
+  hosting, analysis, config, operator, exec, maelstrom, tools, stepper, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -195,6 +195,12 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
                "--network --seconds --exhaustive --calls --timers --depth --replay --save --serve",
                "examples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
+      command(
+          "maelstrom",
+          {"test --bin FILE [options]", "run Maelstrom's tests on a program in any language",
+           "--bin --workload --node-count --time-limit --rate --nemesis --seed --seeds --strict",
+           "test -w echo --bin ./solution --node-count 1"},
+          declare_maelstrom, maelstrom_options_of),
       command("replay",
               {"FILE [options]", "replay one node of a recording, for debugging", "--node --at",
                "run.ovr --node 2"},
@@ -203,6 +209,10 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
               {"FILE [options]", "check a history for linearizability",
                "--model --config --seconds --output", "history.edn -o violation.svg"},
               declare_linearizable, as_typed<LinearizableOptions>),
+      command("transactions",
+              {"FILE [options]", "check a history of transactions for isolation anomalies",
+               "--model", "history.edn --model serializable"},
+              declare_transactions, as_typed<TransactionsOptions>),
       command<BenchOptions>(
           "bench", {"[figures] [options]", "run the benchmarks (ovid-bench)", "", "latency"},
           [](CLI::App&, BenchOptions&) {}, as_typed<BenchOptions>),
@@ -303,15 +313,19 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
                   (is_known ? commands.at(word)->help : kProgramHelp).arguments);
   if (!is_known && argc > 1 && !word.starts_with('-'))
     return usage_error("ovid", "unknown command: " + word, usage);
+  const auto answer = [&](Answer made) {
+    if (word == "maelstrom" && made.exit_code != 0) made.exit_code = kMaelstromUsageStatus;
+    return made;
+  };
   try {
     app.parse(arguments_of(argc, argv));
     const CLI::App* parser = app.get_subcommands().front();
     auto options = commands.at(parser->get_name())->options(*parser, surroundings.kinds);
     if (const auto* what = std::get_if<std::string>(&options))
-      return usage_error("ovid", *what, usage);
+      return answer(usage_error("ovid", *what, usage));
     return std::get<Parsed>(std::move(options));
   } catch (const CLI::ParseError& stopped) {
-    return answer_to(app, stopped, usage);
+    return answer(answer_to(app, stopped, usage));
   }
 }
 

@@ -16,6 +16,8 @@
 #include "app/commands/inspect/record_command.hpp"
 #include "app/commands/inspect/show_command.hpp"
 #include "app/commands/keys/keys_command.hpp"
+#include "app/commands/maelstrom/maelstrom_command.hpp"
+#include "app/commands/maelstrom/transactions_command.hpp"
 #include "app/commands/monitor/metrics_command.hpp"
 #include "app/commands/monitor/probe_command.hpp"
 #include "app/commands/monitor/top_command.hpp"
@@ -31,11 +33,12 @@
 
 namespace ovid::app {
 
-using Parsed = std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions,
-                            DrawOptions, ReplayOptions, DoctorOptions, WatchOptions, TopOptions,
-                            RecordOptions, MetricsOptions, CheckOptions, KeysOptions, PlanOptions,
-                            GridOptions, LinearizableOptions, OperatorOptions, BenchOptions,
-                            DeployOptions, ProbeOptions, ExploreOptions, Answer>;
+using Parsed =
+    std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions, DrawOptions,
+                 ReplayOptions, DoctorOptions, WatchOptions, TopOptions, RecordOptions,
+                 MetricsOptions, CheckOptions, KeysOptions, PlanOptions, GridOptions,
+                 LinearizableOptions, OperatorOptions, BenchOptions, DeployOptions, ProbeOptions,
+                 ExploreOptions, MaelstromOptions, TransactionsOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

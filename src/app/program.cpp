@@ -22,6 +22,7 @@
 #include "drivers/net/loop.hpp"
 #include "kinds/node_kinds.hpp"
 #include "labs/chatroom/chat_log.hpp"
+#include "maelstrom/exec_kind.hpp"
 #include "os/clocks.hpp"
 #include "os/growing_memory.hpp"
 #include "os/processes.hpp"
@@ -213,6 +214,10 @@ struct Serve {
   int operator()(const OperatorOptions& options) const { return ended(options.run(options)); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
   int operator()(const ExploreOptions& options) const { return ended(run_explore(options)); }
+  int operator()(const MaelstromOptions& options) const { return ended(run_maelstrom(options)); }
+  int operator()(const TransactionsOptions& options) const {
+    return ended(run_transactions(options));
+  }
   int operator()(const NewOptions& options) const { return ended(run_new(options)); }
   int operator()(const DataOptions& options) const { return ended(run_data(options)); }
   int operator()(const ShowOptions& options) const { return ended(run_show(options)); }
@@ -242,6 +247,7 @@ int program(int argc, char** argv, AgentKinds kinds) {
   if (!can_throw()) return fail_program("out of memory");
   try {
     Surroundings around = surroundings();
+    if (!loader_of(kinds, maelstrom::kExecPrefix)) kinds.push_back(maelstrom::exec_kinds());
     around.kinds = std::move(kinds);
     around.program = program_invocation_short_name;
     return std::visit(Serve{around}, parse(argc, argv, around));

@@ -14,6 +14,8 @@ class KindLoader {
   virtual ~KindLoader() = default;
   /// Later loads look in the directory of this configuration file.
   virtual void search_beside(const std::string& file) = 0;
+  /// The agents that it makes from now on run in the simulator. Throws base::CannotStart.
+  virtual void begin_simulation() {}
   /// The result is valid while the loader lives. Throws base::CannotStart with the reason.
   virtual const AgentKind& load(const std::string& type) = 0;
 };

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "compat/json/interface.hpp"
+#include "config/kind_loader.hpp"
 #include "config/registry.hpp"
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
@@ -146,6 +147,8 @@ std::string rehearsal_obstacle(const std::vector<config::Configuration>& files) 
 std::string simulate(std::vector<config::Configuration> files, const app::AgentKinds& kinds,
                      sim::CampaignOptions& campaign) {
   base::check(sim::has_workload(campaign.mode), "the mode is that of a configuration");
+  for (const app::AgentKind& kind : kinds)
+    if (kind.loader) kind.loader->begin_simulation();
   auto* service = std::get_if<sim::ServiceMode>(&campaign.mode);
   if (!service) return simulate_json(files.front(), kinds, campaign);
   return simulate_service({std::move(files), kinds, campaign, *service}, campaign, *service);

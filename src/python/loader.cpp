@@ -13,6 +13,7 @@
 #include "app/commands/sim/interpreter.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "maelstrom/exec_kind.hpp"
 
 namespace ovid::python {
 namespace {
@@ -138,8 +139,13 @@ class Loader final : public app::Interpreter, public PythonLanguage {
 
 app::AgentKinds kinds_with_python(const py::object& runtime) {
   app::AgentKinds kinds = app::kinds_of_ovid();
-  if (runtime.attr("has_test_code").cast<bool>())
-    for (app::AgentKind& kind : kinds) add_python_checks(kind, hold(runtime));
+  if (runtime.attr("has_test_code").cast<bool>()) {
+    const auto extend = [held = hold(runtime)](app::AgentKind& kind) {
+      add_python_checks(kind, held);
+    };
+    for (app::AgentKind& kind : kinds) extend(kind);
+    kinds.push_back(maelstrom::exec_kinds(extend));
+  }
   const auto loader = std::make_shared<Loader>(runtime);
   const auto load = [loader](const std::string& name) -> const config::AgentType& {
     return loader->load(name).type;

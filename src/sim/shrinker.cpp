@@ -49,10 +49,13 @@ std::string check_of(std::string_view violation) {
 
 class Shrinker {
  public:
-  Shrinker(CampaignOptions options, std::uint64_t seed)
-      : seed_(seed),
+  using Run = std::function<Verdict(const CampaignOptions&)>;
+  Shrinker(CampaignOptions options, std::uint64_t seed, std::function<bool()> go_on, Run run)
+      : go_on_(std::move(go_on)),
+        run_(std::move(run)),
+        seed_(seed),
         best_(std::move(options)),
-        verdict_(run_seed(best_, seed)),
+        verdict_(run_(best_)),
         check_(check_of(verdict_.violation.value_or(""))) {
     best_.only_faults = chosen_faults(best_, seed);
   }
@@ -84,7 +87,7 @@ class Shrinker {
 
  private:
   const Usage& usage() const { return verdict_.coverage.usage; }
-  bool has_budget() const { return spent_ < kShrinkBudget; }
+  bool has_budget() const { return spent_ < kShrinkBudget && (!go_on_ || go_on_()); }
   /// The last event before the final checks is a ping.
   bool fails_at_end() const { return verdict_.ended + 1s >= length_of(best_); }
   std::size_t size() const {
@@ -162,7 +165,7 @@ class Shrinker {
     if (!fails_at_end())
       smaller.stop_at =
           smaller.reduction.actual(best_.reduction.planned(verdict_.ended)) + kShrinkSlack;
-    Verdict verdict = run_seed(smaller, seed_);
+    Verdict verdict = run_(smaller);
     spent_ += kShrinkRunCost + verdict.delivered + verdict.coverage.usage.steps;
     if (!verdict.violation || check_of(*verdict.violation) != check_) return false;
     smaller.stop_at.reset();
@@ -243,6 +246,8 @@ class Shrinker {
     return attempt([&](CampaignOptions& smaller) { smaller.reduction.cut(actual); });
   }
 
+  const std::function<bool()> go_on_;
+  const Run run_;
   const std::uint64_t seed_;
   CampaignOptions best_;
   Verdict verdict_;  // of best_
@@ -254,8 +259,10 @@ class Shrinker {
 
 }  // namespace
 
-CampaignOptions shrink_service(CampaignOptions options, std::uint64_t seed) {
-  return Shrinker(std::move(options), seed).shrink();
+CampaignOptions shrink_service(CampaignOptions options, std::uint64_t seed,
+                               const std::function<bool()>& go_on, const Shrinker::Run& run) {
+  const auto simulate = [seed](const CampaignOptions& part) { return run_seed(part, seed); };
+  return Shrinker(std::move(options), seed, go_on, run ? run : simulate).shrink();
 }
 
 }  // namespace ovid::sim

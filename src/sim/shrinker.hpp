@@ -4,6 +4,7 @@
 // Failure-Inducing Input", 2002).
 
 #include <cstdint>
+#include <functional>
 
 #include "sim/campaign.hpp"
 
@@ -12,6 +13,9 @@ namespace ovid::sim {
 /// Returns the options with `only_faults` and `reduction` of a smaller run that fails in the same
 /// way. The work is bounded by a count of simulated events, so the result is the same on every
 /// machine, and need not be minimal. Precondition: the seed fails with these options.
-CampaignOptions shrink_service(CampaignOptions options, std::uint64_t seed);
+/// `go_on` may end it earlier, and `run` replaces run_seed; both may be empty.
+CampaignOptions shrink_service(CampaignOptions options, std::uint64_t seed,
+                               const std::function<bool()>& go_on = nullptr,
+                               const std::function<Verdict(const CampaignOptions&)>& run = nullptr);
 
 }  // namespace ovid::sim

@@ -29,6 +29,7 @@ _PURE: Dict[str, Set[str]] = {
     "core/node": {"core/agent", "core/link", "core/observe", "core/wire"},
     "analysis/feed": {"core/observe"},
     "analysis/history": set(),
+    "analysis/transactions": {"analysis/history"},
     "analysis/view": {"core/observe", "core/record"},
     "paxos": _AGENT,
     "kvs": {*_KIND, "analysis/history"},
@@ -66,8 +67,9 @@ _COMMANDS = {
         "chat", "config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new", "operate")},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
     "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "explore",
-                             "explore/stepper"},
-    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "harness"},
+                             "explore/stepper", "maelstrom"},
+    "app/commands/maelstrom": {*_BELOW_COMMANDS, "app/commands/sim", "maelstrom"},
+    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "harness", "maelstrom"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
     **_PURE,
@@ -83,11 +85,13 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "kinds": _LIBRARIES - {"kinds"},
     **_SERVER,
     "harness": {*_LIBRARIES, *_SIM},
+    "exec": {"sim/network"},
+    "maelstrom": {*_LIBRARIES, *_SIM, "exec"},
     "explore": {*_LIBRARIES, *_SIM, "harness"},
     "explore/stepper": {"analysis/view", "core/agent", "core/observe", "explore"},
     **_COMMANDS,
-    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore/stepper"},
-    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "explore"},
+    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore/stepper", "maelstrom"},
+    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "explore", "maelstrom"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }
 

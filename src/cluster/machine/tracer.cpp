@@ -203,7 +203,9 @@ void Tracer::end(const Step& step) {
   if (events_.empty()) return;
   if (step.end != Step::End::Normal) add(Traced::Crash, {}, step.failure);
   std::ranges::move(std::exchange(lost_, {}), std::back_inserter(events_));
-  const bool is_idle = events_.size() == 1 && events_.front().kind == Traced::Input;
+  const bool is_idle = events_.size() == 1 &&
+                       (events_.front().kind == Traced::Input ||
+                        (events_.front().kind == Traced::Timer && events_.front().text.empty()));
   if (!is_idle) sink_.take(events_, is_replay_);
   events_.clear();
 }

@@ -22,6 +22,7 @@
 #include "core/base/shown.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
+#include "maelstrom/exec_kind.hpp"
 #include "os/files.hpp"
 #include "server/options/configuration_file.hpp"
 
@@ -328,6 +329,10 @@ int run_explore(const ExploreOptions& options) {
   if (!service) return refuse_exploration(options.file + " cannot be used");
   if (!service->is_service() || service->agents.empty())
     return refuse_exploration(options.file + " is not a service file with agents; use ovid sim");
+  if (maelstrom::has_programs(*service))
+    return refuse_exploration(
+        "exec: agents cannot be explored, because the state of a process can be neither compared "
+        "nor restored; use ovid sim or ovid maelstrom test");
   std::string saved;
   if (!options.replay.empty())
     if (const std::string error = read_file(options.replay, saved, std::size_t{64} << 20);

@@ -76,6 +76,7 @@ SeedRuns run_seeds(const SeedRange& range, int jobs,
     if (!verdict.violation && checked.problem.empty()) continue;
     workers.stop();
     sum.failed = range.first + result->number;
+    sum.failure = verdict;
     sum.problem = checked.problem;
     if (interpreter && sum.problem.empty())
       sum.problem = interpreter->repeat_seed([&] { return run(*sum.failed).violation; },

@@ -25,6 +25,7 @@ struct SeedRuns {
   sim::Coverage coverage;
   std::optional<std::uint64_t> failed;  ///< the lowest seed that breaks a promise; if there is
                                         ///< one, the other figures are incomplete
+  sim::Verdict failure{};               ///< of that seed
   std::string problem;  ///< why that seed cannot be repeated and shrunk, such as a crash
 };
 

@@ -22,6 +22,8 @@ namespace {
 
 /// A longer `--case` goes into a file.
 constexpr std::size_t kCaseBytesMax = 72;
+/// Each attempt starts all processes again, which the shrinker's own budget does not count.
+constexpr double kProgramShrinkSeconds = 20;
 
 /// If the seed decides the size of the grid, a grid of one node may have no faults.
 bool faults_expected(const sim::CampaignOptions& campaign) {
@@ -93,8 +95,12 @@ std::string short_case(const std::string& text, std::uint64_t seed) try {
 
 int report_failure(const SimOptions& options, std::uint64_t seed, RunReport& report) {
   sim::CampaignOptions campaign = options.campaign;
+  const Stopwatch clock;
+  const auto go_on = [&] {
+    return !options.has_programs || clock.seconds() < kProgramShrinkSeconds;
+  };
   if (options.shrink && std::holds_alternative<sim::ServiceMode>(campaign.mode))
-    campaign = sim::shrink_service(std::move(campaign), seed);
+    campaign = sim::shrink_service(std::move(campaign), seed, go_on);
   else if (options.shrink)
     campaign.only_faults = sim::shrink(campaign, seed);
   SimRecording recording = recording_of(options, campaign, seed);
@@ -129,6 +135,12 @@ int run_range(const SimOptions& options, RunReport& report) {
   const SeedRuns runs = run_with_progress(options);
   if (runs.failed) report.fields["seed"] = *runs.failed;
   if (!runs.problem.empty()) return report.fail(fmt::format("seed {}", *runs.failed), runs.problem);
+  if (runs.failed && options.has_programs &&
+      sim::run_seed(options.campaign, *runs.failed).trace_hash != runs.failure.trace_hash)
+    return report.fail(fmt::format("seed {}", *runs.failed),
+                       *runs.failure.violation +
+                           "\nA second run of this seed differed. Does a program use files outside "
+                           "its directory?");
   if (runs.failed) return report_failure(options, *runs.failed, report);
   report.fields.update({{"seeds", runs.seeds},
                         {"delivered", runs.delivered},

@@ -19,6 +19,7 @@
 #include "kinds/agents/echo_promises.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
+#include "maelstrom/exec_kind.hpp"
 #include "os/files.hpp"
 #include "server/options/configuration_file.hpp"
 
@@ -173,6 +174,8 @@ sim::Mode mode_of(const RawSim& raw, const std::vector<config::Configuration>& f
 void simulate_files(const RawSim& raw, std::vector<config::Configuration> files,
                     SimOptions& options) {
   if (!raw.script.empty()) options.campaign.faults.clear();  // the harness injects none of its own
+  for (const config::Configuration& file : files)
+    options.has_programs |= maelstrom::has_programs(file);
   options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign);
   if (const Interpreter* interpreter = interpreter_of(raw.kinds))
     options.checks += interpreter->skipped_checks();

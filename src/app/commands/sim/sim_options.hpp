@@ -66,9 +66,10 @@ struct SimOptions {
   bool coverage = false;
   bool json = false;
   bool shrink = true;
-  std::string checks;       ///< lines for the summary of a configuration
-  std::string only_faults;  ///< as typed
-  std::string command;      ///< to be typed to repeat the run, without seeds
+  bool has_programs = false;  ///< some agents are processes
+  std::string checks;         ///< lines for the summary of a configuration
+  std::string only_faults;    ///< as typed
+  std::string command;        ///< to be typed to repeat the run, without seeds
 };
 
 /// Longer than any scenario; a file without an end must not fill the memory.

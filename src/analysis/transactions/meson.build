@@ -1,0 +1,5 @@
+analysis_transactions_files = files(
+  'anomalies.cpp',
+  'dependency_graph.cpp',
+  'transaction.cpp',
+)

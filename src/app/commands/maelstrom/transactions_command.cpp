@@ -1,0 +1,53 @@
+#include "app/commands/maelstrom/transactions_command.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "analysis/history/parse_error.hpp"
+#include "cli/results.hpp"
+#include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
+#include "os/files.hpp"
+
+namespace ovid::app {
+
+void declare_transactions(CLI::App& command, TransactionsOptions& options) {
+  add_text(command, "file", "FILE", options.path,
+           "history.edn of a list-append or rw-register test")
+      .required();
+  add(command, "--model", "NAME", take_choice(options.model, transactions::model_names()),
+      "read-uncommitted, read-committed, snapshot-isolation, serializable or strict-serializable")
+      .shown_default("strict-serializable");
+}
+
+int run_transactions(const TransactionsOptions& options) try {
+  std::string text;
+  if (const std::string error = read_file(options.path, text, std::size_t{1} << 30);
+      !error.empty()) {
+    print_error(fmt::format("ovid: cannot read {}: {}\n", options.path, error));
+    return 2;
+  }
+  const auto all = transactions::read_history(as_utf8(text));
+  const auto name_of = [](transactions::Model model) {
+    return transactions::model_names().at(static_cast<std::size_t>(model)).first;
+  };
+  const auto anomalies = transactions::find_anomalies(all);
+  const bool is_violated = !anomalies.empty() && anomalies[0].forbidden_from <= options.model;
+  print_result(fmt::format("{}, {} committed: {} {}\n", base::counted(all.size(), "transaction"),
+                           std::ranges::count(all, transactions::Outcome::Committed,
+                                              &transactions::Transaction::outcome),
+                           is_violated ? "not" : "no anomaly was found against",
+                           name_of(options.model)));
+  for (const auto& [name, forbidden_from, explanation] : anomalies)
+    print_result(base::printable_lines(
+        forbidden_from <= options.model
+            ? fmt::format("{}: {}\n", name, explanation)
+            : fmt::format("allowed: {}, which {} would forbid\n", name, name_of(forbidden_from))));
+  return is_violated ? 1 : 0;
+} catch (const history::ParseError& error) {
+  print_error(fmt::format("ovid: {}:{}: {}\n", options.path, error.line(), error.what()));
+  return 2;
+}
+
+}  // namespace ovid::app

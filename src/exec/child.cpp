@@ -1,0 +1,228 @@
+#include "exec/child.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <sstream>
+#include <system_error>
+#include <utility>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "core/base/words.hpp"
+
+namespace ovid::exec {
+namespace {
+
+constexpr std::size_t kLineMibMax = 16;
+constexpr std::size_t kBufferedMibMax = 64;  ///< of each stream
+constexpr std::size_t kBufferedLinesMax = 100'000;
+constexpr long kMemoryMibMax = 1024;
+
+[[noreturn]] void throw_start_error() {
+  throw ProgramError(fmt::format("cannot start: {}", std::strerror(errno)));
+}
+
+/// Ours, without what differs between shells, and without caches that make a first run special.
+std::vector<std::string> program_environment() {
+  std::map<std::string, std::string> all;
+  for (char** each = environ; *each; ++each) all.emplace(base::halves_of(*each, '='));
+  for (const char* name : {"_", "PWD", "OLDPWD", "SHLVL", "OVID_TEST", "OVID_PYTHON"})
+    all.erase(name);
+  all["PYTHONDONTWRITEBYTECODE"] = "1";
+  all["JAVA_TOOL_OPTIONS"] += " -XX:-UsePerfData";
+  std::vector<std::string> texts;
+  texts.reserve(all.size());
+  for (const auto& [name, value] : all) texts.push_back(fmt::format("{}={}", name, value));
+  return texts;
+}
+
+std::vector<char*> pointers_to(std::vector<std::string>& texts) {
+  std::vector<char*> pointers(texts.size() + 1);
+  std::ranges::transform(texts, pointers.begin(), [](std::string& each) { return each.data(); });
+  return pointers;
+}
+
+std::vector<int> open_descriptors() {
+  std::vector<int> all;
+  for (const auto& each : std::filesystem::directory_iterator("/proc/self/fd"))
+    all.push_back(std::stoi(each.path().filename()));
+  return all;
+}
+
+}  // namespace
+
+std::string obstacle_to_running(const std::string& path) {
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(path, error))
+    return error ? "cannot be opened: " + error.message() : "is not a file";
+  if (access(path.c_str(), X_OK) != 0) return "is not executable; run chmod +x on it";
+  std::array<char, 256> start{};
+  std::ifstream file(path);
+  if (!file) return {};
+  file.get(start.data(), start.size());
+  const std::string line(start.data());
+  if (line.starts_with("\177ELF")) return {};
+  if (line.starts_with("\xef\xbb\xbf#!"))
+    return "begins with a byte order mark; save it without one";
+  if (!line.starts_with("#!"))
+    return "is not a Linux executable, and lacks a first line such as #!/usr/bin/env python3";
+  if (line.ends_with('\r'))
+    return "has Windows line ends (CR LF) in its first line; save it with LF, or run dos2unix on "
+           "it";
+  std::string interpreter;
+  std::istringstream(line.substr(2)) >> interpreter;
+  return access(interpreter.c_str(), X_OK) == 0 ? ""
+                                                : "needs the missing interpreter " + interpreter;
+}
+
+std::string proc_file(int pid, const std::string& name) {
+  const int file = open(fmt::format("/proc/{}/{}", pid, name).c_str(), O_RDONLY | O_CLOEXEC);
+  std::string text(4096, '\0');
+  text.resize(static_cast<std::size_t>(std::max<ssize_t>(0, read(file, text.data(), text.size()))));
+  close(file);
+  return text;
+}
+
+void check_memory(int pid) {
+  long pages = 0;
+  std::istringstream(proc_file(pid, "statm")) >> pages >> pages;
+  if (pages * sysconf(_SC_PAGESIZE) > kMemoryMibMax << 20)
+    throw limit_error(fmt::format("uses more memory than the limit of {} MiB", kMemoryMibMax));
+  std::istringstream children(proc_file(pid, fmt::format("task/{}/children", pid)));
+  for (int each = 0; children >> each;) check_memory(each);
+}
+
+ScratchDirectory::ScratchDirectory()
+    : path_(std::filesystem::absolute(std::filesystem::temp_directory_path()) /
+            "ovid-node-XXXXXX") {
+  if (!mkdtemp(path_.data())) throw std::system_error(errno, std::generic_category(), path_);
+}
+
+ScratchDirectory::~ScratchDirectory() {
+  std::error_code ignored;
+  std::filesystem::remove_all(path_, ignored);
+}
+
+Child::Pipe::Pipe() {
+  std::array<int, 2> ends{};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) throw_start_error();
+  reader = ends[0];
+  writer = ends[1];
+}
+
+Child::Pipe::~Pipe() {
+  close(writer);
+  close(reader);
+}
+
+Child::Child(const Program& program, const std::string& directory,
+             const std::function<void()>& prepare) {
+  std::vector<std::string> words{program.path};
+  words.insert(words.end(), program.arguments.begin(), program.arguments.end());
+  std::vector<std::string> variables = program_environment();
+  const std::vector<char*> arguments = pointers_to(words), environment = pointers_to(variables);
+  const std::vector<int> inherited = open_descriptors();
+  for (const int each : {input.writer, output.reader, errors.reader})
+    fcntl(each, F_SETFL, O_NONBLOCK);
+  std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit statuses are lost
+  const int parent = getpid();
+  pid_ = fork();
+  if (pid_ < 0) throw_start_error();
+  setpgid(pid_, pid_);
+  if (pid_ > 0) return;
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  // When one end of this pipe closes for the last time, the other signals the whole group.
+  for (const int end : {lifeline_.reader, lifeline_.writer}) {
+    fcntl(end, F_SETOWN, -getpid());
+    fcntl(end, F_SETSIG, SIGKILL);
+    fcntl(end, F_SETFL, O_ASYNC);
+  }
+  for (int number = 1; number < NSIG; ++number) std::signal(number, SIG_DFL);
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, nullptr);
+  for (const int each : inherited) fcntl(each, F_SETFD, FD_CLOEXEC);
+  dup2(input.reader, STDIN_FILENO);
+  dup2(output.writer, STDOUT_FILENO);
+  dup2(errors.writer, STDERR_FILENO);
+  if (getppid() == parent && chdir(directory.c_str()) == 0) {
+    if (prepare) prepare();
+    execve(arguments[0], arguments.data(), environment.data());
+  }
+  dprintf(STDERR_FILENO, "cannot run %s: %s\n", arguments[0], std::strerror(errno));
+  _exit(127);
+}
+
+Child::~Child() {
+  signal(SIGKILL);
+  while (waitpid(-pid_, nullptr, __WALL) > 0 || errno == EINTR) continue;
+}
+
+void Child::signal(int number) const {
+  if (!is_gone_) kill(-pid_, number);
+}
+
+void Child::add_input(std::string_view text) {
+  if ((unwritten_ += text).size() > kBufferedMibMax << 20)
+    throw limit_error(
+        fmt::format("has left more than {} MiB of its input unread", kBufferedMibMax));
+}
+
+bool Child::feed() {
+  const ssize_t count =
+      unwritten_.empty() ? 0 : write(input.writer, unwritten_.data(), unwritten_.size());
+  if (count > 0) unwritten_.erase(0, static_cast<std::size_t>(count));
+  return count > 0;
+}
+
+std::size_t Child::drain() {
+  std::array<char, 65536> buffer;  // NOLINT(*-member-init)
+  std::size_t total = 0;
+  const auto take = [&](const Pipe& pipe) {
+    const auto count = static_cast<std::size_t>(
+        std::max<ssize_t>(0, read(pipe.reader, buffer.data(), buffer.size())));
+    total += count;
+    return std::string_view(buffer.data(), count);
+  };
+  if (lines.empty()) lines_bytes_ = 0;
+  log += take(errors);
+  for (std::string_view text = take(output); !text.empty();) {
+    const std::size_t end = text.find('\n');
+    if ((line_ += text.substr(0, end)).size() > kLineMibMax << 20)
+      throw limit_error(fmt::format("wrote a line longer than the limit of {} MiB", kLineMibMax));
+    if (end == std::string_view::npos) break;
+    lines_bytes_ += lines.emplace_back(std::exchange(line_, {})).size();
+    text.remove_prefix(end + 1);
+  }
+  if (lines.size() > kBufferedLinesMax || std::max(lines_bytes_, log.size()) > kBufferedMibMax
+                                                                                   << 20)
+    throw limit_error(fmt::format(
+        "wrote more than {} messages or {} MiB without waiting; is there an endless loop?",
+        kBufferedLinesMax, kBufferedMibMax));
+  return total;
+}
+
+void Child::check_alive() {
+  if (int status = 0; waitpid(pid_, &status, WNOHANG) == pid_) report_exit(status);
+}
+
+void Child::report_exit(int status) {
+  signal(SIGKILL);
+  is_gone_ = true;  // its id may be reused
+  drain();
+  throw ProgramError(WIFSIGNALED(status)
+                         ? fmt::format("crashed: {}", strsignal(WTERMSIG(status)))
+                         : fmt::format("exited with status {}", WEXITSTATUS(status)));
+}
+
+}  // namespace ovid::exec

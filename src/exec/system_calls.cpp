@@ -1,0 +1,384 @@
+#include "exec/system_calls.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <climits>
+#include <csignal>
+#include <map>
+#include <string>
+#include <utility>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <linux/futex.h>
+#include <linux/seccomp.h>
+#include <poll.h>
+#include <sched.h>
+#include <sys/ioctl.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysinfo.h>
+#include <sys/sysmacros.h>
+#include <sys/times.h>
+#include <sys/wait.h>
+
+namespace ovid::exec {
+namespace {
+
+constexpr Nanoseconds kSecond = 1'000'000'000;
+constexpr Nanoseconds kMillisecond = 1'000'000;
+/// Libraries try these, and do without: rseq, io_uring_setup, clone3, epoll_pwait2, futex_waitv.
+constexpr std::array<std::uint32_t, 6> kMissingCalls{SYS_membarrier, 334, 425, 435, 441, 449};
+
+timespec timespec_of(Nanoseconds time) {
+  return {time / kSecond, time % kSecond};
+}
+
+/// Handles one call.
+class Emulation {
+ public:
+  using Handler = void (Emulation::*)();
+  static const std::map<long, Handler>& handlers();
+
+  Emulation(Scheduler& scheduler, Thread& thread) : scheduler_(scheduler), thread_(thread) {}
+
+ private:
+  using Wait = Thread::Wait;
+
+  Nanoseconds now() const { return scheduler_.clock->now; }
+  int integer(std::size_t position) const { return static_cast<int>(arguments_[position]); }
+  void reply(long result) { thread_.result = result; }
+
+  /// For a timespec, or a timeval if the unit is 1000. A null address means never.
+  Nanoseconds deadline_at(Word address, bool is_absolute = false, Nanoseconds unit = 1) const {
+    constexpr std::int64_t kSecondsMax = 4'000'000'000;
+    const auto time = address == 0 ? timespec{kSecondsMax, 0} : thread_.load<timespec>(address);
+    if (time.tv_sec >= kSecondsMax) return kForever;
+    return (is_absolute ? 0 : now()) + std::max(time.tv_sec, 0L) * kSecond +
+           time.tv_nsec % kSecond * unit;
+  }
+
+  void wait(Wait reason, Nanoseconds deadline) {
+    if (!is_repeated_) scheduler_.wake_other_processes(thread_.process);
+    if (deadline <= now() && !is_repeated_) return idle();
+    thread_.wait = reason;
+    thread_.deadline = deadline;
+    thread_.idle_polls = 0;
+  }
+
+  /// Computing takes no time, so a thread that only polls would stop the clock.
+  void idle() {
+    if (++thread_.idle_polls <= kIdlePollsMax) return;
+    thread_.wait = Wait::Input;
+    thread_.deadline = now() + std::min(thread_.idle_polls - kIdlePollsMax, 10) * kMillisecond;
+  }
+
+  [[noreturn]] void give_up(const char* name) {
+    scheduler_.child->drain();
+    throw ProgramError(fmt::format(
+        "made the system call {}, which virtual time cannot simulate; try --real-time", name));
+  }
+
+  /// Runs a call with a pointer to the value, which borrows memory below the stack's red zone.
+  long run_with(Call call, std::size_t position, const auto& value) {
+    const Word address = call.arguments[position] = thread_.registers.rsp - 160;
+    const auto before = thread_.load<std::array<Word, 2>>(address);
+    thread_.store(address, value);
+    const long result = scheduler_.run_instead(thread_, call);
+    thread_.store(address, before);
+    return result;
+  }
+
+  // Time.
+
+  void read_clock() {
+    const timespec time = timespec_of(scheduler_.clock->now += SharedClock::kTick);
+    if (number_ == SYS_clock_gettime) thread_.store(arguments_[1], time);
+    if (number_ == SYS_gettimeofday)
+      thread_.store(arguments_[0], timeval{time.tv_sec, time.tv_nsec / 1000});
+    if (number_ == SYS_time) thread_.store(arguments_[0], time.tv_sec);
+    reply(number_ == SYS_time ? time.tv_sec : 0);
+    if (--scheduler_.clock->readings_left >= 0) return;
+    scheduler_.clock->readings_left = Scheduler::kClockReadingsMax;
+    wait(Wait::Input, now() + 1);
+  }
+
+  void sleep() {
+    reply(0);
+    wait(Wait::Sleep, number_ == SYS_nanosleep
+                          ? deadline_at(arguments_[0])
+                          : deadline_at(arguments_[2], (integer(1) & TIMER_ABSTIME) != 0));
+  }
+
+  void yield() {
+    reply(0);
+    idle();
+  }
+
+  void set_timer() {
+    if (number_ == SYS_alarm && integer(0) != 0) give_up("alarm");
+    if (number_ == SYS_alarm) return;
+    const timespec first =
+        thread_.load<itimerspec>(arguments_[number_ == SYS_setitimer ? 1 : 2]).it_value;
+    if (first.tv_sec == 0 && first.tv_nsec == 0) return;
+    if (number_ == SYS_setitimer) give_up("setitimer");
+    scheduler_.refused.insert("timer_settime");  // Ruby sets one in case a signal is lost
+    reply(0);
+  }
+
+  // Waiting.
+
+  void futex() {
+    const int operation = integer(1) & FUTEX_CMD_MASK;
+    if (operation == FUTEX_WAIT || operation == FUTEX_WAIT_BITSET) {
+      if (thread_.load<int>(arguments_[0]) != integer(2)) return reply(-EAGAIN);
+      thread_.futex = arguments_[0];
+      reply(-ETIMEDOUT);
+      return wait(Wait::Futex, deadline_at(arguments_[3], operation == FUTEX_WAIT_BITSET));
+    }
+    // Waking too many is allowed.
+    const bool wakes_all = operation == FUTEX_WAKE_BITSET || operation == FUTEX_REQUEUE ||
+                           operation == FUTEX_CMP_REQUEUE;
+    if (operation != FUTEX_WAKE && !wakes_all) return;
+    reply(scheduler_.wake_futex(thread_.process, arguments_[0], wakes_all ? INT_MAX : integer(2)));
+  }
+
+  /// After the call has run without a timeout. Returns whether it waits and then repeats.
+  bool conclude_poll(long result, Nanoseconds deadline, long empty = 0) {
+    reply(result);
+    if (is_repeated_) deadline = thread_.deadline;
+    if (result != empty) return false;
+    thread_.repeats = deadline > now();
+    wait(Wait::Descriptors, deadline);
+    return thread_.repeats;
+  }
+
+  void poll_in_milliseconds() {
+    Call call = thread_.call;
+    const auto timeout =
+        static_cast<int>(std::exchange(call.arguments[number_ == SYS_poll ? 2 : 3], 0));
+    conclude_poll(scheduler_.run_instead(thread_, call),
+                  timeout < 0 ? kForever : now() + timeout * kMillisecond);
+  }
+
+  void poll_with_timespec() {
+    conclude_poll(run_with(thread_.call, 2, timespec()), deadline_at(arguments_[2]),
+                  number_ == SYS_ppoll ? 0 : -EAGAIN);
+  }
+
+  void await_signal() {
+    conclude_poll(run_with({SYS_ppoll, {0, 0, 0, number_ == SYS_pause ? 0 : arguments_[0], 8}}, 2,
+                           timespec()),
+                  kForever);
+  }
+
+  void select() {
+    const auto bytes = static_cast<std::size_t>(std::clamp(integer(0), 0, 1 << 20) + 63) / 64 * 8;
+    std::map<Word, std::string> sets;  // which the kernel overwrites
+    for (const Word each : {arguments_[1], arguments_[2], arguments_[3]})
+      if (each != 0) thread_.read(each, sets[each].assign(bytes, 0).data(), bytes);
+    if (!conclude_poll(run_with(thread_.call, 4, timespec()),
+                       deadline_at(arguments_[4], false, number_ == SYS_select ? 1000 : 1)))
+      return;
+    for (const auto& [address, set] : sets) thread_.write(address, set.data(), bytes);
+    thread_.result.reset();  // at the deadline it runs once more, to clear them
+  }
+
+  void await_child() {
+    Call call = thread_.call;
+    Word& options = call.arguments[number_ == SYS_wait4 ? 2 : 3];
+    const bool blocks = (std::exchange(options, options | WNOHANG) & WNOHANG) == 0;
+    const long result = scheduler_.run_instead(thread_, call);
+    const bool has_none =
+        result == 0 && (number_ == SYS_wait4 || thread_.load<siginfo_t>(arguments_[2]).si_pid == 0);
+    if (has_none && blocks) return block(Wait::Children);
+    reply(result);
+    if (has_none) idle();
+  }
+
+  void block(Wait reason) {
+    thread_.repeats = true;
+    wait(reason, kForever);
+  }
+
+  // Descriptors.
+
+  void read() {
+    if (std::exchange(thread_.is_readable, false)) return;
+    struct stat file {
+    }, input{};
+    if (stat(fmt::format("/proc/{}/fd/{}", thread_.id, integer(0)).c_str(), &file) != 0 ||
+        (S_ISREG(file.st_mode) && file.st_size > 0))
+      return;
+    if (number_ == SYS_read && S_ISCHR(file.st_mode) &&
+        (file.st_rdev == makedev(1, 8) || file.st_rdev == makedev(1, 9)))
+      return fill_randomly(arguments_[1], arguments_[2]);
+    const int own = scheduler_.child->input.reader;
+    if (fstat(own, &input) == 0 && input.st_ino == file.st_ino && input.st_dev == file.st_dev) {
+      if (int unread = 0; ioctl(own, FIONREAD, &unread) == 0 && unread > 0) return;
+      return (fcntl(own, F_GETFL) & O_NONBLOCK) != 0 ? idle() : block(Wait::Input);
+    }
+    if (!may_block()) return;
+    thread_.repeats = true;
+    const long ready = run_with({SYS_poll, {0, 1, 0}}, 0, pollfd{integer(0), POLLIN, 0});
+    thread_.is_readable = ready > 0;
+    if (ready == 0) block(Wait::Descriptors);
+  }
+
+  bool may_block() const {
+    const int flags = number_ == SYS_recvfrom  ? integer(3)
+                      : number_ == SYS_recvmsg ? integer(2)
+                                               : 0;
+    const std::string facts = proc_file(thread_.id, fmt::format("fdinfo/{}", integer(0)));
+    const std::size_t at = facts.find("flags:");
+    return (flags & MSG_DONTWAIT) == 0 && at != std::string::npos &&
+           (std::strtol(&facts[at + 6], nullptr, 8) & O_NONBLOCK) == 0;
+  }
+
+  void change_descriptor() { scheduler_.wake(Wait::Descriptors); }
+
+  /// The C library tries local sockets when it looks up a user or a host.
+  void refuse() {
+    if (number_ == SYS_timerfd_create)
+      scheduler_.refused.insert("timerfd_create");
+    else if (integer(0) == AF_INET || integer(0) == AF_INET6)
+      scheduler_.refused.insert("socket");
+    reply(-ENOSYS);
+  }
+
+  // Processes.
+
+  /// The parent of vfork would wait in the kernel.
+  void create() {
+    Call call = thread_.call;
+    if (number_ == SYS_vfork) call.number = SYS_fork;
+    if (number_ == SYS_clone && (arguments_[0] & CLONE_VFORK) != 0)
+      call.arguments[0] &= ~Word{CLONE_VFORK | CLONE_VM};
+    Scheduler::replace_call(thread_, call);
+  }
+
+  /// The kernel would not report the end of the first thread before that of all others.
+  void exit_thread() {
+    if (thread_.id == thread_.process) block(Wait::Sleep);
+  }
+
+  void send_signal() {
+    const std::size_t first = number_ == SYS_tgkill ? 1 : 0;
+    const int target = scheduler_.real_id(integer(first));
+    if (target != 0 && !scheduler_.find(target)) return reply(-ESRCH);
+    reply(scheduler_.run_instead(thread_, {number_ == SYS_kill ? SYS_kill : SYS_tkill,
+                                           {static_cast<Word>(target), arguments_[first + 1]}}));
+    scheduler_.wake_signalled();
+    scheduler_.wake(Wait::Descriptors);  // some wait with another mask
+  }
+
+  // Facts about the machine.
+
+  void get_random() { fill_randomly(arguments_[0], arguments_[1]); }
+
+  void fill_randomly(Word address, Word bytes) {
+    bytes = std::min(bytes, Word{1} << 25);
+    std::vector<std::uint64_t> numbers(bytes / 8 + 1);
+    for (std::uint64_t& each : numbers) each = scheduler_.entropy.next();
+    reply(thread_.write(address, numbers.data(), bytes) ? static_cast<long>(bytes) : -EFAULT);
+  }
+
+  void describe_machine() {
+    struct sysinfo memory {};
+    memory.totalram = memory.freeram = 4UL << 30;
+    memory.mem_unit = 1;
+    if (number_ == SYS_sysinfo) thread_.store(arguments_[0], memory);
+    if (number_ == SYS_getrusage) thread_.store(arguments_[1], rusage());
+    if (number_ == SYS_times) thread_.store(arguments_[0], tms());
+    if (number_ == SYS_getcpu)
+      for (const Word each : {arguments_[0], arguments_[1]}) thread_.store(each, 0);
+    if (number_ == SYS_sched_getaffinity) thread_.store(arguments_[2], Word{1});
+    reply(number_ == SYS_sched_getaffinity ? sizeof(Word) : 0);
+  }
+
+  void get_process_id() { reply(scheduler_.virtual_id(thread_.process)); }
+  /// The program stays in its group, by which it is awaited and killed.
+  void pretend() { reply(0); }
+
+  Scheduler& scheduler_;
+  Thread& thread_;
+  const long number_ = thread_.call.number;
+  const std::array<Word, 6> arguments_ = thread_.call.arguments;
+  const bool is_repeated_ = std::exchange(thread_.repeats, false);
+};
+
+const std::map<long, Emulation::Handler>& Emulation::handlers() {
+  static const auto table = [] {
+    std::map<long, Handler> all;
+    const auto add = [&](Handler handler, std::initializer_list<long> numbers) {
+      for (const long each : numbers) all[each] = handler;
+    };
+    add(&Emulation::read_clock, {SYS_clock_gettime, SYS_gettimeofday, SYS_time});
+    add(&Emulation::sleep, {SYS_nanosleep, SYS_clock_nanosleep});
+    add(&Emulation::yield, {SYS_sched_yield});
+    add(&Emulation::set_timer, {SYS_alarm, SYS_setitimer, SYS_timer_settime});
+    add(&Emulation::futex, {SYS_futex});
+    add(&Emulation::poll_in_milliseconds, {SYS_poll, SYS_epoll_wait, SYS_epoll_pwait});
+    add(&Emulation::poll_with_timespec, {SYS_ppoll, SYS_rt_sigtimedwait});
+    add(&Emulation::await_signal, {SYS_pause, SYS_rt_sigsuspend});
+    add(&Emulation::select, {SYS_select, SYS_pselect6});
+    add(&Emulation::await_child, {SYS_wait4, SYS_waitid});
+    add(&Emulation::read, {SYS_read, SYS_readv, SYS_recvfrom, SYS_recvmsg});
+    add(&Emulation::change_descriptor,
+        {SYS_write, SYS_writev, SYS_sendto, SYS_sendmsg, SYS_close, SYS_shutdown, SYS_epoll_ctl});
+    add(&Emulation::refuse, {SYS_socket, SYS_timerfd_create});
+    add(&Emulation::create, {SYS_clone, SYS_fork, SYS_vfork});
+    add(&Emulation::exit_thread, {SYS_exit});
+    add(&Emulation::send_signal, {SYS_kill, SYS_tkill, SYS_tgkill});
+    add(&Emulation::get_random, {SYS_getrandom});
+    add(&Emulation::describe_machine,
+        {SYS_sysinfo, SYS_getrusage, SYS_times, SYS_getcpu, SYS_sched_getaffinity});
+    add(&Emulation::get_process_id, {SYS_getpid});
+    add(&Emulation::pretend, {SYS_setsid, SYS_setpgid, SYS_sched_setaffinity});
+    return all;
+  }();
+  return table;
+}
+
+}  // namespace
+
+std::vector<sock_filter> system_call_filter() {
+  constexpr std::uint16_t kLoad = BPF_LD | BPF_W | BPF_ABS, kIfEqual = BPF_JMP | BPF_JEQ | BPF_K;
+  // Writes to standard output and standard error are too frequent to stop at.
+  std::vector<sock_filter> rules{
+      {kLoad, 0, 0, offsetof(seccomp_data, nr)},   {kIfEqual, 0, 4, SYS_write},
+      {kLoad, 0, 0, offsetof(seccomp_data, args)}, {BPF_JMP | BPF_JGT | BPF_K, 0, 1, 2},
+      {BPF_RET, 0, 0, SECCOMP_RET_TRACE},          {BPF_RET, 0, 0, SECCOMP_RET_ALLOW}};
+  const auto add = [&](long number, std::uint32_t action) {
+    rules.push_back({kIfEqual, 0, 1, static_cast<std::uint32_t>(number)});
+    rules.push_back({BPF_RET, 0, 0, action});
+  };
+  for (const auto& [number, handler] : Emulation::handlers()) add(number, SECCOMP_RET_TRACE);
+  for (const std::uint32_t number : kMissingCalls) add(number, SECCOMP_RET_ERRNO | ENOSYS);
+  rules.push_back({BPF_RET, 0, 0, SECCOMP_RET_ALLOW});
+  return rules;
+}
+
+void handle_system_call(Scheduler& scheduler, Thread& thread) {
+  const auto found = Emulation::handlers().find(thread.call.number);
+  if (found != Emulation::handlers().end()) (Emulation(scheduler, thread).*found->second)();
+}
+
+void interrupt_system_call(const Scheduler& scheduler, Thread& thread) {
+  const Thread::Wait reason = std::exchange(thread.wait, Thread::Wait::None);
+  const long number = thread.call.number;
+  thread.is_at_entry = false;  // so a repeated call passes through the signal's handler
+  // As with SA_RESTART, only polls, sleeps and futexes end early.
+  if (reason == Thread::Wait::Input ||
+      (!thread.result && number != SYS_select && number != SYS_pselect6))
+    return;
+  if (reason == Thread::Wait::Sleep)
+    thread.store(thread.call.arguments[number == SYS_nanosleep ? 1 : 3],
+                 timespec_of(std::max(0L, thread.deadline - scheduler.clock->now)));
+  thread.repeats = false;
+  thread.result = -EINTR;
+}
+
+}  // namespace ovid::exec

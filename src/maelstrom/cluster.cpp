@@ -1,0 +1,228 @@
+#include "maelstrom/cluster.hpp"
+
+#include <algorithm>
+#include <csignal>
+
+#include <fmt/format.h>
+#include <poll.h>
+
+#include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
+
+namespace ovid::maelstrom {
+namespace {
+
+// A storm. A node may well read thousands of keys from a service, so those messages weigh 1.
+constexpr std::uint32_t kChainMax = 1000;
+constexpr std::uint32_t kPeerMessageWeight = 50;
+constexpr std::size_t kInFlightMin = 20'000;
+constexpr std::size_t kInFlightPerPair = 200;
+constexpr std::uint64_t kMessagesMax = 5'000'000;
+
+constexpr base::Duration kLivenessPoll = std::chrono::milliseconds(100);
+
+}  // namespace
+
+Cluster::Cluster(const TestOptions& options, std::uint64_t seed, const Listeners& listeners)
+    : options_(options),
+      listeners_(listeners),
+      random_(seed),
+      network_(options.latency, random_.next()),
+      services_(random_.next()),
+      nodes_(options.nodes.size()) {
+  for (const std::string& name : options.nodes) addresses_.emplace(name, addresses_.size());
+  for (const char* name : kServiceNames) addresses_.emplace(name, addresses_.size());
+}
+
+void Cluster::at(base::Duration time, std::function<void()> action) {
+  actions_.emplace(++last_token_, std::move(action));
+  agenda_.add(base::Time(time), sim::Event::Kind::Wake, {}, {}, last_token_);
+}
+
+void Cluster::step() {
+  if (!options_.is_real_time || poll_nodes()) actions_.extract(agenda_.pop().token).mapped()();
+}
+
+/// Returns whether the next event is due.
+bool Cluster::poll_nodes() {
+  const auto real_now = [this] { return base::Time(std::chrono::steady_clock::now() - began_); };
+  std::vector<pollfd> pipes;
+  for (std::size_t i = 0; i < nodes_.size(); ++i)
+    for (const auto pipe : {&exec::Child::output, &exec::Child::errors})
+      pipes.push_back({is_running(i) ? (nodes_[i].process->child().*pipe).reader : -1, POLLIN, 0});
+  const timespec timeout{
+      0, std::clamp<base::Duration>(agenda_.next() - real_now(), {}, kLivenessPoll).count()};
+  ppoll(pipes.data(), pipes.size(), &timeout, nullptr);
+  agenda_.advance(std::min(real_now(), agenda_.next()));
+  for (std::size_t i = 0; i < nodes_.size(); ++i)
+    if ((pipes[2 * i].revents | pipes[2 * i + 1].revents) != 0) run(i, nullptr);
+  return agenda_.next() <= agenda_.now();
+}
+
+std::string Cluster::add_client(std::function<void(Json)> receive) {
+  std::string name = fmt::format("c{}", clients_.size());
+  clients_.emplace(addresses_.size(), std::move(receive));
+  addresses_.emplace(name, addresses_.size());
+  return name;
+}
+
+void Cluster::send(Message message, std::uint32_t chain) {
+  const sim::DatagramNetwork::Path path(addresses_.at(message.source),
+                                        addresses_.at(message.destination));
+  const bool has_client = is_client(path.first) || is_client(path.second);
+  const bool has_service = !has_client && std::max(path.first, path.second) >= nodes_.size();
+  Flight flight{std::move(message), path, traffic_.clients.sent + traffic_.servers.sent,
+                chain + (has_service ? 1 : kPeerMessageWeight)};
+  ++(has_client ? traffic_.clients : traffic_.servers).sent;
+  ++in_flight_;
+  if (listeners_.message) listeners_.message(flight.message, false);
+  if (!is_client(path.first)) trace(has_client ? Kind::Reply : Kind::Send, flight);
+  at(now() + network_.transit_time(path) +
+         (has_client ? base::Duration() : network_.draw_latency()),
+     [this, sent = std::move(flight)]() mutable { arrive(std::move(sent)); });
+}
+
+void Cluster::arrive(Flight flight) {
+  --in_flight_;
+  const std::size_t to = flight.path.second;
+  if (network_.loses(flight.path) || (to < nodes_.size() && !nodes_[to].process))
+    return trace(Kind::Lose, flight);
+  deliver(std::move(flight));
+}
+
+void Cluster::deliver(Flight flight) {
+  const auto [from, to] = flight.path;
+  Message& message = flight.message;
+  if (to < nodes_.size() &&
+      (nodes_[to].is_paused || (!nodes_[to].is_admitted && member(message.body, "type") != "init")))
+    return nodes_[to].waiting.push_back(std::move(flight));
+  ++(is_client(from) || is_client(to) ? traffic_.clients : traffic_.servers).received;
+  if (listeners_.message) listeners_.message(message, true);
+  if (is_client(to)) return clients_.at(to)(std::move(message.body));
+  trace(is_client(from) ? Kind::Call : Kind::Deliver, flight);
+  if (to < nodes_.size()) return run(to, &flight);
+  if (Json reply = services_.answer(message); !reply.is_null())
+    send({message.destination, message.source, std::move(reply)}, flight.chain);
+}
+
+void Cluster::run(std::size_t node, const Flight* input) try {
+  Node& own = nodes_[node];
+  const std::string& name = options_.nodes[node];
+  exec::Process::Output output =
+      own.process->run(now(), input ? line_of(input->message, input->id) : "");
+  if (listeners_.log && !output.log.empty()) listeners_.log(name, output.log);
+  if (!input && !output.lines.empty()) trace(Kind::Input, name, "wakes up");
+  if (output.failure) {
+    for (const std::string& line : output.lines) parse_message(line);  // may be the earlier mistake
+    throw exec::ProgramError(*output.failure);
+  }
+  send_output(output.lines, input ? input->chain : 0);
+  if (options_.is_real_time) output.deadline = own.deadline.value_or(now() + kLivenessPoll);
+  if (std::exchange(own.deadline, output.deadline) == output.deadline || !own.deadline) return;
+  at(*own.deadline, [this, node, deadline = own.deadline] {
+    if (nodes_[node].deadline != deadline) return;
+    nodes_[node].deadline.reset();
+    if (is_running(node)) run(node, nullptr);
+  });
+} catch (const exec::ProgramError& error) {
+  fail(node, error.what(), error.is_over_limit);
+}
+
+void Cluster::send_output(const std::vector<std::string>& lines, std::uint32_t chain) {
+  std::vector<Message> messages;
+  for (const std::string& line : lines) {
+    traffic_.hash =
+        base::text_hash(line, traffic_.hash + static_cast<std::uint64_t>(now().count()));
+    const Message& message = messages.emplace_back(parse_message(line));
+    for (const auto& [word, name] :
+         {std::pair("from", &message.source), {"to", &message.destination}})
+      if (!addresses_.contains(*name))
+        throw exec::ProgramError(fmt::format("sent {} {} the unknown address \"{}\"",
+                                             describe(message.body), word, base::shown(*name)));
+    if (is_client(addresses_.at(message.destination))) chain = 0;
+  }
+  const std::size_t in_flight_max = kInFlightMin + kInFlightPerPair * nodes_.size() * nodes_.size();
+  for (Message& each : messages) {
+    std::string storm;
+    if (chain > kChainMax * kPeerMessageWeight)
+      storm = fmt::format("more than {} in a row have each caused the next", kChainMax);
+    if (in_flight_ > in_flight_max)
+      storm = fmt::format("more than {} are in flight", in_flight_max);
+    if (traffic_.servers.sent + traffic_.clients.sent > kMessagesMax)
+      storm = fmt::format("more than {} were sent", kMessagesMax);
+    if (!storm.empty())
+      throw exec::limit_error(
+          fmt::format("is in an endless storm of messages: {}, the last being {} to {}", storm,
+                      describe(each.body), each.destination));
+    send(std::move(each), chain);
+  }
+}
+
+void Cluster::start(std::size_t node) try {
+  Node& own = nodes_[node];
+  own.process = std::make_unique<exec::Process>(
+      options_.program, own.directory.path(),
+      options_.is_real_time ? std::nullopt : std::optional(random_.next()));
+  own.is_admitted = own.is_paused = false;
+  trace(Kind::Start, options_.nodes[node]);
+} catch (const exec::ProgramError& error) {
+  fail(node, error.what());
+}
+
+void Cluster::admit(std::size_t node) {
+  nodes_[node].is_admitted = true;
+  release_waiting(node);
+}
+
+void Cluster::release_waiting(std::size_t node) {
+  for (Flight& each : std::exchange(nodes_[node].waiting, {})) deliver(std::move(each));
+}
+
+void Cluster::set_fault(const Fault& fault, bool is_active) {
+  trace(Kind::Fault, {}, (is_active ? "" : "end of ") + fault.text);
+  is_active ? network_.cut(fault.cut) : network_.heal(fault.cut);
+  for (const std::size_t node : fault.nodes) {
+    Node& own = nodes_[node];
+    if (!own.process) continue;
+    if (fault.kind == Nemesis::Kill) {
+      own.process.reset();
+      own.waiting.clear();
+      trace(Kind::Crash, options_.nodes[node]);
+      continue;
+    }
+    own.is_paused = is_active;
+    if (options_.is_real_time) own.process->child().signal(is_active ? SIGSTOP : SIGCONT);
+    if (is_active) continue;
+    release_waiting(node);
+    run(node, nullptr);
+  }
+}
+
+void Cluster::fail(std::size_t node, const std::string& what, bool is_over_limit) const {
+  const auto& process = nodes_[node].process;
+  throw NodeFailure{options_.nodes[node], what, process ? process->diagnosis() : "", is_over_limit};
+}
+
+std::string Cluster::refusals() const {
+  for (std::size_t i = 0; i < nodes_.size(); ++i)
+    if (const auto& process = nodes_[i].process; process && !process->refusals().empty())
+      return options_.nodes[i] + " " + process->refusals();
+  return {};
+}
+
+void Cluster::trace(Kind kind, const Flight& flight) const {
+  if (!listeners_.event) return;
+  const auto& [source, destination, body] = flight.message;
+  observe::AgentEvent event{kind, destination, source, describe(body), flight.id + 1, now()};
+  if (event.is_consequence()) std::swap(event.agent, event.peer);
+  if (kind == Kind::Call || kind == Kind::Reply)
+    event.id = base::text_hash(
+        event.peer + json_text(member(body, kind == Kind::Call ? "msg_id" : "in_reply_to")));
+  listeners_.event(std::move(event));
+}
+
+void Cluster::trace(Kind kind, const std::string& agent, const std::string& text) const {
+  if (listeners_.event) listeners_.event({kind, agent, {}, text, 0, now()});
+}
+
+}  // namespace ovid::maelstrom

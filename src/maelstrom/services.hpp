@@ -1,0 +1,42 @@
+#pragma once
+
+// The services that Maelstrom offers to nodes: three key-value stores and a timestamp oracle.
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "maelstrom/message.hpp"
+#include "sim/network/seeded_random.hpp"
+
+namespace ovid::maelstrom {
+
+inline constexpr std::array kServiceNames{"lin-kv", "seq-kv", "lww-kv", "lin-tso"};
+
+class Services {
+ public:
+  explicit Services(std::uint64_t seed) : random_(seed) {}
+
+  /// The body of the reply; null for an unknown type.
+  Json answer(const Message& request);
+
+ private:
+  using Cell = std::optional<Json>;
+  /// By the text of each key.
+  using Store = std::map<std::string, Cell>;
+
+  Json answer_sequentially(const std::string& key, const Message& request);
+
+  sim::SeededRandom random_;
+  Store linearizable_;
+  std::array<Store, 2> replicas_;  // of lww-kv; as in Maelstrom, they never converge
+  std::uint64_t timestamp_ = 0;
+  // Of seq-kv.
+  std::map<std::string, std::map<std::uint64_t, Cell>> versions_;  // by key
+  std::map<std::string, std::uint64_t> positions_;                 // by sender
+  std::uint64_t newest_ = 0;
+};
+
+}  // namespace ovid::maelstrom

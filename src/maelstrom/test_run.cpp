@@ -1,0 +1,311 @@
+#include "maelstrom/test_run.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "sim/shrinker.hpp"
+
+namespace ovid::maelstrom {
+namespace {
+
+using Role = Operation::Role;
+using Status = Operation::Status;
+
+constexpr base::Duration kInitTimeout = std::chrono::seconds(10);
+constexpr base::Duration kRest = std::chrono::seconds(10);
+
+/// What Maelstrom asks of every workload.
+void check_progress(const TestOptions& options, const Workload& workload, const History& history,
+                    Findings& findings) {
+  using Severity = Findings::Severity;
+  std::map<std::string, const Operation*> examples;  // by type; a successful one if possible
+  const Operation* first_failure = nullptr;
+  double count = 0, successes = 0;
+  for (const Operation& each : history) {
+    if (const Operation*& example = examples[each.type()]; !example || each.status == Status::Ok)
+      example = &each;
+    if (each.is_malformed)
+      findings.add(Severity::Warning, "malformed reply", workload.expected_reply(each.type()),
+                   {&each});
+    if (each.role == Role::Final && each.status != Status::Ok)
+      findings.add(Severity::Warning, "failed final read", "there was no fault at that time",
+                   {&each});
+    if (each.role == Role::FollowUp) continue;
+    ++count;
+    successes += each.status == Status::Ok ? 1 : 0;
+    if (each.status != Status::Ok && !first_failure) first_failure = &each;
+  }
+  for (const auto& [type, example] : examples)
+    if (example->status != Status::Ok)
+      findings.add(Severity::Invalid, "no progress", fmt::format("no {} succeeded", type),
+                   {example});
+  if (successes < options.availability * count)
+    findings.add(Severity::Invalid, "unavailable",
+                 fmt::format("only {} of {} operations succeeded", successes, count),
+                 {first_failure});
+}
+
+class TestRun {
+ public:
+  TestRun(const TestOptions& options, std::uint64_t seed, const sim::Reduction& reduction,
+          const Listeners& listeners)
+      : options_(options),
+        seed_(seed),
+        reduction_(reduction),
+        cluster_(options, seed ^ (reduction.variant << 40), listeners) {}
+
+  TestResult run() && {
+    try {
+      set_up();
+      run_workload();
+      read_finally();
+      workload_->check(result_.history, result_.workload_findings);
+      result_.findings = result_.workload_findings;
+      check_progress(options_, *workload_, result_.history, result_.findings);
+    } catch (const NodeFailure& failure) {
+      result_.failure = failure;
+      result_.verdict.violation = failure.what;
+    }
+    if (!stray_reply_.empty() && !result_.failure)
+      result_.findings.add(Findings::Severity::Warning, "stray reply", stray_reply_);
+    if (const auto& all = result_.findings.problems;
+        !all.empty() && (options_.is_strict || all[0].severity != Findings::Severity::Warning))
+      result_.verdict.violation = all[0].title;
+    result_.traffic = cluster_.traffic();
+    result_.refusals = cluster_.refusals();
+    result_.verdict.trace_hash = result_.traffic.hash;
+    result_.verdict.coverage.operations = result_.history.size();
+    for (const auto& each : result_.findings.problems)
+      result_.verdict.coverage.warnings[each.title] = 1;
+    return std::move(result_);
+  }
+
+ private:
+  /// The workers, and then one for the setup of each node.
+  struct Client {
+    std::size_t node = 0;
+    std::size_t process = 0;
+    std::string name{};
+    std::uint64_t last_id = 0;
+    std::optional<Operation> open{};
+    std::size_t position = 0;  // of that in the history
+    bool is_busy = false;      // also between the parts of an operation
+  };
+
+  sim::Usage& usage() { return result_.verdict.coverage.usage; }
+  void run_until(base::Duration time) {
+    bool has_come = false;
+    cluster_.at(time, [&] { has_come = true; });
+    while (!has_come) cluster_.step();
+  }
+  void await_clients() {
+    while (std::ranges::any_of(clients_, &Client::is_busy)) cluster_.step();
+  }
+
+  void set_up() {
+    const std::size_t nodes = options_.nodes.size();
+    for (std::size_t i = 0; i < options_.workers; ++i) clients_.push_back({i % nodes, i});
+    for (std::size_t i = 0; i < nodes; ++i) clients_.push_back({i});
+    for (std::size_t i = 0; i < nodes; ++i) start(i);
+    await_clients();
+    for (std::size_t i = 0; i < nodes && !workload_->setup_request.is_null(); ++i)
+      invoke(options_.workers + i, workload_->setup_request, Role::Setup);
+    await_clients();
+    for (std::size_t i = 0; i < options_.workers; ++i) rename(i);
+    began_ = cluster_.now();
+  }
+
+  void start(std::size_t node) {
+    cluster_.start(node);
+    rename(options_.workers + node);
+    invoke(options_.workers + node,
+           {{"type", "init"}, {"node_id", options_.nodes[node]}, {"node_ids", options_.nodes}},
+           Role::Setup);
+  }
+
+  void run_workload() {
+    const base::Duration limit = from_seconds(options_.seconds);
+    const std::vector<Fault> faults = plan_faults(options_, seed_);
+    for (std::size_t i = 0; i < faults.size(); ++i) schedule(i, faults[i]);
+    sim::SeededRandom random(seed_ ^ 0x63616c6c73);
+    std::size_t slot = 0;
+    for (base::Duration at{}; options_.rate > 0 && at < limit;
+         at += random.between({}, from_seconds(2 / options_.rate)), ++slot) {
+      Json request = workload_->plan(random);
+      const std::uint64_t luck = random.next();
+      if (reduction_.omits(at, at)) continue;
+      run_until(began_ + reduction_.actual(at));
+      if (const auto worker = worker_for(slot, luck)) {
+        usage().calls.push_back({{slot, *worker}, cluster_.now() - began_});
+        invoke(*worker, std::move(request), Role::Planned);
+      }
+    }
+    run_until(began_ + reduction_.actual(limit));
+    await_clients();
+  }
+
+  /// Any free one; in a reduced run, the same as before.
+  std::optional<std::size_t> worker_for(std::size_t slot, std::uint64_t luck) const {
+    std::vector<std::size_t> free;
+    for (std::size_t i = 0; i < options_.workers; ++i)
+      if (!clients_[i].is_busy) free.push_back(i);
+    if (const auto& kept = reduction_.calls) {
+      const auto found = std::ranges::lower_bound(*kept, slot, {}, &sim::CallId::slot);
+      std::erase_if(free, [&](std::size_t each) {
+        return found == kept->end() || *found != sim::CallId{slot, each};
+      });
+    }
+    return free.empty() ? std::nullopt : std::optional(free[luck % free.size()]);
+  }
+
+  void schedule(std::size_t number, Fault fault) {
+    const auto& kept = reduction_.message_faults;
+    if ((kept && !std::ranges::binary_search(*kept, number)) ||
+        reduction_.omits(fault.at, fault.end))
+      return;
+    fault.at = began_ + reduction_.actual(fault.at);
+    fault.end = began_ + reduction_.actual(fault.end);
+    cluster_.at(fault.at, [this, number, fault] {
+      result_.faults.push_back(fault);
+      usage().message_faults.push_back({number, fault.at - began_, fault.end - began_});
+      cluster_.set_fault(fault, true);
+    });
+    cluster_.at(fault.end, [this, fault] {
+      cluster_.set_fault(fault, false);
+      if (fault.kind == Nemesis::Kill)
+        for (const std::size_t node : fault.nodes) start(node);
+    });
+  }
+
+  /// In a random order, since the last read of a set decides.
+  void read_finally() {
+    if (workload_->final_request.is_null()) return;
+    run_until(cluster_.now() + kRest);
+    const std::size_t first = sim::SeededRandom(seed_).below(options_.workers);
+    for (std::size_t i = 0; i < options_.workers; ++i)
+      invoke((first + i) % options_.workers, workload_->final_request, Role::Final);
+    await_clients();
+  }
+
+  void rename(std::size_t client) {
+    clients_[client].last_id = 0;
+    const auto name = std::make_shared<std::string>();
+    clients_[client].name = *name = cluster_.add_client([this, client, name](Json body) {
+      const Json id = member(body, "in_reply_to");
+      if (!id.is_number_integer() && stray_reply_.empty())
+        stray_reply_ = fmt::format("{} got {} without an integer in_reply_to, and ignored it",
+                                   *name, describe(body));
+      if (awaits(client, *name, id)) complete(client, std::move(body));
+    });
+  }
+
+  bool awaits(std::size_t client, const std::string& name, const Json& id) const {
+    return clients_[client].open && clients_[client].name == name && id.is_number_integer() &&
+           id == clients_[client].last_id;
+  }
+
+  void invoke(std::size_t client, Json request, Role role) {
+    Client& own = clients_[client];
+    own.is_busy = true;
+    Operation& operation =
+        own.open.emplace(Operation{std::move(request), role, client, own.process,
+                                   options_.nodes[own.node], cluster_.now(), cluster_.now()});
+    if (role != Role::Setup) {
+      workload_->assign(operation);
+      own.position = result_.history.size();
+      result_.history.push_back(operation);
+    }
+    Json body = operation.request;
+    body["msg_id"] = ++own.last_id;
+    cluster_.send({own.name, operation.node, std::move(body)});
+    set_timeout(client, role == Role::Setup ? kInitTimeout : workload_->timeout);
+  }
+
+  void set_timeout(std::size_t client, base::Duration timeout) {
+    cluster_.at(cluster_.now() + timeout, [this, client, timeout, name = clients_[client].name,
+                                           id = clients_[client].last_id] {
+      if (!awaits(client, name, id)) return;
+      const bool is_excused =
+          client >= options_.workers && !cluster_.is_running(clients_[client].node);
+      is_excused ? set_timeout(client, timeout) : complete(client, {});
+    });
+  }
+
+  void complete(std::size_t client, Json reply) {
+    Client& own = clients_[client];
+    Operation operation = *std::exchange(own.open, std::nullopt);
+    own.is_busy = false;
+    operation.completed = cluster_.now();
+    operation.reply = std::move(reply);
+    workload_->classify(operation);
+    if (operation.role == Role::Setup) return complete_setup(own.node, operation);
+    if (operation.status == Status::Info) own.process += options_.workers;
+    if (operation.status == Status::Info && !workload_->keeps_client_names) rename(client);
+    if (const auto next = workload_->completed(operation)) {
+      own.is_busy = true;
+      const Role role = operation.role == Role::Final ? Role::Final : Role::FollowUp;
+      cluster_.at(cluster_.now() + next->delay,
+                  [this, client, next, role] { invoke(client, next->request, role); });
+    }
+    result_.history[own.position] = std::move(operation);
+  }
+
+  void complete_setup(std::size_t node, const Operation& operation) {
+    const std::string type = operation.type();
+    if (operation.status == Status::Ok) return cluster_.admit(node);
+    if (!operation.reply.is_null())
+      cluster_.fail(node, fmt::format("answered {} with {}; {}", type, describe(operation.reply),
+                                      workload_->expected_reply(type)));
+    cluster_.fail(
+        node, fmt::format("did not answer {} within 10 s; {}", type,
+                          stray_reply_.empty()
+                              ? "reply with " + type +
+                                    "_ok and in_reply_to, end the line, and flush standard output"
+                              : stray_reply_));
+  }
+
+  const TestOptions& options_;
+  const std::uint64_t seed_;
+  const sim::Reduction& reduction_;
+  const std::unique_ptr<Workload> workload_ = make_workload(options_);
+  Cluster cluster_;
+  std::vector<Client> clients_;
+  base::Duration began_{};
+  std::string stray_reply_;
+  TestResult result_;
+};
+
+}  // namespace
+
+TestResult run_test(const TestOptions& options, std::uint64_t seed, const sim::Reduction& reduction,
+                    const Listeners& listeners) {
+  return TestRun(options, seed, reduction, listeners).run();
+}
+
+std::optional<sim::Reduction> shrink_test(const TestOptions& options, std::uint64_t seed,
+                                          const TestResult& failed,
+                                          const std::function<bool()>& go_on) {
+  const std::string title = failed.verdict.violation.value();
+  // Any short run would show these.
+  if (failed.history.empty() || title == "no progress" ||
+      (title == "unavailable" && options.availability < 1) ||
+      (!failed.failure && failed.findings.problems[0].severity == Findings::Severity::Unknown))
+    return std::nullopt;
+  sim::CampaignOptions whole{};
+  whole.length = from_seconds(options.seconds) + sim::kRecovery;
+  whole.reduction.plain = true;
+  const auto run = [&](const sim::CampaignOptions& part) {
+    TestResult result = part.reduction == whole.reduction ? TestResult{.verdict = failed.verdict}
+                                                          : run_test(options, seed, part.reduction);
+    if (result.verdict.coverage.warnings.contains(title))
+      result.verdict.violation = title;
+    else if (!failed.failure)
+      result.verdict.violation.reset();
+    result.verdict.ended = sim::length_of(part);
+    return result.verdict;
+  };
+  return sim::shrink_service(whole, seed, go_on, run).reduction;
+}
+
+}  // namespace ovid::maelstrom

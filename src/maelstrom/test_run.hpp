@@ -1,0 +1,39 @@
+#pragma once
+
+// One seed's run of a Maelstrom test: its clients, its faults and its verdict. As in the run of a
+// service, the seed plans each operation and fault beforehand, so that the simulator's shrinker can
+// leave some out without moving the others.
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "maelstrom/cluster.hpp"
+#include "maelstrom/workload.hpp"
+#include "sim/campaign.hpp"
+
+namespace ovid::maelstrom {
+
+struct TestResult {
+  History history{};
+  std::vector<Fault> faults{};  ///< that have begun, at their actual times
+  Traffic traffic{};
+  std::optional<NodeFailure> failure{};  ///< then the history is not checked
+  Findings findings{};
+  Findings workload_findings{};  ///< a part of those
+  std::string refusals{};        ///< see Cluster
+  /// Its times count from the end of the setup. `violation` is set unless the test is valid.
+  sim::Verdict verdict{};
+};
+
+TestResult run_test(const TestOptions& options, std::uint64_t seed, const sim::Reduction& reduction,
+                    const Listeners& listeners = {});
+
+/// Fewer operations and faults with which the seed fails in the same way. Nullopt for a failure
+/// that shrinking would not explain. It stops early once `go_on` is false.
+std::optional<sim::Reduction> shrink_test(const TestOptions& options, std::uint64_t seed,
+                                          const TestResult& failed,
+                                          const std::function<bool()>& go_on);
+
+}  // namespace ovid::maelstrom

@@ -1,0 +1,108 @@
+#include "maelstrom/workload.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "maelstrom/workloads/basic.hpp"
+#include "maelstrom/workloads/counter.hpp"
+#include "maelstrom/workloads/kafka.hpp"
+#include "maelstrom/workloads/lin_kv.hpp"
+#include "maelstrom/workloads/set.hpp"
+#include "maelstrom/workloads/txn.hpp"
+
+namespace ovid::maelstrom {
+namespace {
+
+constexpr std::array kDefiniteErrors{1, 10, 11, 12, 14, 20, 21, 22, 30};
+
+struct NamedWorkload {
+  const char* name;
+  std::unique_ptr<Workload> (*make)(const TestOptions& options);
+};
+constexpr std::array<NamedWorkload, 10> kWorkloads{{{"echo", make_echo},
+                                                    {"unique-ids", make_unique_ids},
+                                                    {"broadcast", make_set},
+                                                    {"g-set", make_set},
+                                                    {"g-counter", make_counter},
+                                                    {"pn-counter", make_counter},
+                                                    {"lin-kv", make_lin_kv},
+                                                    {"kafka", make_kafka},
+                                                    {"txn-rw-register", make_txn},
+                                                    {"txn-list-append", make_txn}}};
+
+}  // namespace
+
+std::string text_of(const Operation& operation) {
+  return fmt::format("t={:.3f} {} {} -> {}{}", base::in_ms(operation.invoked) / 1000,
+                     operation.node, describe(operation.request),
+                     operation.is_malformed ? "malformed " : "",
+                     operation.reply.is_null() ? "no reply" : describe(operation.reply));
+}
+
+const char* text_of(Operation::Status status) {
+  return std::array{"ok", "fail", "info"}.at(static_cast<std::size_t>(status));
+}
+
+void Findings::add(Severity severity, const std::string& title, std::string text,
+                   const std::vector<const Operation*>& operations) {
+  if (std::ranges::count(problems, title, &Problem::title) > 0) return;
+  for (const Operation* each : operations) text += "\n  " + text_of(*each);
+  problems.insert(std::ranges::upper_bound(problems, severity, {}, &Problem::severity),
+                  {severity, title, std::move(text)});
+}
+
+bool Findings::has(Severity severity) const {
+  return std::ranges::count(problems, severity, &Problem::severity) > 0;
+}
+
+void Workload::classify(Operation& operation) const {
+  const Json& reply = operation.reply;
+  if (reply.is_null()) return;
+  if (member(reply, "type") == "error") {
+    const Json& code = member(reply, "code");
+    operation.is_malformed = !code.is_number_integer();
+    if (has_definite_errors_ &&
+        std::count(kDefiniteErrors.begin(), kDefiniteErrors.end(), code) > 0)
+      operation.status = Operation::Status::Fail;
+    return;
+  }
+  const std::string type = operation.type();
+  bool is_valid = member(reply, "type") == type + "_ok";
+  std::size_t members =
+      1 + reply.count("in_reply_to") + (member(reply, "msg_id").is_number_integer() ? 1 : 0);
+  if (reply_members_.contains(type)) {
+    const ReplyMember& own = reply_members_.at(type);
+    is_valid &= reply.contains(own.name) && (!own.is_valid || own.is_valid(reply.at(own.name)));
+    ++members;
+  }
+  operation.is_malformed = !is_valid || (reply.size() != members && type != "init");
+  if (!operation.is_malformed) operation.status = Operation::Status::Ok;
+}
+
+std::string Workload::expected_reply(const std::string& type) const {
+  return fmt::format(
+      "expected the type {}_ok, in_reply_to, {}and nothing else but an integer msg_id", type,
+      reply_members_.contains(type) ? "a valid member " + reply_members_.at(type).name + ", " : "");
+}
+
+Json Workload::value_of(const Operation& operation, bool is_completion) const {
+  if (is_completion && reply_members_.contains(operation.type()))
+    return operation.reply.at(reply_members_.at(operation.type()).name);
+  Json members = operation.request;
+  members.erase("type");
+  return members.empty() ? Json() : members.size() == 1 ? members.front() : members;
+}
+
+std::vector<std::string> workload_names() {
+  std::vector<std::string> names(kWorkloads.size());
+  std::ranges::transform(kWorkloads, names.begin(), &NamedWorkload::name);
+  return names;
+}
+
+std::unique_ptr<Workload> make_workload(const TestOptions& options) {
+  return std::ranges::find(kWorkloads, options.workload, &NamedWorkload::name)->make(options);
+}
+
+}  // namespace ovid::maelstrom

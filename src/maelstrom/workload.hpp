@@ -1,0 +1,120 @@
+#pragma once
+
+// What clients ask of the nodes, and the check of what they were told. Each family of workloads has
+// a file in workloads/.
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "maelstrom/message.hpp"
+#include "maelstrom/options.hpp"
+
+namespace ovid::maelstrom {
+
+struct Operation {
+  /// Jepsen's terms: it has taken effect; it never will; that is unknown.
+  enum class Status : std::uint8_t { Ok, Fail, Info };
+  enum class Role : std::uint8_t {
+    Planned,
+    Final,     ///< after the faults have healed
+    FollowUp,  ///< part of the operation before it, so statistics leave it out
+    Setup,     ///< init or topology; in no history
+  };
+
+  Json request{};
+  Role role = Role::Planned;
+  std::size_t worker = 0;
+  std::size_t process = 0;  ///< a worker's next one begins after each Info
+  std::string node{};
+  base::Duration invoked{};
+  base::Duration completed{};
+  Status status = Status::Info;
+  Json reply{};  ///< null after a timeout
+  bool is_malformed = false;
+
+  std::string type() const { return request.at("type").get<std::string>(); }
+  bool is_ok(const char* of_type) const {
+    return status == Status::Ok && request.at("type") == of_type;
+  }
+};
+/// In the order of invocation.
+using History = std::vector<Operation>;
+
+/// "t=1.250 n0 read() -> read_ok(value=3)"
+std::string text_of(const Operation& operation);
+/// "ok", "fail" or "info".
+const char* text_of(Operation::Status status);
+
+struct Findings {
+  enum class Severity : std::uint8_t {
+    Invalid,
+    Unknown,
+    Warning,  ///< Maelstrom would accept it
+  };
+  struct Problem {
+    Severity severity;
+    std::string title;  ///< the same for all of one kind
+    std::string details;
+  };
+
+  /// Keeps the first with each title. The operations follow the text, one to a line.
+  void add(Severity severity, const std::string& title, std::string text,
+           const std::vector<const Operation*>& operations = {});
+  bool has(Severity severity) const;
+
+  std::vector<Problem> problems{};
+  std::map<std::string, std::string> figures{};  ///< as EDN, under Maelstrom's keys
+  std::string summary{};                         ///< a line for people; may be empty
+};
+
+class Workload {
+ public:
+  /// A further request of the same worker.
+  struct FollowUp {
+    Json request;
+    base::Duration delay{};
+  };
+
+  virtual ~Workload() = default;
+
+  /// The next request of the plan, whether or not it will be made.
+  virtual Json plan(sim::SeededRandom& random) = 0;
+  /// Adapts a request to the worker that is about to make it.
+  virtual void assign(Operation& /*operation*/) {}
+  virtual std::optional<FollowUp> completed(const Operation& /*operation*/) { return std::nullopt; }
+  virtual void check(const History& history, Findings& findings) const = 0;
+  /// The :value of its invocation, or of its successful completion, in history.edn.
+  virtual Json value_of(const Operation& operation, bool is_completion) const;
+
+  /// Sets the operation's status by its reply.
+  void classify(Operation& operation) const;
+  std::string expected_reply(const std::string& type) const;
+
+  Json setup_request;  ///< to each node; may be null
+  Json final_request;  ///< of each worker; may be null
+  base::Duration timeout = std::chrono::seconds(5);
+  bool keeps_client_names = false;  ///< otherwise each process is a new client
+  /// Values that must be unique count up from here, so that several plans can share a history.
+  std::int64_t first_value = 0;
+
+ protected:
+  using Severity = Findings::Severity;
+  struct ReplyMember {
+    std::string name;
+    bool (*is_valid)(const Json& value) = nullptr;  ///< null: anything
+  };
+
+  /// By the type of the request. All other replies have no member of their own.
+  std::map<std::string, ReplyMember> reply_members_;
+  bool has_definite_errors_ = true;
+};
+
+std::vector<std::string> workload_names();
+/// Borrows the options.
+std::unique_ptr<Workload> make_workload(const TestOptions& options);
+
+}  // namespace ovid::maelstrom

@@ -1,0 +1,117 @@
+"""`ovid maelstrom test` on right and wrong programs."""
+import pathlib
+import re
+import subprocess
+import sys
+
+import pytest
+from support import OVID, ROOT
+
+pytestmark = pytest.mark.usefixtures("virtual_time")
+PYTHON = [sys.executable, "-S", pathlib.Path(__file__).resolve().with_name("node.py")]
+EXAMPLE = [sys.executable, "-S", ROOT / "examples/maelstrom/broadcast.py"]
+PARTITIONS = "--nemesis partition --nemesis-interval 1"
+
+
+def command_of(program, workload, options=""):
+    defaults = {"--node-count": 3, "--time-limit": 6, "--rate": 15, "--seed": 1,
+                "--shrink-seconds": 0}
+    return [OVID, "maelstrom", "test", "-w", workload, "--bin", program[0], *options.split(),
+            *(f"{name}={value}" for name, value in defaults.items() if name not in options),
+            "--", *program[1:]]
+
+
+def run(status, program, workload, options=""):
+    result = subprocess.run(command_of(program, workload, options), capture_output=True, text=True)
+    assert result.returncode == status, result.stdout + result.stderr
+    return result.stdout + result.stderr
+
+
+def stored(name):
+    return pathlib.Path("store/latest", name).read_text()
+
+
+def judge(program, workload, options, problem):
+    run(0, [*program, workload], workload, options + " --strict")
+    assert stored("results.edn").endswith(":valid? true}\n")
+    report = run(1, [*program, workload, "wrong"], workload, options)
+    assert f"\n{problem}: " in report and "To repeat it" in report
+    assert stored("results.edn").endswith(":valid? false}\n")
+
+
+@pytest.mark.parametrize("workload, problem", [
+    ("echo", "wrong echo"), ("unique-ids", "duplicate id"), ("broadcast", "lost message"),
+    ("g-set", "lost element"), ("g-counter", "wrong count"), ("pn-counter", "wrong count")])
+def test_available_workloads(node, workload, problem):
+    judge(node, workload, PARTITIONS + " --availability total", problem)
+
+
+@pytest.mark.parametrize("workload, problem", [
+    ("lin-kv", "not linearizable"), ("kafka", "inconsistent-offsets"),
+    ("txn-rw-register", "lost-update"), ("txn-list-append", "incompatible-order")])
+def test_consistent_workloads(workload, problem):
+    judge(PYTHON, workload, "--concurrency 2n --rate 40 --latency 10", problem)
+    if workload != "kafka":  # the history can be checked again
+        checker = "linearizable" if workload == "lin-kv" else "transactions"
+        assert subprocess.run([OVID, checker, "store/latest/history.edn"]).returncode == 1
+
+
+def test_the_other_services():
+    run(0, [*PYTHON, "unique-ids", "lin-tso"], "unique-ids")
+    run(1, [*PYTHON, "lin-kv", "lww-kv"], "lin-kv", "--concurrency 2n")
+
+
+@pytest.mark.parametrize("workload, warning", [
+    ("broadcast", "invented message"), ("lin-kv", "untrue error")])
+def test_strict_rejects_what_maelstrom_accepts(workload, warning):
+    program = [*PYTHON, workload, "careless"]
+    assert f"warning: {warning}" in run(0, program, workload, "--concurrency 2n")
+    run(1, program, workload, "--concurrency 2n --strict")
+
+
+@pytest.mark.parametrize("workload", ["unique-ids", "broadcast"])
+def test_a_seed_gives_one_history(node, workload):
+    def history(seed):
+        run(0, [*node, workload, "leaky"], workload, f"--seed {seed} {PARTITIONS}")
+        return stored("history.edn")
+
+    assert history(1) == history(1) != history(2)
+
+
+def test_a_failure_shrinks_and_its_case_repeats():
+    report = run(1, EXAMPLE, "broadcast", PARTITIONS + " --seeds 1..20 --shrink-seconds 600")
+    assert "Shrunk to 1 operation and 1 fault" in report
+    assert "gossip(message=" in stored("report.html")
+    again = re.search(r"--seed \d+ --case \S+", report)[0]
+    assert "1 of 1 lost" in run(1, EXAMPLE, "broadcast", f"{PARTITIONS} {again}")
+    assert "3 seeds" in run(0, [*EXAMPLE, "retry"], "broadcast", PARTITIONS + " --seeds 1..3")
+
+
+def test_counts_and_latencies_follow_from_the_topology():
+    run(0, EXAMPLE, "broadcast", "--node-count 4 --topology line --latency 100 --rate 100")
+    results = stored("results.edn")
+    broadcasts = int(re.search(r":attempt-count (\d+)", results)[1])
+    assert f":servers {{:send-count {2 * 3 * broadcasts}," in results
+    assert 280 < int(re.search(r":stable-latencies .* 1 (\d+)}", results)[1]) <= 301
+
+
+def test_each_nemesis_has_its_effect():
+    faults = "--nemesis-interval 1 --concurrency 3n --time-limit 10 --nemesis "
+    run(1, [*PYTHON, "g-set"], "g-set", faults + "kill")
+    run(1, [*PYTHON, "g-set", "wrong"], "g-set", faults + "one-way --strict")
+    run(0, [*PYTHON, "g-set", "durable"], "g-set", faults + "kill,pause,one-way,partition")
+    assert "unavailable" in run(1, [*PYTHON, "unique-ids"], "unique-ids",
+                                "--nemesis pause --time-limit 60 --rate 2 --availability total")
+
+
+def test_any_node_may_answer_also_in_real_time():
+    run(0, [*PYTHON, "echo", "forward"], "echo")
+    assert "will not repeat" in run(0, [*PYTHON, "echo", "forward"], "echo",
+                                    "--real-time --time-limit 1")
+
+
+def test_exit_statuses():
+    run(2, EXAMPLE, "broadcast", "--rate 0")
+    for options in ["--rate x", "--nemesis flood", "--concurrency n", "--availability 2", "--what"]:
+        run(254, EXAMPLE, "broadcast", options)
+    assert "--concurrency 2n" in run(254, EXAMPLE, "lin-kv")

@@ -1,0 +1,1 @@
+unit_analysis += files('anomalies_test.cpp')
