@@ -318,11 +318,17 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
     return made;
   };
   try {
-    app.parse(arguments_of(argc, argv));
+    // The parser would give what follows "--" to no command, because `test` has filled its list.
+    const auto* const end =
+        word == "maelstrom" ? std::find(argv, argv + argc, std::string_view("--")) : argv + argc;
+    app.parse(arguments_of(static_cast<int>(end - argv), argv));
     const CLI::App* parser = app.get_subcommands().front();
     auto options = commands.at(parser->get_name())->options(*parser, surroundings.kinds);
     if (const auto* what = std::get_if<std::string>(&options))
       return answer(usage_error("ovid", *what, usage));
+    if (auto* run = std::get_if<MaelstromOptions>(&std::get<Parsed>(options));
+        run && end != argv + argc)
+      run->test.program.arguments.insert(run->test.program.arguments.end(), end + 1, argv + argc);
     return std::get<Parsed>(std::move(options));
   } catch (const CLI::ParseError& stopped) {
     return answer(answer_to(app, stopped, usage));

@@ -312,7 +312,7 @@ long Scheduler::wake_futex(int process, Word address, long count) {
 void Scheduler::wake_signalled() {
   std::set<int> served;  // processes; one thread takes the signals of each
   for (Thread& each : threads_) {
-    if (each.wait == Wait::None) continue;
+    if (each.wait == Wait::None && !each.repeats) continue;
     const std::string status = proc_file(each.id, "status");
     const Word caught = signal_mask(status, "SigCgt");
     const Word harmless = Word{1} << (SIGCHLD - 1) | Word{1} << (SIGURG - 1);

@@ -122,6 +122,7 @@ class Emulation {
     if (number_ == SYS_alarm) return;
     const timespec first =
         thread_.load<itimerspec>(arguments_[number_ == SYS_setitimer ? 1 : 2]).it_value;
+    scheduler_.refused.erase("timer_settime");
     if (first.tv_sec == 0 && first.tv_nsec == 0) return;
     if (number_ == SYS_setitimer) give_up("setitimer");
     scheduler_.refused.insert("timer_settime");  // Ruby sets one in case a signal is lost

@@ -93,8 +93,9 @@ void Cluster::arrive(Flight flight) {
 void Cluster::deliver(Flight flight) {
   const auto [from, to] = flight.path;
   Message& message = flight.message;
-  if (to < nodes_.size() &&
-      (nodes_[to].is_paused || (!nodes_[to].is_admitted && member(message.body, "type") != "init")))
+  const bool serves_init =
+      is_client(from) ? member(message.body, "type") == "init" : from >= nodes_.size();
+  if (to < nodes_.size() && (nodes_[to].is_paused || !(nodes_[to].is_admitted || serves_init)))
     return nodes_[to].waiting.push_back(std::move(flight));
   ++(is_client(from) || is_client(to) ? traffic_.clients : traffic_.servers).received;
   if (listeners_.message) listeners_.message(message, true);
@@ -199,8 +200,7 @@ void Cluster::set_fault(const Fault& fault, bool is_active) {
 }
 
 void Cluster::fail(std::size_t node, const std::string& what, bool is_over_limit) const {
-  const auto& process = nodes_[node].process;
-  throw NodeFailure{options_.nodes[node], what, process ? process->diagnosis() : "", is_over_limit};
+  throw NodeFailure{options_.nodes[node], what, diagnosis(node), is_over_limit};
 }
 
 std::string Cluster::refusals() const {

@@ -59,7 +59,7 @@ class Cluster {
   std::string add_client(std::function<void(Json body)> receive);
   void send(Message message) { send(std::move(message), 0); }
 
-  /// Messages from other servers wait for admit().
+  /// Until admit(), it gets only init and the replies of services.
   void start(std::size_t node);
   void admit(std::size_t node);
   bool is_running(std::size_t node) const {
@@ -69,6 +69,8 @@ class Cluster {
   void set_fault(const Fault& fault, bool is_active);
   [[noreturn]] void fail(std::size_t node, const std::string& what,
                          bool is_over_limit = false) const;
+  /// See exec::Process.
+  std::string diagnosis(std::size_t node) const { return nodes_[node].process ? nodes_[node].process->diagnosis() : ""; }
   /// A line on a node's refused system calls; usually empty.
   std::string refusals() const;
 

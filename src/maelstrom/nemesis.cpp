@@ -60,11 +60,16 @@ std::vector<Fault> plan_faults(const TestOptions& options, std::uint64_t seed) {
   const auto gap = [&] { return random.between({}, from_seconds(2 * options.nemesis_seconds)); };
   const base::Duration limit = from_seconds(options.seconds);
   std::vector<Fault> faults;
+  const auto is_empty = [](const Fault& each) { return each.nodes.empty() && each.cut.empty(); };
   for (const Nemesis kind : options.nemeses)
-    for (base::Duration at = gap(); at < limit; at = faults.back().end + gap())
-      draw_victims(options, random,
-                   faults.emplace_back(Fault{kind, at, std::min(at + gap(), limit)}));
-  std::erase_if(faults, [](const Fault& each) { return each.nodes.empty() && each.cut.empty(); });
+    for (base::Duration at = gap(); at < limit; at = faults.back().end + gap()) {
+      Fault& fault = faults.emplace_back(Fault{kind, at, std::min(at + gap(), limit)});
+      // Maelstrom may split off no node at all. If the first fault did, a short test would be
+      // vacuous.
+      do draw_victims(options, random, fault);
+      while (faults.size() == 1 && is_empty(fault) && options.nodes.size() > 1);
+    }
+  std::erase_if(faults, is_empty);
   std::ranges::stable_sort(faults, {}, &Fault::at);
   return faults;
 }

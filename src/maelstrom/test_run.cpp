@@ -13,6 +13,7 @@ using Role = Operation::Role;
 using Status = Operation::Status;
 
 constexpr base::Duration kInitTimeout = std::chrono::seconds(10);
+constexpr base::Duration kPeerHold = std::chrono::milliseconds(500);
 constexpr base::Duration kRest = std::chrono::seconds(10);
 
 /// What Maelstrom asks of every workload.
@@ -73,7 +74,7 @@ class TestRun {
         !all.empty() && (options_.is_strict || all[0].severity != Findings::Severity::Warning))
       result_.verdict.violation = all[0].title;
     result_.traffic = cluster_.traffic();
-    result_.refusals = cluster_.refusals();
+    if (result_.hint.empty()) result_.hint = cluster_.refusals();
     result_.verdict.trace_hash = result_.traffic.hash;
     result_.verdict.coverage.operations = result_.history.size();
     for (const auto& each : result_.findings.problems)
@@ -107,7 +108,13 @@ class TestRun {
     const std::size_t nodes = options_.nodes.size();
     for (std::size_t i = 0; i < options_.workers; ++i) clients_.push_back({i % nodes, i});
     for (std::size_t i = 0; i < nodes; ++i) clients_.push_back({i});
-    for (std::size_t i = 0; i < nodes; ++i) start(i);
+    for (std::size_t i = 0; i < nodes; ++i) cluster_.start(i);
+    sim::SeededRandom random(seed_ ^ 0x696e6974);
+    for (std::size_t i = 0; i < nodes; ++i) {  // programs seed generators with the millisecond
+      run_until(cluster_.now() +
+                random.between(std::chrono::milliseconds(1), std::chrono::milliseconds(5)));
+      initialize(i);
+    }
     await_clients();
     for (std::size_t i = 0; i < nodes && !workload_->setup_request.is_null(); ++i)
       invoke(options_.workers + i, workload_->setup_request, Role::Setup);
@@ -116,9 +123,13 @@ class TestRun {
     began_ = cluster_.now();
   }
 
-  void start(std::size_t node) {
-    cluster_.start(node);
+  /// Some programs fail on a peer's message before their init_ok, but others wait for one.
+  void initialize(std::size_t node) {
     rename(options_.workers + node);
+    cluster_.at(cluster_.now() + (options_.is_real_time ? kInitTimeout / 2 : kPeerHold),
+                [this, node, name = clients_[options_.workers + node].name] {
+                  if (awaits(options_.workers + node, name, 1)) cluster_.admit(node);
+                });
     invoke(options_.workers + node,
            {{"type", "init"}, {"node_id", options_.nodes[node]}, {"node_ids", options_.nodes}},
            Role::Setup);
@@ -173,8 +184,11 @@ class TestRun {
     });
     cluster_.at(fault.end, [this, fault] {
       cluster_.set_fault(fault, false);
-      if (fault.kind == Nemesis::Kill)
-        for (const std::size_t node : fault.nodes) start(node);
+      if (fault.kind != Nemesis::Kill) return;
+      for (const std::size_t node : fault.nodes) {
+        cluster_.start(node);
+        initialize(node);
+      }
     });
   }
 
@@ -240,6 +254,8 @@ class TestRun {
     operation.reply = std::move(reply);
     workload_->classify(operation);
     if (operation.role == Role::Setup) return complete_setup(own.node, operation);
+    if (operation.reply.is_null() && result_.faults.empty() && result_.hint.empty())
+ result_.hint = fmt::format("before any fault, {}\n{}", text_of(operation), cluster_.diagnosis(own.node));
     if (operation.status == Status::Info) own.process += options_.workers;
     if (operation.status == Status::Info && !workload_->keeps_client_names) rename(client);
     if (const auto next = workload_->completed(operation)) {

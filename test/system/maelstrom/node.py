@@ -16,12 +16,12 @@ me, nodes, additions, waiting = "", [], {}, {}
 numbers, lock = itertools.count(1), threading.Lock()
 
 
-def send(to, source=None, **body):
+def send(to, source=None, /, **body):
     with lock:
         print(json.dumps({"src": source or me, "dest": to, "body": body}), flush=True)
 
 
-def call(to, **body):
+def call(to, /, **body):
     waiting[number := next(numbers)] = reply = queue.SimpleQueue()
     send(to, msg_id=number, **body)
     return reply.get()

@@ -82,6 +82,12 @@ def test_large_messages_pass_through_a_wrapper():
     assert "3000000" in stored("node-logs/n0.log")
 
 
+@pytest.mark.parametrize("other", ["lin-tso", "n0"])
+def test_a_node_may_wait_for_a_service_or_a_peer_within_init(other):
+    run(0, echo("pass", f"init = json.loads(input()); send('{other}', type='ts'); input()\n"
+                "send(init['src'], type='init_ok', in_reply_to=1)"), "echo", SHORT)
+
+
 def test_the_seed_chooses_the_order_of_threads():
     program = echo("pass", "import threading\nfor n in 'abcdef': threading.Thread("
                    "target=lambda n: (time.sleep(0.5 - time.time() % 0.5), os.write(2, n)), "

@@ -95,14 +95,16 @@ class ReportedTest {
     if (const auto& failure = result.failure)
       return say(fmt::format("{} {}\n{}\n", failure->node, failure->what, failure->diagnosis));
     say(summary_of(result));
+    if (result.faults.empty() && !test_.nemeses.empty() && !result.verdict.violation)
+      say("note: no fault occurred; try more seeds, or a shorter --nemesis-interval\n");
     for (const auto& [severity, title, details] : result.findings.problems)
       say(fmt::format("{}{}: {}\n",
                       severity == Severity::Warning && !test_.is_strict ? "warning: " : "", title,
                       details));
     if (!result.verdict.violation && result.findings.has(Severity::Warning))
       say("Maelstrom accepts what these warnings show; --strict does not.\n");
-    if (result.verdict.violation && !result.refusals.empty())
-      say("note: " + result.refusals + "\n");
+    if (result.verdict.violation && !result.hint.empty())
+      say("note: " + result.hint + "\n");
   }
 
   /// Repeats the failure, and shrinks it.
