@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -59,13 +60,31 @@ std::vector<int> open_descriptors() {
   return all;
 }
 
+const char* scratch_root = nullptr;
+
+/// Walking a directory is not safe in a signal handler, and neither is the library's fork().
+void remove_scratch_root(int signal) {
+  if (const int pid = static_cast<int>(syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0)); pid > 0) {
+    while (waitpid(pid, nullptr, 0) < 0 && errno == EINTR) continue;
+  } else if (pid == 0) {
+    execl("/bin/rm", "rm", "-rf", scratch_root, nullptr);
+    _exit(1);
+  }
+  std::signal(signal, SIG_DFL);
+  raise(signal);
+}
+
 }  // namespace
 
 std::string obstacle_to_running(const std::string& path) {
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error))
     return error ? "cannot be opened: " + error.message() : "is not a file";
-  if (access(path.c_str(), X_OK) != 0) return "is not executable; run chmod +x on it";
+  if (access(path.c_str(), X_OK) != 0) {
+    for (const char* source : {".go", ".rs", ".java", ".c", ".cpp"})
+      if (path.ends_with(source)) return "is source code; compile it, and name the executable";
+    return "is not executable; run chmod +x on it";
+  }
   std::array<char, 256> start{};
   std::ifstream file(path);
   if (!file) return {};
@@ -103,7 +122,8 @@ void check_memory(int pid) {
 }
 
 ScratchDirectory::ScratchDirectory()
-    : path_(std::filesystem::absolute(std::filesystem::temp_directory_path()) /
+    : path_(std::filesystem::absolute(scratch_root ? scratch_root
+                                                   : std::filesystem::temp_directory_path()) /
             "ovid-node-XXXXXX") {
   if (!mkdtemp(path_.data())) throw std::system_error(errno, std::generic_category(), path_);
 }
@@ -111,6 +131,18 @@ ScratchDirectory::ScratchDirectory()
 ScratchDirectory::~ScratchDirectory() {
   std::error_code ignored;
   std::filesystem::remove_all(path_, ignored);
+}
+
+ScratchRoot::ScratchRoot() {
+  scratch_root = directory_.path().c_str();
+  for (const int each : {SIGINT, SIGTERM})
+    if (std::signal(each, remove_scratch_root) == SIG_IGN) std::signal(each, SIG_IGN);
+}
+
+ScratchRoot::~ScratchRoot() {
+  for (const int each : {SIGINT, SIGTERM})
+    if (std::signal(each, SIG_DFL) == SIG_IGN) std::signal(each, SIG_IGN);
+  scratch_root = nullptr;
 }
 
 Child::Pipe::Pipe() {

@@ -50,6 +50,16 @@ class ScratchDirectory {
   std::string path_;
 };
 
+/// Holds all later scratch directories, also those of forked workers. SIGINT and SIGTERM remove it.
+class ScratchRoot {
+ public:
+  ScratchRoot();
+  ~ScratchRoot();
+
+ private:
+  ScratchDirectory directory_;
+};
+
 /// The kernel kills the group when this process ends, in whatever way. Members throw ProgramError.
 class Child {
  public:

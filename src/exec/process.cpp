@@ -78,6 +78,9 @@ std::string Process::diagnosis() const {
   if (!child_->unfinished_line().empty())
     text += fmt::format("  Its output ends without a newline: {}\n",
                         base::truncated(child_->unfinished_line(), kLogLineBytesMax));
+  if (log_end_.find("ovid-node-") != std::string::npos ||
+      log_end_.find("o such file") != std::string::npos)
+    text += "  A node under test starts in an empty directory, so it needs absolute paths.\n";
   if (lines.empty()) return text + "  Its standard error is empty.";
   return fmt::format("{}  The end of its standard error:\n    {}", text,
                      fmt::join(lines, "\n    "));

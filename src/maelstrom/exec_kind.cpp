@@ -72,7 +72,8 @@ class WorkloadChecks final : public agent::Promises, public agent::Liveness {
     Operation operation{.request = parse_json(call->contents),
                         .process = history.size(),
                         .node = current_->name,
-                        .invoked = time_};
+                        .invoked = time_,
+                        .counts_steps = true};
     if (operation.request.is_object() && operation.request.erase(kFinalMember) > 0)
       operation.role = Operation::Role::Final;
     current_->open[call->port.value] = history.size();

@@ -97,6 +97,7 @@ Message parse_message(std::string_view line) {
                     line.empty() ? "(an empty line)"
                                  : base::on_one_line(base::truncated(line, kDescriptionBytesMax))));
   };
+  if (line == "{") refuse("is only the start of a JSON object (write each message on one line)");
   if (!all.is_object()) refuse("is not a JSON object (print debugging output to standard error)");
   for (const char* name : {"src", "dest"})
     if (!member(all, name).is_string()) refuse(fmt::format("lacks the string \"{}\"", name));

@@ -210,6 +210,10 @@ class TestRun {
       if (!id.is_number_integer() && stray_reply_.empty())
         stray_reply_ = fmt::format("{} got {} without an integer in_reply_to, and ignored it",
                                    *name, describe(body));
+      if (*name == clients_[client].name && stray_reply_.empty() &&
+          (id < 1 || id > clients_[client].last_id))
+        stray_reply_ = fmt::format("{} got {} with in_reply_to {}, but its request has msg_id {}",
+                                   *name, describe(body), json_text(id), clients_[client].last_id);
       if (awaits(client, *name, id)) complete(client, std::move(body));
     });
   }
@@ -255,7 +259,8 @@ class TestRun {
     workload_->classify(operation);
     if (operation.role == Role::Setup) return complete_setup(own.node, operation);
     if (operation.reply.is_null() && result_.faults.empty() && result_.hint.empty())
- result_.hint = fmt::format("before any fault, {}\n{}", text_of(operation), cluster_.diagnosis(own.node));
+      result_.hint =
+          fmt::format("before any fault, {}\n{}", text_of(operation), cluster_.diagnosis(own.node));
     if (operation.status == Status::Info) own.process += options_.workers;
     if (operation.status == Status::Info && !workload_->keeps_client_names) rename(client);
     if (const auto next = workload_->completed(operation)) {

@@ -34,10 +34,14 @@ constexpr std::array<NamedWorkload, 10> kWorkloads{{{"echo", make_echo},
 
 }  // namespace
 
+std::string Operation::time_text(base::Duration time) const {
+  return counts_steps ? fmt::format("step {:.0f}", base::in_ms(time))
+                      : fmt::format("t={:.3f}", base::in_ms(time) / 1000);
+}
+
 std::string text_of(const Operation& operation) {
-  return fmt::format("t={:.3f} {} {} -> {}{}", base::in_ms(operation.invoked) / 1000,
-                     operation.node, describe(operation.request),
-                     operation.is_malformed ? "malformed " : "",
+  return fmt::format("{} {} {} -> {}{}", operation.time_text(operation.invoked), operation.node,
+                     describe(operation.request), operation.is_malformed ? "malformed " : "",
                      operation.reply.is_null() ? "no reply" : describe(operation.reply));
 }
 

@@ -35,8 +35,10 @@ struct Operation {
   Status status = Status::Info;
   Json reply{};  ///< null after a timeout
   bool is_malformed = false;
+  bool counts_steps = false;  ///< a millisecond stands for a step
 
   std::string type() const { return request.at("type").get<std::string>(); }
+  std::string time_text(base::Duration time) const;
   bool is_ok(const char* of_type) const {
     return status == Status::Ok && request.at("type") == of_type;
   }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "analysis/history/drawing.hpp"
+#include "analysis/history/checker.hpp"
 
 namespace ovid::maelstrom {
 namespace {
@@ -12,6 +12,7 @@ constexpr std::size_t kProcessesPerKeyMax = 20;
 /// Of the search. Counting its polls keeps the verdict independent of the machine.
 constexpr int kSearchPollsMax = 5000;
 constexpr std::size_t kSearchBytesMax = std::size_t{1} << 30;
+constexpr std::size_t kExplainedMax = 20;
 
 class LinKvWorkload final : public Workload {
  public:
@@ -51,10 +52,10 @@ class LinKvWorkload final : public Workload {
       return findings.add(Severity::Unknown, "undecided",
                           "the history is too hard to check; lower --rate or --concurrency");
     if (outcome.verdict == history::Verdict::NotLinearizable)
-      return findings.add(Severity::Invalid, "not linearizable", explain(outcome.conflict));
+      return findings.add(Severity::Invalid, "not linearizable", explain(all, outcome.conflict));
     if (const auto strict = search(all, true); strict.verdict == history::Verdict::NotLinearizable)
       findings.add(Severity::Warning, "untrue error",
-                   "if the errors 20 and 22 count as reads, " + explain(strict.conflict));
+                   "if the errors 20 and 22 count as reads, " + explain(all, strict.conflict));
   }
 
  private:
@@ -63,10 +64,21 @@ class LinKvWorkload final : public Workload {
     std::set<std::size_t> processes;
   };
 
-  static std::string explain(const history::Conflict& conflict) {
-    const std::string drawing = text_drawing_of(conflict);
-    return "no order explains these operations\n" +
-           drawing.substr(0, drawing.find_last_not_of('\n') + 1);
+  static std::string explain(const History& all, const history::Conflict& conflict) {
+    const auto list = [&](const std::vector<history::Operation>& operations) {
+      std::string text;
+      for (std::size_t i = 0; i < operations.size(); ++i) {
+        if (i == kExplainedMax) return text + "\n  ...";
+        const Operation& each = all.at(operations[i].line);
+        text += "\n  " + text_of(each) +
+                (each.reply.is_null() ? "" : " at " + each.time_text(each.completed));
+      }
+      return text;
+    };
+    return "no order explains these operations" + list(conflict.operations) +
+           (conflict.bystanders.empty()
+                ? "\nand no other write of the key can have come between them"
+                : "\nalthough these may have come between them" + list(conflict.bystanders));
   }
 
   static history::Outcome search(const History& all, bool believes_errors) {
@@ -96,6 +108,7 @@ class LinKvWorkload final : public Workload {
       else if (each.status == Operation::Status::Fail &&
                !(believes_errors && code == kPreconditionFailed && operation.kind == Kind::Cas))
         continue;
+      operation.line = static_cast<std::size_t>(&each - all.data());
       if (operation.returned || operation.kind != Kind::Get)
         converted.operations.push_back(std::move(operation));
     }

@@ -37,6 +37,8 @@ for line in map(json.loads, sys.stdin):
 @pytest.mark.parametrize("action, message", [
     ("print('got it')", "debugging output to standard error): got it"),
     ("print('[' * 100000)", "not a JSON object"),
+    ("print(json.dumps(body, indent=1))", "each message on one line"),
+    ("open('data.txt')", "empty directory"),
     ("send('n7')", 'unknown address "n7"'),
     ("1 / 0", "ZeroDivisionError"),
     ("os.kill(os.getpid(), signal.SIGSEGV)", "crashed: Segmentation fault"),
@@ -58,6 +60,7 @@ def test_a_mistake_gets_one_message_with_the_node_the_seed_and_the_log(action, m
 def test_programs_that_do_not_start():
     assert "did not answer init" in run(255, echo("pass", "time.sleep(11)"), "echo", SHORT)
     assert "chmod +x" in run(255, script("#!/bin/sh\n", mode=0o644), "echo")
+    assert "compile it" in run(255, script("package main\n", "main.go", mode=0o644), "echo")
     assert "CR LF" in run(255, script("#!/bin/sh\r\n"), "echo")
     assert "first line" in run(255, script("print(1)\n"), "echo")
 
@@ -117,3 +120,17 @@ def test_no_child_outlives_a_killed_run(tmp_path, options):
         finally:
             test.kill()
     wait_until(lambda: not os.path.exists(f"/proc/{os.readlink('pid')}/exe"), "the program to end")
+
+
+def test_a_wrong_id_is_named():
+    assert "in_reply_to 77" in run(1, echo("body['msg_id'] = 77"), "echo", SHORT)
+
+
+def test_an_interrupted_run_removes_its_directories(tmp_path):
+    command = command_of(echo("open('mark', 'w'); any(iter(int, 1))"), "echo", SHORT)
+    with subprocess.Popen(command, env=dict(os.environ, TMPDIR=str(tmp_path))) as test:
+        try:
+            wait_until(lambda: list(tmp_path.glob("ovid-node-*/*/mark")), "the program to start")
+        finally:
+            test.terminate()
+    assert not list(tmp_path.glob("ovid-node-*"))

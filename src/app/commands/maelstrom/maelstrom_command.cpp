@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/resource.h>
 
 #include "app/commands/maelstrom/store.hpp"
@@ -53,6 +54,8 @@ class ReportedTest {
                     : status == 1 ? "INVALID"
                     : status == 2 ? "unknown"
                                   : "a node has failed"));
+    if (const auto& arguments = test_.program.arguments; !arguments.empty())
+      say(fmt::format("arguments of the program: {}\n", fmt::join(arguments, " ")));
     say_findings(result);
     if (has_failed && status == 0) say("This seed failed a moment ago, so it does not repeat.\n");
     if (status != 0 && !test_.is_real_time) investigate(result);
@@ -103,8 +106,7 @@ class ReportedTest {
                       details));
     if (!result.verdict.violation && result.findings.has(Severity::Warning))
       say("Maelstrom accepts what these warnings show; --strict does not.\n");
-    if (result.verdict.violation && !result.hint.empty())
-      say("note: " + result.hint + "\n");
+    if (result.verdict.violation && !result.hint.empty()) say("note: " + result.hint + "\n");
   }
 
   /// Repeats the failure, and shrinks it.
@@ -222,6 +224,7 @@ int run_maelstrom(MaelstromOptions options) try {
   if (const std::string why = exec::obstacle_to_running(path); !why.empty())
     throw std::runtime_error(fmt::format("seed {}: {} cannot start: {} {}", options.seeds.first,
                                          options.test.nodes[0], path, why));
+  const exec::ScratchRoot scratch;
   choose_time(options.test);
   return run_seed_range(options);
 } catch (const std::runtime_error& error) {

@@ -23,9 +23,8 @@
 
 #include "os/files.hpp"
 
-#ifdef __SANITIZE_ADDRESS__
-#include <sanitizer/lsan_interface.h>
-#endif
+/// Null without LeakSanitizer.
+extern "C" [[gnu::weak]] void __lsan_do_leak_check();  // NOLINT(*-reserved-identifier,*-naming)
 
 namespace ovid::app {
 namespace {
@@ -179,9 +178,7 @@ void Workers::serve(std::size_t worker, int results) {
   } catch (const std::exception& error) {
     abandon(error.what());
   }
-#ifdef __SANITIZE_ADDRESS__
-  __lsan_do_leak_check();
-#endif
+  if (__lsan_do_leak_check) __lsan_do_leak_check();
   _exit(0);
 }
 
