@@ -27,6 +27,7 @@ dependencies:
   # Optional features; see `ovid features`
   - zlib
   - libedit
+  - openssl
   - ncurses
   - prometheus-cpp
   - cpp-httplib

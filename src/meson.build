@@ -170,8 +170,10 @@ three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commi
 
 kvs = static_library('ovid_kvs', kvs_files, dependencies: [core_dep, scripting, xxhash])
 
+openssl = dependency('openssl', method: 'pkg-config', include_type: 'system',
+  required: false)
 gateways = static_library('ovid_gateways', gateways_files, gateways_protocol_files,
-  dependencies: net_dep)
+  cpp_args: openssl.found() ? '-DOVID_HAS_OPENSSL' : [], dependencies: [net_dep, openssl])
 
 version_args = '-DOVID_VERSION="@0@"'.format(meson.project_version())
 

@@ -4,6 +4,7 @@
 
 #include "drivers/net/curve.hpp"
 #include "explore/stepper/server.hpp"
+#include "gateways/tls.hpp"
 #include "kvs/script.hpp"
 
 namespace ovid::app {
@@ -54,6 +55,7 @@ std::string feature_table() {
            Feature{"stepper", stepper::can_serve(), "the web server of ovid explore --serve",
                    "cpp-httplib"},
            Feature{"compression", kHasZlib, "the HTML pages of ovid draw", "zlib"},
+           Feature{"tls", gateways::has_tls(), "TLS for Redis clients", "OpenSSL"},
            Feature{"curve", net::has_curve(), "authentication and encryption",
                    "a libzmq with CURVE"},
        })

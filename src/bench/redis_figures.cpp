@@ -21,14 +21,21 @@ struct RedisLoad {
   const char* command;
   int pipeline;
   std::int64_t requests;  ///< for each of `--seconds`
+  int connections = 50;
 
-  std::string name() const { return fmt::format("{}{}", command, pipeline > 1 ? ", -P 16" : ""); }
+  std::string name() const {
+    return fmt::format("{}{}", command,
+                       pipeline > 1       ? ", -P 16"
+                       : connections == 1 ? ", -c 1"
+                                          : "");
+  }
 };
 
 constexpr RedisLoad kPipelinedWrites{"SET", 16, 200'000};
 /// In this order, so that most reads find a value.
-constexpr std::array kRedisLoads{RedisLoad{"SET", 1, 30'000}, kPipelinedWrites,
-                                 RedisLoad{"GET", 1, 60'000}, RedisLoad{"GET", 16, 400'000}};
+constexpr std::array kRedisLoads{RedisLoad{"SET", 1, 2000, 1}, RedisLoad{"SET", 1, 30'000},
+                                 kPipelinedWrites, RedisLoad{"GET", 1, 60'000},
+                                 RedisLoad{"GET", 16, 400'000}};
 
 double reaped_children_us() {
   rusage used{};
@@ -40,10 +47,10 @@ double reaped_children_us() {
 /// redis-benchmark exits with an error at the first error reply.
 Commits redis_benchmark(int port, const RedisLoad& load, std::int64_t requests) {
   const double before_us = reaped_children_us();
-  const std::string csv = output_of({app::program_in_path("redis-benchmark"), "-h", "127.0.0.1",
-                                     "-p", std::to_string(port), "-t", load.command, "-c", "50",
-                                     "-P", std::to_string(load.pipeline), "-d", "100", "-r",
-                                     "200000", "-n", std::to_string(requests), "--csv"});
+  const std::string csv = output_of(
+      {app::program_in_path("redis-benchmark"), "-h", "127.0.0.1", "-p", std::to_string(port), "-t",
+       load.command, "-c", std::to_string(load.connections), "-P", std::to_string(load.pipeline),
+       "-d", "100", "-r", "200000", "-n", std::to_string(requests), "--csv"});
   // "SET","<per second>", then the mean, minimum, p50, p95, p99 and maximum in milliseconds
   const auto column = [&](int number) {
     std::size_t at = csv.find(fmt::format("\"{}\"", load.command));
@@ -123,7 +130,9 @@ void measure_redis(const Choice& choice, Table& table) {
     }
     table.add_ratio(ovid.rates[i], redis.rates[i]);
     table.add_ratio(sharded.rates[i], ovid.rates[i]);
-    if (!choice.against.empty()) table.add_ratio(ovid.rates[i], other.rates[i]);
+    if (choice.against.empty()) continue;
+    table.add_ratio(ovid.rates[i], other.rates[i]);
+    table.add_ratio(ovid.costs[i], other.costs[i]);
   }
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "drivers/net/source.hpp"
+#include "gateways/protocol/sentinel.hpp"
 
 namespace ovid::gateways {
 
@@ -15,6 +16,8 @@ class Gateway : public net::Source {
   virtual bool is_delivering(base::Time now) = 0;
   /// Ends the refusals of new requests, which would otherwise keep it delivering.
   virtual void stop_reading() {}
+  /// Call it inside a turn.
+  virtual void show_members(const Sentinel::View& /*view*/) {}
 };
 
 }  // namespace ovid::gateways

@@ -24,6 +24,11 @@ Gateways::~Gateways() {
   for (const auto& [name, running] : running_) settings_.loop.remove(*running.source);
 }
 
+void Gateways::show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of) {
+  for (const auto& [name, running] : running_)
+    if (running.gateway.protocol == "resp") running.source->show_members(view_of(wanted_.at(name)));
+}
+
 void Gateways::shut_down() {
   for (const auto& [name, running] : running_) running.source->shut_down();
 }
@@ -47,7 +52,10 @@ bool Gateways::is_current(const config::Gateway& running) const {
   const config::Gateway& wanted = wanted_.at(running.name);
   return running.protocol == wanted.protocol && running.to == wanted.to &&
          running.requires_keys() == wanted.requires_keys() &&
-         running.password_file == wanted.password_file && running.server_key == wanted.server_key &&
+         std::ranges::all_of(
+             config::kGatewayFiles,
+             [&](const auto& file) { return running.*file.second == wanted.*file.second; }) &&
+         running.server_key == wanted.server_key &&
          running.splits_commands == wanted.splits_commands &&
          running.listen.at(settings_.box) == wanted.listen.at(settings_.box);
 }
@@ -136,7 +144,7 @@ std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway) {
   };
   if (!secrets.warning.empty()) warn(secrets.warning);
   return std::make_unique<RespGateway>(std::move(listener), std::move(server), settings_.calls,
-                                       connections_left_, warn);
+                                       connections_left_, warn, secrets.tls);
 }
 
 }  // namespace ovid::gateways

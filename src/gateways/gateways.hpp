@@ -13,6 +13,7 @@
 #include "drivers/net/loop.hpp"
 #include "drivers/net/resolver.hpp"
 #include "gateways/gateway.hpp"
+#include "gateways/tls.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::gateways {
@@ -21,6 +22,7 @@ struct Secrets {
   std::vector<std::string> passwords{};      ///< any of them is accepted
   std::optional<net::KeyPair> server_key{};  ///< nullopt: that of the box
   std::string warning{};                     ///< about the password, for the log
+  TlsContext tls{};
 };
 
 /// Used on the loop's thread, and destroyed before the loop.
@@ -45,6 +47,8 @@ class Gateways {
   /// for each that could not be opened, which keeps its previous settings if it has any; call it
   /// again to retry. Only the first call waits for name resolution.
   std::vector<std::string> configure(const std::vector<config::Gateway>& gateways);
+  /// Tells each Redis gateway where its counterparts are. Call it inside a turn.
+  void show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of);
   /// Whether every gateway listens, if only with its previous settings.
   bool all_open() const { return running_.size() == wanted_.size(); }
   /// As for one Gateway. Do not call configure() afterwards.

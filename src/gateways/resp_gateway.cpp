@@ -24,6 +24,9 @@ constexpr int kAcceptsPerTurn = 256;
 constexpr std::chrono::milliseconds kAcceptRetry{100};
 /// A blocked client that reads nothing for this long is taken to be waiting for its write to end.
 constexpr std::chrono::seconds kBlockedTimeMax{2};
+constexpr std::chrono::seconds kHandshakeTimeMax{10};
+/// Each may take a millisecond, for which the whole box waits.
+constexpr int kHandshakesPerTurn = 8;
 
 std::string peer_text(const sockaddr_storage& peer, socklen_t size) {
   std::array<char, NI_MAXHOST> host{};
@@ -46,15 +49,21 @@ RespGateway::Connection::Connection(RespGateway& gateway, disk::Descriptor accep
     : socket(std::move(accepted)),
       session(
           gateway.server_, ++gateway.accepted_, [this, &gateway] { gateway.activate(*this); },
-          std::move(address)) {}
+          std::move(address)) {
+  if (!gateway.tls_) return;
+  tls.emplace(gateway.tls_);
+  handshake_by = gateway.server_.now() + kHandshakeTimeMax;
+  gateway.unblock_at_ = std::min(gateway.unblock_at_, handshake_by);
+}
 
 RespGateway::RespGateway(disk::Descriptor listener, RespServer::Settings settings,
-                         cluster::Calls& calls, int& connections_left, Warn warn)
+                         cluster::Calls& calls, int& connections_left, Warn warn, TlsContext tls)
     : listener_(std::move(listener)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       server_(calls, std::move(settings)),
       connections_left_(connections_left),
       warn_(std::move(warn)),
+      tls_(std::move(tls)),
       scratch_(kReceiveBytes) {
   if (!epoll_ || !watch(listener_.number(), nullptr))
     throw base::CannotStart(std::string("epoll: ") + std::strerror(errno));
@@ -84,10 +93,12 @@ void RespGateway::read(const Turn& turn) {
     poll_lingering(turn.now);
   if (accept_at_ <= turn.now) accept_clients(turn.now);
   if (unblock_at_ <= turn.now) unblock_writers(turn.now);
+  int handshakes = 0;
   // A session may activate others.
   for (std::size_t i = 0; turn.accepts_input && i < active_.size(); ++i) {
     Connection& connection = *active_[i];
-    receive(connection);
+    if (connection.handshake_by == base::kNever || ++handshakes <= kHandshakesPerTurn)
+      receive(connection);
     if (connection.hung_up) connection.session.hang_up();
     connection.session.run();
   }
@@ -207,30 +218,62 @@ void RespGateway::receive(Connection& connection) {
   const ssize_t count = recv(connection.socket.number(), scratch_.data(), scratch_.size(), 0);
   // A short read has emptied the socket, which saves the call that would fail with EAGAIN.
   connection.readable = count == std::ssize(scratch_) || (count > 0 && connection.hung_up);
-  if (count >= 0)
-    connection.session.receive({scratch_.data(), static_cast<std::size_t>(count)});
-  else if (errno != EAGAIN)
-    connection.session.receive({});
+  if (count < 0 && errno == EAGAIN) return;
+  const std::string_view bytes(scratch_.data(),
+                               static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
+  connection.tls&& count > 0 ? decrypt(connection, bytes) : connection.session.receive(bytes);
+}
+
+void RespGateway::decrypt(Connection& connection, std::string_view bytes) {
+  TlsStream& tls = *connection.tls;
+  if (const std::string plaintext = tls.receive(bytes); !plaintext.empty())
+    connection.session.receive(plaintext);
+  if (tls.is_established) connection.handshake_by = base::kNever;
+  if (tls.has_ended) connection.session.receive({});
+  if (!tls.error.empty()) warn_("closed a TLS connection: " + tls.error);
+}
+
+std::size_t RespGateway::write(Connection& connection, std::string_view bytes) {
+  if (connection.writable && !connection.reset && !bytes.empty()) {
+    const ssize_t count =
+        ::send(connection.socket.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    connection.writable = count >= 0;
+    if (count >= 0) {
+      connection.progress.touch();
+      connection.unblock_at = base::kNever;
+      return static_cast<std::size_t>(count);
+    }
+    if (errno != EAGAIN) connection.reset = connection.hung_up = connection.readable = true;
+  }
+  return connection.reset ? bytes.size() : 0;
+}
+
+void RespGateway::send_encrypted(Connection& connection) {
+  TlsStream& tls = *connection.tls;
+  if (const auto part = connection.session.output().substr(0, kReceiveBytes);
+      connection.encrypted == 0 && !part.empty()) {
+    tls.send(part);
+    connection.encrypted = part.size();
+  }
+  if (!tls.output.erase(0, write(connection, tls.output)).empty()) return;
+  connection.session.sent(std::exchange(connection.encrypted, 0));
+  if (!tls.error.empty() && !std::exchange(tls.has_ended, true)) connection.session.receive({});
+  if (!connection.session.finished()) return;
+  tls.close();
+  tls.output.erase(0, write(connection, tls.output));
 }
 
 void RespGateway::send(Connection& connection) {
-  const std::string_view output = connection.session.output();
-  if (connection.writable && !connection.reset && !output.empty()) {
-    const ssize_t count =
-        ::send(connection.socket.number(), output.data(), output.size(), MSG_NOSIGNAL);
-    connection.writable = count >= 0;
-    if (count >= 0) {
-      connection.session.sent(static_cast<std::size_t>(count));
-      connection.progress.touch();
-      connection.unblock_at = base::kNever;
-    } else if (errno != EAGAIN) {
-      connection.reset = connection.hung_up = connection.readable = true;
-    }
-  }
-  if (connection.reset) connection.session.sent(output.size());
+  if (connection.tls)
+    send_encrypted(connection);
+  else if (const std::size_t count = write(connection, connection.session.output()))
+    connection.session.sent(count);
   connection.closing |= connection.session.finished();
   buffered_ -= connection.buffered;
-  connection.buffered = connection.closing ? 0 : connection.session.buffered_bytes();
+  connection.buffered = connection.closing
+                            ? 0
+                            : connection.session.buffered_bytes() +
+                                  (connection.tls ? connection.tls->output.size() : 0);
   buffered_ += connection.buffered;
 }
 
@@ -242,15 +285,18 @@ void RespGateway::flush(base::Time now) {
       connection->unblock_at = std::min(connection->unblock_at, now + kBlockedTimeMax);
       unblock_at_ = std::min(unblock_at_, connection->unblock_at);
     }
-    connection->active = connection->closing || session.can_run() ||
-                         (connection->readable && session.wants_input()) ||
-                         (connection->writable && !session.output().empty());
+    connection->active =
+        connection->closing || session.can_run() ||
+        (connection->readable && session.wants_input()) ||
+        (connection->writable &&
+         (!session.output().empty() || (connection->tls && !connection->tls->output.empty())));
     return !connection->active;
   });
   while (buffered_ > kRespBufferedBytesMax) evict_largest();
 }
 
-/// Their input then grows until they read, or until evict_largest() disconnects them.
+/// Their input then grows until they read, or until evict_largest() disconnects them. Also ends
+/// stalled handshakes.
 void RespGateway::unblock_writers(base::Time now) {
   unblock_at_ = base::kNever;
   for (auto& [descriptor, connection] : connections_) {
@@ -259,7 +305,11 @@ void RespGateway::unblock_writers(base::Time now) {
       connection.closing |= !connection.session.unblock();
       activate(connection);
     }
-    unblock_at_ = std::min(unblock_at_, connection.unblock_at);
+    if (connection.handshake_by <= now) {
+      connection.closing = true;
+      activate(connection);
+    }
+    unblock_at_ = std::min({unblock_at_, connection.unblock_at, connection.handshake_by});
   }
 }
 

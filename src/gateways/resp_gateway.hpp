@@ -15,6 +15,7 @@
 #include "gateways/gateway.hpp"
 #include "gateways/protocol/resp_session.hpp"
 #include "gateways/send_progress.hpp"
+#include "gateways/tls.hpp"
 
 namespace ovid::gateways {
 
@@ -25,7 +26,7 @@ class RespGateway final : public Gateway {
   /// Borrows `calls`, and the number of connections that all gateways together may still accept.
   /// Throws CannotStart.
   RespGateway(disk::Descriptor listener, RespServer::Settings settings, cluster::Calls& calls,
-              int& connections_left, Warn warn);
+              int& connections_left, Warn warn, TlsContext tls = nullptr);
   ~RespGateway() override;
 
   Wait wait(bool accepts_input) override;
@@ -34,6 +35,7 @@ class RespGateway final : public Gateway {
   void shut_down() override;
   bool has_requests() const override { return !connections_.empty(); }
   bool is_delivering(base::Time now) override;
+  void show_members(const Sentinel::View& view) override { server_.show_members(view); }
 
  private:
   struct Connection {
@@ -41,6 +43,9 @@ class RespGateway final : public Gateway {
 
     disk::Descriptor socket;
     RespSession session;
+    std::optional<TlsStream> tls;
+    std::size_t encrypted = 0;  // of the session's output, which keeps it until it is written
+    base::Time handshake_by = base::kNever;
     std::size_t buffered = 0;  // its share of buffered_
     bool active = false;       // it is in active_
     bool readable = false;
@@ -66,7 +71,11 @@ class RespGateway final : public Gateway {
   void accept_clients(base::Time now);
   void activate(Connection& connection);
   void receive(Connection& connection);
+  void decrypt(Connection& connection, std::string_view bytes);
   void send(Connection& connection);
+  static void send_encrypted(Connection& connection);
+  /// Returns how many bytes are written or discarded.
+  static std::size_t write(Connection& connection, std::string_view bytes);
   void unblock_writers(base::Time now);
   void evict_largest();
 
@@ -75,8 +84,9 @@ class RespGateway final : public Gateway {
   RespServer server_;
   int& connections_left_;
   const Warn warn_;
+  const TlsContext tls_;  // may be null
   base::Time accept_at_ = base::kNever;
-  base::Time unblock_at_ = base::kNever;  // not later than that of any connection
+  base::Time unblock_at_ = base::kNever;  // not later than the deadlines of any connection
   std::uint64_t accepted_ = 0;
   std::size_t buffered_ = 0;
   std::vector<char> scratch_;

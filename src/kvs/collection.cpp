@@ -283,11 +283,19 @@ MultiPop::MultiPop(const Call& call, bool blocking, std::string_view front, std:
   if (blocking) call.check_timeout(1);
 }
 
+bool ignores_key(Call& call, ValueType type, std::string_view key) {
+  if (call.txn.attempt() != Attempt::Repeated) return false;
+  const auto found = call.txn.find(key);
+  return found && found->type != type;
+}
+
 std::optional<std::pair<std::string_view, Collection>> first_existing(Call& call, ValueType type,
                                                                       Ranks keys) {
-  for (std::size_t i = keys.first; i < keys.end; ++i)
+  for (std::size_t i = keys.first; i < keys.end; ++i) {
+    if (ignores_key(call, type, call.args[i])) continue;
     if (Collection value(call, type, call.args[i]); !value.empty())
       return std::pair(call.args[i], std::move(value));
+  }
   return std::nullopt;
 }
 

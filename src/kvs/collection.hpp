@@ -9,6 +9,7 @@
 //   hash         key: position field          value: the value       ordered by key, unless small
 //   sorted set   key: position member         value: score           ordered by key, and then
 //                key: %x80 score member       value: empty           each member again
+//   stream       see stream.hpp
 //
 // A position is a big-endian 31-bit hash, and the cursor of a scan. A score is a double in eight
 // bytes that order as the numbers do.
@@ -153,6 +154,8 @@ struct MultiPop {
   bool from_back = false;
   std::size_t count = 1;
 };
+/// Whether a client that has been waiting goes on to wait, although the key now has another type.
+bool ignores_key(Call& call, ValueType type, std::string_view key);
 /// The first of these arguments whose key exists, with its value.
 std::optional<std::pair<std::string_view, Collection>> first_existing(Call& call, ValueType type,
                                                                       Ranks keys);

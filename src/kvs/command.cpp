@@ -23,6 +23,8 @@ const std::vector<Family>& families() {
       {"lists", list_commands()},
       {"sets", set_commands()},
       {"sorted sets", sorted_set_commands()},
+      {"streams", stream_commands()},
+      {"consumer groups", consumer_group_commands()},
       {"scripts", script_commands()},
       {"Pub/Sub", pubsub_commands()},
       {"connection", connection_commands()},
@@ -42,9 +44,6 @@ struct Omission {
 /// Calling one of these undoes a script, unlike calling an unknown command. So the names are part
 /// of level 2: one that a later level supports stays here, and none may be added without a level.
 constexpr auto kOmissions = std::to_array<Omission>({
-    {"streams",
-     "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup "
-     "xrevrange xsetid xtrim"},
     {"bitmaps", "bitcount bitfield bitfield_ro bitop bitpos getbit setbit"},
     {"HyperLogLog", "pfadd pfcount pfdebug pfmerge pfselftest"},
     {"geospatial indexes",
@@ -56,7 +55,7 @@ constexpr auto kOmissions = std::to_array<Omission>({
     {"sorting", "sort sort_ro"},
     {"serialized values", "dump migrate restore restore-asking"},
     {"Redis Cluster", "asking cluster readonly readwrite spublish ssubscribe sunsubscribe"},
-    {"Redis replication", "failover psync replconf replicaof role slaveof sync wait"},
+    {"Redis replication", "failover psync replconf replicaof slaveof sync wait"},
     {"Redis administration",
      "bgrewriteaof bgsave debug lastsave latency lolwut monitor object save shutdown slowlog"},
 });
@@ -93,6 +92,8 @@ void for_each_key(const KeySpec& keys, const Arguments& args, Visit visit) {
   const int last = keys.last < 0 ? size + keys.last : std::min(keys.last, size - 1);
   for (int i = keys.first; i > 0 && i <= last; i += keys.step)
     visit(args[static_cast<std::size_t>(i)]);
+  if (const std::size_t at = keys.follow_streams ? find_read_option(args, "streams") : 0)
+    for (std::size_t i = 1; i <= (args.size() - at - 1) / 2; ++i) visit(args[at + i]);
   const auto count_at = static_cast<std::size_t>(keys.count_at);
   if (count_at == 0 || count_at >= args.size()) return;
   const auto count = static_cast<std::size_t>(resp::parse_integer(args[count_at]).value_or(0));
@@ -149,9 +150,18 @@ std::optional<std::string> check_command(const Command* command, const Arguments
     if (const auto feature = omitted_feature(args[0]))
       return resp::error(
           fmt::format("ERR unknown command '{}': Ovid does not support {}", args[0], *feature));
+    if (const Command* const later = find_command(args[0]); later && !later->has(kInternal))
+      return resp::error(fmt::format("ERR unknown command '{}' below level {}; run `ovid upgrade`",
+                                     args[0], later->since));
     return unknown_command_error(args);
   }
-  if (!command->accepts(args)) return resp::arity_error(command->name);
+  if (!command->accepts(args)) {
+    std::string known;
+    for (const Subcommand& each : command->subcommands)
+      known.append(known.empty() ? "" : " ").append(each.name);
+    return known.empty() || args.size() < 2 ? resp::arity_error(command->name)
+                                            : resp::subcommand_error(args, known);
+  }
   if (!command->run)
     return resp::error(
         fmt::format("ERR '{}' needs a connection to a Redis gateway", command->name));
@@ -218,13 +228,31 @@ std::optional<Deadline> deadline_argument(const Arguments& args, std::string_vie
   return Deadline{unit.clock, is_relative ? saturated_sum(txn.now().elapsed_ms, ms) : ms};
 }
 
+std::size_t find_read_option(const Arguments& args, std::string_view name) {
+  std::size_t found = 0;
+  for (std::size_t i = 1; i + 1 < args.size(); ++i) {
+    if (is_keyword(args[i], name)) found = i;
+    if (is_keyword(args[i], "streams")) break;
+    i += is_keyword(args[i], "group") ? 2U : is_one_of(args[i], "count block") ? 1U : 0U;
+  }
+  return found;
+}
+
+std::optional<std::uint64_t> parse_cursor(std::string_view text, agent::Level level) {
+  if (level < agent::kStreamsLevel) return base::numbers::whole<std::uint64_t>(text);
+  if (text.empty()) return 0;
+  const auto number =
+      base::numbers::whole<std::uint64_t>(text.substr(text[0] == '+' || text[0] == '-' ? 1 : 0));
+  return number && text[0] == '-' ? -*number : number;  // as strtoul does
+}
+
 std::optional<ScanOptions> scan_options(const Arguments& args, std::size_t cursor_at,
                                         Transaction& txn) {
   const auto refuse = [&](std::string_view error) {
     txn.reply(error);
     return std::nullopt;
   };
-  const auto cursor = base::numbers::whole<std::uint64_t>(args[cursor_at]);
+  const auto cursor = parse_cursor(args[cursor_at], txn.settings().level);
   if (!cursor) return refuse("-ERR invalid cursor\r\n");
   ScanOptions options{*cursor};
   for (std::size_t i = cursor_at + 1; i < args.size(); i += 2) {

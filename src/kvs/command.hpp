@@ -33,6 +33,7 @@ struct KeySpec {
   int step = 1;
   int count_at = 0;  ///< if not 0, this argument is the number of further keys, which follow it
   Reach reach = Reach::Keys;
+  bool follow_streams = false;  ///< they are the first half of what follows the word STREAMS
 };
 inline constexpr KeySpec kNoKeys{};
 inline constexpr KeySpec kOneKey{1, 1};
@@ -55,6 +56,11 @@ inline constexpr Flags kInternal = 16;
 inline constexpr Flags kNoUndo = 32;
 inline constexpr Flags kMayPublish = 64;
 
+struct Subcommand {
+  std::string_view name;
+  int arity;  ///< of the whole command
+};
+
 struct Command {
   std::string_view name;  ///< in lower case
   int arity;              ///< including the name; -n: at least n
@@ -65,10 +71,19 @@ struct Command {
   void (*run)(const Arguments&, Transaction&);
   /// Below this level the command is unknown. Those of level 1 are listed in first_level.cpp.
   agent::Level since = agent::kFirstLevel;
+  std::span<const Subcommand> subcommands{};  ///< if any, the second argument must name one
 
   bool has(Flags any) const { return (flags & any) != 0; }
   bool accepts(const Arguments& args) const {
-    return arity < 0 ? std::ssize(args) >= -arity : std::ssize(args) == arity;
+    const int wanted = arity_of(args);
+    return wanted < 0 ? std::ssize(args) >= -wanted : std::ssize(args) == wanted;
+  }
+  /// 0 for an unknown subcommand.
+  int arity_of(const Arguments& args) const {
+    if (subcommands.empty() || args.size() < 2) return arity;
+    for (const Subcommand& each : subcommands)
+      if (is_keyword(args[1], each.name)) return each.arity;
+    return 0;
   }
   /// The keys of accepted arguments. A malformed number of keys counts as 0.
   Arguments keys_of(const Arguments& args) const;
@@ -91,6 +106,8 @@ Commands hash_commands();
 Commands list_commands();
 Commands set_commands();
 Commands sorted_set_commands();
+Commands stream_commands();
+Commands consumer_group_commands();
 Commands script_commands();
 Commands pubsub_commands();
 Commands connection_commands();
@@ -130,6 +147,14 @@ inline constexpr TimeUnit kUnixMilliseconds{Clock::Unix, 1};
 /// `text` is an argument of `args`.
 std::optional<Deadline> deadline_argument(const Arguments& args, std::string_view text,
                                           TimeUnit unit, bool must_be_positive, Transaction& txn);
+
+/// The position of an option of XREAD or XREADGROUP, up to STREAMS itself; 0 if it is absent.
+std::size_t find_read_option(const Arguments& args, std::string_view name);
+/// To a first Attempt at XREAD that finds nothing, the store replies with this status. The words
+/// after it replace the ids in further attempts, so that `$` keeps its meaning.
+inline constexpr std::string_view kWaitStatus = "+WAIT ";
+
+std::optional<std::uint64_t> parse_cursor(std::string_view text, agent::Level level);
 
 /// The arguments of SCAN and its relatives, from the cursor on.
 struct ScanOptions {

@@ -98,6 +98,8 @@ constexpr auto kConnectionRows = std::to_array<Command>({
     {"select", 2, kNoKeys, kRead, select_database},
     {"reset", 1, kNoKeys, kInternal, nullptr},
     {"auth", -2, kNoKeys, kInternal, nullptr},
+    {"role", 1, kNoKeys, kInternal, nullptr, agent::kStreamsLevel},
+    {"sentinel", -2, kNoKeys, kInternal, nullptr, agent::kStreamsLevel},
     {"hello", -1, kNoKeys, kInternal, nullptr},
     {"client", -2, kNoKeys, kInternal, nullptr},
     {"command", -1, kNoKeys, kInternal, nullptr},

@@ -42,6 +42,7 @@ bool transfer(std::string_view from, Database database, std::string_view to, Tra
   if (how.moves) txn.erase(from);  // first, so that it never counts twice towards the capacity
   txn.select(database);
   txn.put(to, value->view());
+  if (value->view().type == ValueType::Stream) txn.wake_readers(to);
   txn.select(selected);
   return true;
 }

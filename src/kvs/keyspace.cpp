@@ -165,7 +165,7 @@ void Keyspace::load_header(std::string_view piece, const KeyTable::Rebase& rebas
   const auto type = static_cast<ValueType>(piece[2]);
   const auto clock = static_cast<std::uint8_t>(piece[3]);
   require_well_formed(database < kWatchTable && type != ValueType::String &&
-                      type <= ValueType::SortedSet && clock <= 2);
+                      type <= ValueType::Stream && clock <= 2);
   incoming_ = Incoming{database,
                        std::string(piece.substr(kCollectionHeaderBytes)),
                        {type},

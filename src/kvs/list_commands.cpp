@@ -80,6 +80,7 @@ void lmove(Call& call) {
   const bool from = has_sides ? call.choice(3, "left", "right") : kRight;
   const bool to = has_sides ? call.choice(4, "left", "right") : kLeft;
   if (kBlocking) call.check_timeout(call.args.size() - 1);
+  if (ignores_key(call, ValueType::List, call.args[1])) return call.txn.reply_null();
   Collection source = open_list(call);
   if (source.empty()) return call.txn.reply_null();
   Collection other = open_list(call, 2);

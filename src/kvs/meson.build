@@ -1,6 +1,7 @@
 kvs_files = files(
   'collection.cpp',
   'command.cpp',
+  'consumer_group_commands.cpp',
   'database_commands.cpp',
   'expiry_commands.cpp',
   'first_level.cpp',
@@ -26,6 +27,8 @@ kvs_files = files(
   'sha1.cpp',
   'sorted_set_commands.cpp',
   'store_request.cpp',
+  'stream.cpp',
+  'stream_commands.cpp',
   'string_commands.cpp',
   'transaction.cpp',
   'watch_tokens.cpp',
@@ -42,11 +45,15 @@ if has_scripts
   scripting = declare_dependency(compile_args: '-DOVID_HAS_LUA', dependencies: [lua, cjson])
   kvs_files += files(
     'lua/arena.cpp',
+    'lua/bit.cpp',
+    'lua/cmsgpack.cpp',
     'lua/internals.cpp',
     'lua/interpreter.cpp',
+    'lua/json_size.cpp',
     'lua/libraries.cpp',
     'lua/meter.cpp',
     'lua/pattern_cost.cpp',
     'lua/replies.cpp',
+    'lua/struct.cpp',
   )
 endif

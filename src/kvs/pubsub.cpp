@@ -85,8 +85,11 @@ void describe_subscriptions(const Arguments& args, Transaction& txn) {
       std::erase_if(channels, [&](const auto& each) { return !txn.matches(args[2], each.first); });
     txn.reply_array(channels.size());
     for (const auto& [channel, count] : channels) txn.reply_value(channel);
+  } else if (txn.settings().level < agent::kStreamsLevel) {  // a script may have stored the text
+    txn.reply_error(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'",
+                                args[1].substr(0, 128)));
   } else {
-    txn.reply(resp::subcommand_error(args[1]));
+    txn.reply(resp::subcommand_error(args, "channels numpat numsub"));
   }
 }
 

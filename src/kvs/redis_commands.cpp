@@ -1,6 +1,7 @@
 #include "kvs/redis_commands.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -16,6 +17,9 @@ namespace {
 using Reach = redis::KeySpec::Reach;
 
 constexpr agent::SlotRange kKeylessSlots{0, 1};
+constexpr char kScriptReferenceMark = '\1';
+/// By Attempt, and then by the version of the protocol.
+constexpr std::array<std::string_view, 6> kVersions{"2", "3", "2f", "3f", "2r", "3r"};
 constexpr std::string_view kEnvelopeName = "$1\r\n#\r\n";
 constexpr std::string_view kNotOneRequest =
     "-ERR Protocol error: expected one command, or MULTI ... EXEC\r\n";
@@ -61,7 +65,11 @@ std::string merge_random_keys(const std::vector<std::string>& replies) {
 
 }  // namespace
 
-Envelope take_envelope(std::string_view& message) {
+std::string script_reference(std::size_t position) {
+  return kScriptReferenceMark + std::to_string(position);
+}
+
+Envelope take_envelope(std::string_view& message, agent::Level level) {
   if (!message.substr(message.find('\n') + 1).starts_with(kEnvelopeName)) return {};
   std::string_view rest = message;
   resp::Arguments fields;
@@ -72,6 +80,9 @@ Envelope take_envelope(std::string_view& message) {
   const auto selected = database_at(1);
   if (!selected) return {};
   Envelope envelope{*selected, fields[2] == "3"};
+  if (const auto version = std::ranges::find(kVersions, fields[2]) - kVersions.begin();
+      level >= agent::kStreamsLevel && version < std::ssize(kVersions))
+    envelope = {*selected, version % 2 == 1, {}, static_cast<Attempt>(version / 2)};
   for (std::size_t i = 3; i < fields.size(); i += 3) {
     const auto database = database_at(i);
     const auto token = base::numbers::whole<std::uint64_t>(fields[i + 2]);
@@ -83,10 +94,13 @@ Envelope take_envelope(std::string_view& message) {
 }
 
 std::string encode_envelope(const Envelope& envelope) {
-  if (envelope.database == 0 && !envelope.resp3 && envelope.watched.empty()) return {};
+  if (envelope.database == 0 && !envelope.resp3 && envelope.watched.empty() &&
+      envelope.attempt == Attempt::None)
+    return {};
   std::string text = resp::header('*', 3 + 3 * envelope.watched.size()).append(kEnvelopeName);
   resp::append_bulk(text, std::to_string(envelope.database));
-  resp::append_bulk(text, envelope.resp3 ? "3" : "2");
+  resp::append_bulk(text,
+                    kVersions.at(2 * static_cast<std::size_t>(envelope.attempt) + envelope.resp3));
   for (const WatchedKey& each : envelope.watched) {
     resp::append_bulk(text, std::to_string(each.database));
     resp::append_bulk(text, each.key);
@@ -132,7 +146,7 @@ agent::Scope redis_scope(std::string_view message, agent::Level level) {
     if (may_split && command->keys.reach == Reach::Keyspace)
       return {{}, agent::Split::All, read_only};
     if (may_split && command->keys.reach == Reach::Cursor) {
-      const auto cursor = base::numbers::whole<std::uint64_t>(args[1]).value_or(0);
+      const auto cursor = redis::parse_cursor(args[1], level).value_or(0);
       return {{KeyTable::slot_of(KeyTable::clamp(cursor))}, agent::Split::First, read_only};
     }
     redis::include_slots(slots, *command, args);
@@ -143,7 +157,8 @@ agent::Scope redis_scope(std::string_view message, agent::Level level) {
 std::string execute_redis(std::string_view message, Transaction& transaction) {
   const agent::Level level = transaction.settings().level;
   const std::string_view whole = message;
-  const Envelope envelope = level == agent::kFirstLevel ? Envelope{} : take_envelope(message);
+  const Envelope envelope =
+      level == agent::kFirstLevel ? Envelope{} : take_envelope(message, level);
   const bool alone = !unwrap_transaction(message);
   resp::Arguments args;
   const redis::Command* command = nullptr;
@@ -162,13 +177,22 @@ std::string execute_redis(std::string_view message, Transaction& transaction) {
       redis_scope(whole, level).slots != kKeylessSlots)
     transaction.forbid_publishing();
   transaction.set_resp3(envelope.resp3);
+  transaction.set_attempt(envelope.attempt);
   if (!are_unchanged(envelope.watched, transaction)) {
     transaction.reply_null_array();
     return transaction.finish();
   }
   if (!alone) transaction.reply_array(commands);
-  for (Database database = envelope.database; commands > 0 && !transaction.failed(); --commands) {
+  std::map<std::string, std::string_view, std::less<>> scripts;  // by their references
+  Database database = envelope.database;
+  for (std::size_t position = 0; position < commands && !transaction.failed(); ++position) {
     if (!alone && resp::take_command(message, args)) command = redis::find_command(args[0]);
+    if (!alone && level >= agent::kStreamsLevel && command->name.starts_with("eval")) {
+      if (const auto earlier = scripts.find(args[1]); earlier != scripts.end())
+        args[1] = earlier->second;
+      else
+        scripts[script_reference(position)] = args[1];
+    }
     transaction.select(database);
     command->run(args, transaction);
     if (command->name == "select") database = transaction.database();

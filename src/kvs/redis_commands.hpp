@@ -4,6 +4,9 @@
 //
 //   message  = [envelope] (command / MULTI *command EXEC)       ; each a RESP array of bulk strings
 //   envelope = "#" database version *(database key token)       ; the default is database 0, RESP2
+//   version  = ("2" / "3") ["f" / "r"]                          ; from level 3: an Attempt
+//
+// From level 3 on, a script in a transaction may be a script_reference to an earlier one.
 
 #include <array>
 #include <cstdint>
@@ -30,11 +33,15 @@ struct Envelope {
   bool resp3 = false;
   /// If one of them has changed, nothing is executed and the reply is a null array.
   std::vector<WatchedKey> watched{};
+  Attempt attempt = Attempt::None;
 };
 /// What precedes the commands. Empty for the defaults.
 std::string encode_envelope(const Envelope& envelope);
 /// Removes the envelope from a message, if it has a well-formed one.
-Envelope take_envelope(std::string_view& message);
+Envelope take_envelope(std::string_view& message, agent::Level level = agent::kStreamsLevel);
+/// Stands for the script of the transaction's command at this position, from 0. It is not valid
+/// Lua.
+std::string script_reference(std::size_t position);
 
 /// Of all shards together.
 struct StoreStatistics {

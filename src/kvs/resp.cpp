@@ -121,9 +121,18 @@ std::string arity_error(std::string_view command) {
   return error("ERR wrong number of arguments for '" + std::string(command) + "' command");
 }
 
-std::string subcommand_error(std::string_view name) {
-  return error("ERR unknown subcommand or wrong number of arguments for '" +
-               std::string(name.substr(0, 128)) + "'");
+std::string subcommand_error(const Arguments& args, std::string_view known) {
+  const auto in_case = [](std::string_view word, char a) {
+    std::string text(word);
+    for (char& each : text)
+      if ((each | 0x20) >= 'a' && (each | 0x20) <= 'z')
+        each = static_cast<char>((each | 0x20) - 'a' + a);
+    return text;
+  };
+  if (is_one_of(args[1], known))
+    return arity_error(in_case(args[0], 'a') + "|" + in_case(args[1], 'a'));
+  return error("ERR unknown subcommand '" + std::string(args[1].substr(0, 128)) + "'. Try " +
+               in_case(args[0], 'A') + " HELP.");
 }
 
 }  // namespace ovid::resp

@@ -49,6 +49,7 @@ std::string command(const Arguments& arguments);
 /// `text` begins with the error code. Line breaks become spaces.
 std::string error(std::string_view text);
 std::string arity_error(std::string_view command);
-std::string subcommand_error(std::string_view name);
+/// For a subcommand that is not among the `known` keywords, or else has the wrong arguments.
+std::string subcommand_error(const Arguments& args, std::string_view known);
 
 }  // namespace ovid::resp

@@ -21,13 +21,19 @@ class ScriptHost final : public lua::Host {
 
   std::optional<std::string> call(const Arguments& args, bool resp3) override {
     const Command* const command = find_command(args[0], txn_.settings().level);
-    if (command == nullptr && omitted_feature(args[0])) return unsupported(args[0]);
-    if (command == nullptr) return resp::error("ERR Unknown Redis command called from script");
+    if (command == nullptr &&
+        (omitted_feature(args[0]) || (find_command(args[0]) && !is_keyword(args[0], "sentinel"))))
+      return unsupported(args[0]);
+    if (command == nullptr || command->arity_of(args) == 0)
+      return resp::error("ERR Unknown Redis command called from script");
     if (!command->accepts(args))
       return resp::error("ERR Wrong number of args calling Redis command from script");
     if (command->name == "info" || command->name == "command") return unsupported(command->name);
     if (command->has(kNoScript | kInternal) || command->run == nullptr)
       return resp::error("ERR This Redis command is not allowed from script");
+    if (command->keys.follow_streams && find_read_option(args, "block") != 0)
+      return resp::error(
+          fmt::format("ERR {} command is not allowed with BLOCK option from scripts", args[0]));
     if (command->has(kWrite) && !may_write_)
       return resp::error("ERR Write commands are not allowed from read-only scripts.");
     if (!may_touch(*command, args))
@@ -71,7 +77,9 @@ class ScriptHost final : public lua::Host {
 void run_script(const Arguments& args, bool may_write, Transaction& txn) {
   const auto count = static_cast<std::size_t>(resp::parse_integer(args[2]).value_or(0));
   const auto keys = std::span(args).subspan(3, count);
-  const lua::Script script{args[1], keys, std::span(args).subspan(3 + keys.size()), txn.resp3()};
+  const lua::Script script{args[1], keys, std::span(args).subspan(3 + keys.size()), txn.resp3(),
+                           txn.settings().level >= agent::kStreamsLevel ? lua::Edition::Revised
+                                                                        : lua::Edition::Original};
   std::optional<agent::SlotRange> slots;
   for (const std::string_view key : keys) include_key(slots, key);
   ScriptHost host(txn, slots.value_or(agent::SlotRange{0, 0}),

@@ -121,6 +121,7 @@ void Transaction::remove(Database database, std::string_view key) {
 bool Transaction::erase(std::string_view key) {
   const auto old = table().find(key);
   const bool existed = old && !has_expired(*old);
+  if (existed && old->type == ValueType::Stream) wake_readers(key);
   if (old && !failed()) remove(database_, key);
   return existed;
 }
@@ -139,6 +140,7 @@ void Transaction::flush() {
   keyspace_.table(database_).move_slots(slots(), old.table);
   undo_.emplace_back(std::move(old));
   remembered_.clear();
+  if (settings_.level >= agent::kStreamsLevel) notify("*");  // consumer groups may be gone
 }
 
 void Transaction::swap_databases(Database one, Database other) {
@@ -272,6 +274,11 @@ void Transaction::notify(std::string notice) {
     return fail(resp::error(
         fmt::format("ERR messages of one request exceed the limit of {} bytes", kNoticeBytesMax)));
   notices_.push_back(std::move(notice));
+}
+
+void Transaction::wake_readers(std::string_view key) {
+  std::string notice = fmt::format("x{}{}", static_cast<char>(database_), key);
+  if (notices_.empty() || notices_.back() != notice) notify(std::move(notice));
 }
 
 void Transaction::charge(std::size_t work) {

@@ -27,6 +27,9 @@ inline constexpr std::size_t kStoredValueBytesMax = std::size_t{1} << 20;
 std::string reply_too_long_error(std::size_t limit);
 std::string value_too_long_error(std::size_t limit);
 
+/// Of a blocking command whose client waits in a gateway.
+enum class Attempt : std::uint8_t { None, First, Repeated };
+
 /// Borrows the keyspace. Views and pointers into the store are valid until the next write, and must
 /// not be passed to one. After a failure commands may carry on: finish() undoes all their writes.
 class Transaction {
@@ -58,6 +61,8 @@ class Transaction {
   /// For a request on a shard whose notices have no order with those of plain PUBLISH.
   void forbid_publishing() { may_publish_ = false; }
   bool may_publish() const { return may_publish_; }
+  Attempt attempt() const { return attempt_; }
+  void set_attempt(Attempt attempt) { attempt_ = attempt; }
   /// For a request that writes one string and cannot fail afterwards.
   void disable_rollback() { can_roll_back_ = false; }
 
@@ -122,6 +127,8 @@ class Transaction {
 
   /// A message for all gateways, sent if the request commits.
   void notify(std::string notice);
+  /// Tells the clients that wait for this stream to read it again.
+  void wake_readers(std::string_view key);
   const std::vector<std::string>& notices() const { return notices_; }
 
   // Limits.
@@ -178,6 +185,7 @@ class Transaction {
   const Settings settings_;
   const std::size_t bytes_before_ = keyspace_.bytes();
   Database database_ = 0;
+  Attempt attempt_ = Attempt::None;
   bool resp3_ = false;
   bool read_only_ = false;
   bool has_time_ = false;

@@ -12,11 +12,12 @@
 
 namespace ovid::agents {
 
-enum class ValueType : std::uint8_t { String, Hash, List, Set, SortedSet };
+enum class ValueType : std::uint8_t { String, Hash, List, Set, SortedSet, Stream };
 
 /// As TYPE replies.
 inline std::string_view type_name(ValueType type) {
-  constexpr std::array<std::string_view, 5> kNames{"string", "hash", "list", "set", "zset"};
+  constexpr std::array<std::string_view, 6> kNames{"string", "hash", "list",
+                                                   "set",    "zset", "stream"};
   return kNames.at(static_cast<std::size_t>(type));
 }
 

@@ -122,6 +122,13 @@ class Level2(StoreCase):
             self.assertEqual(redis("EVALSHA", script, 1, "{log}hash"), "value")
 
 
+class Streams(StoreCase):
+    def test_their_directory_opens_and_their_backup_restores(self):
+        self.check_directories("streams", V0_3.with_name("streams-3"))
+        with unpacked("streams", V0_3.with_name("streams-3")) as (old, entries):
+            self.check_restores([old.directory / "kv.backup"], entries)
+
+
 class NumberedBackup(unittest.TestCase):
     def test_a_backup_of_version_2_restores(self):
         packed = pathlib.Path(__file__).with_name("backup-2") / "kv.backup.xz"

@@ -30,14 +30,14 @@ def unpacked(name, release=V0_2):
 def contents(redis):
     """All keys of a store. A string in database 0 without a deadline is just its value."""
     reads = {"string": ["GET"], "list": ["LRANGE", 0, -1], "set": ["SMEMBERS"], "hash": ["HGETALL"],
-             "zset": ["ZRANGE", 0, -1, "WITHSCORES"]}
+             "zset": ["ZRANGE", 0, -1, "WITHSCORES"], "stream": ["XINFO STREAM", "FULL"]}
     entries = {}
     for database in reversed(range(16)):
         redis("SELECT", database)
         keys = redis("KEYS", "*")
         for key, kind in zip(keys, redis.pipeline([["TYPE", key] for key in keys])):
             verb, *arguments = reads[kind]
-            value, deadline = redis(verb, key, *arguments), redis("EXPIRETIME", key)
+            value, deadline = redis(*verb.split(), key, *arguments), redis("EXPIRETIME", key)
             if kind == "set":
                 value.sort()
             elif kind == "hash":

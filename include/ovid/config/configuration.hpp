@@ -83,11 +83,24 @@ struct Gateway {
   std::string server_key{};                ///< zmq: its own public key; empty: that of each box
   bool has_key_list = false;               ///< zmq: the file has `keys`, if only an empty list
   bool splits_commands = false;            ///< resp: `cross_slot = "split"`
+  // resp; the files are like `password_file`.
+  std::string tls_cert_file{};
+  std::string tls_key_file{};
+  std::string tls_client_ca_file{};
+  std::map<std::string, Endpoint>
+      announce{};  ///< by box: what Sentinel replies name instead of `listen`
 
   /// Only the owners of `keys` are admitted: nobody, if there are none.
   bool requires_keys() const { return has_key_list || !keys.empty(); }
   bool operator==(const Gateway&) const = default;
 };
+
+/// The keys of a gateway that name a file which each host needs.
+inline constexpr std::pair<const char*, std::string Gateway::*> kGatewayFiles[]{
+    {"password_file", &Gateway::password_file},
+    {"tls_cert_file", &Gateway::tls_cert_file},
+    {"tls_key_file", &Gateway::tls_key_file},
+    {"tls_client_ca_file", &Gateway::tls_client_ca_file}};
 
 struct Configuration {
   /// By name, in byte order. A box's place is its node's id, so all boxes count alike.

@@ -27,13 +27,17 @@ std::string unknown_agent(const Layout& layout, const std::string& agent) {
                      fmt::join(names, ", "));
 }
 
-std::string unavailability(const Context& box, GroupId group, const std::string& agent) {
+std::string unavailability(const Context& box, GroupId group, const std::string& agent,
+                           base::Time busy_until) {
   if (box.latest.grid == 0) return "box " + box.settings.box + " has not joined a grid yet";
   if (box.latest.is_restoring(agent)) return agent + " is being restored";
   if (group == 0) return agent + " is unavailable";
   const std::string name = box.latest.group_name(group);
   if (is_lost(box.latest, box.up, group))
     return "a majority of " + name + " has lost its data; see `ovid restore`";
+  if (box.now() < busy_until)
+    return "box " + box.settings.box + " is too busy to serve " + name +
+           " in time; a script or handler may be slow";
   std::string text = "box " + box.settings.box + " cannot reach a majority of " + name;
   if (box.latest.groups.contains(group))
     for (const std::string& blocked : blocked_boxes(box.up, box.latest.groups.at(group).boxes))
@@ -253,7 +257,8 @@ void Router::send(Ticket ticket, Client& client, const Kind& kind) {
       (!leader_of(box_.up, owner.group) ||
        client.fail_fast.is_stuck(owner.moving ? 0 : owner.group, box_.now()))) {
     if (client.calls.size() > 1) client.fail_fast.extend(box_.now());
-    return call.finish({Outcome::NotExecuted, unavailability(box_, owner.group, client.agent)});
+    return call.finish(
+        {Outcome::NotExecuted, unavailability(box_, owner.group, client.agent, busy_until_)});
   }
   // A read behind open writes goes through the log, and a write waits for open reads.
   const bool as_read = call.scope->read_only && !call.needs_log && !client.order.has_writes();
@@ -362,7 +367,7 @@ void Router::expire(Ticket ticket, Client& client, bool is_moving) {
   if (call.timer.is_stuck(now, via ? via->heard_at() : client.progress_at)) {
     if (client.calls.size() > 1) client.fail_fast.extend(now);
     client.fail_fast.mark_stuck(group);
-    why = unavailability(box_, group, client.agent);
+    why = unavailability(box_, group, client.agent, busy_until_);
   } else if (call.timer.is_overdue(now, timeout)) {
     why = client.agent + (via && via->is_executed(call.forwarded()->number)
                               ? " got the request, but did not reply in time"
@@ -375,6 +380,9 @@ void Router::expire(Ticket ticket, Client& client, bool is_moving) {
 }
 
 void Router::tick() {
+  if (const auto last = std::exchange(ticked_at_, box_.now());
+      last && box_.now() > *last + 4 * kTick)
+    busy_until_ = box_.now() + 10 * kTick;
   listeners_.review();
   downloads_.tick();
   for (auto& [group, each] : forwarders_) each.tick();

@@ -33,6 +33,7 @@ class Router final : public Calls {
   void call(base::ClientId client, std::string_view request) override;
   base::ClientId listen(std::string agent, OnNotice on_notice) override;
   void disconnect(base::ClientId client) override;
+  Level level() const override { return box_.latest.level; }
   bool refuses_scripts(const std::string& agent) const override {
     return box_.latest.scripts_off.contains(agent);
   }
@@ -107,6 +108,8 @@ class Router final : public Calls {
   Listeners listeners_{box_};
   std::uint64_t last_client_ = 0;
   Version reviewed_ = 0;
+  std::optional<base::Time> ticked_at_;
+  base::Time busy_until_{};  // after a late tick, the silence of others says nothing about them
   bool closed_ = false;
 };
 

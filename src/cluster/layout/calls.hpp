@@ -10,6 +10,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "core/agent/level.hpp"
 #include "ovid/base/ids.hpp"
 #include "ovid/base/time.hpp"
 
@@ -70,6 +71,8 @@ class Calls {
   virtual void disconnect(base::ClientId client) = 0;
   /// Whether the agent is known to be a store that refuses scripts.
   virtual bool refuses_scripts(const std::string& /*agent*/) const { return false; }
+  /// One that all groups have reached.
+  virtual agent::Level level() const { return agent::kFirstLevel; }
 };
 
 }  // namespace ovid::cluster

@@ -31,9 +31,11 @@ class NoticeLog {
   }
 
   /// Borrows from the log. A listener that is new, or too far behind, skips to the end.
-  Notices read(const Listen& request) const {
+  Notices read(const Listen& request, base::Time now) const {
     Notices reply{request.group, request.id, request.next.value_or(end())};
-    if (reply.first < first_) reply.first = end();
+    if (reply.first < first_ ||
+        (reply.first < end() && notices_[reply.first - first_].added + kAgeMax < now))
+      reply.first = end();
     for (std::size_t i = reply.first - first_, bytes = 0; i < notices_.size() && bytes < kReadBytes;
          ++i)
       bytes += cost_of(reply.texts.emplace_back(notices_[i].text));

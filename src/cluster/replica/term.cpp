@@ -138,7 +138,7 @@ void Term::send_notices() {
   std::erase_if(listening_, [this](const auto& each) {
     const auto& [box, listen] = each;
     if (listen.next >= applier_.notices().end()) return false;
-    box_.post(box, tagged(applier_.notices().read(listen)));
+    box_.post(box, tagged(applier_.notices().read(listen, box_.now())));
     return true;
   });
 }

@@ -180,7 +180,8 @@ class ServiceReader {
       return complaints_.add_unfit(table, key, "a table: [gateways.NAME]");
     const Section section(
         table, key + ".",
-        {"protocol", "to", "listen", "keys", "server_key", "password_file", "cross_slot"},
+        {"protocol", "to", "listen", "keys", "server_key", "password_file", "cross_slot",
+         "announce", "tls_cert_file", "tls_key_file", "tls_client_ca_file"},
         complaints_);
     Gateway& gateway = service_.gateways.emplace_back();
     gateway.name = table.key;
@@ -209,18 +210,45 @@ class ServiceReader {
       else if (!keys.empty())
         gateway.server_key = keys.front();
     }
-    if (const Json* file = section.find("password_file")) {
-      gateway.password_file = file->text;
-      if (gateway.protocol == "zmq")
-        section.reject("password_file", "a zmq gateway has no password", "keys");
-      else if (file->kind != Json::Kind::Text || file->text.empty() ||
-               file->text.find('\0') != std::string::npos)
-        complaints_.add_unfit(*file, key + ".password_file", "a path");
-    }
+    read_files(section, key, gateway);
+    read_announced(section, key, gateway);
     if (section.find("cross_slot") && gateway.protocol == "zmq")
       section.reject("cross_slot", "a zmq gateway does not split requests", "protocol = \"resp\"");
     else if (section.find("cross_slot"))
       gateway.splits_commands = section.choice("cross_slot", {"refuse", "split"}) == "split";
+  }
+
+  void read_files(const Section& section, const std::string& key, Gateway& gateway) {
+    for (const auto& [name, path] : kGatewayFiles) {
+      const Json* const file = section.find(name);
+      if (!file) continue;
+      const bool is_tls = path != &Gateway::password_file;
+      gateway.*path = file->text;
+      if (gateway.protocol == "zmq")
+        section.reject(name, is_tls ? "a zmq gateway has no TLS" : "a zmq gateway has no password",
+                       "keys");
+      else if (file->kind != Json::Kind::Text || file->text.empty() ||
+               file->text.find('\0') != std::string::npos)
+        complaints_.add_unfit(*file, key + "." + name, "a path");
+      else if (is_tls && !(section.find("tls_cert_file") && section.find("tls_key_file")))
+        section.reject(name, "TLS needs a certificate and its key",
+                       "both tls_cert_file and tls_key_file");
+    }
+  }
+
+  void read_announced(const Section& section, const std::string& key, Gateway& gateway) {
+    const Json* const addresses = section.find("announce") ? section.table("announce") : nullptr;
+    if (!addresses) return;
+    if (gateway.protocol == "zmq")
+      return section.reject("announce", "a zmq gateway is no Sentinel", "protocol = \"resp\"");
+    for (const Json& each : addresses->items) {
+      const std::string own_key = fmt::format("{}.announce.{}", key, each.key);
+      if (!gateway.listen.contains(each.key))
+        complaints_.add(each.line, own_key, "the gateway does not listen on this box",
+                        "a box of `listen`");
+      else if (const auto endpoint = read_endpoint(each, own_key, resolve_, complaints_))
+        gateway.announce.emplace(each.key, *endpoint);
+    }
   }
 
   void read_destination(const Section& section, Gateway& gateway) const {

@@ -13,6 +13,8 @@ using Level = std::uint16_t;
 inline constexpr Level kFirstLevel = 1;
 /// From this level on, stored records carry what a salvage needs to read them without the others.
 inline constexpr Level kLabeledLevel = 3;
+/// From here on the store has streams, more Lua libraries, and corrected results of scripts.
+inline constexpr Level kStreamsLevel = 3;
 
 /// A second base class for a built-in agent whose treatment of an input depends on the level. An
 /// agent that is never given one, as under a JSON configuration, stays at kFirstLevel.

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/words.hpp"
+#include "kvs/sha1.hpp"
 
 namespace ovid::gateways {
 namespace {
@@ -29,6 +31,13 @@ void Waiters::wake(std::string_view queue, std::size_t streak) const {
     clients_.at(each->second)->wake(streak);
 }
 
+void Waiters::wake_readers(std::string_view notice) const {
+  const std::string prefix = std::string(notice) + '\0';
+  for (auto each = queues_.lower_bound(prefix);
+       each != queues_.end() && each->first.starts_with(prefix); ++each)
+    wake(each->first);
+}
+
 void Waiters::wake_all() const {
   for (const auto& [queue, waiting] : queues_) wake(queue);
 }
@@ -40,16 +49,28 @@ void Waiters::run_timers(base::Time now) {
 BlockedPop::BlockedPop(Waiters& waiters, std::uint64_t client,
                        const agents::redis::Command& command, const resp::Arguments& args,
                        agents::Database database, base::Time now)
-    : waiters_(waiters), client_(client), arrival_(++waiters.arrivals_) {
+    : waiters_(waiters),
+      client_(client),
+      arrival_(++waiters.arrivals_),
+      writes_(command.has(agents::redis::kWrite)),
+      request_(resp::command(args)) {
   resp::Arguments keys = command.keys_of(args);
   if (command.name == "blmove" || command.name == "brpoplpush") keys.resize(1);
-  const std::string prefix{command.name.starts_with("bz") ? 'z' : 'l', static_cast<char>(database)};
+  std::string prefix{command.name.starts_with("bz") ? 'z' : 'l', static_cast<char>(database)};
+  std::string suffix;
+  std::string timeout(command.name.ends_with("mpop") ? args[1] : args.back());
+  if (command.keys.follow_streams) {
+    const std::size_t group = agents::redis::find_read_option(args, "group");
+    prefix[0] = 'x';
+    suffix = '\0' + (group != 0 ? agents::sha1_hex(args[group + 1]) : std::to_string(client));
+    timeout = std::string(args[agents::redis::find_read_option(args, "block") + 1]) + "e-3";
+  }
   for (const std::string_view key : keys)
-    waiters_.queues_[queues_.emplace_back(prefix + std::string(key))][arrival_] = client;
+    waiters_.queues_[queues_.emplace_back(prefix + std::string(key) + suffix)][arrival_] = client;
+  bytes_ = request_.size();
   for (const std::string& name : queues_) bytes_ += 2 * name.size() + kQueueOverheadBytes;
   ++waiters_.count_;
   // The store answers a malformed timeout with an error, at the first attempt.
-  const std::string timeout(command.name.ends_with("mpop") ? args[1] : args.back());
   const double seconds = std::strtod(timeout.c_str(), nullptr);
   if (seconds > 0 && seconds < kPopSecondsMax)
     deadline_ = now + std::chrono::ceil<base::Duration>(std::chrono::duration<double>(seconds));
@@ -90,7 +111,17 @@ void BlockedPop::begin_attempt() {
   is_due_ = false;
 }
 
+void BlockedPop::replace_ids(std::string_view ids) {
+  resp::Arguments args;
+  std::string_view whole = request_;
+  resp::take_command(whole, args);
+  for (std::size_t i = args.size() - queues_.size(); i < args.size(); ++i)
+    std::tie(args[i], ids) = base::first_word(ids);
+  request_ = resp::command(args);
+}
+
 void BlockedPop::found_nothing() {
+  attempt_ = agents::Attempt::Repeated;
   state_ = State::Waiting;
   failure_.clear();
   if (!is_due_) streak_.reset();

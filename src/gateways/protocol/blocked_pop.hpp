@@ -7,6 +7,9 @@
 // No wake-up is lost: a client is queued before its first attempt; one that is woken during an
 // attempt makes another; and one that leaves before an attempt has found the keys empty wakes the
 // next in each of its queues.
+//
+// A stream has a notice for each addition, and a queue for each consumer group and each other
+// reader.
 
 #include <cstddef>
 #include <cstdint>
@@ -29,6 +32,8 @@ class Waiters {
   explicit Waiters(const RespClients& clients) : clients_(clients) {}
 
   void wake(std::string_view queue, std::size_t streak = 0) const;
+  /// The first in each queue of a stream.
+  void wake_readers(std::string_view notice) const;
   void wake_all() const;
   void run_timers(base::Time now);
   base::Time deadline() const { return timers_.next(); }
@@ -63,7 +68,14 @@ class BlockedPop {
   /// Why the last attempt was not executed; empty if it was.
   const std::string& failure() const { return failure_; }
 
+  /// The command to send.
+  const std::string& request() const { return request_; }
+  agents::Attempt attempt() const { return attempt_; }
+  bool writes() const { return writes_; }
+
   void begin_attempt();
+  /// `ids` are the words of agents::redis::kWaitStatus.
+  void replace_ids(std::string_view ids);
   void found_nothing();
   void retry_later(std::string failure, base::Time now);
 
@@ -75,6 +87,9 @@ class BlockedPop {
   Waiters& waiters_;
   const std::uint64_t client_;
   const std::uint64_t arrival_;
+  const bool writes_;
+  std::string request_;
+  agents::Attempt attempt_ = agents::Attempt::First;
   std::vector<std::string> queues_;
   std::size_t bytes_ = 0;
   base::Time deadline_ = base::kNever;

@@ -53,7 +53,7 @@ std::string ConnectionCommands::hello(const resp::Arguments& args) {
                            ? "NOPROTO unsupported protocol version"
                            : "ERR Protocol version is not an integer or out of range");
   for (std::size_t i = 2; i < args.size(); ++i) {
-    std::string reply(resp::kSyntaxError);
+    std::string reply = resp::error(fmt::format("ERR Syntax error in HELLO option '{}'", args[i]));
     if (is_keyword(args[i], "auth") && i + 2 < args.size()) {
       reply = auth({args[i], args[i + 1], args[i + 2]});
       i += 2;
@@ -80,7 +80,8 @@ std::string ConnectionCommands::client(const resp::Arguments& args) {
   if (is_keyword(args[1], "setinfo") && args.size() == 4) return std::string(resp::kOk);
   if (is_keyword(args[1], "info") && args.size() == 2)
     return resp::bulk(server_.clients.at(id_)->describe());
-  if (!is_keyword(args[1], "list") || args.size() != 2) return resp::subcommand_error(args[1]);
+  if (!is_keyword(args[1], "list") || args.size() != 2)
+    return resp::subcommand_error(args, "id getname setname setinfo info list");
   std::string lines;
   for (const auto& [number, each] : server_.clients) lines += each->describe();
   return resp::bulk(lines);
@@ -108,14 +109,14 @@ std::string ConnectionCommands::script(const resp::Arguments& args) {
   }
   if (is_keyword(args[1], "flush")) {
     if (args.size() > 3 || (args.size() == 3 && !resp::is_one_of(args[2], "sync async")))
-      return std::string(resp::kSyntaxError);
+      return resp::error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     server_.scripts.clear();
     return std::string(resp::kOk);
   }
   // A script ends with its budget, and no command runs meanwhile.
   if (is_keyword(args[1], "kill") && args.size() == 2)
     return resp::error("NOTBUSY No scripts in execution right now.");
-  return resp::subcommand_error(args[1]);
+  return resp::subcommand_error(args, "load exists kill");
 }
 
 }  // namespace ovid::gateways

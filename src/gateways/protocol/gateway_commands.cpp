@@ -30,8 +30,10 @@ constexpr auto kGatewayCommands = std::to_array<GatewayCommand>({
     {"punsubscribe", Verb::Unsubscribe},
     {"quit", Verb::Quit},
     {"reset", Verb::Reset},
+    {"role", Verb::Role},
     {"script", Verb::Script},
     {"select", Verb::Select},
+    {"sentinel", Verb::Sentinel},
     {"subscribe", Verb::Subscribe},
     {"unsubscribe", Verb::Unsubscribe},
     {"unwatch", Verb::Unwatch},
@@ -56,7 +58,7 @@ std::string command_info(std::string_view name, bool resp3) {
     flags.emplace_back(command->has(redis::kWrite) ? "+write\r\n" : "+readonly\r\n");
   if (command->has(redis::kNoScript | redis::kInternal)) flags.emplace_back("+noscript\r\n");
   if (command->has(redis::kBlocking)) flags.emplace_back("+blocking\r\n");
-  if (keys.count_at != 0) flags.emplace_back("+movablekeys\r\n");
+  if (keys.count_at != 0 || keys.follow_streams) flags.emplace_back("+movablekeys\r\n");
   // No ACL categories, tips, key specifications or subcommands.
   return fmt::format("*10\r\n{}:{}\r\n*{}\r\n{}:{}\r\n:{}\r\n:{}\r\n*0\r\n*0\r\n*0\r\n*0\r\n",
                      resp::bulk(command->name), command->arity, flags.size(), fmt::join(flags, ""),
@@ -89,7 +91,7 @@ std::string describe_commands(const resp::Arguments& args, bool resp3) {
   if (args.size() == 2 && is("list")) return resp::command(names);
   if (args.size() > 2 && is("getkeys")) return command_keys({args.begin() + 2, args.end()});
   // After an error for COMMAND DOCS, redis-cli uses its built-in help.
-  if (args.size() > 1 && !is("info")) return resp::subcommand_error(args[1]);
+  if (args.size() > 1 && !is("info")) return resp::subcommand_error(args, "count list getkeys");
   if (args.size() > 2) names.assign(args.begin() + 2, args.end());
   std::string reply = resp::header('*', names.size());
   for (const std::string_view name : names) reply += command_info(name, resp3);

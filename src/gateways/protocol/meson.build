@@ -6,6 +6,7 @@ gateways_protocol_files = files(
   'resp_parser.cpp',
   'resp_server.cpp',
   'resp_session.cpp',
+  'sentinel.cpp',
   'server_info.cpp',
   'split_command.cpp',
   'subscriptions.cpp',

@@ -80,6 +80,10 @@ void RespSession::execute(const GatewayCommand& command, const resp::Arguments& 
       return reply(connection_.client(args));
     case Verb::Script:
       return reply(connection_.script(args));
+    case Verb::Role:
+      return reply("*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n");
+    case Verb::Sentinel:
+      return reply(server_.sentinel.answer(args, connection_.uses_resp3()));
     case Verb::Command:
       return reply(describe_commands(args, connection_.uses_resp3()));
     case Verb::Config:
@@ -180,7 +184,9 @@ void RespSession::submit(const agents::redis::Command* command, std::string_view
   if (refuses_database()) return;
   const bool writes = command->has(redis::kWrite);
   if (transaction_) return enqueue(text, writes);
-  if (command->has(redis::kBlocking)) return begin_pop(*command, args);
+  if (command->has(redis::kBlocking) &&
+      (!command->keys.follow_streams || redis::find_read_option(args, "block") != 0))
+    return begin_pop(*command, args);
   if (!server_.settings.splits_commands || !split(*command, args)) call(text, {.writes = writes});
 }
 
@@ -215,6 +221,11 @@ void RespSession::evaluate(const GatewayCommand& command, const resp::Arguments&
   resp::Arguments expanded = args;
   expanded[0] = command.name.ends_with("_ro") ? "eval_ro" : "eval";
   expanded[1] = *body;
+  std::string reference;
+  if (transaction_ && server_.calls.level() >= agent::kStreamsLevel) {
+    const auto [first, is_new] = transaction_->scripts.emplace(args[1], transaction_->call.queued);
+    if (!is_new) expanded[1] = reference = agents::script_reference(first->second);
+  }
   submit(agents::redis::find_command(expanded[0]), resp::command(expanded), expanded);
 }
 
@@ -300,7 +311,7 @@ void RespSession::continue_pop() {
     last_reply = resp::error("CLUSTERDOWN not executed: the box is shutting down");
   } else {
     pop_->begin_attempt();
-    return call(parser_.text(), {Purpose::Pop, true});
+    return call(pop_->request(), {Purpose::Pop, pop_->writes()});
   }
   pop_.reset();
   pace_ = Pace::Free;
@@ -308,7 +319,9 @@ void RespSession::continue_pop() {
 }
 
 bool RespSession::keeps_waiting(const std::string& reply) {
-  if (reply == resp::kNull || reply == connection_.null_array())
+  const bool has_ids = reply.starts_with(agents::redis::kWaitStatus);
+  if (has_ids) pop_->replace_ids(std::string_view(reply).substr(agents::redis::kWaitStatus.size()));
+  if (has_ids || reply == resp::kNull || reply == connection_.null_array())
     pop_->found_nothing();
   else if (reply.starts_with("-CLUSTERDOWN"))
     pop_->retry_later(reply, server_.now());
@@ -323,8 +336,6 @@ void RespSession::change_subscriptions(const GatewayCommand& command, const resp
     return reply(
         resp::error(fmt::format("ERR name exceeds the limit of {} bytes", kTopicNameBytesMax)));
   if (!run_alone()) return;
-  open_.push_back({Purpose::Registration});
-  server_.subscriptions.await_registration(connection_.id());
   const Topic topic = command.name.starts_with('p') ? Topic::Pattern : Topic::Channel;
   std::set<std::string>& own = topics_[static_cast<std::size_t>(topic)];
   const auto confirm = [&](std::string_view encoded_name) {
@@ -333,13 +344,20 @@ void RespSession::change_subscriptions(const GatewayCommand& command, const resp
   };
   std::vector<std::string> names(args.begin() + 1, args.end());
   if (names.empty()) names.assign(own.begin(), own.end());
+  const bool is_local = std::ranges::all_of(names, Sentinel::is_event);
+  if (is_local) {
+    pace_ = Pace::Free;
+  } else {
+    open_.push_back({command.verb == Verb::Subscribe ? Purpose::Registration : Purpose::Departure});
+    server_.subscriptions.await_registration(connection_.id());
+  }
   if (names.empty()) confirm(connection_.null());
   for (const std::string& name : names) {
     if (command.verb == Verb::Subscribe && own.insert(name).second) {
       server_.subscriptions.add(topic, name, connection_.id());
       topic_bytes_ += 3 * (name.size() + kNameOverheadBytes);
     } else if (command.verb == Verb::Unsubscribe && own.erase(name) > 0) {
-      server_.subscriptions.remove(topic, name, connection_.id());
+      server_.subscriptions.remove(topic, name, connection_.id(), !is_local);
       topic_bytes_ -= 3 * (name.size() + kNameOverheadBytes);
     }
     confirm(resp::bulk(name));

@@ -24,6 +24,11 @@ void RespServer::begin_turn(base::Time now) {
   waiters.run_timers(now);
 }
 
+void RespServer::show_members(Sentinel::View view) {
+  if (const auto message = sentinel.update(std::move(view)))
+    subscriptions.deliver(resp::command({Sentinel::kSwitchChannel, *message}), "+");
+}
+
 base::Time RespServer::deadline() const {
   return std::min(waiters.deadline(), subscriptions.deadline());
 }
@@ -34,9 +39,11 @@ void RespServer::receive(const cluster::Notice& notice) {
     subscriptions.drop_all(notice.kind == cluster::Notice::Kind::Start);
   } else if (agents::redis::is_message_notice(notice.text)) {
     subscriptions.deliver(notice.text);
-  } else if (notice.text == "*") {  // SWAPDB
+  } else if (notice.text == "*") {  // SWAPDB, FLUSHDB
     waiters.wake_all();
-  } else {
+  } else if (notice.text.starts_with('x')) {
+    waiters.wake_readers(notice.text);
+  } else if (!subscriptions.take_marker(notice.text)) {
     waiters.wake(notice.text);
   }
 }

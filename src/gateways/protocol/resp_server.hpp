@@ -10,6 +10,7 @@
 
 #include "cluster/layout/calls.hpp"
 #include "gateways/protocol/blocked_pop.hpp"
+#include "gateways/protocol/sentinel.hpp"
 #include "gateways/protocol/subscriptions.hpp"
 #include "kvs/script_cache.hpp"
 
@@ -43,6 +44,8 @@ class RespServer {
 
   void begin_turn(base::Time now);
   void end_turn() { subscriptions.flush(now_); }
+  /// Call it inside a turn.
+  void show_members(Sentinel::View view);
   /// When the next turn is needed.
   base::Time deadline() const;
   base::Time now() const { return now_; }
@@ -54,6 +57,7 @@ class RespServer {
   RespClients clients;
   Waiters waiters{clients};
   Subscriptions subscriptions;
+  Sentinel sentinel{settings.box, settings.agent};
   agents::ScriptCache scripts;
 
  private:

@@ -97,6 +97,7 @@ void RespSession::sent(std::size_t bytes) {
 
 void RespSession::receive(std::string_view bytes) {
   input_.bytes += bytes;
+  active_at_ = server_.now();
   server_.counters.input_bytes += bytes.size();
   input_ended_ = bytes.empty();
   hung_up_ |= input_ended_;
@@ -198,10 +199,15 @@ void RespSession::run() {
 
 void RespSession::call(std::string_view commands, OpenCall open, const Watched* watched) {
   agents::Envelope envelope{database_, connection_.uses_resp3()};
+  // A store that has streams knows attempts, even if this box has yet to learn its level.
+  if (open.purpose == Purpose::Pop &&
+      (!open.writes || server_.calls.level() >= agent::kStreamsLevel))
+    envelope.attempt = pop_->attempt();
   if (watched)
     for (const auto& [key, token] : watched->tokens)
       envelope.watched.push_back({key.first, key.second, token});
-  if (commands.size() > kRequestBytesMax)  // with the script in place of its hash
+  // With the script in place of its hash. A pop that has outgrown the limit is refused by the box.
+  if (commands.size() > kRequestBytesMax && open.purpose != Purpose::Pop)
     return reply(
         resp::error(fmt::format("ERR request exceeds the limit of {} bytes", kRequestBytesMax)));
   if (open.purpose != Purpose::Reply && open.purpose != Purpose::Part) pace_ = Pace::Exclusive;
@@ -241,6 +247,7 @@ void RespSession::complete(cluster::Result result) {
         database_ = queued_database_;
       break;
     case Purpose::Registration:
+    case Purpose::Departure:
       is_confirmed_ = subscription_count() > 0;
       text.clear();
       break;
@@ -283,8 +290,13 @@ void RespSession::on_timer() {
 
 void RespSession::push(std::size_t count, std::string_view elements) {
   if (dropped_ || unread_bytes() > kSubscriberBacklogBytesMax) return drop(false);
-  reply(connection_.push_header(count));
-  reply(elements);
+  const bool is_leaving = !open_.empty() && open_.front().purpose == Purpose::Departure;
+  const std::string header = connection_.push_header(count);
+  for (const std::string_view part : {std::string_view(header), elements})
+    if (is_leaving)
+      answered() += part;
+    else
+      reply(part);
   on_output_();
 }
 
@@ -300,11 +312,19 @@ void RespSession::drop(bool if_confirmed) {
 
 std::string RespSession::describe() const {
   const char flag = pop_ ? 'b' : transaction_ ? 'x' : subscription_count() > 0 ? 'P' : 'N';
+  const auto seconds_since = [this](base::Time time) {
+    return (server_.now() - time) / std::chrono::seconds(1);
+  };
   return fmt::format(
-      "id={} addr={} name={} flags={} db={} sub={} psub={} multi={} omem={} resp={}\n",
-      connection_.id(), address_, connection_.name(), flag, int{database_}, topics_[0].size(),
-      topics_[1].size(), transaction_ ? static_cast<std::int64_t>(transaction_->call.queued) : -1,
-      unread_bytes(), connection_.uses_resp3() ? 3 : 2);
+      "id={} addr={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub=0 multi={} qbuf={} "
+      "qbuf-free={} argv-mem={} multi-mem={} obl=0 oll=0 omem={} tot-mem={} user=default redir=-1 "
+      "resp={}\n",
+      connection_.id(), address_, connection_.name(), seconds_since(connected_at_),
+      seconds_since(active_at_), flag, int{database_}, topics_[0].size(), topics_[1].size(),
+      transaction_ ? static_cast<std::int64_t>(transaction_->call.queued) : -1,
+      input_.view().size(), input_.bytes.capacity() - input_.bytes.size(), parser_.buffered_bytes(),
+      transaction_ ? transaction_->commands.size() : 0, unread_bytes(), buffered_bytes(),
+      connection_.uses_resp3() ? 3 : 2);
 }
 
 void RespSession::reply(std::string_view encoded) {

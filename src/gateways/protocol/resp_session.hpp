@@ -71,7 +71,16 @@ class RespSession final : private RespClient {
     std::size_t consumed = 0;
   };
   /// What the result of a call is for.
-  enum class Purpose : std::uint8_t { Reply, Part, Pop, Watch, Statistics, Select, Registration };
+  enum class Purpose : std::uint8_t {
+    Reply,
+    Part,
+    Pop,
+    Watch,
+    Statistics,
+    Select,
+    Registration,
+    Departure
+  };
   struct OpenCall {
     Purpose purpose = Purpose::Reply;
     bool writes = false;
@@ -82,6 +91,7 @@ class RespSession final : private RespClient {
     std::string commands{};
     OpenCall call{};
     bool aborted = false;
+    std::map<std::string, std::size_t> scripts{};  // by hash, the first command that has each
   };
   /// Clients resend a whole pipeline after CLUSTERDOWN. So that error, and all replies after it,
   /// wait until it is known whether a later write of the pipeline executes.
@@ -178,6 +188,8 @@ class RespSession final : private RespClient {
   std::array<std::set<std::string>, 2> topics_;  // by Topic
   std::size_t topic_bytes_ = 0;
   bool is_confirmed_ = false;  // it has been told of one of its present subscriptions
+  const base::Time connected_at_ = server_.now();
+  base::Time active_at_ = connected_at_;
   bool unblocked_ = false;
   bool starved_ = true;  // the input has no complete command
   bool input_ended_ = false;

@@ -84,6 +84,7 @@ std::string info_text(const resp::Arguments& args, const RespServer& server,
   field("pubsub_patterns", server.subscriptions.count(Topic::Pattern));
   section("replication", "Replication");
   field("role", "master");  // every gateway accepts writes
+  field("connected_slaves", 0);
   section("cluster", "Cluster");
   field("cluster_enabled", 0);
   if (store) section("keyspace", "Keyspace");
@@ -99,7 +100,8 @@ std::string config_reply(const resp::Arguments& args, const RespServer& server, 
     return resp::error(
         "ERR Ovid does not support CONFIG SET, keyspace notifications or eviction; the store's "
         "settings are in its service file");
-  if (!resp::is_keyword(args[1], "get") || args.size() < 3) return resp::subcommand_error(args[1]);
+  if (!resp::is_keyword(args[1], "get") || args.size() < 3)
+    return resp::subcommand_error(args, "get");
   // The settings with which Redis behaves as the store does.
   std::vector<std::pair<std::string_view, std::string>> settings{
       {"save", ""},

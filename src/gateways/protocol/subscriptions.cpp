@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "gateways/protocol/sentinel.hpp"
 #include "kvs/glob.hpp"
 #include "kvs/redis_commands.hpp"
 
@@ -30,31 +31,57 @@ void Subscriptions::add(Topic topic, const std::string& name, std::uint64_t clie
   changed_.emplace(topic, name);
 }
 
-void Subscriptions::remove(Topic topic, const std::string& name, std::uint64_t client) {
+void Subscriptions::remove(Topic topic, const std::string& name, std::uint64_t client,
+                           bool lingers) {
+  if (lingers) lingering_[static_cast<std::size_t>(topic)][name].insert(client);
   std::set<std::uint64_t>& subscribers = of(topic).at(name);
   subscribers.erase(client);
   if (subscribers.empty()) of(topic).erase(name);
   changed_.emplace(topic, name);
 }
 
-void Subscriptions::deliver(std::string_view notice) {
+void Subscriptions::deliver(std::string_view notice, std::string_view pattern_prefix) {
   resp::Arguments message;
   if (std::string_view rest = notice; !resp::take_command(rest, message)) return;
   resp::take_header(notice, '*');
-  if (const auto found = of(Topic::Channel).find(message[0]); found != of(Topic::Channel).end())
-    push(found->second, 3, resp::bulk("message").append(notice));
-  for (const auto& [pattern, subscribers] : of(Topic::Pattern)) {
-    std::int64_t budget = kPatternBudget;
-    if (agents::glob_matches(pattern, message[0], budget))
-      push(subscribers, 4, (resp::bulk("pmessage") + resp::bulk(pattern)).append(notice));
-    else if (budget <= 0)
-      for (const std::uint64_t client : subscribers) clients_.at(client)->drop(false);
+  for (const auto* all : {&names_, &lingering_}) {
+    const auto& [channels, patterns] = *all;
+    if (const auto found = channels.find(message[0]); found != channels.end())
+      push(found->second, 3, resp::bulk("message").append(notice));
+    for (const auto& [pattern, subscribers] : patterns) {
+      std::int64_t budget = kPatternBudget;
+      if (pattern.starts_with(pattern_prefix) && agents::glob_matches(pattern, message[0], budget))
+        push(subscribers, 4, (resp::bulk("pmessage") + resp::bulk(pattern)).append(notice));
+      else if (budget <= 0)
+        drop(subscribers, false);
+    }
   }
+}
+
+bool Subscriptions::take_marker(std::string_view notice) {
+  if (notice != marker_) return false;
+  marker_.clear();
+  confirm();
+  return true;
+}
+
+void Subscriptions::drop(const std::set<std::uint64_t>& subscribers, bool if_confirmed) {
+  for (const std::uint64_t client : subscribers)
+    if (clients_.contains(client)) clients_.at(client)->drop(if_confirmed);
+}
+
+/// When the marker may never arrive.
+void Subscriptions::drop_lingering() {
+  for (const Names& names : std::exchange(lingering_, {}))
+    for (const auto& [name, subscribers] : names) drop(subscribers, false);
+  marker_.clear();
+  confirm();
 }
 
 void Subscriptions::push(const std::set<std::uint64_t>& to, std::size_t count,
                          const std::string& elements) {
   for (const std::uint64_t client : to) {
+    if (!clients_.contains(client)) continue;  // it has gone while it lingered
     pushed_bytes_ += elements.size();
     if (pushed_bytes_ > kPushedBytesMax)
       clients_.at(client)->drop(false);
@@ -67,11 +94,13 @@ void Subscriptions::drop_all(bool if_confirmed) {
   if (!if_confirmed) is_registered_ = false;  // the store may have been restored
   for (const Names& names : names_)
     for (const auto& [name, subscribers] : names)
-      for (const std::uint64_t client : subscribers) clients_.at(client)->drop(if_confirmed);
+      if (!Sentinel::is_event(name)) drop(subscribers, if_confirmed);
+  drop_lingering();
 }
 
 base::Time Subscriptions::deadline() const {
   if (has_open_call_) return base::kNever;
+  if (!marker_.empty()) return sent_at_ + cluster::Calls::kReplyTimeout;
   if (!changed_.empty() || !awaiting_.empty()) return {};
   return count(Topic::Channel) + count(Topic::Pattern) == 0 ? base::kNever
                                                             : sent_at_ + kRenewalInterval;
@@ -94,6 +123,7 @@ void Subscriptions::flush(base::Time now) {
   namespace redis = agents::redis;
   pushed_bytes_ = 0;
   if (now < deadline()) return;
+  if (!marker_.empty()) return drop_lingering();
   std::string request = agents::encode_envelope({agents::kHiddenDatabase}).append(resp::kMulti);
   if (!std::exchange(is_registered_, true) || now > sent_at_ + 2 * kRenewalInterval)
     for (const Topic topic : kTopics) {
@@ -106,6 +136,12 @@ void Subscriptions::flush(base::Time now) {
   for (const Topic topic : kTopics)
     request += resp::command({"pexpire", redis::registry_key(gateway_, topic), lease});
   if (changed_.empty()) awaiting_call_ = std::exchange(awaiting_, {});
+  if (!lingering_[0].empty() || !lingering_[1].empty()) {  // a new list causes a notice
+    const std::string key = redis::registry_key(
+        gateway_ + " " + std::to_string(now.time_since_epoch().count()), Topic::Channel);
+    request += resp::command({"rpush", key, ""}) + resp::command({"del", key});
+    marker_ = std::string{'l', static_cast<char>(agents::kHiddenDatabase)} + key;
+  }
   sent_at_ = now;
   has_open_call_ = true;
   caller_.call(request.append(resp::kExec));
@@ -113,11 +149,25 @@ void Subscriptions::flush(base::Time now) {
 
 void Subscriptions::complete(const cluster::Result& result) {
   has_open_call_ = false;
-  if (result.outcome != cluster::Outcome::Replied || !result.text.starts_with('*')) {
+  const bool is_failure =
+      result.outcome != cluster::Outcome::Replied || !result.text.starts_with('*');
+  if (is_failure) {
     is_registered_ = false;  // until the next change or renewal
     changed_.clear();
     for (const std::uint64_t client : std::exchange(awaiting_, {}))
       awaiting_call_.push_back(client);
+  }
+  if (is_failure) drop_lingering();
+  confirm();
+}
+
+void Subscriptions::confirm() {
+  if (has_open_call_ || !marker_.empty()) return;
+  const std::set<std::uint64_t> confirmed(awaiting_call_.begin(), awaiting_call_.end());
+  for (Names& names : lingering_) {
+    for (auto& [name, subscribers] : names)
+      std::erase_if(subscribers, [&](std::uint64_t each) { return confirmed.contains(each); });
+    std::erase_if(names, [](const auto& each) { return each.second.empty(); });
   }
   for (const std::uint64_t client : std::exchange(awaiting_call_, {}))
     if (clients_.contains(client)) clients_.at(client)->on_registered();

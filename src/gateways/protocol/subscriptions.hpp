@@ -29,12 +29,18 @@ class Subscriptions {
                 const RespClients& clients);
 
   void add(Topic topic, const std::string& name, std::uint64_t client);
-  void remove(Topic topic, const std::string& name, std::uint64_t client);
+  /// If it `lingers`, the client awaits its registration, and until then still gets the messages
+  /// whose PUBLISH has counted it.
+  void remove(Topic topic, const std::string& name, std::uint64_t client, bool lingers = false);
   /// Calls the client's on_registered() once the store knows of all changes so far.
   void await_registration(std::uint64_t client) { awaiting_.push_back(client); }
   std::size_t count(Topic topic) const { return of(topic).size(); }
 
-  void deliver(std::string_view notice);
+  /// Only patterns that begin with `pattern_prefix` can match.
+  void deliver(std::string_view notice, std::string_view pattern_prefix = {});
+  /// Whether the notice is the one by which the open registration marks its place among the
+  /// messages.
+  bool take_marker(std::string_view notice);
   void drop_all(bool if_confirmed);
   void flush(base::Time now);
   base::Time deadline() const;
@@ -48,9 +54,15 @@ class Subscriptions {
   std::string take_changes();
   void complete(const cluster::Result& result);
 
+  void drop(const std::set<std::uint64_t>& subscribers, bool if_confirmed);
+  void drop_lingering();
+  void confirm();
+
   const std::string gateway_;
   const RespClients& clients_;
   std::array<Names, 2> names_;
+  std::array<Names, 2> lingering_;
+  std::string marker_;            // that has yet to arrive
   std::size_t pushed_bytes_ = 0;  // since flush()
 
   std::set<std::pair<Topic, std::string>> changed_;

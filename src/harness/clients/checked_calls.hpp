@@ -82,6 +82,7 @@ class CheckedCalls final : public cluster::Calls {
     });
   }
 
+  agent::Level level() const override { return calls_.level(); }
   bool refuses_scripts(const std::string& agent) const override {
     return calls_.refuses_scripts(agent);
   }

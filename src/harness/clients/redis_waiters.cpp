@@ -5,8 +5,10 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <sstream>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -20,6 +22,7 @@ namespace {
 constexpr const char* kJobTaken = "Redis job taken by a blocking pop";
 constexpr const char* kMessageReceived = "Redis message received by a subscriber";
 constexpr std::string_view kJobQueue = "w:jobs";
+constexpr std::string_view kEventStream = "w:events";
 
 /// What the waiting clients of one store share. Jobs and messages are numbered as they are sent.
 struct Exchange {
@@ -32,7 +35,8 @@ struct Exchange {
   }
 
   std::int64_t sent = 0;
-  std::set<std::int64_t> pushed;  // acknowledged jobs
+  std::set<std::int64_t> pushed;    // acknowledged jobs
+  std::set<std::int64_t> appended;  // acknowledged entries of the stream
   std::multiset<std::int64_t> taken;
   std::size_t abandoned_pops = 0;                  // whose outcome no consumer knows
   std::map<std::int64_t, std::int64_t> published;  // acknowledged messages: `sent` at that time
@@ -64,6 +68,7 @@ class WaitingClients final : public Client {
     produce();
     for (Connection& consumer : consumers_) consume(consumer);
     subscribe();
+    if (has_streams()) follow_stream();
     server_.end_turn();
   }
 
@@ -74,6 +79,9 @@ class WaitingClients final : public Client {
       return fmt::format("job {} was acknowledged, but no Redis client has got it", *job);
     if (const auto number = first_missing(shared_.sent + 1))
       return fmt::format("a subscriber is still connected, but lacks message {}", *number);
+    for (const std::int64_t entry : shared_.appended)
+      if (entry > shared_.restored_at && !entries_.contains(entry))
+        return fmt::format("a blocked reader of a stream lacks the acknowledged entry {}", entry);
     return std::nullopt;
   }
 
@@ -82,7 +90,9 @@ class WaitingClients final : public Client {
     std::optional<gateways::RespSession> session;
     bool is_busy = false;
   };
-  enum class Request : std::uint8_t { Push, Publish, Length };
+  enum class Request : std::uint8_t { Push, Publish, Append, Length };
+
+  bool has_streams() const { return calls_.level() >= agent::kStreamsLevel; }
 
   void send(Connection& connection, const resp::Arguments& command) {
     if (!connection.session) connection.session.emplace(server_, ++connections_, [] {});
@@ -112,6 +122,7 @@ class WaitingClients final : public Client {
       shared_.pushed.insert({number_ - 1, number_});
     if (request_ == Request::Publish && reply.starts_with(':'))
       shared_.published[number_] = shared_.sent;
+    if (request_ == Request::Append && reply.starts_with('$')) shared_.appended.insert(number_);
     if (request_ == Request::Length && reply == ":0\r\n") shared_.is_drained = true;
     if (producer_.is_busy) return;
     if (run_.world().idle()) {
@@ -125,7 +136,29 @@ class WaitingClients final : public Client {
       number_ = shared_.sent += 2;
       send(producer_,
            {"RPUSH", kJobQueue, std::to_string(shared_.sent - 1), std::to_string(shared_.sent)});
+    } else if (has_streams() && context_.random(4) == 0) {
+      request_ = Request::Append;
+      send(producer_, {"XADD", kEventStream, "*", "n", std::to_string(number_ = ++shared_.sent)});
     }
+  }
+
+  void follow_stream() {
+    if (std::exchange(restore_seen_, shared_.restored_at) != shared_.restored_at) {
+      reader_.session.reset();
+      reader_.is_busy = false;
+      last_id_ = "0";
+      entries_.clear();
+    }
+    std::istringstream reply(receive(reader_));
+    std::vector<std::string> words;  // the key, and then each id, field and value
+    for (std::string word; reply >> word;)
+      if (word.starts_with('$') && reply >> word) words.push_back(word);
+    for (std::size_t i = 1; i + 2 < words.size(); i += 3) {
+      last_id_ = words[i];
+      if (!entries_.insert(std::stoll(words[i + 2])).second)
+        run_.fail(fmt::format("a reader of a stream got entry {} twice", words[i + 2]));
+    }
+    if (!reader_.is_busy) send(reader_, {"XREAD", "BLOCK", "0", "STREAMS", kEventStream, last_id_});
   }
 
   void consume(Connection& consumer) {
@@ -194,6 +227,10 @@ class WaitingClients final : public Client {
   Request request_ = Request::Push;
   std::int64_t number_ = 0;  // of the message or the last job that is being sent
   std::array<Connection, 2> consumers_;
+  Connection reader_;
+  std::string last_id_ = "0";
+  std::set<std::int64_t> entries_;
+  std::int64_t restore_seen_ = 0;
   Connection subscriber_;
   std::optional<std::int64_t> confirmed_at_;
   std::set<std::int64_t> received_;

@@ -1,5 +1,6 @@
 #include "kvs/lua/internals.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <cstring>
@@ -30,6 +31,7 @@ constexpr std::ptrdiff_t kStringLengthOffset = 16;
 constexpr std::size_t kTableBytes = 64;
 constexpr std::ptrdiff_t kNodeCountLog2Offset = 11;
 constexpr std::ptrdiff_t kCurrentFrameOffset = 40;
+constexpr std::ptrdiff_t kHookedInstructionOffset = 48;  // of the one after it
 constexpr std::ptrdiff_t kFrameBytes = 40;  // its base, function, top, next instruction, ...
 constexpr std::ptrdiff_t kNextInstructionOffset = 24;
 
@@ -41,6 +43,11 @@ class TableLayout {
         nodes_(field_at<const char*>(table, 32)),
         array_size_(field_at<std::uint32_t>(table, 56)),
         node_count_(std::size_t{1} << field_at<std::uint8_t>(table, kNodeCountLog2Offset)) {}
+
+  /// Then its pointer to the last free node has passed the first.
+  static bool is_rehashing(const void* table) {
+    return field_at<std::uintptr_t>(table, 40) < field_at<std::uintptr_t>(table, 32);
+  }
 
   std::size_t size() const { return array_size_ + node_count_; }
   bool is_empty(std::size_t slot) const {
@@ -138,7 +145,68 @@ int check_layout_sample(lua_State* state) {
   return 1;
 }
 
+/// What a long chain of tables under this event adds to a lookup.
+std::size_t inheritance_work(lua_State* state, int index, const char* event) {
+  constexpr std::size_t kUsualDepth = 8, kDepthMax = 100;
+  std::size_t depth = 0;
+  lua_pushvalue(state, index);
+  for (; depth < kDepthMax && luaL_getmetafield(state, -1, event) != 0; ++depth)
+    lua_remove(state, -2);
+  lua_pop(state, 1);
+  return depth > kUsualDepth ? 4 * depth : 0;
+}
+
 }  // namespace
+
+std::size_t rehashed_slots(lua_State* state, std::size_t block_size) {
+  constexpr int kRegistersMax = 250;
+  if (block_size % kNodeBytes != 0 || !std::has_single_bit(block_size / kNodeBytes)) return 0;
+  for (int i = std::min(lua_gettop(state), kRegistersMax); i > 0; --i)
+    if (lua_istable(state, i) && TableLayout::is_rehashing(lua_topointer(state, i)))
+      return slot_count(state, i);
+  return 0;
+}
+
+std::size_t lookup_work(lua_State* state, int table, int key) {
+  std::size_t visited = 0;
+  if (lua_istable(state, table))
+    TableLayout(lua_topointer(state, table)).slot_of(state, key, visited);
+  return visited > 8 ? visited : 0;
+}
+
+std::size_t hidden_work(lua_State* state, const Arena& arena) {
+  constexpr std::uint32_t kGet = 6, kSet = 9, kMethod = 11, kAdd = 12, kNegate = 18,
+                          kConcatenate = 21, kLess = 24, kLessOrEqual = 25;
+  const char* const address = field_at<const char*>(state, kHookedInstructionOffset) - 4;
+  if (!arena.contains(address, 4)) return 0;
+  const auto instruction = field_at<std::uint32_t>(address, 0);
+  const std::uint32_t opcode = instruction % 64;
+  // The operands as indexes. That of a constant lies above the stack, and so has no value.
+  const auto operand = [&](int shift, std::uint32_t count) {
+    return std::min(static_cast<int>((instruction >> shift) % count), lua_gettop(state)) + 1;
+  };
+  const int a = operand(6, 256), b = operand(23, 512), c = operand(14, 512);
+  const auto text = [state](int index) {
+    return lua_type(state, index) == LUA_TSTRING
+               ? std::string_view(lua_tostring(state, index), lua_objlen(state, index))
+               : "";
+  };
+  if (opcode == kGet || opcode == kMethod)
+    return lookup_work(state, b, c) + inheritance_work(state, b, "__index");
+  if (opcode == kSet) return lookup_work(state, a, b) + inheritance_work(state, a, "__newindex");
+  if (opcode >= kAdd && opcode <= kNegate)
+    return (text(b).size() + (opcode == kNegate ? 0 : text(c).size())) / 2;
+  if (opcode == kLess || opcode == kLessOrEqual) {  // a call of strcoll for each null byte
+    const std::string_view left = text(b);
+    const auto end = std::ranges::mismatch(left, text(c)).in1;
+    return static_cast<std::size_t>((end - left.begin()) / 64 +
+                                    2 * std::count(left.begin(), end, '\0'));
+  }
+  std::size_t work = 0;
+  for (int i = b; opcode == kConcatenate && i <= c; ++i)
+    work += lua_type(state, i) == LUA_TNUMBER ? 40U : 0U;
+  return work;
+}
 
 bool has_known_layout() {
   Arena arena;  // owns the state

@@ -22,6 +22,13 @@ std::size_t slot_count(lua_State* state, int index);
 std::size_t slots_until_next(lua_State* state);
 /// In a call hook: how many arguments the caller has copied from its own `...`.
 std::size_t forwarded_arguments(lua_State* state);
+/// In the allocator, for a new block: if a table of the running function is being rehashed into it,
+/// that table's slots, all of which Lua has just counted.
+std::size_t rehashed_slots(lua_State* state, std::size_t block_size);
+/// What colliding keys add to a lookup, by the indexes of the table and the key.
+std::size_t lookup_work(lua_State* state, int table, int key);
+/// In a count hook: the work of the next instruction, as far as it is well above the usual.
+std::size_t hidden_work(lua_State* state, const Arena& arena);
 
 inline constexpr std::size_t kStringHeaderBytes = 24;
 /// For a block whose header was zero before Lua got it.

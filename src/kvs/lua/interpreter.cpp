@@ -1,5 +1,7 @@
 #include "kvs/lua/interpreter.hpp"
 
+#include <cfenv>
+#include <clocale>
 #include <utility>
 
 #include <fmt/format.h>
@@ -16,6 +18,7 @@ namespace ovid::lua {
 namespace {
 
 constexpr std::size_t kCallWork = 300;
+constexpr const char* kPreludeName = "=redis";
 
 /// Executes the command on the stack and pushes its reply. False if that is an error.
 bool call_host(lua_State* state) {
@@ -39,6 +42,7 @@ bool call_host(lua_State* state) {
   lua_getfield(state, LUA_REGISTRYINDEX, "resp3");
   const auto reply = meter.host().call(command, lua_toboolean(state, -1) != 0);
   if (!reply) throw Abort{};
+  if (meter.is_revised()) lua_settop(state, 0);  // the arguments may fill the stack
   return push_reply(state, *reply);
 }
 
@@ -101,8 +105,11 @@ int locate_error(lua_State* state) {
     lua_setfield(state, -2, "err");
   }
   lua_Debug frame{};
-  for (int level = 1; frame.currentline <= 0 && lua_getstack(state, level, &frame) != 0; ++level)
-    lua_getinfo(state, "l", &frame);
+  for (int level = 1; frame.currentline <= 0 && lua_getstack(state, level, &frame) != 0; ++level) {
+    lua_getinfo(state, "Sl", &frame);
+    if (Meter::of(state).is_revised() && std::string_view(frame.source) == kPreludeName)
+      frame.currentline = 0;
+  }
   lua_pushinteger(state, frame.currentline);
   lua_setfield(state, LUA_REGISTRYINDEX, "line");
   return 1;
@@ -120,7 +127,15 @@ constexpr luaL_Reg kRedisFunctions[] = {
     {"log", return_nothing},
     {nullptr, nullptr},
 };
+/// There is no debugger, and one user, who may do everything.
+constexpr luaL_Reg kRevisedRedisFunctions[] = {
+    {"acl_check_cmd", return_true},
+    {"breakpoint", [](lua_State* state) { return lua_pushboolean(state, 0), 1; }},
+    {"debug", return_nothing},
+    {nullptr, nullptr},
+};
 
+/// Any change to it moves the objects of Edition::Original, and so changes the order of `pairs`.
 constexpr std::string_view kPrelude = R"lua(
 redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING = 0, 1, 2, 3
 redis.REPL_NONE, redis.REPL_AOF, redis.REPL_REPLICA, redis.REPL_SLAVE, redis.REPL_ALL = 0, 1, 2, 2, 3
@@ -146,29 +161,59 @@ setmetatable(_G, {
 })
 )lua";
 
+/// Gives this thread the C locale and default floating point, whatever an agent's code has set.
+class StandardEnvironment {
+ public:
+  StandardEnvironment() {
+    std::fegetenv(&floating_point_);
+    std::fesetenv(FE_DFL_ENV);
+  }
+  ~StandardEnvironment() {
+    std::fesetenv(&floating_point_);
+    freelocale(uselocale(locale_));
+  }
+  StandardEnvironment(const StandardEnvironment&) = delete;
+
+ private:
+  locale_t locale_ = uselocale(newlocale(LC_ALL_MASK, "C", nullptr));
+  std::fenv_t floating_point_{};
+};
+
 /// A state with its libraries loaded, as each script finds it.
 class Interpreter {
  public:
-  Interpreter() {
+  explicit Interpreter(Edition edition) : edition_(edition) {
+    const StandardEnvironment environment;
     lua_atpanic(state_, [](lua_State*) -> int { throw Abort{kOutOfMemory}; });
     open_libraries(state_);
     luaL_register(state_, "redis", kRedisFunctions);
-    load_source(state_, kPrelude, "=redis");
+    load_source(state_, kPrelude, kPreludeName);
     lua_call(state_, 0, 0);
+    if (edition == Edition::Revised) {
+      luaL_register(state_, nullptr, kRevisedRedisFunctions);
+      revise_libraries(state_);
+    }
     lua_settop(state_, 0);
     lua_gc(state_, LUA_GCCOLLECT, 0);
     Meter::count_instructions(state_);
     arena_.save();
   }
 
+  Edition edition() const { return edition_; }
+
   /// Calls `work` with the state. Nothing of it is left afterwards.
   template <typename Work>
   Outcome use(Host& host, const Work& work) {
     struct Restore {
-      Arena& arena;
-      ~Restore() { arena.restore(); }
-    } const restore{arena_};
-    meter_ = Meter(arena_, host);
+      Interpreter& self;
+      ~Restore() {
+        self.arena_.restore();
+        std::string().swap(self.meter_.buffer());
+      }
+    } const restore{*this};
+    std::optional<StandardEnvironment> environment;
+    if (edition_ == Edition::Revised) environment.emplace();
+    meter_ = Meter(arena_, edition_, &host);
     try {
       std::string reply = work(state_);
       meter_.flush();
@@ -179,14 +224,17 @@ class Interpreter {
   }
 
  private:
+  const Edition edition_;
   Arena arena_;
-  Meter meter_{arena_};
+  Meter meter_{arena_, edition_};
   lua_State* const state_ = lua_newstate(Meter::allocate, &meter_);
 };
 
-Interpreter& interpreter() {
-  thread_local Interpreter instance;  // a cache: it is in the same state before every script
-  return instance;
+/// A cache: it is in the same state before every script.
+Interpreter& interpreter(Edition edition) {
+  thread_local std::optional<Interpreter> instance;
+  if (!instance || instance->edition() != edition) instance.emplace(edition);
+  return *instance;
 }
 
 /// The line "#!lua flags=...", without its end.
@@ -251,7 +299,7 @@ struct NoStore final : Host {
 
 /// Shows what a build of Lua or cjson can change: addresses and the order of keys, the collector,
 /// buffer sizes, limits, optional features, and the wording of errors. Its result and its work are
-/// those of levels 2 and 3. It avoids what depends on the locale or on libm.
+/// those of level 2. It avoids what depends on the locale or on libm.
 constexpr std::string_view kConformanceScript = R"lua(
 local seen = {}
 local function see(...)
@@ -280,15 +328,23 @@ return redis.sha1hex(table.concat(seen, " "))
 )lua";
 constexpr std::string_view kConformingReply = "$40\r\nddef9e7d4d6ebc527ab89937017f3284f6fa1b99\r\n";
 constexpr std::size_t kConformingWork = 301'987;
+/// For what level 3 measures in addition.
+constexpr std::string_view kHiddenWorkScript = R"lua(
+local list, digits = {}, ("1"):rep(200)
+for i = 1, 500 do list[i] = digits + 1 end
+for i = 1, 20 do list[-i], list[1 - i] = true, nil end
+)lua";
+constexpr std::size_t kConformingHiddenWork = 76760;
 
 }  // namespace
 
 std::optional<std::string> nonconformity() try {
   if (!has_known_layout()) return "its objects have an unknown memory layout";
-  Interpreter sample;
+  const StandardEnvironment environment;
+  std::optional<Interpreter> sample(Edition::Original);
   NoStore host;
   const auto run_sample = [&](std::string_view body) {
-    return sample.use(host, [&](lua_State* state) { return execute(state, {body}); });
+    return sample->use(host, [&](lua_State* state) { return execute(state, {body}); });
   };
   if (run_sample(kConformanceScript).reply != kConformingReply)
     return "a test script has a different result";
@@ -296,18 +352,27 @@ std::optional<std::string> nonconformity() try {
     return fmt::format("a test script takes {} units of work instead of {}", host.spent,
                        kConformingWork);
   if (!run_sample("pcall(load)").aborted) return "a script can catch the end of its budget";
+  sample.emplace(Edition::Revised);
+  host.spent = 0;
+  if (run_sample(kHiddenWorkScript); host.spent != kConformingHiddenWork)
+    return fmt::format("a test script takes {} units of work instead of {}", host.spent,
+                       kConformingHiddenWork);
   return std::nullopt;
 } catch (const Abort&) {
   return "its libraries cannot be loaded";
 }
 
 Outcome run(const Script& script, Host& host) {
-  return interpreter().use(host, [&](lua_State* state) { return execute(state, script); });
+  return interpreter(script.edition).use(host, [&](lua_State* state) {
+    return execute(state, script);
+  });
 }
 
 std::optional<std::string> syntax_error(std::string_view body) {
   NoStore host;
-  Outcome outcome = interpreter().use(host, [&](lua_State* state) { return compile(state, body); });
+  Outcome outcome = interpreter(Edition::Revised).use(host, [&](lua_State* state) {
+    return compile(state, body);
+  });
   if (outcome.reply.empty()) return std::nullopt;
   return std::move(outcome.reply);
 }

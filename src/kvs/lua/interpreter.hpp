@@ -25,11 +25,18 @@ class Host {
   virtual std::uint64_t random() = 0;
 };
 
+/// A logged script is replayed with the memory image, charges and mistakes of its first run.
+enum class Edition : std::uint8_t {
+  Original,  ///< level 2
+  Revised,   ///< level 3
+};
+
 struct Script {
   std::string_view body;
   std::span<const std::string_view> keys{};
   std::span<const std::string_view> arguments{};
   bool resp3 = false;  ///< the protocol of the reply
+  Edition edition = Edition::Revised;
 };
 
 struct Outcome {

@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <limits>
 
+#include "kvs/lua/binary_libraries.hpp"
 #include "kvs/lua/internals.hpp"
+#include "kvs/lua/json_size.hpp"
 #include "kvs/lua/meter.hpp"
 #include "kvs/lua/pattern_cost.hpp"
 
@@ -151,6 +153,24 @@ void charge_next(lua_State* state) {
   charge(state, 2 * slots_until_next(state));
 }
 
+void charge_lookup(lua_State* state) {
+  charge(state, lookup_work(state, 1, 2));
+}
+
+/// As in Redis, it turns a table with an error into its text.
+int call_protected(lua_State* state) {
+  luaL_checkany(state, 1);
+  const bool has_failed = lua_pcall(state, lua_gettop(state) - 1, LUA_MULTRET, 0) != 0;
+  if (has_failed && lua_istable(state, 1)) {
+    lua_pushliteral(state, "err");
+    lua_rawget(state, 1);
+    lua_remove(state, lua_type(state, 2) == LUA_TSTRING ? 1 : 2);
+  }
+  lua_pushboolean(state, has_failed ? 0 : 1);
+  lua_insert(state, 1);
+  return lua_gettop(state);
+}
+
 /// Also keeps the count from overflowing in the library.
 void charge_unpack(lua_State* state) {
   const std::size_t count =
@@ -164,6 +184,7 @@ std::size_t charge_json_value(lua_State* state, int depth) {
   const bool is_string = lua_type(state, -1) == LUA_TSTRING;
   std::size_t bytes = 32 + (is_string ? lua_objlen(state, -1) : 0);
   charge(state, (lua_type(state, -1) == LUA_TNUMBER ? 300 : 64) + 2 * bytes);
+  bytes = Meter::of(state).is_revised() ? encoded_json_bytes(state) : 8 * bytes;
   if (!lua_istable(state, -1)) return bytes;
   charge_slots(state, -1);
   if (depth > kJsonDepthMax || lua_checkstack(state, 4) == 0)
@@ -180,9 +201,13 @@ std::size_t charge_json_value(lua_State* state, int depth) {
 /// its memory is checked beforehand, and its work is charged afterwards.
 template <bool kEncodes>
 int call_json(lua_State* state) {
-  const std::size_t bytes = kEncodes ? 8 * (lua_gettop(state) > 0 ? charge_json_value(state, 1) : 0)
+  const std::size_t bytes = kEncodes ? (lua_gettop(state) > 0 ? charge_json_value(state, 1) : 0)
                                      : 64 * string_at(state, 1).size();
-  if (bytes + (std::size_t{1} << 20) > Meter::of(state).available_bytes())
+  const auto fits = [state](std::size_t size) {
+    return size + (std::size_t{1} << 20) <= Meter::of(state).available_bytes();
+  };
+  if (!fits(bytes) && (kEncodes || !Meter::of(state).is_revised() ||
+                       !fits(decoded_json_bytes(string_at(state, 1)))))
     throw Abort{kOutOfMemory};
   charge(state, bytes / 16);
   Meter::of(state).defer();
@@ -244,7 +269,8 @@ int seed_random(lua_State* state) {
 }
 
 /// Stands for what Redis has and Ovid lacks, which a script cannot expect to fail halfway.
-int refuse_unsupported(lua_State* /*state*/) {
+int refuse_unsupported(lua_State* state) {
+  if (Meter::of(state).is_revised()) throw Abort{string_at(state, lua_upvalueindex(1))};
   throw Abort{
       "ERR the script uses bit, struct, cmsgpack, load, string.dump or an option of cjson that "
       "Ovid does not support; it had no effect"};
@@ -310,6 +336,30 @@ constexpr Replacement kReplacements[] = {
     {"table", "remove", call_charged<charge_shift<2>>},
     {"table", "sort", call_charged<charge_sort>},
 };
+constexpr Replacement kRevisedReplacements[] = {
+    {"_G", "newproxy", refuse_unsupported},
+    {"_G", "pcall", call_protected},
+    {"_G", "rawget", call_charged<charge_lookup>},
+    {"_G", "rawset", call_charged<charge_lookup>},
+};
+
+void replace_function(lua_State* state, const Replacement& each) {
+  lua_getglobal(state, each.library);
+  lua_getfield(state, 1, each.name);
+  if (each.function == refuse_unsupported && Meter::of(state).is_revised())
+    lua_pushfstring(state,
+                    "ERR the script calls %s.%s, which Ovid does not support; it had no effect",
+                    each.library, each.name);
+  else if (lua_getupvalue(state, 2, 1) == nullptr)
+    lua_pushnil(state);
+  lua_insert(state, 2);
+  if (each.function != nullptr)
+    lua_pushcclosure(state, each.function, 2);
+  else
+    lua_pushnil(state);
+  lua_setfield(state, 1, each.name);
+  lua_settop(state, 0);
+}
 
 }  // namespace
 
@@ -324,22 +374,23 @@ void open_libraries(lua_State* state) {
   lua_pushboolean(state, 0);
   lua_call(state, 1, 0);
   lua_setglobal(state, "cjson");
-  for (const Replacement& each : kReplacements) {
-    lua_getglobal(state, each.library);
-    lua_getfield(state, 1, each.name);
-    if (lua_getupvalue(state, 2, 1) == nullptr) lua_pushnil(state);
-    lua_insert(state, 2);
-    if (each.function != nullptr)
-      lua_pushcclosure(state, each.function, 2);
-    else
-      lua_pushnil(state);
-    lua_setfield(state, 1, each.name);
-    lua_settop(state, 0);
-  }
+  for (const Replacement& each : kReplacements) replace_function(state, each);
   lua_getglobal(state, "pairs");  // it returns its upvalue, which is the original `next`
   lua_getglobal(state, "next");
   lua_setupvalue(state, 1, 1);
   lua_settop(state, 0);
+}
+
+void revise_libraries(lua_State* state) {
+  lua_getmetatable(state, LUA_GLOBALSINDEX);  // it forbids new names
+  const int protection = luaL_ref(state, LUA_REGISTRYINDEX);
+  lua_pushnil(state);
+  lua_setmetatable(state, LUA_GLOBALSINDEX);
+  for (const auto open : {open_bit, open_struct, open_cmsgpack}) open(state);
+  lua_settop(state, 0);
+  for (const Replacement& each : kRevisedReplacements) replace_function(state, each);
+  lua_rawgeti(state, LUA_REGISTRYINDEX, protection);
+  lua_setmetatable(state, LUA_GLOBALSINDEX);
 }
 
 void charge_slots(lua_State* state, int index) {

@@ -10,6 +10,8 @@
 namespace ovid::lua {
 
 void open_libraries(lua_State* state);
+/// Adds what Edition::Revised has, after the prelude.
+void revise_libraries(lua_State* state);
 
 /// For a traversal of the table at `index`, which also skips the slots of removed keys.
 void charge_slots(lua_State* state, int index);

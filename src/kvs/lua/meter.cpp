@@ -10,6 +10,8 @@ namespace ovid::lua {
 namespace {
 
 constexpr int kHookInterval = 100;
+/// A prime, so that the samples visit every instruction of almost any loop.
+constexpr int kSamplingInterval = 101;
 constexpr std::size_t kInstructionWork = 8;
 constexpr std::size_t kAllocationWork = 50;
 constexpr std::size_t kCallEventWork = 16;
@@ -29,7 +31,10 @@ Meter& Meter::of(lua_State* state) {
 void* Meter::allocate(void* meter, void* block, std::size_t old_size, std::size_t size) {
   Meter& self = *static_cast<Meter*>(meter);
   self.inspect_last_block();
+  if (block == self.running_) self.running_ = nullptr;
   if (size > 0) self.pending_ += kAllocationWork + std::min(size, Arena::kBytes) / 4;
+  if (block == nullptr && self.running_ != nullptr)
+    self.pending_ += rehashed_slots(self.running_, size) / 2;
   if (!self.deferred_) self.charge(0);
   auto* result = static_cast<char*>(self.arena_->resize(block, old_size, size));
   if (result == nullptr && size > 0) throw Abort{kOutOfMemory};
@@ -54,8 +59,10 @@ void Meter::inspect_last_block() {
 void Meter::count_instructions(lua_State* state) {
   const auto hook = [](lua_State* thread, lua_Debug* debug) {
     Meter& self = of(thread);
+    if (self.is_revised()) self.running_ = thread;
     if (debug->event == LUA_HOOKCOUNT) {
       self.inspect_last_block();
+      if (self.is_revised()) self.charge(kHookInterval * hidden_work(thread, *self.arena_));
       self.charge(kHookInterval * (kInstructionWork + self.longest_string_ / 256));
     } else if (debug->event != LUA_HOOKTAILRET) {
       const std::size_t values = static_cast<std::size_t>(lua_gettop(thread)) +
@@ -63,7 +70,8 @@ void Meter::count_instructions(lua_State* state) {
       self.charge(kCallEventWork + kPassedValueWork * values);
     }
   };
-  lua_sethook(state, hook, LUA_MASKCOUNT | LUA_MASKCALL | LUA_MASKRET, kHookInterval);
+  lua_sethook(state, hook, LUA_MASKCOUNT | LUA_MASKCALL | LUA_MASKRET,
+              of(state).is_revised() ? kSamplingInterval : kHookInterval);
 }
 
 void Meter::push_error_text(lua_State* state, std::string_view text) {

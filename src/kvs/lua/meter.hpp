@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include <lua.hpp>
@@ -24,8 +25,8 @@ inline constexpr Abort kOutOfMemory{"OOM the script needs more than 128 MiB; it 
 /// The allocator's user data, so every thread of the state can find it. Borrows the arena and host.
 class Meter {
  public:
-  explicit Meter(Arena& arena) : arena_(&arena) {}
-  Meter(Arena& arena, Host& host) : arena_(&arena), host_(&host) {}
+  Meter(Arena& arena, Edition edition, Host* host = nullptr)
+      : arena_(&arena), edition_(edition), host_(host) {}
 
   static Meter& of(lua_State* state);
   /// A lua_Alloc.
@@ -48,6 +49,9 @@ class Meter {
   std::uint64_t random();
   void seed(std::uint64_t value) { random_ = value; }
 
+  bool is_revised() const { return edition_ == Edition::Revised; }
+  /// For a library function that builds a string, and may leave by longjmp.
+  std::string& buffer() { return buffer_; }
   Host& host() const { return *host_; }
   std::size_t available_bytes() const { return arena_->available(); }
 
@@ -56,7 +60,10 @@ class Meter {
   void inspect_last_block();
 
   Arena* arena_;
-  Host* host_ = nullptr;  // null while the libraries are loaded
+  Edition edition_;
+  Host* host_;                    // null while the libraries are loaded
+  lua_State* running_ = nullptr;  // the thread of the last hook
+  std::string buffer_;
   std::size_t pending_ = 0;
   bool deferred_ = false;
   std::optional<std::uint64_t> random_;

@@ -151,7 +151,24 @@ class ReplyWriter {
     }
   }
 
+  bool write_verbatim() {
+    if (!push_field("verbatim_string", LUA_TTABLE)) return false;
+    const int top = lua_gettop(state_);
+    std::string format;
+    if (push_field("format", LUA_TSTRING))
+      format = (std::string(string_at(state_, -1).substr(0, 3)) + "   ").substr(0, 3) + ":";
+    lua_settop(state_, top);
+    const bool is_complete = !format.empty() && push_field("string", LUA_TSTRING);
+    if (is_complete)
+      output += protocols_.client_resp3
+                    ? "=" + resp::bulk(format.append(string_at(state_, -1))).substr(1)
+                    : resp::bulk(string_at(state_, -1));
+    lua_settop(state_, top - 1);
+    return is_complete;
+  }
+
   void write_table(int depth) {
+    const bool is_revised = Meter::of(state_).is_revised();
     if (push_field("err", LUA_TSTRING)) {
       write_line('-');
     } else if (push_field("ok", LUA_TSTRING)) {
@@ -159,6 +176,11 @@ class ReplyWriter {
     } else if (push_field("double", LUA_TNUMBER)) {
       const std::string text = fmt::format("{:.17g}", lua_tonumber(state_, -1));
       output += protocols_.client_resp3 ? "," + text + "\r\n" : resp::bulk(text);
+    } else if (is_revised && push_field("big_number", LUA_TSTRING)) {
+      const std::string line = resp::error(string_at(state_, -1)).substr(1);
+      output += protocols_.client_resp3 ? "(" + line : resp::bulk(line.substr(0, line.size() - 2));
+    } else if (is_revised && write_verbatim()) {
+      return;
     } else if (push_field("map", LUA_TTABLE)) {
       write_entries(true, depth);
     } else if (push_field("set", LUA_TTABLE)) {

@@ -100,7 +100,7 @@ std::vector<std::string> security_objections(const config::Configuration& servic
       object(fmt::format("gateway {} has client keys, but the boxes use no keys", gateway.name),
              false);
     if (!opted_out && is_exposed(gateway) && !gateway.requires_keys() &&
-        gateway.password_file.empty())
+        gateway.password_file.empty() && gateway.tls_client_ca_file.empty())
       object(fmt::format("gateway {} has a non-loopback address but no {}", gateway.name,
                          gateway.protocol == "resp" ? "password" : "client keys"),
              !keyed);

@@ -27,11 +27,44 @@ std::vector<config::Gateway> applied_gateways(const std::vector<config::Configur
         gateway.listen.merge(earlier->listen);
         gateway.keys.insert(gateway.keys.end(), earlier->keys.begin(), earlier->keys.end());
         gateway.has_key_list |= earlier->has_key_list;
-        if (gateway.password_file.empty()) gateway.password_file = earlier->password_file;
+        gateway.announce.merge(earlier->announce);
+        for (const auto& [key, path] : config::kGatewayFiles)
+          if ((gateway.*path).empty()) gateway.*path = (*earlier).*path;
       }
       *earlier = std::move(gateway);
     }
   return merged;
+}
+
+bool needs_streams_level(const config::Configuration& file) {
+  return std::ranges::any_of(file.gateways, [](const config::Gateway& each) {
+    return !each.tls_cert_file.empty() || !each.announce.empty();
+  });
+}
+
+gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,
+                                       const config::Configuration& file,
+                                       const cluster::Layout& layout, const cluster::Reports& up) {
+  gateways::Sentinel::View view;
+  std::string leader;
+  std::set<std::string> up_names;
+  for (const auto& [number, report] : up) up_names.insert(layout.box_name(number));
+  for (const auto& [group, plan] : layout.groups) {
+    if (plan.agent != gateway.to || !cluster::covers(plan.slots, {0, 1})) continue;
+    if (const auto box = cluster::leader_of(up, group)) leader = layout.box_name(*box);
+    const auto reached =
+        std::ranges::count_if(plan.boxes, [&](auto each) { return up.contains(each); });
+    view.is_connected |= !leader.empty() || 2 * reached > std::ssize(plan.boxes);
+  }
+  for (auto [name, address] : gateway.listen) {
+    if (const config::Box* box = box_named(file, name);
+        box && (address.host == "0.0.0.0" || address.host == "::"))
+      address.host = box->host;
+    if (gateway.announce.contains(name)) address = gateway.announce.at(name);
+    view.members.push_back({name, address.host, std::to_string(address.port),
+                            up_names.contains(name), name == leader});
+  }
+  return view;
 }
 
 LocalGatewaySettings::LocalGatewaySettings(std::string box, const std::filesystem::path& directory,
@@ -63,17 +96,19 @@ std::vector<std::string> LocalGatewaySettings::overlay(std::vector<config::Gatew
                                      config::address_text(own->listen.at(box_))));
     }
     // The same file in a pod, where secrets have no directories.
-    if (own->password_file == flat_file_name(gateway.password_file))
-      gateway.password_file = own->password_file;
+    for (const auto& [key, path] : config::kGatewayFiles)
+      if (own->*path == flat_file_name(gateway.*path)) gateway.*path = own->*path;
     if (!gateway.requires_keys() || trust_keys_) {
       if (!own->server_key.empty()) gateway.server_key = own->server_key;
       gateway.keys.insert(gateway.keys.end(), own->keys.begin(), own->keys.end());
       gateway.has_key_list |= own->has_key_list;
     }
-    if (gateway.password_file.empty() && !own->password_file.empty()) {
-      gateway.password_file = own->password_file;
-      warnings.push_back(fmt::format("gateway {}: only the local file requires the password in {}",
-                                     gateway.name, gateway.password_file));
+    for (const auto& [key, path] : config::kGatewayFiles) {
+      if (!(gateway.*path).empty() || (own->*path).empty()) continue;
+      gateway.*path = own->*path;
+      warnings.push_back(fmt::format(
+          "gateway {}: only the local file requires {} {}", gateway.name,
+          path == &config::Gateway::password_file ? "the password in" : "TLS with", gateway.*path));
     }
   }
   return warnings;

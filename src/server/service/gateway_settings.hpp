@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "cluster/layout/report.hpp"
+#include "gateways/protocol/sentinel.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::app {
@@ -15,6 +17,14 @@ namespace ovid::app {
 /// among the grid's `agents`.
 std::vector<config::Gateway> applied_gateways(const std::vector<config::Configuration>& applied,
                                               const std::set<std::string>& agents);
+
+/// Whether it has keys that the boxes of a lower level may not know.
+bool needs_streams_level(const config::Configuration& file);
+
+/// The leader is that of the first shard. A gateway on all interfaces has the host of its box.
+gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,
+                                       const config::Configuration& file,
+                                       const cluster::Layout& layout, const cluster::Reports& up);
 
 /// What the local file may change. It supplies a password or keys for a gateway that has none. Its
 /// listen address wins, so that a box can move, unless that address was once applied: then the file

@@ -28,6 +28,8 @@
 namespace ovid::app {
 namespace {
 
+/// It causes no turn of its own; those for heartbeats are enough.
+constexpr std::chrono::milliseconds kSentinelRefresh{20};
 constexpr std::chrono::milliseconds kJoiningTick{100};
 constexpr std::chrono::milliseconds kServiceTick{1000};
 /// Sockets discard what they have not sent when they close.
@@ -45,7 +47,8 @@ gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gat
   const auto directory = std::filesystem::absolute(box.file).parent_path();
   const Password password =
       gateway.password_file.empty() ? Password{} : read_password(directory / gateway.password_file);
-  return {password.forms, gateway_key(box.grid, gateway, {box.file, box.key}), password.warning};
+  return {password.forms, gateway_key(box.grid, gateway, {box.file, box.key}), password.warning,
+          gateways::load_tls(gateway, directory)};
 }
 
 bool has_secrets(const BoxOptions& box) try {
@@ -112,9 +115,13 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .box = name_,
                  .secrets = std::bind_front(read_secrets, std::cref(parts.options.box)),
                  .connections_max = net::connections_for_clients(cluster::kBoxesMax)}),
-      operators_(parts.supervisor,
-                 {local_.name, name_, net::now, [this] { return condition(); },
-                  [](const std::string& file) { return !parse_applied({file}).empty(); }}),
+      operators_(parts.supervisor, {local_.name, name_, net::now, [this] { return condition(); },
+                                    [this](const std::string& file) {
+                                      const auto parsed = parse_applied({file});
+                                      return !parsed.empty() && (parts_.supervisor.layout().level >=
+                                                                     agent::kStreamsLevel ||
+                                                                 !needs_streams_level(parsed[0]));
+                                    }}),
       discovery_({local_.name, name_, parts.options.mesh.self.value}, parts.known, parts.supervisor,
                  *this) {
   applied_ = parse_applied(parts_.known.members.files);
@@ -172,6 +179,13 @@ void ServiceBox::flush(base::Time now) {
   if (is_shutting_down_) continue_shutdown(now);
   parts_.readiness.announce();
   if (discovery_.follow_layout()) follow_layout();
+  if (now >= members_due_) {
+    members_due_ = now + kSentinelRefresh;
+    gateways_.show_members([this](const config::Gateway& gateway) {
+      return sentinel_view(gateway, applied_.empty() ? local_ : applied_.back(),
+                           parts_.supervisor.layout(), parts_.supervisor.reports());
+    });
+  }
   if (now < next_tick_) return;
   next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);
   if (std::getenv("WATCHDOG_USEC")) notify_systemd("WATCHDOG=1");

@@ -97,6 +97,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   std::vector<config::Configuration> applied_;  // the files of the known members
   std::set<std::string> agents_;                // of the supervisor's layout
   std::map<base::NodeId, net::Member> peers_;
+  base::Time members_due_{};
   base::Time next_tick_{};
   base::Time trim_due_{};
   base::Time signalled_at_ = base::kNever;

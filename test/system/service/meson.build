@@ -42,10 +42,15 @@ foreach mode : ['calls', 'redis', 'locks', 'hosts', 'rolling', 'changes', 'backu
 endforeach
 
 foreach name : ['json_snapshots', 'redis', 'redis_applications', 'redis_differential',
-    'redis_waiting', 'zmq_gateway']
+    'redis_tls', 'redis_waiting', 'zmq_gateway']
   test('operations ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
     suite: name == 'redis' ? quick_system : 'system')
+endforeach
+foreach suite, cases : {'system': ['Sentinels', 'Libraries.test_redis_py'], 'long': ['Libraries']}
+  test('operations redis_failover ' + suite, python,
+    args: ['-B', files('redis_failover_test.py'), cases],
+    env: {'OVID': ovid.full_path()}, depends: ovid, suite: suite, timeout: 600)
 endforeach
 test('operations redis_differential long', python,
   args: ['-B', files('redis_differential_test.py')],

@@ -8,6 +8,7 @@ import unittest
 import collection_commands
 import redis_sessions
 import script_commands
+import stream_commands
 import string_commands
 from support import LONG, ROOT, has_scripts, isolate, require_programs, require_scripts, wait_until
 from support.configurations import store_service
@@ -27,12 +28,12 @@ def in_script(command, comparable):
             lambda _, reply: comparable(command, reply))
 
 
-def random_requests(seed):
+def random_requests(seed, generators=GENERATORS):
     """Lists of (command, comparable): a single command, or a whole transaction."""
     rng = random.Random(seed)
 
     def draw():
-        generator = rng.choice(GENERATORS)
+        generator = rng.choice(generators)
         return generator.random_command(rng), generator.comparable
 
     def plain(*command):
@@ -112,9 +113,15 @@ class Differential(unittest.TestCase):
             self.assertEqual(*map(raw_reply, clients), command)
 
     def test_random_commands(self):
+        self.compare_random(GENERATORS)
+
+    def test_random_commands_on_streams(self):
+        self.compare_random([stream_commands])
+
+    def compare_random(self, generators):
         for seed in SEEDS:
             clients = self.connect("abc"[seed % 3], 2 + seed % 2)
-            requests = list(random_requests(seed))
+            requests = list(random_requests(seed, generators))
             with self.subTest(seed=seed):
                 for client in clients:
                     client.send(*(command for request in requests for command, _ in request))
@@ -150,7 +157,7 @@ class Differential(unittest.TestCase):
     def test_every_command_succeeds_as_in_redis_in_both_versions(self):
         table = MANUAL.read_text().split("| group | commands |")[1].split("\n\n")[0]
         for version in (2, 3):
-            untested = set(re.findall(r"`(\w+)`", table.lower()))
+            untested = set(re.findall(r"`(\w+)`", table.lower())) - {"sentinel"}  # no server has it
             self.assertIn("get", untested)
             for session in redis_sessions.sessions():
                 if session[0][0] == "eval" and not has_scripts():
@@ -173,6 +180,15 @@ class Differential(unittest.TestCase):
                 for command in commands:
                     self.assertEqual(*(script_commands.comparable(command, raw_reply(client))
                                        for client in clients), command)
+
+    def test_the_binary_libraries_of_scripts(self):
+        require_scripts()
+        rng = random.Random(1)
+        self.compare(self.connect(), [["eval", script_commands.library_call(rng), 0]
+                                      for _ in range(3000)])
+        for version in (2, 3):
+            self.compare(self.connect(version=version),
+                         [["eval", "return " + each, 0] for each in script_commands.LEVEL_3_VALUES])
 
     def test_inline_commands_and_protocol_errors(self):
         for stream in (b"\r\n*0\r\n*-1\r\n  echo\t\"a\\x41\\n\\\"\"\necho 'b\\'\\n'\r\necho ''\n",

@@ -59,7 +59,7 @@ class OneGrid(unittest.TestCase):
                          "[True, 2, None] [b'n']\n")
 
     def test_unsupported_features_are_named(self):
-        for command in ("XADD", "SETBIT", "PFADD", "GEOADD", "FCALL", "SORT", "DUMP", "CLUSTER"):
+        for command in ("SETBIT", "PFADD", "GEOADD", "FCALL", "SORT", "DUMP", "CLUSTER"):
             self.refused("does not support", command, "k", 1)
         self.assertEqual(self.client("DBSIZE"), 0)
 

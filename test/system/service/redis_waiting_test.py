@@ -41,6 +41,59 @@ class OneGrid(unittest.TestCase):
         self.client = self.connect("a")
         self.client("FLUSHALL")
 
+    def test_every_reader_of_a_stream_wakes_but_one_consumer_of_a_group(self):
+        self.client("XADD", "x", "1-1", "f", "old")
+        self.client("XGROUP", "CREATE", "x", "g", "$")
+        readers = [self.connect("a", "XREAD", "BLOCK", 0, "STREAMS", "y", "x", "$", "$")
+                   for _ in range(40)]
+        consumers = [self.connect("a", "XREADGROUP", "GROUP", "g", name, "BLOCK", 0, "STREAMS",
+                                  "x", ">") for name in "cd"]
+        await_blocked(self.client, 42)
+        self.client("SET", "after the first attempts", 1)
+        self.connect("b")("XADD", "x", "2-1", "f", "new")
+        served, = select.select(consumers, [], [], 30)[0]
+        for each in (*readers, served):
+            self.assertEqual(each.receive(), [["x", [["2-1", ["f", "new"]]]]])
+        self.client("XGROUP", "DESTROY", "x", "g")
+        consumers.remove(served)
+        self.assertIn("NOGROUP", str(consumers[0].receive()))
+
+    def test_readers_notice_a_replaced_or_flushed_stream(self):
+        self.client.pipeline([["XADD", "new", 5, "f", "v"], ["XGROUP", "CREATE", "new", "g", "$"],
+                              ["XADD", "x", 1, "f", "v"]])
+        for read, change, reply in (
+                ("XREAD BLOCK 0 STREAMS x 1", "RENAME new x", "5-0"),
+                ("XREADGROUP GROUP g c BLOCK 0 STREAMS x >", "FLUSHALL", "UNBLOCKED")):
+            reader = self.connect("a", *read.split())
+            await_blocked(self.client, 1)
+            self.client("SET", "after the first attempt", 1)
+            self.client(*change.split())
+            self.assertIn(reply, str(reader.receive()))
+
+    def test_a_list_that_is_replaced_at_once_wakes_nobody(self):
+        for command in (["BLPOP", "q", 0], ["BRPOPLPUSH", "q", "r", 0]):
+            waiter = self.connect("a", *command)
+            await_blocked(self.client, 1)
+            self.client.pipeline([["MULTI"], ["RPUSH", "q", 1], ["SET", "q", 2], ["EXEC"]])
+            self.assertFalse(select.select([waiter], [], [], 0.3)[0])
+            self.client.pipeline([["DEL", "q"], ["RPUSH", "q", 3]])
+            self.assertEqual(waiter.receive()[-1], "3")
+
+    def test_a_counted_message_arrives_before_the_reply_to_unsubscribe(self):
+        for box in "abc" * 30:
+            subscriber = self.connect(box)
+            subscriber("SUBSCRIBE", "last")
+            self.assertEqual(self.client("PUBLISH", "last", "word"), 1)
+            self.assertEqual(subscriber("UNSUBSCRIBE"), ["message", "last", "word"])
+            self.assertEqual(subscriber.receive(), ["unsubscribe", "last", 0])
+
+    def test_a_transaction_counts_a_script_once(self):
+        require_scripts()
+        digest = self.client("SCRIPT", "LOAD", "return ARGV[1] --" + "x" * 20_000)
+        calls = [["EVALSHA", digest, 0, i] for i in range(100)]
+        self.assertEqual(self.client.pipeline([["MULTI"], *calls, ["EXEC"]])[-1],
+                         [str(i) for i in range(100)])
+
     def connect(self, box, *command):
         client = self.enterContext(self.service.redis(box))
         if command:

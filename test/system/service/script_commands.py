@@ -11,7 +11,10 @@ VALUES = ["nil", "true", "false", "-7.9", "2^53", "'a\\0b'", "{}", "KEYS", "ARGV
           "redis.pcall('nosuch')", "redis.pcall('get')", "redis.pcall('get', {})",
           "redis.pcall('multi')", "redis.call('get', KEYS[1])", "redis.call('incrby', KEYS[1], 2)",
           "redis.pcall('hgetall', 'script:none')", "redis.pcall('zscore', 'script:none', 1)",
-          "select(2, ('a b'):gsub('%a', '%0%0'))", "table.concat(ARGV, ',')", "("]
+          "select(2, ('a b'):gsub('%a', '%0%0'))", "table.concat(ARGV, ',')", "(",
+          "{pcall(redis.call, 'incrby', KEYS[1], 'x')}", "{pcall(math.max, 1, 2)}"]
+LEVEL_3_VALUES = ["{big_number = '123'}", "{verbatim_string = {format = 'txt', string = 'hi'}}",
+                  "{verbatim_string = {}}", "redis.acl_check_cmd('get', 'k')", "redis.breakpoint()"]
 SCRIPTS = [f"{prefix}return {value}" for prefix in ("", "redis.setresp(3) ") for value in VALUES]
 
 
@@ -26,6 +29,34 @@ def random_command(rng: random.Random) -> list[Any]:
     name = rng.choice(["eval", "eval_ro", "evalsha", "evalsha_ro"])
     count = rng.choices([1, 0, 3, -1, "x"], [20, 2, 1, 1, 1])[0]
     return [name, digest if "sha" in name else script, count, "script:key", "argument"]
+
+
+def library_call(rng: random.Random) -> str:
+    """A script that uses bit, struct or cmsgpack, and packs the results."""
+    def number():
+        return (f"{rng.choice(['', '-'])}2^{rng.choice([0, 2, 5, 7, 8, 15, 16, 31, 32, 50])}"
+                f"{rng.choice(['', '', '-1', '+1', '+0.5', '+0.1'])}")
+
+    def value(depth=2):
+        return rng.choice([number(), number(), "true", "false", "nil", "{}", "1/0",
+                           f"('x'):rep({rng.choice([0, 31, 32, 256, 65536])})",
+                           "{('x'):rep(20):byte(1, -1)}"]
+                          + [f"{{{key}{value(depth - 1)}}}" for key in ("", "1, ", "a=", "[2]=")
+                             if depth])
+
+    operation = rng.choice("tobit bnot band bor bxor lshift rshift arshift rol ror bswap".split())
+    layout = repr("".join(rng.choices("< > ! !4 b B h H l L T i I3 i16 x f d s c2 Bc0".split(),
+                                      k=rng.randrange(5))))
+    packed = f"struct.pack({layout}, {number()}, {number()}, {number()}, {number()})"
+    noise = f"string.char({', '.join(str(rng.randrange(256)) for _ in range(5))})"
+    message = f"cmsgpack.pack({value()}, {value()})"
+    call = rng.choice([
+        f"bit.{operation}({number()}, {number()})", f"bit.tohex({number()}, {rng.randint(-9, 9)})",
+        packed, f"struct.unpack({layout}, {packed})", f"struct.size({layout})",
+        f"struct.unpack({layout}, {noise}, {rng.randrange(8)})", message,
+        f"cmsgpack.unpack({message})", f"cmsgpack.unpack_one({noise}, {rng.randrange(7)})",
+        f"cmsgpack.unpack_limit({message}, {rng.randrange(3)})"])
+    return f"return cmsgpack.pack(pcall(function() return {call} end))"
 
 
 def comparable(command: list[Any], reply: Any) -> Any:

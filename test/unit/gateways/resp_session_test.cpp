@@ -56,7 +56,7 @@ class RespSessionTest : public testing::Test {
 };
 
 TEST_F(RespSessionTest, AnUnsupportedCommandOrUnknownScriptAbortsTheWholeTransaction) {
-  EXPECT_EQ(after_sending("MULTI\nDEL old\nXADD s * a b\nEXEC\n"), "+OK +QUEUED -ERR -EXECABORT");
+  EXPECT_EQ(after_sending("MULTI\nDEL old\nSETBIT s 1 1\nEXEC\n"), "+OK +QUEUED -ERR -EXECABORT");
   EXPECT_EQ(after_sending("MULTI\nDEL old\nEVALSHA 00 0\nEXEC\n"),
             "+OK +QUEUED -NOSCRIPT -EXECABORT");
   EXPECT_TRUE(calls_.open.empty());

@@ -2,6 +2,7 @@
 
 #include "kvs/script.hpp"
 
+#include <cfenv>
 #include <cstdint>
 #include <string>
 #include <thread>
@@ -74,6 +75,59 @@ TEST_F(ScriptTest, WhatOnlyRedisSupportsFailsTheScriptWithoutEffect) {
     EXPECT_TRUE(reply.ends_with("it had no effect\r\n")) << use << ": " << reply;
     EXPECT_EQ(run({"exists", "k"}), ":0\r\n") << use;
   }
+}
+
+TEST_F(ScriptTest, Level3NamesWhatIsMissingAndTheLineOfTheUser) {
+  settings.level = 3;
+  EXPECT_TRUE(eval("cjson.new()").starts_with("-ERR the script calls cjson.new,"));
+  for (const char* mistake : {"\nreturn misspelt", "\nundeclared = 1", "\npcall()"})
+    EXPECT_TRUE(eval(mistake).ends_with("@user_script:2.\r\n")) << mistake;
+}
+
+TEST_F(ScriptTest, Level2KeepsTheErrorTextsThatAScriptCanStore) {
+  EXPECT_EQ(eval("return redis.pcall('pubsub', 'x').err"),
+            resp::bulk("ERR unknown subcommand or wrong number of arguments for 'x'"));
+}
+
+TEST_F(ScriptTest, Level3LimitsOnlyWhatIsUsed) {
+  settings.level = 3;
+  EXPECT_EQ(
+      eval("local t = {} for i = 1, 7995 do t[i] = i end return #redis.call('mget', unpack(t))"),
+      ":7995\r\n");
+  EXPECT_EQ(eval("local t, s = {}, ('x'):rep(999) for i = 1, 20000 do t[i] = {s} end return "
+                 "#cjson.encode(t)"),
+            ":20080001\r\n");
+  EXPECT_EQ(eval("return #cjson.decode('[' .. ('{\"name\":\"of a record\"},'):rep(1e5) .. '1]')"),
+            ":100001\r\n");
+  EXPECT_TRUE(eval("cjson.decode('[' .. ('[[[[1]]]],'):rep(5e5) .. '1]')").starts_with("-OOM"));
+}
+
+TEST_F(ScriptTest, Level3ChargesTheWorkInsideAnInstruction) {
+  settings.level = 3;
+  const std::string list = "local t = {} for i = 1, 1e4 do t[i] = i end ";
+  const std::string colliding =
+      "local t, k = {}, 1023 for i = 1, 1000 do t[2^52 + i * k] = 1 end k = 2^52 ";
+  for (const auto& [setup, work] : std::vector<std::pair<std::string, std::string>>{
+           {list, "t[-i], t[1 - i] = 1, nil"},
+           {list, "rawset(t, -i, 1) rawset(t, 1 - i, nil)"},
+           {colliding, "local v = t[k]"},
+           {"local s = ('1'):rep(2000) ", "local n = s + 1"},
+           {"local s = ('\\0'):rep(500) ", "local less = s < s"},
+           {"local t = {} for i = 1, 95 do t = setmetatable({}, {__index = t}) end ",
+            "local a, b = t.a, t.b"},
+       })
+    EXPECT_GT(work_of(setup + "for i = 1, 1000 do " + work + " end") - work_of(setup), 600'000)
+        << work;
+  EXPECT_LT(work_of(list + "for i = 1, 1000 do t[i] = {} t[i].a = 1 end") - work_of(list), 600'000);
+}
+
+TEST_F(ScriptTest, Level3IgnoresTheRoundingModeOfTheProcess) {
+  settings.level = 3;
+  const std::string script = "return struct.pack('d', 1 / 3)", usual = eval(script);
+  std::fesetround(FE_UPWARD);
+  EXPECT_EQ(eval(script), usual);
+  EXPECT_EQ(std::fegetround(), FE_UPWARD);
+  std::fesetround(FE_TONEAREST);
 }
 
 TEST_F(ScriptTest, HasNoFilesProcessesOrBytecode) {

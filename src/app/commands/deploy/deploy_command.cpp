@@ -28,27 +28,26 @@ namespace {
 
 using Warnings = std::set<std::string>;
 
-/// On a host, the password keeps its relative path, which `ovid apply` will send to the boxes
-/// again.
-void add_password(DeployedFiles& secrets, const config::Gateway& gateway, const std::string& file,
-                  Warnings& warnings) {
-  const auto path = std::filesystem::path(gateway.password_file).lexically_normal();
-  if (path.is_absolute() || gateway.password_file.find("..") != std::string::npos)
-    throw base::CannotStart(fmt::format(
-        "cannot deploy password_file {} of gateway {}; move or link the password into the "
-        "directory of {}, and set password_file to its relative path, without \"..\"",
-        gateway.password_file, gateway.name, file));
+/// On a host, the file keeps its relative path, which `ovid apply` will send to the boxes again.
+void add_secret(DeployedFiles& secrets, const config::Gateway& gateway, std::string_view key,
+                const std::string& given, const std::string& file, Warnings& warnings) {
+  const bool is_password = key == "password_file";
+  const auto path = std::filesystem::path(given).lexically_normal();
+  if (path.is_absolute() || given.find("..") != std::string::npos)
+    throw base::CannotStart(
+        fmt::format("cannot deploy {0} {1} of gateway {2}; move or link the {3} into the directory "
+                    "of {4}, and set {0} to its relative path, without \"..\"",
+                    key, given, gateway.name, is_password ? "password" : "file", file));
   if (*path.begin() == "environment" || *path.begin() == "service.toml")
-    throw base::CannotStart(fmt::format(
-        "cannot deploy password_file {} of gateway {}: the name is reserved; rename the file",
-        gateway.password_file, gateway.name));
+    throw base::CannotStart(
+        fmt::format("cannot deploy {} {} of gateway {}: the name is reserved; rename the file", key,
+                    given, gateway.name));
   const std::string source = std::filesystem::path(file).parent_path() / path;
-  std::string password;
-  if (const std::string error = read_file(source, password, 1 << 20); !error.empty())
+  std::string& contents = secrets[path] = {};
+  if (const std::string error = read_file(source, contents, 1 << 20); !error.empty())
     throw base::CannotStart(fmt::format("cannot read {}: {}", source, error));
-  const std::string warning = parse_password(password, source).warning;
+  const std::string warning = is_password ? parse_password(contents, source).warning : "";
   if (!warning.empty()) warnings.insert(warning);
-  secrets[path] = password;
 }
 
 std::optional<Exporter> exporter_of(const config::Configuration& service,
@@ -79,8 +78,9 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
     for (const config::Gateway& gateway : service.gateways) {
       if (!gateway.listen.contains(box.name)) continue;
       add_key(gateway_stem(".", gateway.name), gateway_key(service, gateway, location));
-      if (!gateway.password_file.empty())
-        add_password(secrets.passwords, gateway, options.file, warnings);
+      for (const auto& [key, path] : config::kGatewayFiles)
+        if (!(gateway.*path).empty())
+          add_secret(secrets.passwords, gateway, key, gateway.*path, options.file, warnings);
     }
   }
   deployment.exporter = exporter_of(service, location);

@@ -342,9 +342,9 @@ std::string with_pod_addresses(const config::Configuration& service) {
             box.name, fmt::format("0.0.0.0:{}", endpoint->port));
       }
   for (const config::Gateway& gateway : service.gateways)
-    if (!gateway.password_file.empty())
-      file["gateways"][gateway.name]["password_file"].ref<std::string>() =
-          flat_file_name(gateway.password_file);
+    for (const auto& [key, path] : config::kGatewayFiles)
+      if (!(gateway.*path).empty())
+        file["gateways"][gateway.name][key].ref<std::string>() = flat_file_name(gateway.*path);
   std::ostringstream text;
   text << toml::toml_formatter(file, toml::format_flags::none) << '\n';  // printable ASCII
   return text.str();

@@ -22,7 +22,8 @@ void compare_keys(const std::string& owner, const std::vector<std::string>& from
 }
 
 bool is_open(const config::Gateway& gateway) {
-  return !gateway.listen.empty() && !gateway.requires_keys() && gateway.password_file.empty();
+  return !gateway.listen.empty() && !gateway.requires_keys() && gateway.password_file.empty() &&
+         gateway.tls_client_ca_file.empty();
 }
 
 void compare_gateways(const config::Gateway& from, const config::Gateway& to,
@@ -45,6 +46,15 @@ void compare_gateways(const config::Gateway& from, const config::Gateway& to,
     steps.push_back(owner + (to.password_file.empty()
                                  ? ": stop requiring a password"
                                  : ": require the password in " + to.password_file));
+  if (from.tls_cert_file != to.tls_cert_file || from.tls_key_file != to.tls_key_file)
+    steps.push_back(owner + (to.tls_cert_file.empty() ? ": stop using TLS"
+                                                      : ": require TLS, with " + to.tls_cert_file +
+                                                            " and " + to.tls_key_file));
+  if (from.tls_client_ca_file != to.tls_client_ca_file)
+    steps.push_back(owner + (to.tls_client_ca_file.empty()
+                                 ? ": stop requiring client certificates"
+                                 : ": require client certificates from " + to.tls_client_ca_file));
+  if (from.announce != to.announce) steps.push_back(owner + ": announce other addresses");
   if (from.splits_commands != to.splits_commands)
     steps.push_back(owner + (to.splits_commands ? ": split" : ": stop splitting") +
                     " commands on several slots");

@@ -103,7 +103,7 @@ bool passes(const Transactions& all, Model model) {
 
 TEST(Anomalies, AgreeWithBruteForceOnListsAndAreNeverFalseOnRegisters) {
   std::map<Model, int> valid;
-  for (std::uint64_t seed = 0; seed < 3000; ++seed)
+  for (std::uint64_t seed = 0; seed < 4000; ++seed)
     for (const auto write : {Access::Kind::Append, Access::Kind::Write}) {
       ASSERT_TRUE(passes(random_transactions(seed, write, true), Model::ReadCommitted)) << seed;
       const Transactions all = random_transactions(seed, write, false);
@@ -116,7 +116,7 @@ TEST(Anomalies, AgreeWithBruteForceOnListsAndAreNeverFalseOnRegisters) {
             << "seed " << seed << ", model " << static_cast<int>(model);
       }
     }
-  EXPECT_LT(valid[Model::SnapshotIsolation], 5500);
+  EXPECT_GT(8000 - valid[Model::SnapshotIsolation], 500);
   EXPECT_GT(valid[Model::SnapshotIsolation], valid[Model::Serializable]);
   EXPECT_GT(valid[Model::Serializable], valid[Model::StrictSerializable]);
   EXPECT_GT(valid[Model::StrictSerializable], 500);

@@ -1,0 +1,73 @@
+"""TLS for Redis clients, with real boxes."""
+import socket
+import ssl
+import subprocess
+import unittest
+
+from support import OVID, TIMEOUT, isolate, require_programs, skip
+from support.configurations import store_service
+from support.resp import Redis
+from support.service import Service
+from support.service_case import ServiceCase, apply
+
+ADDRESS = "127.0.0.1", 6381
+
+
+def with_tls(name, **gateway):
+    settings = store_service("a")
+    settings["gateways"]["redis"].update({"tls_cert_file": name + ".crt",
+                                          "tls_key_file": name + ".key", **gateway})
+    return settings
+
+
+class Tls(ServiceCase):
+    def setUp(self):
+        self.service = self.enterContext(Service(with_tls("old")))
+        self.files = self.service.directory
+        for name in ("old", "new", "client"):
+            subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+                           f"-subj /CN={name} -addext subjectAltName=IP:127.0.0.1 "
+                           f"-keyout {name}.key -out {name}.crt".split(),
+                           cwd=self.files, check=True, capture_output=True)
+        self.service.start_all()
+
+    def connect(self, trusted, own=None):
+        context = ssl.create_default_context(cafile=self.files / f"{trusted}.crt")
+        if own:
+            context.load_cert_chain(self.files / f"{own}.crt", self.files / f"{own}.key")
+        client = self.enterContext(Redis(*ADDRESS))
+        client.socket = context.wrap_socket(client.socket, server_hostname=ADDRESS[0])
+        client.replies = client.socket.makefile("rb")
+        client("PING")
+        return client
+
+    def test_large_pipelines_pass_while_a_handshake_stalls(self):
+        stalled = self.enterContext(socket.create_connection(ADDRESS, TIMEOUT + 10))
+        stalled.sendall(b"\x16\x03\x01\x02\x00\x01")
+        client, value = self.connect("old"), "v" * 1_000_000
+        self.assertTrue(client.pipeline([["SET", "k", value], ["GET", "k"]] * 12 + [["QUIT"]])
+                        == ["OK", value] * 12 + ["OK"])
+        self.assertEqual(stalled.recv(1), b"")
+
+    def test_plain_text_is_not_executed(self):
+        with socket.create_connection(ADDRESS, TIMEOUT) as plain:
+            plain.sendall(b"SET k 1\r\n")
+            self.assertNotIn(b"+OK", plain.recv(999))
+        self.assertIsNone(self.connect("old")("GET", "k"))
+
+    def test_apply_replaces_the_certificate_and_requires_one_of_clients(self):
+        self.service.configure(with_tls("new", tls_key_file="old.key"))
+        self.assert_fails(self.service, "old.key", "apply", "--yes")
+        self.connect("old")
+        apply(self.service, with_tls("new", tls_client_ca_file="client.crt"))
+        for trusted, own in (("old", "client"), ("new", None), ("new", "old")):
+            self.assertRaises(OSError, self.connect, trusted, own)
+        self.assertEqual(self.connect("new", "client")("SET", "k", 1), "OK")
+
+
+if __name__ == "__main__":
+    require_programs("openssl")
+    if b"tls yes" not in b" ".join(subprocess.check_output([OVID, "features"]).split()):
+        skip("this build has no TLS")
+    isolate()
+    unittest.main()

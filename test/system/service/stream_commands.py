@@ -1,0 +1,42 @@
+"""Random commands on streams, and what of their replies two servers must agree on."""
+IDS = [f"{ms}-{number}" for ms in range(1, 9) for number in range(2)] + ["0", "3", "9"]
+WORDS = {"k": ["x1", "x2"], "i": IDS, "a": IDS + [f"{ms}-*" for ms in range(9)] * 2,
+         "r": IDS + ["-", "+", "(3", "(2-1"], "g": ["g1", "g2"], "c": ["ann", "bob"],
+         "n": "0 1 2 3 50".split(), "d": ["$", "0", "0", "3-1"], "p": [">", ">", ">", "0", "3"],
+         "t": ["0", "0", "999999"]}
+ODD = ["", "x", "-1", "0", "1-x", "string", "l1", "$", ">", "+", "(",
+       "18446744073709551616", "18446744073709551615-18446744073709551615"]
+# A single letter stands for one of WORDS, and brackets enclose an option.
+FORMS = """
+xadd k a f v; xadd k a f v [e w]; xadd k a f v; xadd k nomkstream maxlen = n a f v; del k k;
+xadd k minid i a f v; xdel k i [i]; xlen k; xrange k r + [count n]; xrange k r r; type k;
+xrevrange k + r [count n]; xread streams k d; xread count n streams k k d i; xtrim k maxlen n;
+xtrim k minid = i; xsetid k i [entriesadded 50] [maxdeletedid i]; copy k k replace;
+xgroup create k g d mkstream; xgroup create k g d [mkstream] [entriesread n]; xgroup destroy k g;
+xgroup create k g 0 mkstream; xgroup setid k g d [entriesread n]; xgroup createconsumer k g c;
+xgroup delconsumer k g c; xreadgroup group g c streams k p; xreadgroup group g c streams k >;
+xreadgroup group g c count n streams k k p p; xreadgroup group g c noack streams k p; xack k g i i;
+xpending k g; xpending k g r + n [c]; xpending k g idle t - + 9; xinfo groups k; xinfo stream k;
+xclaim k g c t i i i [retrycount n] [force] [justid] [lastid i]; xinfo consumers k g;
+xautoclaim k g c t r [count n] [justid]; xinfo stream k full [count n]
+""".split(";")
+
+
+def random_command(rng):
+    required, *options = rng.choice(FORMS).split("[")
+    form = required + " ".join(each.replace("]", "") for each in options if rng.random() < 0.5)
+    command = [rng.choice(WORDS.get(word, [word])) for word in form.split()]
+    if rng.random() < 0.1 and command[0].startswith("x"):
+        at = rng.randrange(1, len(command))
+        command[at:at + 1] = rng.choice([[], *([word] for word in ODD)])
+    return command
+
+
+def comparable(command, reply):
+    """Removes times, and the shape of Redis' radix tree."""
+    if not isinstance(reply, list):
+        return "time" if reply[:1] == b":" and len(reply) == 16 else reply
+    if command[0] == "xpending" and len(command) > 3:
+        return [each[:3] + each[4:] for each in reply[1:]]
+    return [comparable(command, each) for before, each in zip([b"", *reply], reply)
+            if b"radix" not in before and b"idle" not in before]
