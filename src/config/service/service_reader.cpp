@@ -241,12 +241,15 @@ class ServiceReader {
     if (!addresses) return;
     if (gateway.protocol == "zmq")
       return section.reject("announce", "a zmq gateway is no Sentinel", "protocol = \"resp\"");
+    const Resolve as_written = [this](const std::string& host) {  // a certificate has to match it
+      return resolve_(host) ? std::optional(host) : std::nullopt;
+    };
     for (const Json& each : addresses->items) {
       const std::string own_key = fmt::format("{}.announce.{}", key, each.key);
       if (!gateway.listen.contains(each.key))
         complaints_.add(each.line, own_key, "the gateway does not listen on this box",
                         "a box of `listen`");
-      else if (const auto endpoint = read_endpoint(each, own_key, resolve_, complaints_))
+      else if (const auto endpoint = read_endpoint(each, own_key, as_written, complaints_))
         gateway.announce.emplace(each.key, *endpoint);
     }
   }

@@ -303,6 +303,9 @@ void RespSession::continue_pop() {
     held_bytes_ = 0;
     last_reply =
         resp::error(fmt::format("TIMEOUT outcome unknown: {}", kClientGone)) + attempt.followed_by;
+  } else if (hung_up_ && !pop_->wants_attempt() && pop_->failure().empty()) {
+    last_reply =
+        connection_.null_array();  // ioredis disconnects this way, and would report an error
   } else if (hung_up_) {
     last_reply = resp::error(fmt::format("NOTEXECUTED {}", kClientGone));
   } else if (pop_->has_timed_out()) {

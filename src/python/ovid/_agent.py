@@ -194,7 +194,7 @@ class Agent:
             else:
                 effects.append((_step.SEND, data, number))
 
-    def __routes_to(self, route: str | int | Iterable[str | int]) -> list[int]:
+    def __routes_to(self, route: Any) -> list[int]:
         directory, routes, numbers = self._ovid.directory, type(self).routes, []
         if isinstance(route, (int, str)) or not hasattr(route, "__iter__"):
             route = [route]

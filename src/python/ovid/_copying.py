@@ -32,7 +32,7 @@ def copier(value: Any, always: bool = False) -> Callable[[], Any] | None:
 
     With `always`, a tuple or a frozen dataclass is copied too, though not those within it.
     """
-    cls = type(value)
+    cls: Any = type(value)
     if cls in IMMUTABLE or isinstance(value, enum.Enum):
         return None
     if cls in (list, set, tuple, frozenset, dict):

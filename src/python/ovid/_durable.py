@@ -179,7 +179,8 @@ class Store:
         values = self._read(self._agent)
         if self._snapshots == values:
             return
-        snapshots, changes = list(self._snapshots), []
+        snapshots = list(self._snapshots)
+        changes: list[str] = []
         for index in compress(self._positions, map(operator.ne, snapshots, values)):
             value, field = values[index], self._fields[index]
             try:

@@ -18,7 +18,8 @@ def report_of(service, p, q, **options):
             ovid.leads_to(p, q), *options.pop("checks", [])], **options))
     except ovid.SimulationFailure as failure:
         if failure.diagram:
-            assert ("the steps below repeat" in failure.diagram.read_text()) == (CYCLE in str(failure))
+            diagram = failure.diagram.read_text()
+            assert ("the steps below repeat" in diagram) == (CYCLE in str(failure))
         return str(failure)
 
 

@@ -30,7 +30,7 @@ class Sentinels(unittest.TestCase):
     def test_a_switch_is_published_with_the_announced_address(self):
         settings = store_service()
         settings["gateways"]["redis"].update(
-            password_file="password", announce={box: f"127.0.0.9:{ord(box)}" for box in "abc"})
+            password_file="password", announce={box: f"localhost:{ord(box)}" for box in "abc"})
         with Service(settings) as service:
             (service.directory / "password").write_text("secret")
             service.start_all()
@@ -48,7 +48,7 @@ class Sentinels(unittest.TestCase):
             clients[first]("SUBSCRIBE", "+switch-master")
             service.kill(old)
             self.assertRegex(clients[first].receive()[2],
-                             f"^kv 127.0.0.9 {ord(old)} 127.0.0.9 ({ord(first)}|{ord(second)})$")
+                             f"^kv localhost {ord(old)} localhost ({ord(first)}|{ord(second)})$")
             service.kill(first)
             wait_until(lambda: master_of(clients[second]) is None, "no master without a majority")
 

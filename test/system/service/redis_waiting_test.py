@@ -70,6 +70,14 @@ class OneGrid(unittest.TestCase):
             self.client(*change.split())
             self.assertIn(reply, str(reader.receive()))
 
+    def test_an_idle_waiter_that_disconnects_gets_no_error(self):
+        waiter = self.connect("a", "BZPOPMIN", "z", 0)
+        await_blocked(self.client, 1)
+        for _ in range(3):
+            self.client("SET", "after the attempts", 1)
+        waiter.socket.shutdown(socket.SHUT_WR)
+        self.assertIsNone(waiter.receive())
+
     def test_a_list_that_is_replaced_at_once_wakes_nobody(self):
         for command in (["BLPOP", "q", 0], ["BRPOPLPUSH", "q", "r", 0]):
             waiter = self.connect("a", *command)

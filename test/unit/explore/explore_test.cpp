@@ -180,8 +180,8 @@ agents.b = { type = "picker", routes = { 1 = "a:1" } })",
                                   .faults = {},
                                   .links = link::Config::for_grid({}, 3, 3),
                                   .make_agents = {},
-                                  .broadcasts = false,
-                                  .only_faults = {}};
+                                  .only_faults = {},
+                                  .broadcasts = false};
     harness::simulate({service}, kinds, campaign);
     std::set<std::string> walked, simulated;
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
