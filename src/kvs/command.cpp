@@ -44,6 +44,9 @@ struct Omission {
 /// Calling one of these undoes a script, unlike calling an unknown command. So the names are part
 /// of level 2: one that a later level supports stays here, and none may be added without a level.
 constexpr auto kOmissions = std::to_array<Omission>({
+    {"streams",
+     "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup "
+     "xrevrange xsetid xtrim"},
     {"bitmaps", "bitcount bitfield bitfield_ro bitop bitpos getbit setbit"},
     {"HyperLogLog", "pfadd pfcount pfdebug pfmerge pfselftest"},
     {"geospatial indexes",
@@ -55,7 +58,7 @@ constexpr auto kOmissions = std::to_array<Omission>({
     {"sorting", "sort sort_ro"},
     {"serialized values", "dump migrate restore restore-asking"},
     {"Redis Cluster", "asking cluster readonly readwrite spublish ssubscribe sunsubscribe"},
-    {"Redis replication", "failover psync replconf replicaof slaveof sync wait"},
+    {"Redis replication", "failover psync replconf replicaof role slaveof sync wait"},
     {"Redis administration",
      "bgrewriteaof bgsave debug lastsave latency lolwut monitor object save shutdown slowlog"},
 });
@@ -147,7 +150,7 @@ std::optional<std::string_view> omitted_feature(std::string_view name) {
 
 std::optional<std::string> check_command(const Command* command, const Arguments& args) {
   if (!command) {
-    if (const auto feature = omitted_feature(args[0]))
+    if (const auto feature = omitted_feature(args[0]); feature && !find_command(args[0]))
       return resp::error(
           fmt::format("ERR unknown command '{}': Ovid does not support {}", args[0], *feature));
     if (const Command* const later = find_command(args[0]); later && !later->has(kInternal))
@@ -192,7 +195,8 @@ std::string manual_tables() {
     std::vector<std::string> names;
     for (std::string_view left = each.commands; !left.empty(); left = base::first_word(left).second)
       names.emplace_back(base::first_word(left).first);
-    text += manual_row(each.feature, std::move(names));
+    std::erase_if(names, [](const std::string& name) { return find_command(name) != nullptr; });
+    if (!names.empty()) text += manual_row(each.feature, std::move(names));
   }
   return text;
 }

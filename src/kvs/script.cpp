@@ -21,9 +21,7 @@ class ScriptHost final : public lua::Host {
 
   std::optional<std::string> call(const Arguments& args, bool resp3) override {
     const Command* const command = find_command(args[0], txn_.settings().level);
-    if (command == nullptr &&
-        (omitted_feature(args[0]) || (find_command(args[0]) && !is_keyword(args[0], "sentinel"))))
-      return unsupported(args[0]);
+    if (command == nullptr && omitted_feature(args[0])) return unsupported(args[0]);
     if (command == nullptr || command->arity_of(args) == 0)
       return resp::error("ERR Unknown Redis command called from script");
     if (!command->accepts(args))

@@ -70,7 +70,9 @@ class Cluster {
   [[noreturn]] void fail(std::size_t node, const std::string& what,
                          bool is_over_limit = false) const;
   /// See exec::Process.
-  std::string diagnosis(std::size_t node) const { return nodes_[node].process ? nodes_[node].process->diagnosis() : ""; }
+  std::string diagnosis(std::size_t node) const {
+    return nodes_[node].process ? nodes_[node].process->diagnosis() : "";
+  }
   /// A line on a node's refused system calls; usually empty.
   std::string refusals() const;
 

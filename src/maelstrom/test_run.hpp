@@ -22,7 +22,7 @@ struct TestResult {
   std::optional<NodeFailure> failure{};  ///< then the history is not checked
   Findings findings{};
   Findings workload_findings{};  ///< a part of those
-  std::string hint{};  ///< what may explain a failure; usually empty
+  std::string hint{};            ///< what may explain a failure; usually empty
   /// Its times count from the end of the setup. `violation` is set unless the test is valid.
   sim::Verdict verdict{};
 };

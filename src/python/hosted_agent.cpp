@@ -38,7 +38,11 @@ py::handle interned(const char* name) {
 }
 
 void perform_effect(py::handle effect, agent::Effects& effects) {
-  const auto item = [&](py::ssize_t at) { return py::handle(PyTuple_GetItem(effect.ptr(), at)); };
+  const auto item = [&](py::ssize_t at) {
+    if (!PyTuple_Check(effect.ptr()) || at >= PyTuple_Size(effect.ptr()))
+      throw std::runtime_error("an effect is malformed");
+    return py::handle(PyTuple_GetItem(effect.ptr(), at));
+  };
   const auto bytes = [&] { return item(1).cast<std::string_view>(); };
   const auto timer = [&] { return agent::TimerId{item(1).cast<std::uint32_t>()}; };
   const auto number = [&](py::ssize_t at) { return item(at).cast<std::int64_t>(); };
@@ -138,6 +142,7 @@ class HostedShard final : public HostedAgent, public agent::Shardable {
   base::Rope export_slots(agent::SlotRange slots) const override {
     const Gil gil;
     base::Rope pieces;
+    current_effects = nullptr;
     for (const py::handle each : effects_of("export_keys", slots.first, slots.end)) {
       const auto effect = each.cast<py::tuple>();
       const auto code = static_cast<Code>(effect[0].cast<int>());

@@ -77,7 +77,7 @@ std::vector<Dependency> DependencyGraph::find_cycle(const Query& query) const {
       best = std::move(cycle);
     if (best.size() == 2) break;
   }
-  std::ranges::rotate(best, std::ranges::min_element(best, {}, &Dependency::from));
+  std::rotate(best.begin(), std::ranges::min_element(best, {}, &Dependency::from), best.end());
   return best;
 }
 

@@ -1,10 +1,11 @@
+#include "kvs/lua/bit.hpp"
+
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cstdint>
 #include <cstdlib>
 #include <functional>
-
-#include "kvs/lua/binary_libraries.hpp"
 
 namespace ovid::lua {
 namespace {

@@ -1,12 +1,14 @@
+#include "kvs/lua/cmsgpack.hpp"
+
 #include <algorithm>
 #include <bit>
 #include <climits>
 #include <cmath>
 
-#include "kvs/lua/binary_libraries.hpp"
 #include "kvs/lua/internals.hpp"
 #include "kvs/lua/libraries.hpp"
 #include "kvs/lua/meter.hpp"
+#include "kvs/lua/struct.hpp"
 
 // Lua's errors use longjmp, so no function here has a local variable with a destructor.
 

@@ -6,11 +6,13 @@
 #include <cstdint>
 #include <limits>
 
-#include "kvs/lua/binary_libraries.hpp"
+#include "kvs/lua/bit.hpp"
+#include "kvs/lua/cmsgpack.hpp"
 #include "kvs/lua/internals.hpp"
 #include "kvs/lua/json_size.hpp"
 #include "kvs/lua/meter.hpp"
 #include "kvs/lua/pattern_cost.hpp"
+#include "kvs/lua/struct.hpp"
 
 extern "C" int luaopen_cjson(lua_State* state);
 

@@ -1,10 +1,11 @@
+#include "kvs/lua/struct.hpp"
+
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <climits>
 #include <cstring>
 
-#include "kvs/lua/binary_libraries.hpp"
 #include "kvs/lua/libraries.hpp"
 #include "kvs/lua/meter.hpp"
 

@@ -240,9 +240,9 @@ constexpr std::string_view kSampleScript = R"(
 /// A script that calls one of these is undone, whereas an unknown command only ends it.
 void print_omitted_commands() {
   const std::string tables = agents::redis::manual_tables();
-  std::istringstream rows(tables.substr(tables.find("| not supported |")));
+  std::istringstream rows(tables);
   for (std::string text, name; std::getline(rows, text, '`') && std::getline(rows, name, '`');)
-    fmt::print("omitted command: {}\n", name);
+    if (agents::redis::omitted_feature(name)) fmt::print("omitted command: {}\n", name);
 }
 
 void print_store() {

@@ -194,7 +194,7 @@ agents.b = { type = "picker", routes = { 1 = "a:1" } })",
     if (limit == 6) {
       EXPECT_TRUE(run_schedule(model, result.counterexample.value()).violation);
     } else {
-      EXPECT_EQ(result.states, 4U * 4 + 2 * 4);
+      EXPECT_EQ(result.states, 4U * 4 + 2 * 4 * 2);  // a survivor, before and after its disconnect
       EXPECT_TRUE(result.omissions.empty() && model.coverage.examples.contains("five"));
     }
   }

@@ -96,7 +96,7 @@ TEST_F(RespSessionTest, AWatchOfTooManyKeysCountsAsRefused) {
 }
 
 TEST_F(RespSessionTest, ASelectCountsAsRefusedInAnAbortedTransactionOrWhileSubscribed) {
-  EXPECT_EQ(after_sending("MULTI\nSELECT 1\nXLEN s\nEXEC\nFLUSHDB\nSELECT 0\nSUBSCRIBE c\n"),
+  EXPECT_EQ(after_sending("MULTI\nSELECT 1\nBITCOUNT s\nEXEC\nFLUSHDB\nSELECT 0\nSUBSCRIBE c\n"),
             "+OK +QUEUED -ERR -EXECABORT -ERR +OK");
   server_.end_turn();
   after_failure();

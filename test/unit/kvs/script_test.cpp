@@ -108,7 +108,7 @@ TEST_F(ScriptTest, Level3ChargesTheWorkInsideAnInstruction) {
   const std::string colliding =
       "local t, k = {}, 1023 for i = 1, 1000 do t[2^52 + i * k] = 1 end k = 2^52 ";
   for (const auto& [setup, work] : std::vector<std::pair<std::string, std::string>>{
-           {list, "t[-i], t[1 - i] = 1, nil"},
+           {list, "t[-i] = 1 t[1 - i] = nil"},
            {list, "rawset(t, -i, 1) rawset(t, 1 - i, nil)"},
            {colliding, "local v = t[k]"},
            {"local s = ('1'):rep(2000) ", "local n = s + 1"},

@@ -1,6 +1,6 @@
 #pragma once
 
-// The libraries bit, struct and cmsgpack, as Redis 7.0 offers them. They are ours because their
+// The library struct, as Redis 7.0 offers it. Like bit and cmsgpack, it is ours because its
 // results and charges belong to the level, and must not vary with a system's packages.
 
 #include <cstddef>
@@ -11,9 +11,7 @@
 
 namespace ovid::lua {
 
-void open_bit(lua_State* state);
 void open_struct(lua_State* state);
-void open_cmsgpack(lua_State* state);
 
 /// These add to the meter's buffer, and charge for it.
 void append_bytes(lua_State* state, std::string_view bytes);
