@@ -25,12 +25,19 @@ class SmallStore final : public cluster::Calls {
   void call(base::ClientId client, std::string_view request) override {
     requests_.emplace_back(client, request);
   }
-  base::ClientId listen(std::string, OnNotice) override { return {}; }
+  base::ClientId listen(std::string, OnNotice on_notice) override {
+    on_notice_ = std::move(on_notice);
+    return {};
+  }
+  agent::Level level() const override { return agent::kStreamsLevel; }
   void disconnect(base::ClientId) override {}
 
   void end_turn() {
     for (const auto& [client, request] : std::exchange(requests_, {}))
       clients_[client.value - 1]({cluster::Outcome::Replied, execute(request)});
+    for (const std::string& text : std::exchange(notices_, {}))
+      if (text.starts_with("l\x10"))
+        on_notice_({cluster::Notice::Kind::Text, text});  // UNSUBSCRIBE waits for it
   }
 
   std::string execute(std::string_view request) {
@@ -46,11 +53,12 @@ class SmallStore final : public cluster::Calls {
     ++steps_;
     clock_.set_time({std::chrono::seconds(steps_), std::chrono::seconds(steps_)});
     agents::Transaction transaction(keyspace_, {.capacity = kCapacity,
-                                                .level = 2,
+                                                .level = level(),
                                                 .clock = &clock_,
                                                 .owns_all_slots = false,
                                                 .runs_scripts = !agents::script_obstacle()});
     std::string reply = agents::execute_redis(message.view(), transaction);
+    notices_.insert(notices_.end(), transaction.notices().begin(), transaction.notices().end());
     check(outside() == outside_before, "writes stay within their scope");
     check(keyspace_.bytes() <= kCapacity, "the capacity holds");
     const bool has_failed_script =
@@ -67,6 +75,8 @@ class SmallStore final : public cluster::Calls {
 
   agents::Keyspace keyspace_;
   agent::Recorder clock_;
+  OnNotice on_notice_;
+  std::vector<std::string> notices_;
   int steps_ = 0;
   std::vector<OnResult> clients_;
   std::vector<std::pair<base::ClientId, std::string>> requests_;
@@ -75,6 +85,7 @@ class SmallStore final : public cluster::Calls {
 std::string replies_to(std::string_view stream, std::size_t chunk) {
   SmallStore store;
   gateways::RespServer server(store, {.box = "a", .agent = "kv", .splits_commands = true});
+  server.begin_turn({});
   gateways::RespSession session(server, 1, [] {});
   std::string replies;
   while (!session.finished()) {

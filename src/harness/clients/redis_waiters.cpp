@@ -92,7 +92,9 @@ class WaitingClients final : public Client {
   };
   enum class Request : std::uint8_t { Push, Publish, Append, Length };
 
-  bool has_streams() const { return calls_.level() >= agent::kStreamsLevel; }
+  bool has_streams() const {
+    return calls_.level() >= agent::kStreamsLevel && !run_.scenario.checks_progress;
+  }
 
   void send(Connection& connection, const resp::Arguments& command) {
     if (!connection.session) connection.session.emplace(server_, ++connections_, [] {});

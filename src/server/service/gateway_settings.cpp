@@ -107,8 +107,10 @@ std::vector<std::string> LocalGatewaySettings::overlay(std::vector<config::Gatew
       if (!(gateway.*path).empty() || (own->*path).empty()) continue;
       gateway.*path = own->*path;
       warnings.push_back(fmt::format(
-          "gateway {}: only the local file requires {} {}", gateway.name,
-          path == &config::Gateway::password_file ? "the password in" : "TLS with", gateway.*path));
+          fmt::runtime(path == &config::Gateway::password_file
+                           ? "gateway {}: only the local file requires the password in {}"
+                           : "gateway {}: only the local file requires TLS with {}"),
+          gateway.name, gateway.*path));
     }
   }
   return warnings;

@@ -44,8 +44,8 @@ def main(program, name):
     if is_skipped(program, name):
         return 77
     quick = os.environ.get("OVID_QUICK") == "1"
-    seeds = 5 if quick else 40
     campaign = read_campaign(name)
+    seeds = 5 if quick else campaign.getint("seeds", 40)
     done = subprocess.run([pathlib.Path(program).resolve(), "sim", *campaign["run"].split(),
                            "--seeds", f"1..{seeds}", "--coverage"],
                           cwd=REPOSITORY, stdout=subprocess.PIPE, text=True)
