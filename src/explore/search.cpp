@@ -22,7 +22,7 @@ class Search final : Transitions, public StateSpace {
   Search(const Model& model, const SearchOptions& options, bool keeps_time)
       : Transitions(model, options.seed, keeps_time), options_(options) {}
 
-  SearchResult run() && {
+  SearchResult finish() && {
     try {
       expand_all();
       check_properties();
@@ -257,7 +257,7 @@ SearchResult search_once(const Model& model, const SearchOptions& options, bool 
   model.watch_sometimes();
   model.newly_held.clear();
   if (model.language) model.language->begin_search(model);
-  SearchResult result = Search(model, options, keeps_time).run();
+  SearchResult result = Search(model, options, keeps_time).finish();
   if (!model.language) return result;
   result.omissions.merge(model.language->omissions());
   result.remarks.merge(model.language->remarks());

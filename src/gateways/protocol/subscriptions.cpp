@@ -154,10 +154,10 @@ void Subscriptions::complete(const cluster::Result& result) {
   if (is_failure) {
     is_registered_ = false;  // until the next change or renewal
     changed_.clear();
+    marker_.clear();
     for (const std::uint64_t client : std::exchange(awaiting_, {}))
       awaiting_call_.push_back(client);
   }
-  if (is_failure) drop_lingering();
   confirm();
 }
 
