@@ -6,6 +6,7 @@ import sys
 
 import pytest
 from support import OVID, ROOT
+from support.manual import Shell, commands
 
 pytestmark = pytest.mark.usefixtures("virtual_time")
 PYTHON = [sys.executable, "-S", pathlib.Path(__file__).resolve().with_name("node.py")]
@@ -49,8 +50,9 @@ def test_available_workloads(node, workload, problem):
 @pytest.mark.parametrize("workload, problem", [
     ("lin-kv", "not linearizable"), ("kafka", "inconsistent-offsets"),
     ("txn-rw-register", "lost-update"), ("txn-list-append", "incompatible-order")])
-def test_consistent_workloads(workload, problem):
-    judge(PYTHON, workload, "--concurrency 2n --rate 40 --latency 10", problem)
+def test_consistent_workloads(node, workload, problem):
+    options = "--concurrency 2n --rate 40 --latency 10 --time-limit 3 --key-count 2"
+    judge(node, workload, options, problem)
     if workload != "kafka":  # the history can be checked again
         checker = "linearizable" if workload == "lin-kv" else "transactions"
         assert subprocess.run([OVID, checker, "store/latest/history.edn"]).returncode == 1
@@ -78,13 +80,22 @@ def test_a_seed_gives_one_history(node, workload):
     assert history(1) == history(1) != history(2)
 
 
-def test_a_failure_shrinks_and_its_case_repeats():
-    report = run(1, EXAMPLE, "broadcast", PARTITIONS + " --seeds 1..20 --shrink-seconds 600")
-    assert "Shrunk to 1 operation and 1 fault" in report
-    assert "gossip(message=" in stored("report.html")
-    again = re.search(r"--seed \d+ --case \S+", report)[0]
-    assert "1 of 1 lost" in run(1, EXAMPLE, "broadcast", f"{PARTITIONS} {again}")
-    assert "3 seeds" in run(0, [*EXAMPLE, "retry"], "broadcast", PARTITIONS + " --seeds 1..3")
+def test_the_tutorial_shrinks_repeats_and_fixes_a_failure(tmp_path, monkeypatch):
+    page = (ROOT / "docs/start/gossip-glomers.md").read_text(encoding="utf-8")
+    valid, invalid, fixed = re.findall(r"(?s)```console\n(.*?)```", page)
+    (tmp_path / "examples").symlink_to(ROOT / "examples")
+    for program in sys.executable, OVID:
+        monkeypatch.setenv("PATH", str(pathlib.Path(program).parent), prepend=":")
+    with Shell("bash", tmp_path) as shell:
+        shell.follow(valid)
+        # A busy machine must not cut the shrinking short.
+        report = shell.follow(invalid.replace("--seeds", "--shrink-seconds 600 --seeds"))
+        assert re.search(r"gossip\(message=\d+", invalid)[0] in stored("report.html")
+        again = re.search(r"--seed \d+ --case \S+", report)[0]
+        shell.run(re.sub(r"--seeds \S+", again, commands(invalid)[0][0]),
+                  "...: INVALID\n...\nlost message: ... (1 of 1 lost)\n...\n")
+        assert stored("node-logs/n0.log") == ""
+        shell.follow(fixed)
 
 
 def test_counts_and_latencies_follow_from_the_topology():
