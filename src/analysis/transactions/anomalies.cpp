@@ -53,6 +53,7 @@ class Analysis {
     std::map<std::string_view, Write> writes;              // by value
     std::map<std::size_t, std::string_view> final_writes;  // by transaction
     std::vector<Read> reads;
+    std::vector<Read> rereads;  // of a register that has changed; they imply no order of versions
     Read longest;
   };
   /// What a transaction knows of a key.
@@ -102,7 +103,11 @@ class Analysis {
     while (key.is_list && key.writes.contains(last_of(external)) &&
            key.writes.at(external.back()).by == by)
       external = external.first(external.size() - 1);
-    if (key.is_list || !view.is_whole) key.reads.push_back({by, values, external});
+    if (key.is_list || !view.is_whole)
+      key.reads.push_back({by, values, external});
+    else if (access.values != view.expected &&
+             !(key.writes.contains(last_of(values)) && key.writes.at(values.back()).by == by))
+      key.rereads.push_back({by, values, external});
     view = {access.values, true, view.writes};
   }
 
@@ -126,18 +131,27 @@ class Analysis {
         report("lost-update", Model::SnapshotIsolation,
                fmt::format("T1 and T2 read the same version of key {}, and both change it", name),
                {updaters[version], read.by});
-      if (!key.writes.contains(version)) continue;
-      const Write& write = key.writes.at(version);
-      if (write.by == read.by)
-        report("cyclic-versions", Model::ReadUncommitted,
-               fmt::format("T1 reads {} from key {} before it writes that itself", version, name),
-               {read.by});
-      else if (!write.is_final)
-        report("G1b", Model::ReadCommitted,
-               fmt::format("T2 reads key {} as it was in the middle of T1", name),
-               {write.by, read.by});
-      if (took_effect_[write.by]) graph_.add({Edge::WriteRead, write.by, read.by, name, version});
+      check_writer(name, key, read);
     }
+    for (const Read& read : key.rereads) {
+      check_elements(name, key, read);
+      check_writer(name, key, read);
+    }
+  }
+
+  void check_writer(std::string_view name, const Key& key, const Read& read) {
+    const std::string_view version = last_of(read.external);
+    if (!key.writes.contains(version)) return;
+    const Write& write = key.writes.at(version);
+    if (write.by == read.by)
+      report("cyclic-versions", Model::ReadUncommitted,
+             fmt::format("T1 reads {} from key {} before it writes that itself", version, name),
+             {read.by});
+    else if (!write.is_final)
+      report("G1b", Model::ReadCommitted,
+             fmt::format("T2 reads key {} as it was in the middle of T1", name),
+             {write.by, read.by});
+    if (took_effect_[write.by]) graph_.add({Edge::WriteRead, write.by, read.by, name, version});
   }
 
   static bool is_prefix(const Read& read, const Key& key) {

@@ -31,6 +31,7 @@ struct Anomaly {
 };
 
 /// One example of each kind, but only the most serious cycle. The most serious comes first.
+/// Throws std::length_error if the history has too many dependencies.
 std::vector<Anomaly> find_anomalies(const std::vector<Transaction>& history);
 
 }  // namespace ovid::transactions

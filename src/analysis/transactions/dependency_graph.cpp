@@ -2,14 +2,25 @@
 
 #include <algorithm>
 #include <deque>
+#include <stdexcept>
 #include <utility>
 
 namespace ovid::transactions {
 namespace {
 
 constexpr std::size_t kCycleCandidatesMax = 50;
+/// The readers and writers of one version have a quadratic number of edges.
+constexpr std::size_t kEdgesMax = 4'000'000, kEdgesPerTransaction = 100;
 
 }  // namespace
+
+void DependencyGraph::add(const Dependency& edge) {
+  if (edge.from == edge.to) return;
+  if (++edge_count_ > kEdgesMax + kEdgesPerTransaction * transactions_)
+    throw std::length_error(
+        "too many dependencies to check; lower --max-writes-per-key in the test");
+  edges_[edge.from].push_back(edge);
+}
 
 std::size_t DependencyGraph::follow(const Query& query, std::size_t state, const Dependency& edge) {
   const bool is_limited =

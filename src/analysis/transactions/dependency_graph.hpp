@@ -27,10 +27,8 @@ class DependencyGraph {
   DependencyGraph(std::size_t transactions, std::size_t moments)
       : transactions_(transactions), edges_(transactions + moments) {}
 
-  /// Ignores that of a transaction on itself.
-  void add(const Dependency& edge) {
-    if (edge.from != edge.to) edges_[edge.from].push_back(edge);
-  }
+  /// Ignores that of a transaction on itself. Throws std::length_error if there are too many.
+  void add(const Dependency& edge);
 
   struct Query {
     Dependency::Kind last_kind;  ///< it may use this kind and those before it
@@ -48,6 +46,7 @@ class DependencyGraph {
 
   const std::size_t transactions_;
   std::vector<std::vector<Dependency>> edges_;
+  std::size_t edge_count_ = 0;
 };
 
 }  // namespace ovid::transactions

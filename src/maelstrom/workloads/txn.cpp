@@ -51,7 +51,7 @@ class TxnWorkload final : public Workload {
     return txn;
   }
 
-  void check(const History& history, Findings& findings) const override {
+  void check(const History& history, Findings& findings) const override try {
     std::vector<transactions::Transaction> all;
     all.reserve(history.size());
     for (const Operation& each : history) all.push_back(transaction_of(each, findings));
@@ -65,18 +65,19 @@ class TxnWorkload final : public Workload {
     }
     findings.figures["anomaly-types"] = edn_text(types);
     check_replication(history, all, findings);
+  } catch (const std::length_error& error) {
+    findings.add(Severity::Unknown, "undecided", error.what());
   }
 
  private:
   transactions::Transaction transaction_of(const Operation& operation, Findings& findings) const {
     constexpr std::array kOutcomes{transactions::Outcome::Committed, transactions::Outcome::Aborted,
                                    transactions::Outcome::Unknown};
-    transactions::Transaction made{
-        fmt::format("{}, t={:.3f}", operation.node, base::in_ms(operation.invoked) / 1000),
-        {},
-        kOutcomes.at(static_cast<std::size_t>(operation.status)),
-        operation.invoked.count(),
-        operation.completed.count()};
+    transactions::Transaction made{operation.node + ", " + operation.time_text(operation.invoked),
+                                   {},
+                                   kOutcomes.at(static_cast<std::size_t>(operation.status)),
+                                   operation.invoked.count(),
+                                   operation.completed.count()};
     Json txn = (operation.is_ok("txn") ? operation.reply : operation.request).at("txn");
     for (Json& each : txn) {
       const bool reads = each[0] == "r";

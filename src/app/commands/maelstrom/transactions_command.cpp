@@ -1,6 +1,7 @@
 #include "app/commands/maelstrom/transactions_command.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 
 #include <fmt/format.h>
 
@@ -45,6 +46,9 @@ int run_transactions(const TransactionsOptions& options) try {
             ? fmt::format("{}: {}\n", name, explanation)
             : fmt::format("allowed: {}, which {} would forbid\n", name, name_of(forbidden_from))));
   return is_violated ? 1 : 0;
+} catch (const std::length_error& error) {
+  print_error(fmt::format("ovid: {}: {}\n", options.path, error.what()));
+  return 2;
 } catch (const history::ParseError& error) {
   print_error(fmt::format("ovid: {}:{}: {}\n", options.path, error.line(), error.what()));
   return 2;

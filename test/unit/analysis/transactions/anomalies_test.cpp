@@ -146,6 +146,10 @@ TEST(Anomalies, HaveTheirNamesAndTheWeakestModelThatForbidsThem) {
   expect("G1a", Model::ReadCommitted, {"![:w :x 1]", "[:r :x 1]"});
   expect("G1b", Model::ReadCommitted, {"[:w :x 1] [:w :x 2]", "[:r :x 1]"});
   expect("G1c", Model::ReadCommitted, {"[:w :x 1] [:r :y 1]", "[:w :y 1] [:r :x 1]"});
+  expect("garbage-read", Model::ReadUncommitted, {"[:r :x nil] [:r :x 9]"});
+  expect("G1a", Model::ReadCommitted, {"![:w :x 1]", "[:r :x nil] [:r :x 1]"});
+  expect("G1b", Model::ReadCommitted, {"[:w :x 1] [:w :x 2]", "[:w :x 3] [:r :x 1]"});
+  expect("G1c", Model::ReadCommitted, {"[:w :x 1] [:r :y nil] [:r :y 1]", "[:w :y 1] [:r :x 1]"});
   expect("internal", Model::SnapshotIsolation, {"[:w :x 1] [:r :x nil]"});
   expect("lost-update", Model::SnapshotIsolation,
          {"[:r :x nil] [:w :x 1]", "[:r :x nil] [:w :x 2]"});
@@ -155,6 +159,12 @@ TEST(Anomalies, HaveTheirNamesAndTheWeakestModelThatForbidsThem) {
   expect("G2-item", Model::Serializable, {"[:r :x nil] [:w :y 1]", "[:r :y nil] [:w :x 1]"});
   expect("G-single-realtime", Model::StrictSerializable,
          {"[:append :x 1]", "[:r :y nil]", "[:r :x []]"});
+}
+
+TEST(Anomalies, AreNotSoughtAmongTooManyDependencies) {
+  std::vector<std::string> values;
+  for (int i = 0; i < 2100; ++i) values.push_back(fmt::format("[:r :x nil] [:w :x {}]", i));
+  EXPECT_THROW(find_anomalies(read_history(sequential_edn(values))), std::length_error);
 }
 
 TEST(Anomalies, AreNotSoughtInAHistoryThatTheMethodCannotJudge) {
