@@ -17,6 +17,7 @@ constexpr std::size_t kLogEndBytes = 16384;
 constexpr std::size_t kLogEndLines = 20;
 constexpr std::size_t kLogLineBytesMax = 300;
 constexpr std::uint64_t kRunsPerMemoryCheck = 64;
+constexpr std::uint64_t kSpinningClockWaits = 500;
 
 }  // namespace
 
@@ -30,6 +31,7 @@ class Scheduler {
 
   std::shared_ptr<Child> child;
   std::vector<std::string> refused;
+  std::uint64_t clock_waits = 0;
 };
 #endif
 
@@ -57,6 +59,7 @@ Process::Output Process::run(base::Duration now, std::string_view input) {
     output.failure = error;
   }
   output.lines = std::exchange(child_->lines, {});
+  if (scheduler_ && !output.lines.empty()) scheduler_->clock_waits = 0;
   output.log = std::exchange(child_->log, {});
   if ((log_end_ += output.log).size() > 2 * kLogEndBytes)
     log_end_.erase(0, log_end_.size() - kLogEndBytes);
@@ -75,6 +78,8 @@ std::string Process::diagnosis() const {
     lines.emplace_back(base::truncated(base::halves_of(left, '\n').first, kLogLineBytesMax));
   if (lines.size() > kLogEndLines) lines.erase(lines.begin(), lines.end() - kLogEndLines);
   std::string text = refusals().empty() ? "" : "  It " + refusals() + ".\n";
+  if (scheduler_ && scheduler_->clock_waits > kSpinningClockWaits)
+    text += "  It keeps reading the clock without waiting, and may be in an endless loop.\n";
   if (!child_->unfinished_line().empty())
     text += fmt::format("  Its output ends without a newline: {}\n",
                         base::truncated(child_->unfinished_line(), kLogLineBytesMax));

@@ -309,6 +309,13 @@ long Scheduler::wake_futex(int process, Word address, long count) {
   }
 }
 
+void Scheduler::wake_shared_futex(int process, Word address) {
+  for (const Thread& each : threads_)
+    if (each.wait == Wait::Futex && each.process != process &&
+        (each.futex - address) % PAGE_SIZE == 0)
+      wake_futex(each.process, each.futex, std::ssize(threads_));
+}
+
 void Scheduler::wake_signalled() {
   std::set<int> served;  // processes; one thread takes the signals of each
   for (Thread& each : threads_) {

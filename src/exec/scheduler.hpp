@@ -38,6 +38,9 @@ class Scheduler {
   /// Lets those with this reason check again.
   void wake(Thread::Wait reason);
   long wake_futex(int process, Word address, long count);
+  /// Other processes may map it elsewhere, so this wakes all that wait at the same offset in a
+  /// page.
+  void wake_shared_futex(int process, Word address);
   void wake_signalled();
   /// Writes to descriptors 1 and 2 do not stop, and those may be pipes to another process.
   void wake_other_processes(int process);
@@ -51,6 +54,7 @@ class Scheduler {
   sim::SeededRandom entropy;
   std::shared_ptr<Child> child;
   std::set<std::string> refused;  ///< system calls
+  std::uint64_t clock_waits = 0;  ///< after kClockReadingsMax; the owner resets it
 
  private:
   /// Unwinds the handling of a thread that has exited, or was replaced by an exec.

@@ -102,6 +102,7 @@ class Emulation {
     reply(number_ == SYS_time ? time.tv_sec : 0);
     if (--scheduler_.clock->readings_left >= 0) return;
     scheduler_.clock->readings_left = Scheduler::kClockReadingsMax;
+    ++scheduler_.clock_waits;
     wait(Wait::Input, now() + 1);
   }
 
@@ -143,6 +144,8 @@ class Emulation {
     const bool wakes_all = operation == FUTEX_WAKE_BITSET || operation == FUTEX_REQUEUE ||
                            operation == FUTEX_CMP_REQUEUE;
     if (operation != FUTEX_WAKE && !wakes_all) return;
+    if ((integer(1) & FUTEX_PRIVATE_FLAG) == 0)
+      scheduler_.wake_shared_futex(thread_.process, arguments_[0]);
     reply(scheduler_.wake_futex(thread_.process, arguments_[0], wakes_all ? INT_MAX : integer(2)));
   }
 

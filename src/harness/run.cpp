@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "config/registry.hpp"
+#include "core/agent/caveats.hpp"
 #include "core/agent/forwarding.hpp"
 #include "core/base/shown.hpp"
 #include "harness/judged.hpp"
@@ -164,6 +165,8 @@ std::optional<std::string> Run::finish() {
         !names.empty() && !live_.contains(type))
       coverage.skipped[names] = 1;
     invariants->finish();
+    if (const auto* caveats = dynamic_cast<const agent::Caveats*>(invariants.get()))
+      for (const std::string& text : caveats->warnings) coverage.warnings[text] = 1;
     if (const auto& what = invariants->violation()) return what;
   }
   return std::nullopt;

@@ -18,6 +18,11 @@ constexpr std::uint32_t kPeerMessageWeight = 50;
 constexpr std::size_t kInFlightMin = 20'000;
 constexpr std::size_t kInFlightPerPair = 200;
 constexpr std::uint64_t kMessagesMax = 5'000'000;
+/// A message that takes this long ends its chain: a slow token may circulate for ever.
+constexpr base::Duration kChainLatencyMax = std::chrono::milliseconds(5);
+
+/// Messages that arrive within this time may be read together.
+constexpr base::Duration kOverlap = std::chrono::microseconds(200);
 
 constexpr base::Duration kLivenessPoll = std::chrono::milliseconds(100);
 
@@ -55,7 +60,7 @@ bool Cluster::poll_nodes() {
   ppoll(pipes.data(), pipes.size(), &timeout, nullptr);
   agenda_.advance(std::min(real_now(), agenda_.next()));
   for (std::size_t i = 0; i < nodes_.size(); ++i)
-    if ((pipes[2 * i].revents | pipes[2 * i + 1].revents) != 0) run(i, nullptr);
+    if ((pipes[2 * i].revents | pipes[2 * i + 1].revents) != 0) run(i);
   return agenda_.next() <= agenda_.now();
 }
 
@@ -64,6 +69,11 @@ std::string Cluster::add_client(std::function<void(Json)> receive) {
   clients_.emplace(addresses_.size(), std::move(receive));
   addresses_.emplace(name, addresses_.size());
   return name;
+}
+
+void Cluster::send(Message message) {
+  unanswered_[message.source] = member(message.body, "msg_id");
+  send(std::move(message), 0);
 }
 
 void Cluster::send(Message message, std::uint32_t chain) {
@@ -77,14 +87,17 @@ void Cluster::send(Message message, std::uint32_t chain) {
   ++in_flight_;
   if (listeners_.message) listeners_.message(flight.message, false);
   if (!is_client(path.first)) trace(has_client ? Kind::Reply : Kind::Send, flight);
-  at(now() + network_.transit_time(path) +
-         (has_client ? base::Duration() : network_.draw_latency()),
-     [this, sent = std::move(flight)]() mutable { arrive(std::move(sent)); });
+  const base::Duration latency = has_client ? base::Duration() : network_.draw_latency();
+  const base::Duration arrival = now() + network_.transit_time(path) + latency;
+  if (latency >= kChainLatencyMax) flight.chain = 0;
+  if (path.second < nodes_.size()) nodes_[path.second].arrivals.insert(arrival);
+  at(arrival, [this, sent = std::move(flight)]() mutable { arrive(std::move(sent)); });
 }
 
 void Cluster::arrive(Flight flight) {
   --in_flight_;
   const std::size_t to = flight.path.second;
+  if (to < nodes_.size()) nodes_[to].arrivals.erase(nodes_[to].arrivals.begin());
   if (network_.loses(flight.path) || (to < nodes_.size() && !nodes_[to].process))
     return trace(Kind::Lose, flight);
   deliver(std::move(flight));
@@ -101,29 +114,43 @@ void Cluster::deliver(Flight flight) {
   if (listeners_.message) listeners_.message(message, true);
   if (is_client(to)) return clients_.at(to)(std::move(message.body));
   trace(is_client(from) ? Kind::Call : Kind::Deliver, flight);
-  if (to < nodes_.size()) return run(to, &flight);
+  if (to < nodes_.size()) return feed(to, flight);
   if (Json reply = services_.answer(message); !reply.is_null())
     send({message.destination, message.source, std::move(reply)}, flight.chain);
 }
 
-void Cluster::run(std::size_t node, const Flight* input) try {
+/// A node runs until it is idle, so two short handlers overlap only if it gets their inputs
+/// together.
+void Cluster::feed(std::size_t node, const Flight& flight) {
+  Node& own = nodes_[node];
+  const bool may_wait = own.input.empty() && !options_.is_real_time && !own.arrivals.empty() &&
+                        *own.arrivals.begin() <= now() + kOverlap;
+  own.input += line_of(flight.message, flight.id);
+  own.chain = std::max(own.chain, flight.chain);
+  if (!may_wait || random_.chance(1, 2)) return run(node);
+  at(*own.arrivals.begin(), [this, node] {  // in case that message is lost
+    if (is_running(node) && !nodes_[node].input.empty()) run(node);
+  });
+}
+
+void Cluster::run(std::size_t node) try {
   Node& own = nodes_[node];
   const std::string& name = options_.nodes[node];
-  exec::Process::Output output =
-      own.process->run(now(), input ? line_of(input->message, input->id) : "");
+  const std::string input = std::exchange(own.input, {});
+  exec::Process::Output output = own.process->run(now(), input);
   if (listeners_.log && !output.log.empty()) listeners_.log(name, output.log);
-  if (!input && !output.lines.empty()) trace(Kind::Input, name, "wakes up");
+  if (input.empty() && !output.lines.empty()) trace(Kind::Input, name, "wakes up");
   if (output.failure) {
     for (const std::string& line : output.lines) parse_message(line);  // may be the earlier mistake
     throw exec::ProgramError(*output.failure);
   }
-  send_output(output.lines, input ? input->chain : 0);
+  send_output(output.lines, std::exchange(own.chain, 0));
   if (options_.is_real_time) output.deadline = own.deadline.value_or(now() + kLivenessPoll);
   if (std::exchange(own.deadline, output.deadline) == output.deadline || !own.deadline) return;
   at(*own.deadline, [this, node, deadline = own.deadline] {
     if (nodes_[node].deadline != deadline) return;
     nodes_[node].deadline.reset();
-    if (is_running(node)) run(node, nullptr);
+    if (is_running(node)) run(node);
   });
 } catch (const exec::ProgramError& error) {
   fail(node, error.what(), error.is_over_limit);
@@ -140,7 +167,11 @@ void Cluster::send_output(const std::vector<std::string>& lines, std::uint32_t c
       if (!addresses_.contains(*name))
         throw exec::ProgramError(fmt::format("sent {} {} the unknown address \"{}\"",
                                              describe(message.body), word, base::shown(*name)));
-    if (is_client(addresses_.at(message.destination))) chain = 0;
+    if (const auto open = unanswered_.find(message.destination);
+        open != unanswered_.end() && open->second == member(message.body, "in_reply_to")) {
+      unanswered_.erase(open);
+      chain = 0;
+    }
   }
   const std::size_t in_flight_max = kInFlightMin + kInFlightPerPair * nodes_.size() * nodes_.size();
   for (Message& each : messages) {
@@ -188,6 +219,7 @@ void Cluster::set_fault(const Fault& fault, bool is_active) {
     if (fault.kind == Nemesis::Kill) {
       own.process.reset();
       own.waiting.clear();
+      own.input.clear();
       trace(Kind::Crash, options_.nodes[node]);
       continue;
     }
@@ -195,7 +227,7 @@ void Cluster::set_fault(const Fault& fault, bool is_active) {
     if (options_.is_real_time) own.process->child().signal(is_active ? SIGSTOP : SIGCONT);
     if (is_active) continue;
     release_waiting(node);
-    run(node, nullptr);
+    run(node);
   }
 }
 

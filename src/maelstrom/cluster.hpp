@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,7 +58,8 @@ class Cluster {
 
   /// Returns its name.
   std::string add_client(std::function<void(Json body)> receive);
-  void send(Message message) { send(std::move(message), 0); }
+  /// A client's request.
+  void send(Message message);
 
   /// Until admit(), it gets only init and the replies of services.
   void start(std::size_t node);
@@ -93,6 +95,9 @@ class Cluster {
     bool is_admitted = false;
     bool is_paused = false;
     std::vector<Flight> waiting;
+    std::multiset<base::Duration> arrivals;  // of the messages in flight to it
+    std::string input;                       // delivered since it last ran
+    std::uint32_t chain = 0;                 // the longest of those
   };
 
   bool is_client(std::size_t address) const {
@@ -102,7 +107,8 @@ class Cluster {
   void arrive(Flight flight);
   void deliver(Flight flight);
   void release_waiting(std::size_t node);
-  void run(std::size_t node, const Flight* input);
+  void feed(std::size_t node, const Flight& flight);
+  void run(std::size_t node);
   void send_output(const std::vector<std::string>& lines, std::uint32_t chain);
   bool poll_nodes();
   void trace(Kind kind, const Flight& flight) const;
@@ -121,6 +127,7 @@ class Cluster {
   std::map<std::string, std::size_t> addresses_;  // nodes, then services, then clients
   std::vector<Node> nodes_;
   std::map<std::size_t, std::function<void(Json)>> clients_;
+  std::map<std::string, Json> unanswered_;  // the msg_id of each client's open request
   std::size_t in_flight_ = 0;
   Traffic traffic_;
 };

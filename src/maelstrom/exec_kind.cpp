@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "config/kind_loader.hpp"
+#include "core/agent/caveats.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/words.hpp"
 #include "exec/process.hpp"
@@ -44,13 +45,21 @@ app::TerminalWorkload simulated_calls(const app::WorkloadContext& context) {
       }};
   if (Json read = own->workload->final_request; !read.is_null()) {
     read[kFinalMember] = true;
+    calls.final_delay = kRest;
     calls.final_lines.push_back(json_text(read));
   }
   return calls;
 }
 
+/// Unlike in Maelstrom, faults may fill a whole run, and afterwards every node must converge.
+bool fails_simulation(const Findings::Problem& problem) {
+  for (const char* title : {"malformed reply", "incomplete node", "failed final read", "undecided"})
+    if (problem.title == title) return true;
+  return problem.severity == Findings::Severity::Invalid && problem.title != "no progress";
+}
+
 /// Checks the calls of each set that has a workload. Steps stand for time.
-class WorkloadChecks final : public agent::Promises, public agent::Liveness {
+class WorkloadChecks final : public agent::Promises, public agent::Liveness, public agent::Caveats {
  public:
   WorkloadChecks(const config::Configuration& service, const std::string& type) {
     for (const auto& [id, plan] : service.agents) {
@@ -120,22 +129,23 @@ class WorkloadChecks final : public agent::Promises, public agent::Liveness {
     return text;
   }
 
-  std::optional<std::string> first_problem(bool converging) const try {
+  std::optional<std::string> first_problem(bool converging) try {
     for (const auto& [name, set] : sets_) {
       if (set.must_converge() != converging) continue;
       History history = set.history;
       Findings findings;
-      for (Operation& each : history) {
-        set.workload->classify(each);
-        if (each.is_malformed)
-          findings.add(Findings::Severity::Invalid, "malformed reply",
-                       set.workload->expected_reply(each.type()), {&each});
-      }
+      for (Operation& each : history) set.workload->classify(each);
       if (set.options.workload == "echo")  // a crash may cost a reply
         std::erase_if(history, [](const Operation& each) { return each.reply.is_null(); });
       set.workload->check(history, findings);
-      if (findings.has(Findings::Severity::Invalid))
-        return findings.problems[0].title + ": " + findings.problems[0].details;
+      check_progress(set.options, *set.workload, history, findings);
+      for (const Findings::Problem& each : findings.problems) {
+        if (fails_simulation(each)) return each.title + ": " + each.details;
+        warnings.insert(name + ": " +
+                        (each.title == "no progress"
+                             ? std::string(base::halves_of(each.details, '\n').first)
+                             : each.title));
+      }
     }
     return std::nullopt;
   } catch (const std::exception&) {

@@ -83,7 +83,7 @@ std::string edn_text(const Json& value) {
   return value.is_object() ? "{" + text + "}" : "[" + text + "]";
 }
 
-const Json& member(const Json& object, const std::string& name) {
+const Json& member(const Json& object, std::string_view name) {
   static const Json null;
   const auto found = object.find(name);
   return found == object.end() ? null : *found;

@@ -13,8 +13,7 @@ namespace ovid::maelstrom {
 using Json = nlohmann::json;
 
 /// The codes of errors that Ovid itself sends or interprets.
-inline constexpr int kNodeNotFound = 1, kMalformedRequest = 12, kKeyDoesNotExist = 20,
-                     kPreconditionFailed = 22;
+inline constexpr int kMalformedRequest = 12, kKeyDoesNotExist = 20, kPreconditionFailed = 22;
 
 struct Message {
   std::string source{};
@@ -28,7 +27,7 @@ std::string json_text(const Json& value);
 /// Keys become keywords, as in Jepsen's files. So do strings that begin with a colon.
 std::string edn_text(const Json& value);
 /// Null if there is none.
-const Json& member(const Json& object, const std::string& name);
+const Json& member(const Json& object, std::string_view name);
 
 /// Throws exec::ProgramError.
 Message parse_message(std::string_view line);

@@ -207,10 +207,10 @@ std::string report_html(const std::string& text, const TestResult& result,
 body {{ margin: 24px; color: #1f2933; font: 14px system-ui, sans-serif; }}
 h1 {{ color: {1}; font-size: 20px; }}
 pre {{ padding: 12px; background: #f3f5f8; white-space: pre-wrap; overflow-wrap: anywhere; }}
-div {{ overflow-x: auto; }}
+div {{ max-height: 90vh; overflow: auto; }}
 </style></head><body>
 <h1>{0}</h1><pre>{2}</pre>
-<h2>Latency</h2><div>{3}</div>
+<h2>Latency of the whole run</h2><div>{3}</div>
 <h2>{4}</h2><div>{5}</div>
 </body></html>
 )",

@@ -14,38 +14,6 @@ using Status = Operation::Status;
 
 constexpr base::Duration kInitTimeout = std::chrono::seconds(10);
 constexpr base::Duration kPeerHold = std::chrono::milliseconds(500);
-constexpr base::Duration kRest = std::chrono::seconds(10);
-
-/// What Maelstrom asks of every workload.
-void check_progress(const TestOptions& options, const Workload& workload, const History& history,
-                    Findings& findings) {
-  using Severity = Findings::Severity;
-  std::map<std::string, const Operation*> examples;  // by type; a successful one if possible
-  const Operation* first_failure = nullptr;
-  double count = 0, successes = 0;
-  for (const Operation& each : history) {
-    if (const Operation*& example = examples[each.type()]; !example || each.status == Status::Ok)
-      example = &each;
-    if (each.is_malformed)
-      findings.add(Severity::Warning, "malformed reply", workload.expected_reply(each.type()),
-                   {&each});
-    if (each.role == Role::Final && each.status != Status::Ok)
-      findings.add(Severity::Warning, "failed final read", "there was no fault at that time",
-                   {&each});
-    if (each.role == Role::FollowUp) continue;
-    ++count;
-    successes += each.status == Status::Ok ? 1 : 0;
-    if (each.status != Status::Ok && !first_failure) first_failure = &each;
-  }
-  for (const auto& [type, example] : examples)
-    if (example->status != Status::Ok)
-      findings.add(Severity::Invalid, "no progress", fmt::format("no {} succeeded", type),
-                   {example});
-  if (successes < options.availability * count)
-    findings.add(Severity::Invalid, "unavailable",
-                 fmt::format("only {} of {} operations succeeded", successes, count),
-                 {first_failure});
-}
 
 class TestRun {
  public:

@@ -15,6 +15,9 @@
 
 namespace ovid::maelstrom {
 
+/// Before the final reads.
+inline constexpr base::Duration kRest = std::chrono::seconds(10);
+
 struct Operation {
   /// Jepsen's terms: it has taken effect; it never will; that is unknown.
   enum class Status : std::uint8_t { Ok, Fail, Info };
@@ -114,6 +117,10 @@ class Workload {
   std::map<std::string, ReplyMember> reply_members_;
   bool has_definite_errors_ = true;
 };
+
+/// What Maelstrom asks of every workload.
+void check_progress(const TestOptions& options, const Workload& workload, const History& history,
+                    Findings& findings);
 
 std::vector<std::string> workload_names();
 /// Borrows the options.

@@ -31,6 +31,8 @@ struct TerminalWorkload {
   /// Each line gets exactly one reply. The next line waits for it, and a run whose faults all end
   /// fails if it never comes.
   bool awaits_replies = false;
+  /// For the calls of a service: the time to converge before the final lines. At most 20 s.
+  base::Duration final_delay{};
 };
 
 /// The inputs of a workload. May be copied, and stays valid for the run.

@@ -58,6 +58,8 @@ class Callers::Caller final : public Client {
     failed_ = false;
     began_ = all_.moment;
     if (run_.world().idle()) {
+      idle_since_ = std::min(idle_since_, run_.world().now());
+      if (run_.world().now() < idle_since_ + workload_->final_delay) return;
       for (std::string& read : std::exchange(all_.final_reads_[agent_], {}))
         workload_->final_lines.push_back(std::move(read));
       for (const std::string& request : workload_->final_lines) call(request);
@@ -204,6 +206,7 @@ class Callers::Caller final : public Client {
   CheckedCalls calls_;
   gateways::ZmqSessions gateway_;
   std::deque<Open> open_;
+  base::Time idle_since_ = base::kNever;
   bool failed_ = false;     // since the last tick
   std::int64_t began_ = 0;  // the moment of that tick
 };

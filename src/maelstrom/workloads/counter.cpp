@@ -67,16 +67,19 @@ class CounterWorkload final : public Workload {
     const Operation* previous = nullptr;
     for (const Operation& each : history) {
       if (!each.is_ok("read")) continue;
-      const auto value = each.reply.at("value").get<std::int64_t>();
+      const Json& given = each.reply.at("value");
+      // The value of an unsigned counter that has wrapped around must not wrap back.
+      const auto value = given.get<double>() >= 0x1p63 ? INT64_MAX : given.get<std::int64_t>();
       if (const auto [least, most] = std::prev(ranges.upper_bound(each.completed))->second;
           value < least || value > most)
         findings.add(Severity::Warning, "impossible count",
                      fmt::format("the additions so far allow only {} to {}", least, most), {&each});
       if (each.role != Operation::Role::Final) continue;
       if (!sums.contains(value))
-        findings.add(Severity::Invalid, "wrong count",
-                     fmt::format("a final read returned {}; expected {}", value, sums.text()),
-                     {&each});
+        findings.add(
+            Severity::Invalid, "wrong count",
+            fmt::format("a final read returned {}; expected {}", json_text(given), sums.text()),
+            {&each});
       if (previous && final_values.back() != value)
         findings.add(Severity::Warning, "no convergence", "the final reads differ",
                      {previous, &each});

@@ -50,7 +50,7 @@ class LinKvWorkload final : public Workload {
     const history::Outcome outcome = search(all, false);
     if (outcome.verdict == history::Verdict::Undecided)
       return findings.add(Severity::Unknown, "undecided",
-                          "the history is too hard to check; lower --rate or --concurrency");
+                          "the history is too hard to check; use fewer operations or clients");
     if (outcome.verdict == history::Verdict::NotLinearizable)
       return findings.add(Severity::Invalid, "not linearizable", explain(all, outcome.conflict));
     if (const auto strict = search(all, true); strict.verdict == history::Verdict::NotLinearizable)

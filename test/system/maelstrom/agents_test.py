@@ -4,6 +4,7 @@ import pathlib
 import subprocess
 
 import pytest
+from programs_test import echo
 from support import OVID, wait_until
 from support.service import Service, toml
 from workloads_test import EXAMPLE, PYTHON
@@ -36,6 +37,17 @@ def test_the_simulator_checks_the_workload_and_traces_the_messages():
                                   "--faults partition --no-shrink")
     assert "calls needed, 1:" in ovid(1, "sim", settings([*PYTHON, "echo", "wrong"], "echo"),
                                       "--faults none --seconds 8")
+
+
+@pytest.mark.usefixtures("virtual_time")
+def test_the_simulator_gives_no_silent_pass():
+    refuser = echo("send(line['src'], type='error', code=11, in_reply_to=body['msg_id']); continue")
+    for status, program, workload, text in (
+            (1, refuser, "g-counter", "failed final read"),
+            (0, refuser, "lin-kv", "warning: node: no cas succeeded"),
+            (0, [*PYTHON, "broadcast", "careless"], "broadcast", "warning: node: invented")):
+        assert text in ovid(status, "sim", settings(program, workload),
+                            "--faults none --seconds 8 --seeds 1 --no-shrink")
 
 
 def test_replicas_and_explore_give_their_reasons():

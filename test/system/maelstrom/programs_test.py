@@ -45,6 +45,7 @@ for line in map(json.loads, sys.stdin):
     ("while True: pass", "endless loop"),
     ("while True: send('n0')", "without waiting"),
     ("send('n0', type='again'); continue", "endless storm"),
+    ("send('c1', type='echo_ok', in_reply_to=1); send('n0', type='again'); continue", "storm"),
     ("print('x' * (17 << 20))", "16 MiB"),
     ("kept = [b'x' * (1 << 20) for _ in range(1300)]", "1024 MiB"),
     ("signal.alarm(1)", "system call alarm"),
@@ -55,6 +56,13 @@ def test_a_mistake_gets_one_message_with_the_node_the_seed_and_the_log(action, m
     assert all(each in report for each in (message, "\nn0 ", "seed 1", "<b>hello")), report
     assert "\x1b" not in report and "<b>" not in stored("report.html")
     assert "<b>hello" in stored("node-logs/n0.log")
+
+
+def test_a_failure_at_a_limit_is_run_again():
+    marker = pathlib.Path("first run").absolute()
+    marker.touch()
+    once = f"if os.path.exists('{marker}'): os.remove('{marker}'); print('x' * (17 << 20))"
+    assert "second run of this seed differed" in run(255, echo(once), "echo", SHORT)
 
 
 def test_programs_that_do_not_start():
@@ -120,6 +128,44 @@ def test_no_child_outlives_a_killed_run(tmp_path, options):
         finally:
             test.kill()
     wait_until(lambda: not os.path.exists(f"/proc/{os.readlink('pid')}/exe"), "the program to end")
+
+
+def test_short_handlers_overlap():
+    racy = echo("threading.Thread(target=generate, args=[line]).start(); continue", """
+import threading
+count, output = 0, threading.Lock()
+def generate(line):
+    global count
+    seen = count
+    time.sleep(0.0001)
+    count = seen + 1
+    with output: send(line["src"], type="generate_ok", in_reply_to=line["body"]["msg_id"], id=seen)
+""")
+    assert "duplicate id" in run(1, racy, "unique-ids",
+                                 "--node-count 1 --concurrency 4 --time-limit 1 --rate 1000")
+
+
+def test_a_slow_token_is_no_storm():
+    run(0, echo("if line['src'] == 'n0': send('n0', type='token'); continue",
+                "send('n0', type='token')"),
+        "echo", "--node-count 1 --time-limit 15 --rate 1 --latency 10")
+
+
+def test_processes_share_a_semaphore():
+    run(0, echo("asked.release(); done.acquire()", "from multiprocessing import Semaphore\n"
+                "asked, done = Semaphore(0), Semaphore(0)\nif not os.fork():\n"
+                "    while True: asked.acquire(); done.release()"), "echo", SHORT)
+
+
+def test_a_loop_that_reads_the_clock_is_named():
+    assert "endless loop" in run(1, echo("while True: time.time()"), "echo", SHORT)
+
+
+def test_an_unsigned_counter_does_not_wrap_back():
+    program = echo("count += body.get('delta', 0); send(line['src'], type=body['type'] + '_ok', "
+                   "in_reply_to=body['msg_id'], **{} if 'delta' in body else "
+                   "{'value': count % 2**64}); continue", "count = 0")
+    assert "returned 18446744" in run(1, program, "pn-counter", "--node-count 1 --rate 100")
 
 
 def test_a_wrong_id_is_named():

@@ -167,6 +167,11 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
           kubernetes ? ""
                      : "; install the wheel outside /home and /root, which the unit cannot see "
                        "(ProtectHome)"));
+    else if (agent.type.starts_with("exec:"))
+      warnings.insert(
+          fmt::format("agent {} needs its program on each host; a relative path starts at the "
+                      "deployed service file",
+                      agent.name));
   for (const config::Box& box : service.boxes)
     if (!kubernetes && service.boxes.size() > 1 && net::is_loopback_host(box.host))
       warnings.insert(

@@ -36,6 +36,10 @@ std::string listed_lines(const std::vector<std::string>& lines) {
   return text;
 }
 
+bool is_over_limit(const TestResult& result) {
+  return result.failure && result.failure->is_over_limit;
+}
+
 /// One seed, with its files and its report.
 class ReportedTest {
  public:
@@ -111,16 +115,15 @@ class ReportedTest {
 
   /// Repeats the failure, and shrinks it.
   void investigate(const TestResult& result) {
-    // Reaching a limit again would take long, and tell nothing new.
-    const bool is_costly = result.failure && result.failure->is_over_limit;
-    if (!is_costly && !repeats(result))
+    if (!repeats(result))
       return say(
           "A second run of this seed differed, so it may not repeat the failure. Does the program "
           "use files outside its directory, or the processor's random numbers?\n");
     if (options_.reduction != sim::Reduction())
       return say(listed_lines(observe::trace_of(excerpt_.events())));
     say(fmt::format("To repeat it, run the test with --seed {}\n", seed_));
-    if (is_costly || options_.shrink_seconds == 0) return;
+    // Each attempt to reach a limit would take long.
+    if (is_over_limit(result) || options_.shrink_seconds == 0) return;
     const Stopwatch clock;
     std::optional<ProgressLine> progress(false);
     const auto reduction = shrink_test(test_, seed_, result, [&] {
@@ -134,9 +137,10 @@ class ReportedTest {
   }
 
   bool repeats(const TestResult& result) const {
-    const sim::Verdict again = run_test(test_, seed_, options_.reduction).verdict;
-    return again.trace_hash == result.verdict.trace_hash &&
-           again.violation == result.verdict.violation;
+    const TestResult again = run_test(test_, seed_, options_.reduction);
+    if (is_over_limit(result)) return is_over_limit(again);  // CPU time and memory are sampled
+    return again.verdict.trace_hash == result.verdict.trace_hash &&
+           again.verdict.violation == result.verdict.violation;
   }
 
   void show_shrunk(const sim::Reduction& reduction, const std::string& title, bool is_out_of_time) {

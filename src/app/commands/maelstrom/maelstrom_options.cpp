@@ -7,11 +7,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "app/commands/sim/sim_options.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
 #include "maelstrom/services.hpp"
 #include "maelstrom/workload.hpp"
-#include "os/files.hpp"
 
 namespace ovid::app {
 namespace {
@@ -144,13 +144,7 @@ std::optional<std::string> choose_seeds(const RawMaelstrom& raw, MaelstromOption
       std::max(seeds->last, seeds->first + static_cast<std::uint64_t>(raw.test_count - 1))};
   if (raw.reduction.empty()) return std::nullopt;
   if (given.empty()) return "--case needs the --seed of its report";
-  auto reduction = sim::parse_reduction(raw.reduction);
-  if (std::string text; !reduction && read_file(raw.reduction, text, std::size_t{64} << 20).empty())
-    reduction = sim::parse_reduction(base::halves_of(text, '\n').first);
-  if (!reduction)
-    return "--case " + raw.reduction + " is neither a case from a report nor a file that has one";
-  options.reduction = *reduction;
-  return std::nullopt;
+  return read_case(raw.reduction, options.reduction);
 }
 
 }  // namespace

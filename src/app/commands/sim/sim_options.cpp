@@ -201,14 +201,7 @@ std::optional<std::string> choose_part(const RawSim& raw, sim::CampaignOptions& 
   }
   if (raw.reduction.empty()) return std::nullopt;
   if (!raw.script.empty()) return "--case cannot be combined with --script";
-  auto reduction = sim::parse_reduction(raw.reduction);
-  if (std::string text; !reduction && read_file(raw.reduction, text, kScriptBytesMax).empty())
-    reduction = sim::parse_reduction(base::halves_of(text, '\n').first);
-  if (!reduction)
-    return fmt::format("--case {} is neither a case from a report nor a file that has one",
-                       raw.reduction);
-  campaign.reduction = *std::move(reduction);
-  return std::nullopt;
+  return read_case(raw.reduction, campaign.reduction);
 }
 
 /// The options that affect a run and differ from their defaults, without those that select one.
@@ -384,6 +377,17 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   options.shrink = !raw.no_shrink;
   options.command = command_of(raw);
   return options;
+}
+
+std::optional<std::string> read_case(const std::string& argument, sim::Reduction& into) {
+  auto reduction = sim::parse_reduction(argument);
+  if (std::string text; !reduction && read_file(argument, text, kScriptBytesMax).empty())
+    reduction = sim::parse_reduction(base::halves_of(text, '\n').first);
+  if (!reduction)
+    return fmt::format("--case {} is neither a case from a report nor a file that has one",
+                       argument);
+  into = *std::move(reduction);
+  return std::nullopt;
 }
 
 }  // namespace ovid::app

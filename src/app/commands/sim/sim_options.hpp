@@ -83,4 +83,7 @@ void declare_sim(CLI::App& sim, RawSim& raw);
 /// The options, or an error that names the wrong value.
 std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw);
 
+/// Reads the argument of --case. Returns the usage error, if any.
+std::optional<std::string> read_case(const std::string& argument, sim::Reduction& into);
+
 }  // namespace ovid::app

@@ -1,0 +1,18 @@
+#pragma once
+
+// Lets the checks of a simulated run qualify a pass.
+
+#include <set>
+#include <string>
+
+namespace ovid::agent {
+
+/// A second base class of Promises.
+struct Caveats {
+  virtual ~Caveats() = default;
+
+  /// Read after finish(). The summary counts the runs that have each text.
+  std::set<std::string> warnings;
+};
+
+}  // namespace ovid::agent
