@@ -268,7 +268,7 @@ void KeyTable::account(Slot& slot, Position at, std::string_view key, const Valu
   if (all.empty()) slot.collections.reset();
 }
 
-std::optional<Deadline> KeyTable::assign(std::string_view key, const Value* value) {
+Value KeyTable::assign(std::string_view key, const Value* value) {
   const std::uint16_t number = agent::hash_slot(key);
   Slot& slot = slot_at(number);
   const std::uint32_t hash = key_hash(key);
@@ -282,13 +282,13 @@ std::optional<Deadline> KeyTable::assign(std::string_view key, const Value* valu
   if (value) account(slot, start_of(number) | hash, key, *value, true);
   if (page.size + added == removed) {
     slot.pages.erase(index);
-    return old.deadline;
+    return {.type = old.type, .deadline = old.deadline};
   }
   char* const to = page.splice(offset, removed, added);
   if (value) write_entry(to, hash, key, *value);
   page.first_hash = PageEntry{page.entries().data()}.hash();
   slot.split(index);
-  return old.deadline;
+  return {.type = old.type, .deadline = old.deadline};
 }
 
 void KeyTable::move_slots(agent::SlotRange slots, KeyTable& to) {

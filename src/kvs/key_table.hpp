@@ -56,8 +56,8 @@ class KeyTable {
 
   std::optional<Value> find(std::string_view key) const;
   std::optional<RetainedValue> retain(std::string_view key) const;
-  /// Null removes the key. Returns the deadline that it had.
-  std::optional<Deadline> assign(std::string_view key, const Value* value);
+  /// Null removes the key. Returns the type and deadline that it had, without the contents.
+  Value assign(std::string_view key, const Value* value);
   void assign(std::string_view key, const Value& value) { assign(key, &value); }
   /// Starts loading the keys of slot `soon` into the cache, and the address of those of `later`.
   void prefetch(std::uint16_t soon, std::uint16_t later) const;

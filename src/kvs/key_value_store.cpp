@@ -73,6 +73,11 @@ std::string merge_parts(std::string_view message, const std::vector<std::string>
   return text_for_people(listing.reply());
 }
 
+void emit_notices(const Transaction& transaction, agent::Effects& effects) {
+  for (const std::string& notice : transaction.notices())
+    effects.reply(agent::kListeners, {base::Bytes::of(notice)});
+}
+
 }  // namespace
 
 void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
@@ -83,7 +88,9 @@ void KeyValueStore::step(const agent::Event& event, agent::Effects& effects) {
     for (const std::string_view piece : start->recovered->appended) keyspace_.restore(piece);
     resume(*start, effects);
   } else if (std::holds_alternative<agent::Timer>(event) && keyspace_.until_first_deadline()) {
-    const std::size_t removed = Transaction(keyspace_, {.clock = &effects}).sweep();
+    Transaction transaction(keyspace_, {.clock = &effects});
+    const std::size_t removed = transaction.sweep();
+    emit_notices(transaction, effects);
     set_timer(removed > 0 ? kSweepPauseMs : 0, effects);
   }
 }
@@ -126,8 +133,7 @@ void KeyValueStore::answer(const agent::Delivery& request, agent::Effects& effec
   effects.send(agent::Route{{request.port.value}},
                message.starts_with('*') ? execute_redis(message, transaction)
                                         : execute_text(message, range.has_value(), transaction));
-  for (const std::string& notice : transaction.notices())
-    effects.reply(agent::kListeners, {base::Bytes::of(notice)});
+  emit_notices(transaction, effects);
   if (transaction.needs_timer()) set_timer(0, effects);
   if (const std::chrono::nanoseconds cost(transaction.work_done()); cost >= kNegligibleCost)
     if (auto* meter = dynamic_cast<agent::CostMeter*>(&effects)) meter->report_cost(cost);

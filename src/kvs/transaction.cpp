@@ -17,6 +17,8 @@ constexpr std::size_t kOverdraftBytes = std::size_t{64} << 20;
 constexpr std::size_t kNoticeBytesMax = std::size_t{8} << 20;
 constexpr std::size_t kGrowingReplyBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kSweepKeysMax = 4096;
+/// A sweep cannot roll back, so it stops well before the limit.
+constexpr std::size_t kSweepNoticeBytesMax = kNoticeBytesMax / 8;
 
 constexpr std::int64_t kWatchLifetimeMs = 3'600'000;
 constexpr std::size_t kWatchBytesMax = std::size_t{16} << 20;
@@ -77,8 +79,10 @@ void Transaction::write(Database database, std::string_view key, const Value* va
     const auto first = keyspace_.until_first_deadline();
     needs_timer_ = !first || left < *first;
   }
-  const auto old = keys.assign(key, value);
-  if (old && database < kDatabases && keyspace_.time.until(*old) < 0) ++expired_;
+  const Value old = keys.assign(key, value);
+  if (old.deadline && database < kDatabases && keyspace_.time.until(*old.deadline) < 0) ++expired_;
+  if (old.type == ValueType::Stream && (!value || value->type != old.type))
+    wake_readers(database, key);
 }
 
 void Transaction::put(std::string_view key, const Value& value) {
@@ -121,7 +125,6 @@ void Transaction::remove(Database database, std::string_view key) {
 bool Transaction::erase(std::string_view key) {
   const auto old = table().find(key);
   const bool existed = old && !has_expired(*old);
-  if (existed && old->type == ValueType::Stream) wake_readers(key);
   if (old && !failed()) remove(database_, key);
   return existed;
 }
@@ -159,7 +162,7 @@ std::size_t Transaction::sweep() {
   for (Database database = 0; database <= kWatchTable; ++database) {
     const KeyTable& keys = keyspace_.table(database);
     for (const Clock clock : {Clock::Elapsed, Clock::Unix}) {
-      for (; removed < kSweepKeysMax; ++removed) {
+      for (; removed < kSweepKeysMax && notice_bytes_ < kSweepNoticeBytesMax; ++removed) {
         const auto first = keys.first_deadline(clock);
         if (!first || now().until(*first) >= 0) break;
         remove(database, keys.first_to_expire(clock));
@@ -276,8 +279,8 @@ void Transaction::notify(std::string notice) {
   notices_.push_back(std::move(notice));
 }
 
-void Transaction::wake_readers(std::string_view key) {
-  std::string notice = fmt::format("x{}{}", static_cast<char>(database_), key);
+void Transaction::wake_readers(Database database, std::string_view key) {
+  std::string notice = fmt::format("x{}{}", static_cast<char>(database), key);
   if (notices_.empty() || notices_.back() != notice) notify(std::move(notice));
 }
 

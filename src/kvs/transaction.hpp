@@ -128,7 +128,7 @@ class Transaction {
   /// A message for all gateways, sent if the request commits.
   void notify(std::string notice);
   /// Tells the clients that wait for this stream to read it again.
-  void wake_readers(std::string_view key);
+  void wake_readers(std::string_view key) { wake_readers(database_, key); }
   const std::vector<std::string>& notices() const { return notices_; }
 
   // Limits.
@@ -173,7 +173,8 @@ class Transaction {
   void reply_header(char type, std::size_t number);
   bool reply_fits(std::size_t added);
   void check_capacity(std::size_t bytes);
-  /// Without limits, notices or an effect on watches.
+  void wake_readers(Database database, std::string_view key);
+  /// Ignores the capacity and watches. Wakes the readers of a stream that it removes.
   void write(Database database, std::string_view key, const Value* value);
   void remove(Database database, std::string_view key);
   void end_watch(Database database, std::string_view key);

@@ -230,10 +230,11 @@ class Interpreter {
   lua_State* const state_ = lua_newstate(Meter::allocate, &meter_);
 };
 
-/// A cache: it is in the same state before every script.
-Interpreter& interpreter(Edition edition) {
+/// A cache: it is in the same state before every script. Nullopt accepts either edition.
+Interpreter& interpreter(std::optional<Edition> edition) {
   thread_local std::optional<Interpreter> instance;
-  if (!instance || instance->edition() != edition) instance.emplace(edition);
+  if (!instance || (edition && instance->edition() != edition))
+    instance.emplace(edition.value_or(Edition::Revised));
   return *instance;
 }
 
@@ -370,9 +371,9 @@ Outcome run(const Script& script, Host& host) {
 
 std::optional<std::string> syntax_error(std::string_view body) {
   NoStore host;
-  Outcome outcome = interpreter(Edition::Revised).use(host, [&](lua_State* state) {
-    return compile(state, body);
-  });
+  const StandardEnvironment environment;
+  Outcome outcome =
+      interpreter(std::nullopt).use(host, [&](lua_State* state) { return compile(state, body); });
   if (outcome.reply.empty()) return std::nullopt;
   return std::move(outcome.reply);
 }

@@ -52,6 +52,11 @@ void charge_strings(lua_State* state) {
     charge(state, 100 + (lua_type(state, i) == LUA_TSTRING ? 2 * lua_objlen(state, i) : 0));
 }
 
+/// The Meter charges for the other arguments.
+void charge_numeral(lua_State* state) {
+  Meter::of(state).charge_numeral(state, 1);
+}
+
 /// Converting a number to decimal takes longer the further it is from 1.
 void charge_format(lua_State* state) {
   charge_strings(state);
@@ -255,6 +260,7 @@ int collect_garbage(lua_State* state) {
 }
 
 int draw_random(lua_State* state) {
+  charge_numeral(state);
   const double fraction = std::ldexp(static_cast<double>(Meter::of(state).random() >> 11), -53);
   const int count = lua_gettop(state);
   if (count > 2) return luaL_error(state, "wrong number of arguments");
@@ -266,6 +272,7 @@ int draw_random(lua_State* state) {
 }
 
 int seed_random(lua_State* state) {
+  charge_numeral(state);
   Meter::of(state).seed(static_cast<std::uint64_t>(luaL_checkinteger(state, 1)));
   return 0;
 }
@@ -343,6 +350,8 @@ constexpr Replacement kRevisedReplacements[] = {
     {"_G", "pcall", call_protected},
     {"_G", "rawget", call_charged<charge_lookup>},
     {"_G", "rawset", call_charged<charge_lookup>},
+    {"_G", "select", call_charged<charge_numeral>},
+    {"string", "char", call_charged<charge_numeral>},
 };
 
 void replace_function(lua_State* state, const Replacement& each) {
@@ -360,6 +369,19 @@ void replace_function(lua_State* state, const Replacement& each) {
   else
     lua_pushnil(state);
   lua_setfield(state, 1, each.name);
+  lua_settop(state, 0);
+}
+
+/// Leaves out the functions that have been replaced already.
+void charge_numerals_in(lua_State* state, const char* library) {
+  lua_getglobal(state, library);
+  for (lua_pushnil(state); lua_next(state, 1) != 0; lua_settop(state, 2)) {
+    if (!lua_isfunction(state, 3) || lua_getupvalue(state, 3, 1) != nullptr) continue;
+    lua_pushnil(state);
+    lua_insert(state, 3);
+    lua_pushcclosure(state, call_charged<charge_numeral>, 2);
+    lua_setfield(state, 1, lua_tostring(state, 2));
+  }
   lua_settop(state, 0);
 }
 
@@ -391,6 +413,7 @@ void revise_libraries(lua_State* state) {
   for (const auto open : {open_bit, open_struct, open_cmsgpack}) open(state);
   lua_settop(state, 0);
   for (const Replacement& each : kRevisedReplacements) replace_function(state, each);
+  for (const char* library : {"math", "bit"}) charge_numerals_in(state, library);
   lua_rawgeti(state, LUA_REGISTRYINDEX, protection);
   lua_setmetatable(state, LUA_GLOBALSINDEX);
 }

@@ -18,6 +18,7 @@ constexpr std::size_t kCallEventWork = 16;
 constexpr std::size_t kPassedValueWork = 2;
 /// Lua hashes only a sample of a string that has more than 31 bytes, so similar ones collide.
 constexpr std::size_t kSampledStringBytes = kStringHeaderBytes + 32;
+constexpr std::size_t kNumeralBytesMin = 32;
 constexpr std::size_t kBucketLengthMax = std::size_t{1} << 20;
 
 }  // namespace
@@ -68,10 +69,22 @@ void Meter::count_instructions(lua_State* state) {
       const std::size_t values = static_cast<std::size_t>(lua_gettop(thread)) +
                                  (debug->event == LUA_HOOKCALL ? forwarded_arguments(thread) : 0);
       self.charge(kCallEventWork + kPassedValueWork * values);
+      // The first argument of a library function is usually its subject, and no number.
+      if (self.is_revised() && debug->event == LUA_HOOKCALL &&
+          self.longest_string_ > kNumeralBytesMin && lua_getinfo(thread, "S", debug) != 0 &&
+          debug->what[0] == 'C')
+        for (int i = lua_gettop(thread); i > 1; --i) self.charge_numeral(thread, i);
     }
   };
   lua_sethook(state, hook, LUA_MASKCOUNT | LUA_MASKCALL | LUA_MASKRET,
               of(state).is_revised() ? kSamplingInterval : kHookInterval);
+}
+
+void Meter::charge_numeral(lua_State* state, int index) {
+  if (!is_revised() || lua_type(state, index) != LUA_TSTRING) return;
+  const std::size_t length =
+      std::strspn(lua_tostring(state, index), "0123456789abcdefABCDEFxXpP+-. \t\n\v\f\r");
+  if (length > kNumeralBytesMin) charge(2 * length);
 }
 
 void Meter::push_error_text(lua_State* state, std::string_view text) {

@@ -39,6 +39,8 @@ class Meter {
     deferred_ = false;
     if ((pending_ += work) >= kBatch) flush();
   }
+  /// For converting this argument to a number, if it is a long string of digits.
+  void charge_numeral(lua_State* state, int index);
   void flush();
   /// Allocations do not end the script until the next call of charge().
   void defer() { deferred_ = true; }

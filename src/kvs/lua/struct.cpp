@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cctype>
 #include <climits>
 #include <cstring>
 
@@ -24,14 +25,15 @@ class StructFields {
     Meter::of(state).charge(kFieldWork * lua_objlen(state, 1));
   }
 
-  bool next() {
+  /// As in Redis, only struct.size skips unknown letters and digits.
+  bool next(bool skips_unknown = false) {
     while ((code = *format_++) != '\0') {
       if (code == '<' || code == '>') {
         is_big_endian = code == '>';
       } else if (code == '!') {
         if (alignment_ = take_number(8); !std::has_single_bit(alignment_))
           luaL_error(state_, "alignment %d is not a power of 2", static_cast<int>(alignment_));
-      } else if (code != ' ') {
+      } else if (code != ' ' && !(skips_unknown && is_unknown_letter())) {
         size = take_size();
         return true;
       }
@@ -49,6 +51,9 @@ class StructFields {
   bool is_big_endian = false;
 
  private:
+  bool is_unknown_letter() const {
+    return std::isalnum(static_cast<unsigned char>(code)) != 0 && !is_one_of("scbBxhHflLTdiI");
+  }
   std::size_t mask() const { return std::min(size, alignment_) - 1; }
 
   std::size_t take_number(std::size_t otherwise) {
@@ -154,7 +159,7 @@ int unpack_struct(lua_State* state) {
 
 int size_of_struct(lua_State* state) {
   std::size_t size = 0;
-  for (StructFields field(state); field.next(); size += field.padding_at(size) + field.size)
+  for (StructFields field(state); field.next(true); size += field.padding_at(size) + field.size)
     if (field.size == 0 && field.is_one_of("cs"))
       luaL_argerror(
           state, 1,

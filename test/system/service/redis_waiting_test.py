@@ -58,12 +58,14 @@ class OneGrid(unittest.TestCase):
         consumers.remove(served)
         self.assertIn("NOGROUP", str(consumers[0].receive()))
 
-    def test_readers_notice_a_replaced_or_flushed_stream(self):
-        self.client.pipeline([["XADD", "new", 5, "f", "v"], ["XGROUP", "CREATE", "new", "g", "$"],
-                              ["XADD", "x", 1, "f", "v"]])
+    def test_readers_notice_a_replaced_or_removed_stream(self):
+        self.client("XADD", "new", 5, "f", "v")
+        removals = "FLUSHALL", "DEL x", "SET x text", "PEXPIRE x 50"
         for read, change, reply in (
                 ("XREAD BLOCK 0 STREAMS x 1", "RENAME new x", "5-0"),
-                ("XREADGROUP GROUP g c BLOCK 0 STREAMS x >", "FLUSHALL", "UNBLOCKED")):
+                *(("XREADGROUP GROUP g c BLOCK 0 STREAMS x >", each, "UNBLOCKED")
+                  for each in removals)):
+            self.client.pipeline([["DEL", "x"], ["XGROUP", "CREATE", "x", "g", "$", "MKSTREAM"]])
             reader = self.connect("a", *read.split())
             await_blocked(self.client, 1)
             self.client("SET", "after the first attempt", 1)

@@ -45,7 +45,7 @@ def library_call(rng: random.Random) -> str:
                              if depth])
 
     operation = rng.choice("tobit bnot band bor bxor lshift rshift arshift rol ror bswap".split())
-    layout = repr("".join(rng.choices("< > ! !4 b B h H l L T i I3 i16 x f d s c2 Bc0".split(),
+    layout = repr("".join(rng.choices("< > ! !4 b B h H l L T i I3 i16 x f d s c2 Bc0 q".split(),
                                       k=rng.randrange(5))))
     packed = f"struct.pack({layout}, {number()}, {number()}, {number()}, {number()})"
     noise = f"string.char({', '.join(str(rng.randrange(256)) for _ in range(5))})"

@@ -3,7 +3,9 @@
 #include "kvs/script.hpp"
 
 #include <cfenv>
+#include <clocale>
 #include <cstdint>
+#include <cstdlib>
 #include <string>
 #include <thread>
 #include <utility>
@@ -14,6 +16,7 @@
 #include "kvs/redis_commands.hpp"
 #include "kvs/script_cache.hpp"
 #include "kvs/sha1.hpp"
+#include "ovid/agent/effect.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -112,6 +115,11 @@ TEST_F(ScriptTest, Level3ChargesTheWorkInsideAnInstruction) {
            {list, "rawset(t, -i, 1) rawset(t, 1 - i, nil)"},
            {colliding, "local v = t[k]"},
            {"local s = ('1'):rep(2000) ", "local n = s + 1"},
+           {"local s = ('1'):rep(300) ", "math.floor(s)"},
+           {"local s = ('1'):rep(300) ", "bit.band(1, s)"},
+           {"local s = ('0'):rep(300) .. 1 ", "math.random(s)"},
+           {"local s = ('0'):rep(300) .. 1 ", "string.sub('a', s)"},
+           {"local s = ('1'):rep(300) ", "struct.pack('d', s)"},
            {"local s = ('\\0'):rep(500) ", "local less = s < s"},
            {"local t = {} for i = 1, 95 do t = setmetatable({}, {__index = t}) end ",
             "local a, b = t.a, t.b"},
@@ -128,6 +136,21 @@ TEST_F(ScriptTest, Level3IgnoresTheRoundingModeOfTheProcess) {
   EXPECT_EQ(eval(script), usual);
   EXPECT_EQ(std::fegetround(), FE_UPWARD);
   std::fesetround(FE_TONEAREST);
+}
+
+TEST_F(ScriptTest, Level3IgnoresTheLocaleOfTheProcess) {
+  struct Clock final : agent::AsValues {
+    void done(agent::Effect /*effect*/) override {}
+    agent::StepTime step_time() override { return character_bytes = MB_CUR_MAX, agent::StepTime(); }
+    std::size_t character_bytes = 0;
+  } clock;
+  settings.level = 3;
+  settings.clock = &clock;
+  if (!std::setlocale(LC_ALL, "C.UTF-8")) GTEST_SKIP() << "needs the locale C.UTF-8";
+  eval("return redis.call('time')");
+  EXPECT_EQ(clock.character_bytes, 1U);
+  EXPECT_GT(MB_CUR_MAX, 1U);
+  std::setlocale(LC_ALL, "C");
 }
 
 TEST_F(ScriptTest, HasNoFilesProcessesOrBytecode) {
