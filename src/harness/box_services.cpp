@@ -33,10 +33,10 @@ class BoxServices::Process final : public Client, private app::Discovery::Host {
         supervisor_(box.supervisor()),
         gate_(supervisor_),
         discovery_({run_.grid.name, name_, number_}, known_, supervisor_, *this),
-        server_(supervisor_,
-                {run_.grid.name, name_, [this] { return now(); },
-                 [] { return app::OperatorServer::Condition(); },
-                 [](const std::string&) { return true; }, std::size_t{128} << run_.random(6)}) {
+        server_(supervisor_, {run_.grid.name, name_, [this] { return now(); },
+                              [] { return app::OperatorServer::Condition(); },
+                              [](const std::string&) { return std::string(); },
+                              std::size_t{128} << run_.random(6)}) {
     all_.network.listen(name_);
   }
   ~Process() override {

@@ -183,8 +183,8 @@ std::string OperatorServer::execute(const rpc::Apply& apply, const Sender&) {
   const cluster::Layout& layout = supervisor_.layout();
   if (!is_coordinator() || layout.token == apply.token || layout.version != apply.seen)
     return rpc::success<rpc::Apply>({});
-  if (!host_.can_parse(apply.target.file))
-    return rpc::success<rpc::Apply>({"the boxes cannot parse this file; upgrade them first"});
+  if (const std::string objection = host_.objection_to(apply.target.file); !objection.empty())
+    return rpc::success<rpc::Apply>({objection});
   return rpc::success<rpc::Apply>(
       supervisor_.apply(apply.target, apply.seen, apply.delete_data, apply.token));
 }

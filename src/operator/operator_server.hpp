@@ -31,7 +31,8 @@ class OperatorServer {
     std::string box;
     std::function<base::Time()> now;
     std::function<Condition()> condition;
-    std::function<bool(const std::string& file)> can_parse;
+    /// Why the boxes cannot run this service file; empty if they can.
+    std::function<std::string(const std::string& file)> objection_to;
     std::size_t chunk_bytes = kImageChunkBytes;
   };
   /// Whose key the sender holds.

@@ -249,7 +249,11 @@ class ServiceReader {
       if (!gateway.listen.contains(each.key))
         complaints_.add(each.line, own_key, "the gateway does not listen on this box",
                         "a box of `listen`");
-      else if (const auto endpoint = read_endpoint(each, own_key, as_written, complaints_))
+      else if (const auto endpoint = read_endpoint(each, own_key, as_written, complaints_);
+               endpoint && (endpoint->host == "0.0.0.0" || endpoint->host == "::"))
+        complaints_.add(each.line, own_key, "clients cannot connect to a wildcard address",
+                        "the name or address of the host");
+      else if (endpoint)
         gateway.announce.emplace(each.key, *endpoint);
     }
   }

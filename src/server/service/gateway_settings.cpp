@@ -36,10 +36,14 @@ std::vector<config::Gateway> applied_gateways(const std::vector<config::Configur
   return merged;
 }
 
-bool needs_streams_level(const config::Configuration& file) {
-  return std::ranges::any_of(file.gateways, [](const config::Gateway& each) {
-    return !each.tls_cert_file.empty() || !each.announce.empty();
-  });
+std::string file_objection(const std::vector<config::Configuration>& parsed, agent::Level level) {
+  if (parsed.empty()) return "the boxes cannot parse this file; upgrade them first";
+  for (const config::Gateway& each : parsed[0].gateways)
+    if (level < agent::kStreamsLevel && (!each.tls_cert_file.empty() || !each.announce.empty()))
+      return fmt::format(
+          "gateway {}: TLS and `announce` need level {}; upgrade all boxes, and run `ovid upgrade`",
+          each.name, agent::kStreamsLevel);
+  return {};
 }
 
 gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,

@@ -18,8 +18,9 @@ namespace ovid::app {
 std::vector<config::Gateway> applied_gateways(const std::vector<config::Configuration>& applied,
                                               const std::set<std::string>& agents);
 
-/// Whether it has keys that the boxes of a lower level may not know.
-bool needs_streams_level(const config::Configuration& file);
+/// Why the boxes of a grid at this level may be unable to read a file; empty if they all can.
+/// `parsed` is empty if this box cannot.
+std::string file_objection(const std::vector<config::Configuration>& parsed, agent::Level level);
 
 /// The leader is that of the first shard. A gateway on all interfaces has the host of its box.
 gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,

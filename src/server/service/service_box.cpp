@@ -117,10 +117,8 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .connections_max = net::connections_for_clients(cluster::kBoxesMax)}),
       operators_(parts.supervisor, {local_.name, name_, net::now, [this] { return condition(); },
                                     [this](const std::string& file) {
-                                      const auto parsed = parse_applied({file});
-                                      return !parsed.empty() && (parts_.supervisor.layout().level >=
-                                                                     agent::kStreamsLevel ||
-                                                                 !needs_streams_level(parsed[0]));
+                                      return file_objection(parse_applied({file}),
+                                                            parts_.supervisor.layout().level);
                                     }}),
       discovery_({local_.name, name_, parts.options.mesh.self.value}, parts.known, parts.supervisor,
                  *this) {

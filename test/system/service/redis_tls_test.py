@@ -57,6 +57,7 @@ class Tls(ServiceCase):
 
     def test_apply_replaces_the_certificate_and_requires_one_of_clients(self):
         self.service.configure(with_tls("new", tls_key_file="old.key"))
+        self.assertRegex(self.service.run("check", self.service.file).stderr, "warning: .*old.key")
         self.assert_fails(self.service, "old.key", "apply", "--yes")
         self.connect("old")
         apply(self.service, with_tls("new", tls_client_ca_file="client.crt"))

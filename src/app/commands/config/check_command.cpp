@@ -1,13 +1,16 @@
 #include "app/commands/config/check_command.hpp"
 
+#include <filesystem>
 #include <variant>
 
 #include <fmt/format.h>
 
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
+#include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "gateways/tls.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
 
@@ -23,7 +26,15 @@ int run_check(const CheckOptions& options) {
   const auto result = read_configuration(options.file, options.kinds, options.master_ports);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
-  for (const std::string& each : security_objections(configuration, options.file))
+  std::vector<std::string> warnings = security_objections(configuration, options.file);
+  for (const config::Gateway& gateway : configuration.gateways) {
+    try {
+      gateways::load_tls(gateway, std::filesystem::path(options.file).parent_path());
+    } catch (const base::CannotStart& error) {  // the files may exist only on the hosts
+      warnings.emplace_back(error.what());
+    }
+  }
+  for (const std::string& each : warnings)
     print_error(base::on_one_line(fmt::format("{}: warning: {}", options.file, each)) + "\n");
   print_result(fmt::format("{}: no errors; {}, {}\n", base::on_one_line(options.file),
                            base::counted(configuration.agents.size(), "agent"),
