@@ -292,6 +292,7 @@ void Router::complete(Ticket ticket, Result result) {
   switch (result.outcome) {
     case Outcome::Redirected:
       call.redirected = client.order.routed();
+      call.timer.note_moving(box_.now());  // the next owner has had no time to respond
       call.wait();
       return box_.count_state("call redirected");
     case Outcome::NeedsLog:

@@ -17,6 +17,7 @@ namespace ovid::cluster {
 namespace {
 
 constexpr std::size_t kMoveSlotsMax = 2048;
+constexpr Version kImportLagMax = 4;  // layout versions, which also number the moves
 /// Above any version that a lost controller may have decided without telling a surviving box.
 constexpr Version kRebuiltVersionGap = 1000;
 
@@ -121,13 +122,23 @@ std::string awaited_switch(const Layout& layout, const Reports& reports) {
   return {};
 }
 
+/// Whether a working follower has yet to apply imports. Its box may know the layout all the same,
+/// over another link than the leader's.
+bool lags_in_imports(const Reports& reports, BoxNumber box, GroupId group) {
+  const ReplicaStatus* own = status_of(reports, box, group);
+  return own && own->epoch > 0 && own->follows && own->cause == Cause::None &&
+         own->code.deferred == 0 && reports.at(box).disk == DiskHealth::Healthy &&
+         own->votes(box) && own->imported + kImportLagMax < most_advanced(reports, group)->imported;
+}
+
 /// Moves at the pace of a near majority would flood the link to a distant replica, and delay the
 /// calls that share it. `version` is that of the last committed layout.
 std::string awaited_hosts(const Layout& layout, const Reports& reports, Version version) {
   for (const auto& [id, goal] : layout.change->goals) {
     if (without(goal.slots, layout.groups.at(id).slots).empty()) continue;
     for (const BoxNumber box : goal.boxes)
-      if (reports.contains(box) && reports.at(box).version + 1 < version)
+      if (reports.contains(box) &&
+          (reports.at(box).version + 1 < version || lags_in_imports(reports, box, id)))
         return "waiting for box " + layout.box_name(box) + " to catch up with the moves";
   }
   return {};

@@ -36,7 +36,9 @@ ProgressChecker::ProgressChecker(ServiceRun& run)
 
 void ProgressChecker::configure(cluster::Settings& settings) {
   if (!enabled_ || !run_.scenario.randomize) return;
-  settings.tuning.batch_bytes = 512;  // so that batches reach their bound
+  // So that batches reach their bound. With less than 1 KiB in flight, the clients would overload a
+  // distant leader, and no latency is promised under overload.
+  settings.tuning.batch_bytes = settings.tuning.pipeline_slots == 1 ? 1024 : 512;
 }
 
 /// Its disk becomes slow or blocks, its links become narrow and long, or one of them fails.

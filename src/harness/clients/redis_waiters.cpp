@@ -92,9 +92,7 @@ class WaitingClients final : public Client {
   };
   enum class Request : std::uint8_t { Push, Publish, Append, Length };
 
-  bool has_streams() const {
-    return calls_.level() >= agent::kStreamsLevel && !run_.scenario.checks_progress;
-  }
+  bool has_streams() const { return calls_.level() >= agent::kStreamsLevel; }
 
   void send(Connection& connection, const resp::Arguments& command) {
     if (!connection.session) connection.session.emplace(server_, ++connections_, [] {});
@@ -266,8 +264,8 @@ class RedisWaiters final : public Plugin {
 
   std::string describe() const override {
     return exchanges_.empty() ? ""
-                              : "checked: blocked Redis clients get each job once, and subscribers "
-                                "each message in order\n";
+                              : "checked: blocked Redis clients get each job and stream entry "
+                                "once, and subscribers each message in order\n";
   }
 
  private:

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster/box/peers.hpp"
+#include "cluster/replica/notice_log.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -117,6 +118,17 @@ TEST(Listeners, SkippingTheWholeLifeOfAShardIsOneGap) {
   EXPECT_EQ(box.gaps, 1);
   box.follow(12, ListeningBox::kShard + 1);
   EXPECT_EQ(box.gaps, 1);
+}
+
+TEST(NoticeLog, SkipsOldNoticesAlthoughNoNewOneHasEvictedThem) {
+  NoticeLog log;
+  log.add("news", {});
+  const auto read_at = [&](int seconds) {
+    return log.read({.next = 0}, base::Time(std::chrono::seconds(seconds)));
+  };
+  EXPECT_EQ(read_at(30).texts.size(), 1U);
+  EXPECT_TRUE(read_at(31).texts.empty());
+  EXPECT_EQ(read_at(31).first, 1U);
 }
 
 }  // namespace
