@@ -86,8 +86,13 @@ std::uint64_t handler_of(const Input& input) {
 
 class Instance::Recording final : public agent::Effects, public agent::CostMeter {
  public:
-  Recording(const Instance& instance, const Input& input, agent::StepTime time, Chooser* chooser)
-      : instance_(instance), input_(input), time_(time), chooser_(chooser) {}
+  Recording(const Instance& instance, const Input& input, agent::StepTime time, Chooser* chooser,
+            std::uint64_t number)
+      : instance_(instance),
+        input_(input),
+        time_(time),
+        chooser_(chooser),
+        choices_(number << 20) {}
 
   Step take() {
     step_.asked_time = asked_time_;
@@ -170,13 +175,14 @@ class Instance::Recording final : public agent::Effects, public agent::CostMeter
   const Input& input_;
   const agent::StepTime time_;
   Chooser* const chooser_;
-  std::uint32_t choices_ = 0;
+  std::uint64_t choices_;  // counts on from a value that is unique to the step
   bool asked_time_ = false;
   Step step_;
 };
 
-Step Instance::run(const Input& input, agent::StepTime time, Chooser* chooser) {
-  Recording effects(*this, input, time, chooser);
+Step Instance::run(const Input& input, agent::StepTime time, Chooser* chooser,
+                   std::uint64_t number) {
+  Recording effects(*this, input, time, chooser, number);
   try {
     std::visit(base::Match{
                    [&](const agent::Event& event) { agent_->step(event, effects); },

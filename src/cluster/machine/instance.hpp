@@ -114,8 +114,10 @@ class Instance {
   void set_served_slots(const SlotSet& slots);
   /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
   /// failure. So does agent::ScriptsUnavailable. `time` is what Effects::step_time() returns.
-  /// Without a chooser, the agent's choices are a hash of its name, the time and the message.
-  Step run(const Input& input, agent::StepTime time = {}, Chooser* chooser = nullptr);
+  /// Without a chooser, the agent's choices are a hash of its name, the time, the message and the
+  /// step's `number`.
+  Step run(const Input& input, agent::StepTime time = {}, Chooser* chooser = nullptr,
+           std::uint64_t number = 0);
   /// Announces that these calls are next.
   void prefetch(std::span<const Request> calls) const;
   /// Throws if the agent does.

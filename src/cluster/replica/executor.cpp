@@ -59,7 +59,7 @@ Step Executor::step_agent(const Input& input, const Machine& machine) {
                         machine.delivering());
   const bool is_timed = !replays_inputs();  // or else all replicas must compute the same cost
   const base::Duration began = is_timed ? box_.clocks.own().monotonic : base::Duration();
-  Step step = instance_.run(input, machine.state().timestamp.time);
+  Step step = instance_.run(input, machine.state().timestamp.time, nullptr, machine.state().steps);
   box_.quarantine.leave();
   if (is_timed)
     step.cost = std::chrono::floor<std::chrono::microseconds>(

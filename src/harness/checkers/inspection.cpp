@@ -23,7 +23,7 @@ void Inspection::follow(const cluster::Machine& machine, const cluster::Input& i
   else if (copy.life != state.life || !copy.instance->warm())
     return;
   copy.instance->set_served_slots(wiring.served_slots);
-  copy.instance->run(input, state.timestamp.time);
+  copy.instance->run(input, state.timestamp.time, nullptr, state.steps);
   const cluster::GroupPlan& plan = wiring.plan;
   shown_[plan.shard == 1 ? plan.agent : fmt::format("{}/shard{}", plan.agent, plan.shard)] =
       copy.instance->agent();

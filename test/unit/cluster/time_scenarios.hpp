@@ -31,6 +31,7 @@ class LeaseProbe : public agent::Agent, public agent::Shardable {
     if (call->contents == "take") save(effects.step_time().elapsed + kLease, effects);
     if (call->contents == "left") reply = end_ - effects.step_time().elapsed;
     if (call->contents == "unix") reply = effects.step_time().unix_time;
+    if (call->contents == "choose") reply = std::chrono::milliseconds(effects.choose(1U << 30));
     effects.send(agent::Route{{call->port.value}}, std::to_string(reply.count() / 1'000'000));
   }
   base::Rope export_slots(agent::SlotRange slots) const override {
@@ -73,7 +74,7 @@ class LeaseGrid : public ProbeGrid {
     };
     const auto scope = [](std::string_view text) {
       return agent::Scope{.slots = ShardedProbe::kKey,
-                          .read_only = text != "take" && text != "add"};
+                          .read_only = text != "take" && text != "add" && text != "choose"};
     };
     kinds = app::kind_finder({{.type = {"probe"}, .make = make, .traits = {is_volatile, scope}}});
     spec.agents["x"].logging = logging;
@@ -119,6 +120,23 @@ OVID_SCENARIO(time_passes_across_failovers_and_restarts) {
     grid.run(1500);
     grid.check_lease(400);
   }
+}
+
+OVID_SCENARIO(equal_calls_in_one_batch_choose_independently) {
+  for (const auto logging : {cluster::Logging::Effects, cluster::Logging::Inputs}) {
+    LeaseGrid grid(logging);
+    const auto one = grid.begin('b', "choose"), other = grid.begin('b', "choose");
+    require(std::stol(grid.await(one)) != std::stol(grid.await(other)), "both chose alike");
+  }
+}
+
+OVID_SCENARIO(a_box_that_was_busy_does_not_blame_its_peers) {
+  LeaseGrid grid;
+  grid.call('b', "add");
+  const auto call = grid.begin('b', "add");
+  grid.run(10);
+  grid['b'].time += std::chrono::seconds(3);
+  contains(grid.await(call), "box b is too busy");
 }
 
 OVID_SCENARIO(a_restart_that_waits_for_the_clocks_happens_once) {
