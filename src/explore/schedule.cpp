@@ -229,6 +229,8 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
       if (schedule.settles) throw std::invalid_argument("nothing may follow settle");
       if (schedule.cycle && (verb == "settle" || verb == "cycle"))
         throw std::invalid_argument("only steps may follow cycle");
+      if ((verb == kOrderedTimers || verb == "cycle") && !value_of(line).empty())
+        throw std::invalid_argument(fmt::format("{} takes no value", verb));
       if (verb == kOrderedTimers && !model.orders_timers)
         return "the schedule needs --ordered-timers";
       if (verb == kOrderedTimers) continue;
