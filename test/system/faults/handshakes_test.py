@@ -140,7 +140,8 @@ class Handshakes(UndisturbedTest):
             ready(right.replace(b"DEALER", b"ROBBER")), zmtp.ready(b"PUB"), zmtp.ready(b""),
             zmtp.frame(b"no command"), zmtp.frame(b"\x05READY", 6), b"\x04\x00", b"\x06" + bytes(8),
             endless(4, 1 << 62), endless(0, (1 << 64) - 1), endless(4, (1 << 64) - 1),
-            b"\x04\xff" + b"\x05READY" + os.urandom(249))), closed=True)
+            # A name of 248 bytes would fill the command, which libzmq accepts.
+            ready(bytes([self.random.randrange(248)]) + self.random.randbytes(248)))), closed=True)
         # libzmq accepts these two.
         self.say((zmtp.GREETING + ready(metadata) for metadata in (b"", right[:12])),
                  closed=False)
