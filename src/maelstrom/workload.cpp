@@ -102,27 +102,26 @@ Json Workload::value_of(const Operation& operation, bool is_completion) const {
 void check_progress(const TestOptions& options, const Workload& workload, const History& history,
                     Findings& findings) {
   using Severity = Findings::Severity;
-  using Role = Operation::Role;
-  using Status = Operation::Status;
   std::map<std::string, const Operation*> examples;  // by type; a successful one if possible
   const Operation* first_failure = nullptr;
   double count = 0, successes = 0;
   for (const Operation& each : history) {
-    if (const Operation*& example = examples[each.type()]; !example || each.status == Status::Ok)
+    if (const Operation*& example = examples[each.type()];
+        !example || each.status == Operation::Status::Ok)
       example = &each;
     if (each.is_malformed)
       findings.add(Severity::Warning, "malformed reply", workload.expected_reply(each.type()),
                    {&each});
-    if (each.role == Role::Final && each.status != Status::Ok)
+    if (each.role == Operation::Role::Final && each.status != Operation::Status::Ok)
       findings.add(Severity::Warning, "failed final read", "there was no fault at that time",
                    {&each});
-    if (each.role == Role::FollowUp) continue;
+    if (each.role == Operation::Role::FollowUp) continue;
     ++count;
-    successes += each.status == Status::Ok ? 1 : 0;
-    if (each.status != Status::Ok && !first_failure) first_failure = &each;
+    successes += each.status == Operation::Status::Ok ? 1 : 0;
+    if (each.status != Operation::Status::Ok && !first_failure) first_failure = &each;
   }
   for (const auto& [type, example] : examples)
-    if (example->status != Status::Ok)
+    if (example->status != Operation::Status::Ok)
       findings.add(Severity::Invalid, "no progress", fmt::format("no {} succeeded", type),
                    {example});
   if (successes < options.availability * count)
