@@ -43,7 +43,7 @@ for line in map(json.loads, sys.stdin):
     ("1 / 0", "ZeroDivisionError"),
     ("os.kill(os.getpid(), signal.SIGSEGV)", "crashed: Segmentation fault"),
     ("while True: pass", "endless loop"),
-    ("while True: send('n0')", "without waiting"),
+    ("while True: os.write(1, json.dumps(line).encode() + b'\\n')", "without waiting"),
     ("send('n0', type='again'); continue", "endless storm"),
     ("send('c1', type='echo_ok', in_reply_to=1); send('n0', type='again'); continue", "storm"),
     ("print('x' * (17 << 20))", "16 MiB"),
