@@ -99,14 +99,15 @@ class Analysis {
             view.expected))
       report("internal", Model::SnapshotIsolation,
              "T1 contradicts its own earlier read or write of key " + access.key, {by});
+    const auto ends_with_own_write = [&](Values seen) {
+      return key.writes.contains(last_of(seen)) && key.writes.at(seen.back()).by == by;
+    };
     Values external = values;
-    while (key.is_list && key.writes.contains(last_of(external)) &&
-           key.writes.at(external.back()).by == by)
+    while (key.is_list && ends_with_own_write(external))
       external = external.first(external.size() - 1);
     if (key.is_list || !view.is_whole)
       key.reads.push_back({by, values, external});
-    else if (access.values != view.expected &&
-             !(key.writes.contains(last_of(values)) && key.writes.at(values.back()).by == by))
+    else if (access.values != view.expected && !ends_with_own_write(values))
       key.rereads.push_back({by, values, external});
     view = {access.values, true, view.writes};
   }
