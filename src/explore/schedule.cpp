@@ -220,6 +220,9 @@ bool orders_timers(std::string_view file) {
 }
 
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file) {
+  if (file.find('\n') == std::string_view::npos &&
+      without_trailing_blanks(file).find('\r') != std::string_view::npos)
+    return "the lines end in CR; expected LF or CRLF";
   Schedule schedule;
   for (int number = 1; !file.empty(); ++number) {
     try {

@@ -217,11 +217,14 @@ TEST(Schedule, KeepsAnyBytesAndNamesTheLineOfAnError) {
   const auto read = std::get<Schedule>(parse_schedule(model, text_of(model, schedule)));
   EXPECT_EQ(read.steps.at(1).text, bytes);
   EXPECT_TRUE(read.settles);
-  for (const char* line : {"jump", "timer nobody 1", "deliver rm1 tm", "deliver rm1 -> rm2 x",
-                           "call tm x", "seed x", "timer tm \\x1", "network lossy"})
+  for (const char* line :
+       {"jump", "timer nobody 1", "deliver rm1 tm", "deliver rm1 -> rm2 x", "call tm x", "seed x",
+        "timer tm \\x1", "network lossy", "ordered-timers no", "cycle 2"})
     EXPECT_TRUE(std::get<std::string>(parse_schedule(model, std::string("start\n") + line))
                     .starts_with("line 2: "))
         << line;
+  EXPECT_EQ(std::get<std::string>(parse_schedule(model, "start\rsettle\r")),
+            "the lines end in CR; expected LF or CRLF");
 }
 
 /// Its messages have one type, recur, look like comments, and share their descriptions.
