@@ -102,6 +102,10 @@ bool overlap(const std::string& x, const std::string& y) {
   return covers(x, y) || covers(y, x);
 }
 
+bool is_wildcard(const Endpoint& endpoint) {
+  return endpoint.host == kAllIpv4 || endpoint.host == kAll;
+}
+
 std::string address_text(const Endpoint& endpoint) {
   return name_of(endpoint.host, endpoint.port);
 }

@@ -34,6 +34,8 @@ std::string address_text(const Endpoint& endpoint);
 /// The reverse; nullopt after an error.
 std::optional<Endpoint> read_endpoint(const Json& value, const std::string& key,
                                       const Resolve& resolve, Complaints& complaints);
+/// Whether the host stands for all interfaces, so that nobody can connect to it.
+bool is_wildcard(const Endpoint& endpoint);
 /// Whether only one of two hosts can listen at a port.
 bool overlap(const std::string& x, const std::string& y);
 

@@ -144,7 +144,7 @@ class ServiceReader {
   void read_address(const Json& value, const std::string& key, Box& box) {
     const auto address = read_endpoint(value, key, resolve_, complaints_);
     if (!address) return;
-    if (address->host == "0.0.0.0" || address->host == "::")
+    if (is_wildcard(*address))
       return complaints_.add(value.line, key, "peers cannot connect to " + address_text(*address),
                              R"({ address = "<host>:<port>", bind = "0.0.0.0" })");
     for (const Box& other : service_.boxes)
@@ -250,7 +250,7 @@ class ServiceReader {
         complaints_.add(each.line, own_key, "the gateway does not listen on this box",
                         "a box of `listen`");
       else if (const auto endpoint = read_endpoint(each, own_key, as_written, complaints_);
-               endpoint && (endpoint->host == "0.0.0.0" || endpoint->host == "::"))
+               endpoint && is_wildcard(*endpoint))
         complaints_.add(each.line, own_key, "clients cannot connect to a wildcard address",
                         "the name or address of the host");
       else if (endpoint)

@@ -61,8 +61,7 @@ gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,
     view.is_connected |= !leader.empty() || 2 * reached > std::ssize(plan.boxes);
   }
   for (auto [name, address] : gateway.listen) {
-    if (const config::Box* box = box_named(file, name);
-        box && (address.host == "0.0.0.0" || address.host == "::"))
+    if (const config::Box* box = box_named(file, name); box && config::is_wildcard(address))
       address.host = box->host;
     if (gateway.announce.contains(name)) address = gateway.announce.at(name);
     view.members.push_back({name, address.host, std::to_string(address.port),

@@ -50,6 +50,13 @@ class Files(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result)
         self.assertIn("box a has a loopback address", result.stderr)
 
+    def test_a_program_that_is_not_deployed_causes_a_warning(self):
+        self.service.configure((ROOT / "examples/store.toml").read_text()
+                               + '[agents.echo]\ntype = "exec:/bin/cat"\n')
+        result = self.service.run("deploy", self.service.file, "--to", "systemd")
+        self.assertEqual(result.returncode, 0, result)
+        self.assertIn("agent echo needs its program on each host", result.stderr)
+
     def test_a_service_without_keys_is_refused(self):
         self.refused("ovid keys", "kubernetes", file=ROOT / "examples/store.toml")
         self.service.configure(STORE)

@@ -57,6 +57,8 @@ ERRORS = [
     ('"resp"', '"http"', '14: gateways.redis.protocol: got "http"'),
     ('"resp"', '"zmq"\npassword_file = "p"', "15: gateways.redis.password_file: a zmq gateway"),
     ('"resp"', f'"resp"\nkeys = [{KEYS[0]}]', "15: gateways.redis.keys: a resp gateway"),
+    ('"resp"', '"resp"\nannounce.a = "0.0.0.0:1"', "15: gateways.redis.announce.a: clients cannot"),
+    ('"resp"', '"resp"\nannounce.a = "[::]:1"', "15: gateways.redis.announce.a: clients cannot"),
     ("{ a =", "{ d =", "16: gateways.redis.listen.d: unknown box"),
     (":6381", ":5102", "16: gateways.redis.listen.a: 127.0.0.1:5102 conflicts with boxes.b"),
 ]
