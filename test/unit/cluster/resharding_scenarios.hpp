@@ -330,6 +330,24 @@ OVID_SCENARIO(a_call_outlasts_a_slow_move) {
   require(grid.now() - sent > std::chrono::milliseconds(2600), "the move was not slow");
 }
 
+OVID_SCENARIO(a_redirected_call_waits_for_its_new_shard) {
+  ProbeGrid grid(kStore, false, "");
+  grid.spec.boxes["d"] = 3;
+  grid.start("abcd");
+  grid.run(1500);
+  same(grid.call('d', "put a v"), "ok");  // its slot moves
+  // One round trip fits into kProgressTimeout, and two do not.
+  grid['d'].delay = std::chrono::milliseconds(650);
+  grid.spec.agents["x"].shards = 2;
+  grid.apply();
+  std::vector<TestGrid::Pending> calls;
+  grid.until([&] {
+    calls.push_back(grid.begin('d', "put a w"));
+    return !grid.layout().change;
+  });
+  for (const TestGrid::Pending& call : calls) same(grid.await(call), "ok");
+}
+
 OVID_SCENARIO(a_far_box_is_served_during_a_resharding) {
   ProbeGrid grid(kStore, false, "");
   grid.tuning.move_bytes = 0;  // one slot at a time
