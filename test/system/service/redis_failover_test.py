@@ -101,7 +101,7 @@ class Libraries(unittest.TestCase):
     def test_redis_py(self):
         self.survive(*self.python("redis"))
 
-    # These two take a job with a plain pop, whose reply each kill may cost.
+    # These three take a job with a plain pop, whose reply each kill may cost.
 
     def test_celery(self):
         require_scripts()
@@ -109,6 +109,11 @@ class Libraries(unittest.TestCase):
 
     def test_rq(self):
         self.survive(*self.python("rq"), may_lose=3)
+
+    def test_sidekiq(self):
+        require_scripts()
+        self.require("sidekiq", "--version")
+        self.survive("sidekiq", "--require", "./sidekiq_jobs.rb", "--concurrency", "1", may_lose=3)
 
     def test_ruby(self):
         self.require("ruby", "-rredis", "-e", "0")
