@@ -279,7 +279,7 @@ exec '{sys.executable}' -S -E '{FAKE_NODE}' "{self.nodes}/state.$$" "$@"
         self.needs_namespaces()
         self.add("a", "0 alive\nsleep 2000\n", "alive 0")
         self.write_program(self.nodes / "process", f"""#!/bin/sh
-kill -KILL "$(ps -o ppid= -p "$PPID")"
+kill -KILL "$(sed -n 's/^PPid:.//p' "/proc/$PPID/status")"
 exec '{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@"
 """)
         output, _ = self.grade(status=1)
