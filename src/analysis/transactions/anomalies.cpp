@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <span>
+#include <stdexcept>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -26,13 +27,17 @@ class Analysis {
   explicit Analysis(const std::vector<Transaction>& history)
       : history_(history), graph_(history.size(), history.size()), took_effect_(history.size()) {}
 
-  std::vector<Anomaly> run() && {
+  std::vector<Anomaly> run(const IsForbidden& is_forbidden) && {
     for (std::size_t i = 0; i < history_.size(); ++i) collect(i);
-    for (auto& [name, key] : keys_) check_reads(name, key);
-    for (const auto& [name, key] : keys_)
-      key.is_list ? order_list(name, key) : order_register(name, key);
-    order_by_time();
-    find_cycle();
+    try {
+      for (auto& [name, key] : keys_) check_reads(name, key);
+      for (const auto& [name, key] : keys_)
+        key.is_list ? order_list(name, key) : order_register(name, key);
+      order_by_time();
+      find_cycle();
+    } catch (const std::length_error&) {
+      if (!is_forbidden || std::ranges::none_of(found_, is_forbidden)) throw;
+    }
     std::ranges::stable_sort(found_, {}, &Anomaly::forbidden_from);
     return std::move(found_);
   }
@@ -299,8 +304,9 @@ std::vector<std::pair<std::string, Model>> model_names() {
           {"strict-serializable", Model::StrictSerializable}};
 }
 
-std::vector<Anomaly> find_anomalies(const std::vector<Transaction>& history) {
-  return Analysis(history).run();
+std::vector<Anomaly> find_anomalies(const std::vector<Transaction>& history,
+                                    const IsForbidden& is_forbidden) {
+  return Analysis(history).run(is_forbidden);
 }
 
 }  // namespace ovid::transactions

@@ -5,6 +5,7 @@
 // list reveals the order of its versions, but a register hardly does, so there many escape.
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,8 +31,12 @@ struct Anomaly {
   std::string explanation;  ///< a sentence, and then indented lines
 };
 
+using IsForbidden = std::function<bool(const Anomaly&)>;
+
 /// One example of each kind, but only the most serious cycle. The most serious comes first.
-/// Throws std::length_error if the history has too many dependencies.
-std::vector<Anomaly> find_anomalies(const std::vector<Transaction>& history);
+/// If the history has too many dependencies to search for cycles, it throws std::length_error,
+/// unless another anomaly is forbidden and so decides the verdict.
+std::vector<Anomaly> find_anomalies(const std::vector<Transaction>& history,
+                                    const IsForbidden& is_forbidden = nullptr);
 
 }  // namespace ovid::transactions

@@ -56,12 +56,16 @@ class TxnWorkload final : public Workload {
     all.reserve(history.size());
     for (const Operation& each : history) all.push_back(transaction_of(each, findings));
     Json types = Json::array();
-    for (const auto& [name, forbidden_from, explanation] : transactions::find_anomalies(all)) {
-      const bool is_forbidden =
-          forbidden_from <= options_.model && (has_lists_ || name != "garbage-read");
-      if (is_forbidden) types.push_back(":" + name);
-      if (is_forbidden || name == "garbage-read")
-        findings.add(is_forbidden ? Severity::Invalid : Severity::Warning, name, explanation);
+    const auto is_forbidden = [this](const transactions::Anomaly& each) {
+      return each.forbidden_from <= options_.model && (has_lists_ || each.name != "garbage-read");
+    };
+    for (const transactions::Anomaly& each : transactions::find_anomalies(all, is_forbidden)) {
+      if (is_forbidden(each)) {
+        types.push_back(":" + each.name);
+        findings.add(Severity::Invalid, each.name, each.explanation);
+      } else if (each.name == "garbage-read") {
+        findings.add(Severity::Warning, each.name, each.explanation);
+      }
     }
     findings.figures["anomaly-types"] = edn_text(types);
     check_replication(history, all, findings);

@@ -33,8 +33,9 @@ int run_transactions(const TransactionsOptions& options) try {
   const auto name_of = [](transactions::Model model) {
     return transactions::model_names().at(static_cast<std::size_t>(model)).first;
   };
-  const auto anomalies = transactions::find_anomalies(all);
-  const bool is_violated = !anomalies.empty() && anomalies[0].forbidden_from <= options.model;
+  const auto is_forbidden = [&](const auto& each) { return each.forbidden_from <= options.model; };
+  const auto anomalies = transactions::find_anomalies(all, is_forbidden);
+  const bool is_violated = std::ranges::any_of(anomalies, is_forbidden);
   print_result(fmt::format("{}, {} committed: {} {}\n", base::counted(all.size(), "transaction"),
                            std::ranges::count(all, transactions::Outcome::Committed,
                                               &transactions::Transaction::outcome),

@@ -161,10 +161,12 @@ TEST(Anomalies, HaveTheirNamesAndTheWeakestModelThatForbidsThem) {
          {"[:append :x 1]", "[:r :y nil]", "[:r :x []]"});
 }
 
-TEST(Anomalies, AreNotSoughtAmongTooManyDependencies) {
+TEST(Anomalies, LeaveTooManyDependenciesUndecidedUnlessOneIsForbidden) {
   std::vector<std::string> values;
   for (int i = 0; i < 2100; ++i) values.push_back(fmt::format("[:r :x nil] [:w :x {}]", i));
-  EXPECT_THROW(find_anomalies(read_history(sequential_edn(values))), std::length_error);
+  const Transactions all = read_history(sequential_edn(values));
+  EXPECT_THROW(find_anomalies(all, [](const Anomaly&) { return false; }), std::length_error);
+  EXPECT_EQ(find_anomalies(all, [](const Anomaly&) { return true; }).at(0).name, "lost-update");
 }
 
 TEST(Anomalies, AreNotSoughtInAHistoryThatTheMethodCannotJudge) {
