@@ -63,7 +63,7 @@ class SimulatorGuide(unittest.TestCase):
         (directory / "scenario.txt").write_text(re.search(r"(?s)```text\n(.*?)```", page)[1])
         sessions = "".join(re.findall(r"(?s)```console\n(.*?)```", page))
         with Shell("bash", directory) as shell:
-            output = shell.follow(sessions.replace("build/ovid", shlex.quote(OVID)))
+            output = shell.follow(sessions.replace("$ ovid", f"$ {shlex.quote(OVID)}"))
         self.assertIn("\nchecked: ", output)
 
 
