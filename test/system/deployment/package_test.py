@@ -24,7 +24,6 @@ class Package(unittest.TestCase):
         self.hosts = self.enterContext(contextlib.closing(Hosts([*BOXES, OPERATOR])))
         self.cluster = self.enterContext(Cluster(None, dict(zip(BOXES, self.hosts.machines))))
         self.home = self.cluster.directory
-        (self.home / "build").symlink_to(BUILD)
         script(self.home / "share/packaging/make-deb",
                shlex.join([str(ROOT / "share/packaging/make-deb"), str(BUILD)]))
         script(self.home / "bin/ssh", '[ "$1" != -t ] || shift; exec "on-$1" "$2"')
@@ -53,10 +52,11 @@ class Package(unittest.TestCase):
 
     def shell(self, commands):
         workstation = self.hosts.machines[-1]
+        path = f"{self.home}/bin:{BUILD}:{os.environ['PATH']}"
         with workstation.entered():
             result = subprocess.run(
                 [*workstation.prefix, "bash", "-ec", commands], cwd=self.home, capture_output=True,
-                text=True, env={**os.environ, "PATH": f"{self.home}/bin:{os.environ['PATH']}"})
+                text=True, env={**os.environ, "PATH": path})
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
         return result.stdout
 

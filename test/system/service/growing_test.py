@@ -26,6 +26,12 @@ class Guide(unittest.TestCase):
         else:
             self.output = service.check(*arguments)
 
+    def edited(self, text, diff):
+        before, after = ("".join(line[1:] for line in diff.splitlines(True) if line[0] != sign)
+                         for sign in "+-")
+        self.assertEqual(text.count(before), 1, diff)
+        return text.replace(before, after)
+
     def shape(self, service):
         """The number of boxes and the replicas of each shard, once the client has advanced."""
         before = service.call("kv", "get visits")
@@ -39,8 +45,11 @@ class Guide(unittest.TestCase):
         shapes = []
         with Service() as service:
             service.file = "store.toml"
+            text = first = re.search(r"```toml\n(.*?)```", guide, re.S)[1]
             for section in guide.split("\n## ")[1:]:
-                service.configure(re.search(r"```toml\n(.*?)```", section, re.S)[1], service.file)
+                diff = re.search(r"```diff\n(.*?)```", section, re.S)
+                text = self.edited(text, diff[1]) if diff else first
+                service.configure(text, service.file)
                 for line in "".join(re.findall(r"```sh\n(.*?)```", section, re.S)).splitlines():
                     self.execute(service, line)
                 shapes.append(self.shape(service))
