@@ -6,21 +6,20 @@
 #include <variant>
 
 #include "voter.hpp"
+#include <ovid/agent/invariants.hpp>
 #include <ovid/agent/liveness.hpp>
 #include <ovid/app/program.hpp>
 
 /// Observes the heartbeats that the voters of a simulated run send.
-class OneLeaderPerTerm final : public ovid::agent::Promises, public ovid::agent::Liveness {
+class OneLeaderPerTerm final : public ovid::agent::InvariantChecker, public ovid::agent::Liveness {
  public:
-  void turn_of(std::uint16_t agent) override { agent_ = agent; }
-  void event(const ovid::agent::Event&) override {}
-  void effect(const ovid::agent::Effect& effect) override {
+  void before_step(std::uint16_t agent) override { agent_ = agent; }
+  void on_effect(const ovid::agent::Effect& effect) override {
     const auto* send = std::get_if<ovid::agent::Send>(&effect);
     if (send && send->contents.starts_with("heartbeat") &&
         senders_.emplace(send->contents, agent_).first->second != agent_)
-      broken("two leaders have sent " + send->contents);
+      report_violation("two leaders have sent " + send->contents);
   }
-  void stepped() override {}
   std::optional<std::string> eventually() override {
     if (senders_.empty()) return "no leader was elected";
     return std::nullopt;
@@ -34,11 +33,11 @@ class OneLeaderPerTerm final : public ovid::agent::Promises, public ovid::agent:
 };
 
 int main(int argc, char** argv) {
-  const ovid::app::AgentKind voter{
+  ovid::app::AgentKind voter{
       .type = {.name = "voter"},
       .make = [](const auto& attributes) { return std::make_unique<Voter>(attributes); },
-      .promises = [](const auto&) { return std::make_unique<OneLeaderPerTerm>(); },
-      .restless = true,
       .calls = [](const auto& context) { return ovid::app::TerminalWorkload{context.unique}; }};
+  voter.set_invariants([](const auto&) { return std::make_unique<OneLeaderPerTerm>(); });
+  voter.set_sends_periodically();
   return ovid::app::program(argc, argv, {voter});
 }

@@ -3,18 +3,17 @@
 #include <string>
 
 #include "dispenser.hpp"
+#include <ovid/agent/invariants.hpp>
 #include <ovid/app/program.hpp>
 
 /// Observes the events of all customers in a simulated run.
-class EachTicketOnce final : public ovid::agent::Promises {
+class EachTicketOnce final : public ovid::agent::InvariantChecker {
  public:
-  void event(const ovid::agent::Event& event) override {
+  void on_event(const ovid::agent::Event& event) override {
     const auto* answer = std::get_if<ovid::agent::Delivery>(&event);
     if (answer && !given_.emplace(answer->contents).second)
-      broken("ticket " + std::string(answer->contents) + " was given twice");
+      report_violation("ticket " + std::string(answer->contents) + " was given twice");
   }
-  void effect(const ovid::agent::Effect&) override {}
-  void stepped() override {}
 
  private:
   std::set<std::string> given_;
@@ -24,8 +23,8 @@ int main(int argc, char** argv) {
   const ovid::app::AgentKind dispenser{
       .type = {.name = "dispenser"},
       .make = [](const ovid::config::Attributes&) { return std::make_unique<Dispenser>(); }};
-  ovid::app::AgentKind customer = ovid::app::kind_of_ovid("tty");
+  ovid::app::AgentKind customer = ovid::app::builtin_kind("tty");
   customer.type.name = "customer";
-  customer.promises = [](const auto&) { return std::make_unique<EachTicketOnce>(); };
+  customer.set_invariants([](const auto&) { return std::make_unique<EachTicketOnce>(); });
   return ovid::app::program(argc, argv, {dispenser, customer});
 }

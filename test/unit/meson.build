@@ -7,6 +7,7 @@ unit_app = []
 unit_bench = []
 unit_sim = []
 
+subdir('core/agent')
 subdir('core/base')
 subdir('core/observe')
 subdir('core/record')

@@ -33,6 +33,7 @@ struct Address {
 struct Everybody {
   auto operator<=>(const Everybody&) const = default;
 };
+using AllPeers = Everybody;
 
 using base::VirtualId;
 /// What kind of sender a message comes from, for an agent of a configuration. The receiver chooses

@@ -98,6 +98,7 @@ class Effects {
 
   /// A line for the log.
   virtual void note(base::Severity severity, std::string_view text) = 0;
+  void write_log(base::Severity severity, std::string_view text) { note(severity, text); }
   virtual void crash(Crash how) = 0;
 
   /// Counts a visit to a named rare state for `ovid sim --coverage`. Does nothing on real nodes.

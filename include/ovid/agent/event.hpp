@@ -73,6 +73,8 @@ struct ClientCame {
 struct ClientGone {
   base::ClientId client;
 };
+using ClientConnected = ClientCame;
+using ClientDisconnected = ClientGone;
 
 // Agents of a configuration get the following instead of Message, PeerUp and PeerDown. They never
 // learn on which node another agent is.

@@ -13,13 +13,13 @@
 
 namespace ovid::agent {
 
-/// A second base class of an Agent or of Promises, with which an exhaustive search merges equal
-/// states. Without it, two objects are equal only if they have had the same events.
+/// A second base class of an Agent or an invariant checker, with which an exhaustive search merges
+/// equal states. Without it, two objects are equal only if they have had the same events.
 class Comparable {
  public:
   virtual ~Comparable() = default;
-  /// Any bytes, equal only for objects that will behave alike. Timers and saved values need not be
-  /// included. Called between steps.
+  /// Returns bytes that are equal only for objects that will behave alike. Timers and saved values
+  /// need not be included. The search calls this between steps.
   virtual std::string comparable_state() const = 0;
 };
 
@@ -31,21 +31,21 @@ struct LeadsTo {
   auto operator<=>(const LeadsTo&) const = default;
 };
 
-/// A second base class of Promises. Called after each step.
+/// A second base class of an invariant checker. The search evaluates it after each step.
 class SearchConditions {
  public:
   virtual ~SearchConditions() = default;
   /// An exhaustive search checks a state that is out of bounds, but neither counts nor expands it.
   virtual bool in_bounds() const { return true; }
-  /// By name, whether each condition holds now. Exploration fails if one never does.
+  /// Returns whether each named condition holds now. Exploration fails if one never does.
   virtual std::map<std::string, bool> sometimes() const { return {}; }
-  /// By name; the names must not change. A search fails if a fair behaviour has a state with P, and
-  /// from there on none with Q.
+  /// Evaluates each named property; the names must not change. A search fails if a fair behaviour
+  /// has a state with P, and from there on none with Q.
   virtual std::map<std::string, LeadsTo> leads_to() const { return {}; }
-  /// Whether callers may make further calls so that the final checks hold. If this does not say,
-  /// they may, but a search that needs them is not exhaustive.
+  /// Returns whether callers may make further calls so that the final checks hold. With nullopt
+  /// they may, but a search that needs such calls is not exhaustive.
   virtual std::optional<bool> allows_further_calls() const { return std::nullopt; }
-  /// An agent of this kind has stopped for good (`--crashes`). The id is as in Promises::turn_of.
+  /// Announces that the agent with this id in the configuration has crashed (`--crashes`).
   virtual void crashed_permanently(std::uint16_t /*agent*/) {}
 };
 
@@ -55,17 +55,17 @@ class Inspector : public Promises {
  public:
   using Agents = std::map<std::string, const Agent*>;
 
-  /// Called after each step of any agent, once all have started. Report a violation with broken().
+  /// Runs after each step of any agent, once all have started, and may call report_violation().
   virtual void check() = 0;
 
   void event(const Event& /*event*/) override {}
   void effect(const Effect& /*effect*/) override {}
   void stepped() override {}
-  /// For the host.
+  /// The host calls this to provide the agents that agents() returns.
   void show(Agents shown) { agents_ = std::move(shown); }
 
  protected:
-  /// The agents of this class by name, without those that have crashed for good.
+  /// Returns the agents of this class by name, except those that have crashed permanently.
   template <typename Type>
   std::map<std::string, const Type*> agents() const {
     std::map<std::string, const Type*> found;

@@ -1,6 +1,6 @@
 #pragma once
-// Properties that must hold eventually, such as "all members have decided". A class that derives
-// from Promises may also derive from Liveness.
+// Properties that must hold eventually, such as "all members have decided". An invariant checker
+// (invariants.hpp) may also derive from Liveness.
 
 #include <optional>
 #include <string>
@@ -11,11 +11,11 @@ class Liveness {
  public:
   virtual ~Liveness() = default;
 
-  /// What does not hold yet, or nullopt. Once the faults have healed and the workload has ended,
-  /// the simulator asks every virtual second until the answer is nullopt, and fails the run if that
-  /// takes more than 30 s. It does not ask in a run with a permanent fault.
+  /// Describes what does not hold yet, or returns nullopt. Once the faults have healed and the
+  /// workload has ended, the simulator asks every virtual second until the answer is nullopt, and
+  /// fails the run if that takes more than 30 s. It does not ask in a run with a permanent fault.
   virtual std::optional<std::string> eventually() = 0;
-  /// Names the properties for the simulator's summary. Empty: there are none.
+  /// Names the properties for the simulator's summary; an empty string means that there are none.
   virtual std::string liveness_names() const { return "liveness"; }
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 // What an agent promises to its clients, checked from outside by its events and effects. The
-// simulator checks it in every run; a real node does not.
+// simulator checks it in every run; a real node does not. New checkers derive from
+// InvariantChecker (invariants.hpp), which offers this interface under the standard names.
 
 #include <cstdint>
 #include <optional>
@@ -49,6 +50,8 @@ class Promises {
   void broken(std::string what) {
     if (!violation_) violation_ = std::move(what);
   }
+  /// Fails the run with this description. Only the first violation is kept.
+  void report_violation(std::string description) { broken(std::move(description)); }
 
  private:
   std::optional<std::string> violation_;

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ovid/agent/agent.hpp"
@@ -87,6 +88,15 @@ struct AgentKind {
   std::uint32_t version = 1;
   /// For Ovid's language bindings: a hash of the code. 0: the code is part of the program.
   std::uint32_t code_hash = 0;
+
+  /// Sets the factory of the checker (ovid/agent/invariants.hpp) that observes all agents of this
+  /// kind in one simulated run. Several threads may call the factory at once.
+  void set_invariants(decltype(promises) factory) { promises = std::move(factory); }
+  /// An interactive agent receives the lines that are typed at the terminal of its box.
+  void set_interactive(bool is_interactive = true) { talks_to_person = is_interactive; }
+  /// Declares that the agents send messages even when idle, such as heartbeats. The simulator then
+  /// does not expect the network to drain.
+  void set_sends_periodically(bool sends = true) { restless = sends; }
 };
 using AgentKinds = std::vector<AgentKind>;
 
@@ -96,5 +106,13 @@ AgentKinds kinds_of_ovid();
 /// One of them, by any of its names, to be used under another name or with other promises. Throws
 /// std::invalid_argument if there is none.
 AgentKind kind_of_ovid(std::string_view name);
+
+// The standard names of the two functions above.
+inline AgentKinds builtin_kinds() {
+  return kinds_of_ovid();
+}
+inline AgentKind builtin_kind(std::string_view name) {
+  return kind_of_ovid(name);
+}
 
 }  // namespace ovid::app

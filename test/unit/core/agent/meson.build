@@ -1,0 +1,1 @@
+unit_core += files('invariants_test.cpp')
