@@ -3,23 +3,17 @@
 #include <filesystem>
 #include <system_error>
 
-#include <stdlib.h>
-
 #include "bench/child.hpp"
 
 namespace ovid::bench {
 
-Folder::Folder(const std::string& in) : path_(in + "/ovid-bench-XXXXXX") {
-  if (!mkdtemp(path_.data())) throw BenchError("cannot create a directory in " + in);
-}
-
-Folder::~Folder() {
-  std::error_code ignored;
-  std::filesystem::remove_all(path_, ignored);
+Folder::Folder(const std::string& in) try : TemporaryDirectory(in + "/ovid-bench-") {
+} catch (const std::system_error&) {
+  throw BenchError("cannot create a directory in " + in);
 }
 
 std::string Folder::make(const std::string& name) const {
-  std::string made = path_ + "/" + name;
+  std::string made = path() + "/" + name;
   std::filesystem::create_directory(made);
   return made;
 }

@@ -3,23 +3,18 @@
 
 #include <string>
 
+#include "os/temporary.hpp"
+
 namespace ovid::bench {
 
 /// New, and removed with all that is in it when destroyed.
-class Folder {
+class Folder : public app::TemporaryDirectory {
  public:
   /// BenchError if no folder can be made in `in`.
   explicit Folder(const std::string& in);
-  ~Folder();
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
 
-  const std::string& path() const { return path_; }
   /// The path of a new folder in it.
   std::string make(const std::string& name) const;
-
- private:
-  std::string path_;
 };
 
 }  // namespace ovid::bench

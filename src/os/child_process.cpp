@@ -36,14 +36,32 @@ siginfo_t child_state(pid_t pid, int flags) {
 
 }  // namespace
 
-ChildProcess::ChildProcess(const Setup& setup, const std::function<void()>& body) {
-  std::signal(SIGCHLD, SIG_DFL);  // an inherited SIG_IGN would discard the exit status
+pid_t fork_child() {
+  std::signal(SIGCHLD, SIG_DFL);
   const pid_t parent = getpid();
-  pid_ = fork();
+  const pid_t child = fork();
+  if (child != 0) return child;
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (getppid() != parent) _exit(1);  // The parent died before prctl took effect.
+  return 0;
+}
+
+void unblock_all_signals() {
+  sigset_t none;
+  sigemptyset(&none);
+  pthread_sigmask(SIG_SETMASK, &none, nullptr);
+}
+
+std::vector<char*> exec_array(std::vector<std::string>& strings) {
+  std::vector<char*> pointers(strings.size() + 1, nullptr);
+  for (std::size_t i = 0; i < strings.size(); ++i) pointers[i] = strings[i].data();
+  return pointers;
+}
+
+ChildProcess::ChildProcess(const Setup& setup, const std::function<void()>& body)
+    : pid_(fork_child()) {
   if (pid_ < 0) disk::fail("start a process");
   if (pid_ > 0) return;
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(1);
   if (setup.own_session) setsid();
   redirect_standard_streams({setup.input, setup.output, setup.error});
   try {
@@ -81,9 +99,7 @@ std::optional<ChildProcess::Exit> ChildProcess::wait_for(std::chrono::nanosecond
 }
 
 void exec_program(const std::string& path, std::vector<std::string> arguments) {
-  std::vector<char*> argv(arguments.size() + 1, nullptr);
-  for (std::size_t i = 0; i < arguments.size(); ++i) argv[i] = arguments[i].data();
-  execv(path.c_str(), argv.data());
+  execv(path.c_str(), exec_array(arguments).data());
   dprintf(STDERR_FILENO, "%s cannot be run: %s\n", path.c_str(), std::strerror(errno));
   _exit(127);
 }

@@ -12,6 +12,14 @@
 
 namespace ovid::app {
 
+/// Works like fork(2), but the kernel kills the child when the calling thread exits, and the
+/// child's exit status is kept even if this program inherited an ignored SIGCHLD.
+pid_t fork_child();
+/// Clears the signal mask, which a child inherits even across exec.
+void unblock_all_signals();
+/// Returns the null-terminated array that execve(2) takes. It points into `strings`.
+std::vector<char*> exec_array(std::vector<std::string>& strings);
+
 /// The child is killed when this object is destroyed or the creating thread exits. It is reaped
 /// only by the destructor, so its process id cannot be reused while the object exists.
 class ChildProcess {

@@ -10,4 +10,5 @@ os_files = files(
   'resources.cpp',
   'signals.cpp',
   'tcp_table.cpp',
+  'temporary.cpp',
 )

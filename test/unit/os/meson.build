@@ -2,4 +2,5 @@ unit_app += files(
   'growing_memory_test.cpp',
   'resources_test.cpp',
   'tcp_table_test.cpp',
+  'temporary_test.cpp',
 )

@@ -17,10 +17,10 @@
 #include <poll.h>
 #include <sched.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "os/child_process.hpp"
 #include "os/files.hpp"
 
 /// Null without LeakSanitizer.
@@ -31,10 +31,11 @@ namespace {
 
 constexpr const char* kWorkerVariable = "OVID_WORKER";
 constexpr int kWorkerPollMs = 100;
-/// Counted, so that a suspended command accuses nobody. Longer than Python's own watchdog waits.
+/// The timeout for a hung worker counts polls instead of time, so that suspending the command does
+/// not trigger it. It is longer than the timeout of Python's own watchdog.
 constexpr int kSilentPollsMax = 200;
 constexpr int kUrgentPollsMax = 10;
-/// To finish a task, remove its temporary files and save its coverage.
+/// The workers get this long to finish their tasks, remove temporary files and save coverage.
 constexpr int kWorkerExitMsMax = 3000;
 
 struct ResultHeader {
@@ -42,7 +43,7 @@ struct ResultHeader {
   std::uint32_t is_problem = 0;
 };
 
-/// Only in a worker. Global, because a watchdog's thread may have to report.
+/// Only a worker sets this descriptor. It is global because a watchdog's thread may have to report.
 int result_pipe = -1;
 
 bool send_result(std::string text, bool is_problem) {
@@ -103,7 +104,6 @@ Workers::Workers(Tasks tasks) : tasks_(std::move(tasks)) {
   children_.resize(std::min(tasks_.last, static_cast<std::uint64_t>(tasks_.jobs - 1)) + 1);
   const int counters = tasks_.interpreter ? memfd_create("ovid-workers", 0) : -1;
   map_counters(counters);
-  std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit statuses are lost
   std::fflush(stdout);
   for (std::size_t worker = 0; worker < children_.size(); ++worker) start(worker, counters);
   ::close(counters);
@@ -124,12 +124,9 @@ void Workers::start(std::size_t worker, int counters) {
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return;
   child.results = ends[0];
   std::vector<std::string> command;
-  std::vector<char*> arguments;
   const int errors = dup(STDERR_FILENO);
   if (tasks_.interpreter) {
     command = tasks_.interpreter->command();
-    for (std::string& each : command) arguments.push_back(each.data());
-    arguments.push_back(nullptr);
     child.log = memfd_create("ovid-worker", MFD_CLOEXEC);
     setenv(kWorkerVariable,
            fmt::format("{} {} {} {} {} {}", tasks_.name, worker, children_.size(), ends[1],
@@ -137,8 +134,8 @@ void Workers::start(std::size_t worker, int counters) {
                .c_str(),
            1);
   }
-  const int parent = getpid();
-  if (const int pid = fork(); pid != 0) {
+  const std::vector<char*> arguments = exec_array(command);
+  if (const int pid = fork_child(); pid != 0) {
     child.pid = std::max(pid, 0);
     unsetenv(kWorkerVariable);
     ::close(ends[1]);
@@ -146,11 +143,7 @@ void Workers::start(std::size_t worker, int counters) {
     return;
   }
   std::signal(SIGINT, SIG_IGN);
-  sigset_t none;
-  sigemptyset(&none);
-  pthread_sigmask(SIG_SETMASK, &none, nullptr);
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(1);
+  unblock_all_signals();
   for (const Child& each : children_) ::close(each.results);
   if (command.empty()) serve(worker, ends[1]);
   fcntl(ends[1], F_SETFD, 0);

@@ -17,7 +17,7 @@
 
 namespace ovid::app {
 
-/// In shared memory, one for each worker.
+/// Each worker has one of these, in memory that it shares with the parent.
 struct alignas(64) WorkerCounters {
   std::atomic<std::uint64_t> beats;   ///< grows while the worker makes progress
   std::atomic<std::uint64_t> states;  ///< of a search
@@ -30,7 +30,7 @@ struct Tasks {
   int jobs = 1;
   std::function<std::string(std::uint64_t number, WorkerCounters& counters)> run{};
   Interpreter* interpreter = nullptr;
-  bool beats = false;  ///< `run` counts them, so that a worker without any can be killed
+  bool beats = false;  ///< `run` increments the beats, so a hung worker can be killed.
 };
 
 class Workers {
@@ -38,24 +38,26 @@ class Workers {
   struct Result {
     std::uint64_t number = 0;
     std::string output{};
-    std::string problem{};  ///< instead: why the worker has ended
+    std::string problem{};  ///< why the worker died; set instead of `output`
   };
 
-  /// Starts them. If the user may have no more processes, next() runs their tasks itself. In a
+  /// Starts the workers. If fork fails, next() runs their tasks itself. In a
   /// worker that an interpreter has started, this runs the tasks and exits.
   explicit Workers(Tasks tasks);
   ~Workers();
   Workers(const Workers&) = delete;
 
-  /// Nullopt when all workers have exited. Calls `tick` at least ten times a second.
+  /// Returns the next result in order, or nullopt once all workers have exited. Calls `tick` at
+  /// least ten times a second.
   std::optional<Result> next(const std::function<void()>& tick);
-  /// They finish their current tasks. If `is_urgent`, one that hangs is killed after a second.
+  /// Asks the workers to exit after their current tasks. If `is_urgent`, one that hangs is killed
+  /// after a second.
   void stop(bool is_urgent = false);
   const WorkerCounters& first_counters() const { return *counters_; }
 
-  /// The name of the tasks for which this process repeats its parent's command; usually empty.
+  /// Returns the name of the tasks for which this process reruns its parent's command, if it does.
   static std::string assignment();
-  /// In a worker, on any thread: reports the problem and exits. Otherwise it returns.
+  /// On any thread of a worker, this reports the problem and exits. Elsewhere it does nothing.
   static void abandon(const std::string& problem);
 
  private:
@@ -79,7 +81,7 @@ class Workers {
   bool is_urgent_ = false;
 };
 
-/// One for each available core.
+/// Returns the default number of workers, one for each available core.
 int default_jobs();
 
 }  // namespace ovid::app
