@@ -14,12 +14,12 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "core/base/words.hpp"
+#include "os/child_process.hpp"
 
 namespace ovid::exec {
 namespace {
@@ -33,7 +33,8 @@ constexpr long kMemoryMibMax = 1024;
   throw ProgramError(fmt::format("cannot start: {}", std::strerror(errno)));
 }
 
-/// Ours, without what differs between shells, and without caches that make a first run special.
+/// Returns this process's environment without the variables that differ between shells. It also
+/// disables the caches of Python and Java, which would make a first run differ from later ones.
 std::vector<std::string> program_environment() {
   std::map<std::string, std::string> all;
   for (char** each = environ; *each; ++each) all.emplace(base::halves_of(*each, '='));
@@ -47,12 +48,6 @@ std::vector<std::string> program_environment() {
   return texts;
 }
 
-std::vector<char*> pointers_to(std::vector<std::string>& texts) {
-  std::vector<char*> pointers(texts.size() + 1);
-  std::ranges::transform(texts, pointers.begin(), [](std::string& each) { return each.data(); });
-  return pointers;
-}
-
 std::vector<int> open_descriptors() {
   std::vector<int> all;
   for (const auto& each : std::filesystem::directory_iterator("/proc/self/fd"))
@@ -62,7 +57,8 @@ std::vector<int> open_descriptors() {
 
 const char* scratch_root = nullptr;
 
-/// Walking a directory is not safe in a signal handler, and neither is the library's fork().
+/// This signal handler runs rm by a raw clone, because neither walking a directory nor the C
+/// library's fork() is async-signal-safe.
 void remove_scratch_root(int signal) {
   if (const int pid = static_cast<int>(syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0)); pid > 0) {
     while (waitpid(pid, nullptr, 0) < 0 && errno == EINTR) continue;
@@ -122,16 +118,9 @@ void check_memory(int pid) {
 }
 
 ScratchDirectory::ScratchDirectory()
-    : path_(std::filesystem::absolute(scratch_root ? scratch_root
-                                                   : std::filesystem::temp_directory_path()) /
-            "ovid-node-XXXXXX") {
-  if (!mkdtemp(path_.data())) throw std::system_error(errno, std::generic_category(), path_);
-}
-
-ScratchDirectory::~ScratchDirectory() {
-  std::error_code ignored;
-  std::filesystem::remove_all(path_, ignored);
-}
+    : TemporaryDirectory(std::filesystem::absolute(
+                             scratch_root ? scratch_root : std::filesystem::temp_directory_path()) /
+                         "ovid-node-") {}
 
 ScratchRoot::ScratchRoot() {
   scratch_root = directory_.path().c_str();
@@ -162,32 +151,29 @@ Child::Child(const Program& program, const std::string& directory,
   std::vector<std::string> words{program.path};
   words.insert(words.end(), program.arguments.begin(), program.arguments.end());
   std::vector<std::string> variables = program_environment();
-  const std::vector<char*> arguments = pointers_to(words), environment = pointers_to(variables);
+  const std::vector<char*> arguments = app::exec_array(words);
+  const std::vector<char*> environment = app::exec_array(variables);
   const std::vector<int> inherited = open_descriptors();
   for (const int each : {input.writer, output.reader, errors.reader})
     fcntl(each, F_SETFL, O_NONBLOCK);
-  std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit statuses are lost
-  const int parent = getpid();
-  pid_ = fork();
+  pid_ = app::fork_child();
   if (pid_ < 0) throw_start_error();
   setpgid(pid_, pid_);
   if (pid_ > 0) return;
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  // When one end of this pipe closes for the last time, the other signals the whole group.
-  for (const int end : {lifeline_.reader, lifeline_.writer}) {
+  // When the parent exits, one end of this pipe closes, and the other sends SIGKILL to the whole
+  // group.
+  for (const int end : {parent_death_pipe_.reader, parent_death_pipe_.writer}) {
     fcntl(end, F_SETOWN, -getpid());
     fcntl(end, F_SETSIG, SIGKILL);
     fcntl(end, F_SETFL, O_ASYNC);
   }
   for (int number = 1; number < NSIG; ++number) std::signal(number, SIG_DFL);
-  sigset_t none;
-  sigemptyset(&none);
-  sigprocmask(SIG_SETMASK, &none, nullptr);
+  app::unblock_all_signals();
   for (const int each : inherited) fcntl(each, F_SETFD, FD_CLOEXEC);
   dup2(input.reader, STDIN_FILENO);
   dup2(output.writer, STDOUT_FILENO);
   dup2(errors.writer, STDERR_FILENO);
-  if (getppid() == parent && chdir(directory.c_str()) == 0) {
+  if (chdir(directory.c_str()) == 0) {
     if (prepare) prepare();
     execve(arguments[0], arguments.data(), environment.data());
   }
@@ -201,7 +187,7 @@ Child::~Child() {
 }
 
 void Child::signal(int number) const {
-  if (!is_gone_) kill(-pid_, number);
+  if (!is_reaped_) kill(-pid_, number);
 }
 
 void Child::add_input(std::string_view text) {
@@ -210,7 +196,7 @@ void Child::add_input(std::string_view text) {
         fmt::format("has left more than {} MiB of its input unread", kBufferedMibMax));
 }
 
-bool Child::feed() {
+bool Child::flush_input() {
   const ssize_t count =
       unwritten_.empty() ? 0 : write(input.writer, unwritten_.data(), unwritten_.size());
   if (count > 0) unwritten_.erase(0, static_cast<std::size_t>(count));
@@ -250,7 +236,7 @@ void Child::check_alive() {
 
 void Child::report_exit(int status) {
   signal(SIGKILL);
-  is_gone_ = true;  // its id may be reused
+  is_reaped_ = true;  // The kernel may now reuse the process id.
   drain();
   throw ProgramError(WIFSIGNALED(status)
                          ? fmt::format("crashed: {}", strsignal(WTERMSIG(status)))

@@ -1,6 +1,6 @@
 #pragma once
 
-// A program's process group and its three pipes. Nothing here waits for the program.
+// Starts a program in its own process group, with non-blocking pipes to its standard streams.
 
 #include <cstddef>
 #include <functional>
@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "os/temporary.hpp"
+
 namespace ovid::exec {
 
 struct Program {
@@ -16,41 +18,36 @@ struct Program {
   std::vector<std::string> arguments{};
 };
 
-/// Its text lacks the subject: "exited with status 1".
+/// The message is a predicate, such as "exited with status 1"; the caller adds the program's name.
 class ProgramError : public std::runtime_error {
  public:
   explicit ProgramError(const std::string& text, bool over_limit = false)
       : std::runtime_error(text), is_over_limit(over_limit) {}
 
-  bool is_over_limit;  ///< of time, memory or messages
+  bool is_over_limit;  ///< The program exceeded a limit of time, memory or messages.
 };
 
 inline ProgramError limit_error(const std::string& text) {
   return ProgramError(text, true);
 }
 
-/// Why the file cannot run, without the subject; empty if nothing is known against it.
+/// Returns why the file cannot be executed, such as "is not a file", or an empty string if no
+/// reason is known.
 std::string obstacle_to_running(const std::string& path);
-/// Throws ProgramError if the process is above the limit.
+/// Throws ProgramError if the process or one of its descendants exceeds the memory limit.
 void check_memory(int pid);
-/// The start of /proc/PID/NAME; empty if it cannot be read.
+/// Returns up to 4 KiB of /proc/PID/NAME, or an empty string if the file cannot be read.
 std::string proc_file(int pid, const std::string& name);
 
-/// A new directory for temporary files, which is removed with all that it holds.
-class ScratchDirectory {
+/// The working directory of a node under test. It lies within the ScratchRoot, if there is one.
+class ScratchDirectory : public app::TemporaryDirectory {
  public:
   /// Throws std::system_error.
   ScratchDirectory();
-  ~ScratchDirectory();
-  ScratchDirectory(const ScratchDirectory&) = delete;
-
-  const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
 };
 
-/// Holds all later scratch directories, also those of forked workers. SIGINT and SIGTERM remove it.
+/// The parent of all scratch directories that are created during its lifetime, including those of
+/// forked workers. SIGINT and SIGTERM remove it.
 class ScratchRoot {
  public:
   ScratchRoot();
@@ -60,7 +57,8 @@ class ScratchRoot {
   ScratchDirectory directory_;
 };
 
-/// The kernel kills the group when this process ends, in whatever way. Members throw ProgramError.
+/// Owns the program's process group, which the kernel kills however this process ends. Any member
+/// function may throw ProgramError.
 class Child {
  public:
   struct Pipe {
@@ -80,12 +78,12 @@ class Child {
   int pid() const { return pid_; }
   void signal(int number) const;
   void add_input(std::string_view text);
-  /// Writes as much input as fits. Returns whether that was any.
-  bool feed();
-  /// Moves its output to `lines` and `log`. Returns the number of bytes.
+  /// Writes as much buffered input as the pipe takes, and returns whether it wrote any.
+  bool flush_input();
+  /// Reads standard output into `lines` and standard error into `log`. Returns the bytes read.
   std::size_t drain();
   void check_alive();
-  /// For a status of waitpid.
+  /// Kills the rest of the group, and throws a ProgramError that describes this status of waitpid.
   [[noreturn]] void report_exit(int status);
   const std::string& unfinished_line() const { return line_; }
 
@@ -94,9 +92,9 @@ class Child {
   std::string log;
 
  private:
-  const Pipe lifeline_;
+  const Pipe parent_death_pipe_;
   int pid_ = 0;
-  bool is_gone_ = false;
+  bool is_reaped_ = false;
   std::string unwritten_;
   std::string line_;
   std::size_t lines_bytes_ = 0;

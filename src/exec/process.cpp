@@ -51,7 +51,7 @@ Process::Output Process::run(base::Duration now, std::string_view input) {
     if (scheduler_) {
       output.deadline = scheduler_->run(now);
     } else {
-      child_->feed();
+      child_->flush_input();
       child_->drain();
       child_->check_alive();
     }

@@ -1,6 +1,6 @@
 #pragma once
 
-// A program in any language, which reads and writes lines, in virtual or in real time. See
+// Runs a program that reads and writes lines, in virtual or in real time. See
 // docs/reference/programs.md.
 
 #include <cstdint>
@@ -17,27 +17,27 @@ namespace ovid::exec {
 
 class Scheduler;
 
-/// Used and destroyed by the thread that has made it. Destroying it kills the program.
+/// Only the thread that created a Process may use and destroy it. Destruction kills the program.
 class Process {
  public:
   struct Output {
     std::vector<std::string> lines{};
     std::string log{};                         ///< its standard error
     std::optional<base::Duration> deadline{};  ///< in virtual time: when to run it again
-    std::optional<ProgramError> failure{};     ///< then it must not run again
+    std::optional<ProgramError> failure{};     ///< If set, run() must not be called again.
   };
 
-  /// With a seed it runs in virtual time, and the same inputs at the same times give the same
-  /// outputs. Throws ProgramError.
+  /// With a seed, the program runs in virtual time, and the same inputs at the same times give the
+  /// same outputs. Throws ProgramError.
   Process(const Program& program, const std::string& directory, std::optional<std::uint64_t> seed);
   ~Process();
 
-  /// Adds to its standard input. In virtual time, it then runs until all its threads wait. In real
-  /// time, this returns at once with what it has written so far.
+  /// Appends to the program's standard input. In virtual time, the program then runs until all its
+  /// threads are blocked. In real time, this returns at once with its output so far.
   Output run(base::Duration now, std::string_view input);
-  /// Indented lines for the report of a failure: the end of its log, and refused system calls.
+  /// Returns indented lines for a failure report: the end of the log, and refused system calls.
   std::string diagnosis() const;
-  /// Names the system calls that were refused and may have mattered; usually empty.
+  /// Names the refused system calls that may have mattered, or returns an empty string.
   std::string refusals() const;
   const Child& child() const { return *child_; }
 
@@ -48,9 +48,10 @@ class Process {
   std::uint64_t runs_ = 0;
 };
 
-/// Why this machine has no virtual time; empty if it has.
+/// Returns why virtual time does not work on this machine, or an empty string if it does.
 std::string virtual_time_obstacle();
-/// Whether programs get other addresses in each run, as under Docker's default profile.
+/// Returns whether address space randomization cannot be disabled, as under Docker's default
+/// seccomp profile.
 bool randomizes_addresses();
 
 }  // namespace ovid::exec

@@ -19,17 +19,22 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "core/base/check.hpp"
 #include "exec/system_calls.hpp"
 
 namespace ovid::exec {
 namespace {
 
+using Resume = Thread::Resume;
+using Stop = Thread::Stop;
 using Wait = Thread::Wait;
 
 constexpr Nanoseconds kUnixTimeAtZero = 1'700'000'000'000'000'000;
-/// Runtimes hand work between threads with short sleeps, which must not delay an answer.
-constexpr Nanoseconds kSameStep = 500'000;
-/// But the clock must not run away if many inputs arrive at once.
+/// Deadlines this close belong to the current run(). Language runtimes hand work between threads
+/// with short sleeps, which must not delay a reply.
+constexpr Nanoseconds kStepSpan = 500'000;
+/// Limits how far those sleeps take the program's clock ahead of the simulation, even if many
+/// inputs arrive at once.
 constexpr Nanoseconds kLeadMax = 5'000'000;
 constexpr int kClockDescriptor = 199;
 constexpr int kRealIdMax = 1 << 22;
@@ -47,7 +52,7 @@ user_regs_struct registers_of(int id) {
   return registers;
 }
 
-/// Of a line of /proc/PID/status.
+/// Returns the signal mask on the line `name` of /proc/PID/status.
 Word signal_mask(const std::string& status, const std::string& name) {
   const std::size_t at = status.find("\n" + name);
   return at == std::string::npos ? 0 : std::strtoull(&status[at + name.size() + 2], nullptr, 16);
@@ -86,23 +91,23 @@ std::optional<base::Duration> Scheduler::run(base::Duration now) {
   watchdog_ = &watchdog;
   clock->now = std::max(clock->now, origin_ + now.count());
   clock->readings_left = kClockReadingsMax;
-  horizon_ = std::min(clock->now + kSameStep, origin_ + now.count() + kLeadMax);
-  feed();
+  horizon_ = std::min(clock->now + kStepSpan, origin_ + now.count() + kLeadMax);
+  flush_input();
   do {
     while (Thread* const thread = pick()) {
       try {
         resume(*thread);
-      } catch (const Gone&) {
+      } catch (const ThreadEnded&) {
         current_ = 0;
       }
     }
-  } while (drain() || feed());
+  } while (drain() || flush_input());
   const Nanoseconds first = std::ranges::min_element(threads_, {}, &Thread::deadline)->deadline;
   return first == kForever ? std::nullopt : std::optional(base::Duration(first - origin_));
 }
 
-bool Scheduler::feed() {
-  if (!child->feed()) return false;
+bool Scheduler::flush_input() {
+  if (!child->flush_input()) return false;
   wake(Wait::Input);
   wake(Wait::Descriptors);
   for (Thread& each : threads_) each.idle_polls = std::min(each.idle_polls, kIdlePollsMax * 9 / 10);
@@ -117,47 +122,50 @@ bool Scheduler::drain() {
 
 Thread* Scheduler::pick() {
   Thread* chosen = find(current_);
-  // A call that is left to the kernel runs next, while what was found out about it still holds.
-  if (chosen && chosen->wait == Wait::None && (!chosen->result || !order_.chance(1, 4)))
+  // A thread whose call is left to the kernel runs next, before another thread can invalidate the
+  // handler's finding that the call will not block.
+  if (chosen && chosen->is_runnable() && (!chosen->has_result() || !order_.chance(1, 4)))
     return chosen;
   std::uint64_t ready = 0;
   for (Thread& each : threads_)
-    if ((each.wait == Wait::None || each.deadline <= std::min(clock->now, horizon_)) &&
+    if ((each.is_runnable() || each.deadline <= std::min(clock->now, horizon_)) &&
         order_.chance(1, ++ready))
       chosen = &each;
   if (ready == 0) chosen = &*std::ranges::min_element(threads_, {}, &Thread::deadline);
-  if (chosen->wait != Wait::None) {
+  if (!chosen->is_runnable()) {
     if (chosen->deadline > horizon_) return nullptr;
     clock->now = std::max(clock->now, chosen->deadline);
-    chosen->wait = Wait::None;
-    if (chosen->result) chosen->repeats = false;
+    chosen->time_out();
   }
   current_ = chosen->id;
   return chosen;
 }
 
 void Scheduler::resume(Thread& thread) {
-  if (thread.repeats && thread.is_at_entry) return handle_system_call(*this, thread);
-  if (thread.repeats || thread.result) {
+  base::check(thread.is_runnable(), "a blocked thread is not resumed");
+  const bool retries = thread.will_retry();
+  if (retries && thread.stop == Stop::CallEntry) return handle_system_call(*this, thread);
+  if (thread.resume != Resume::Continue) {
     user_regs_struct registers = thread.registers;
-    registers.orig_rax = ~Word{0};  // the kernel neither runs nor restarts it
-    registers.rax = static_cast<Word>(thread.repeats ? thread.call.number : *thread.result);
-    if (thread.repeats) registers.rip -= 2;
+    registers.orig_rax = ~Word{0};  // The kernel neither runs nor restarts the call.
+    registers.rax = static_cast<Word>(retries ? thread.call.number : thread.result);
+    if (retries) registers.rip -= 2;  // This is the length of the syscall instruction.
     ptrace(PTRACE_SETREGS, thread.id, nullptr, &registers);
-    thread.result.reset();
+    if (thread.has_result()) thread.resume = retries ? Resume::Retry : Resume::Continue;
   }
   ptrace(PTRACE_CONT, thread.id, nullptr, long{std::exchange(thread.signal, 0)});
   const int status = await(thread.id, thread.process);
   thread.registers = registers_of(thread.id);
-  thread.is_at_entry = status >> 16 == PTRACE_EVENT_SECCOMP;
-  if (thread.is_at_entry) {
+  thread.stop = status >> 16 == PTRACE_EVENT_SECCOMP ? Stop::CallEntry : Stop::Other;
+  if (thread.stop == Stop::CallEntry) {
     thread.call.number = static_cast<long>(thread.registers.orig_rax);
     for (std::size_t i = 0; i < kArgumentRegisters.size(); ++i)
       thread.call.arguments[i] = thread.registers.*kArgumentRegisters[i];
     return handle_system_call(*this, thread);
   }
-  thread.repeats = thread.is_readable = false;
-  if (status >> 16 != 0) return adopt(thread);
+  // After a signal, the next call may be that of its handler.
+  if (thread.will_retry()) thread.resume = Resume::Continue;
+  if (status >> 16 != 0) return add_child(thread);
   const int signal = WSTOPSIG(status);
   if (signal != SIGSTOP && (signal != SIGSEGV || !emulate_rdtsc(thread))) thread.signal = signal;
 }
@@ -172,21 +180,21 @@ int Scheduler::await(int id, int process) {
     } else if (!WIFSTOPPED(status)) {
       const Thread* const dead = find(changed);
       const bool ends_alone = changed == id && dead && dead->call.number == SYS_exit;
-      bury(changed, status);
+      reap(changed, status);
       is_dead |= changed == id;
-      if (ends_alone || (is_dead && !find(process))) throw Gone();
+      if (ends_alone || (is_dead && !find(process))) throw ThreadEnded();
     } else if (status >> 16 == PTRACE_EVENT_EXEC) {
       prepare_image(changed);
-      throw Gone();
+      throw ThreadEnded();
     } else if (changed == id) {
       return status;
     } else {
-      newborn_.insert(changed);
+      early_children_.insert(changed);
     }
   }
 }
 
-void Scheduler::bury(int id, int status) {
+void Scheduler::reap(int id, int status) {
   if (id == child->pid()) child->report_exit(status);
   const Thread* const found = find(id);
   if (!found) return;
@@ -199,7 +207,7 @@ void Scheduler::bury(int id, int status) {
   wake_signalled();
 }
 
-void Scheduler::adopt(const Thread& parent) {
+void Scheduler::add_child(const Thread& parent) {
   unsigned long message = 0;
   ptrace(PTRACE_GETEVENTMSG, parent.id, nullptr, &message);
   const int id = static_cast<int>(message);
@@ -208,7 +216,7 @@ void Scheduler::adopt(const Thread& parent) {
       threads_.emplace_back(Thread{id, (flags & CLONE_THREAD) != 0 ? parent.process : id});
   if ((flags & CLONE_CHILD_CLEARTID) != 0) added.cleared_at_exit = parent.call.arguments[3];
   if (added.process == id) processes_.push_back(id);
-  if (newborn_.erase(id) == 0) await(id, added.process);
+  if (early_children_.erase(id) == 0) await(id, added.process);
 }
 
 /// Replaces the random bytes and the vDSO that the kernel has given to a new program.
@@ -232,10 +240,11 @@ void Scheduler::prepare_image(int process) {
     const Word address = map_clock(thread);
     thread.store(at, std::array{address != 0 ? key : AT_IGNORE, address});
   }
-  wake(Wait::Descriptors);  // some were closed
+  wake(Wait::Descriptors);  // The exec may have closed descriptors.
 }
 
-/// Returns 0 if that is not possible, as after a wrapper has closed the file.
+/// Maps the shared clock into the program and returns its address. Returns 0 on failure, for
+/// example if a wrapper script has closed the clock's descriptor.
 Word Scheduler::map_clock(Thread& thread) {
   if (std::error_code error;
       !std::filesystem::equivalent(fmt::format("/proc/{}/fd/{}", thread.id, kClockDescriptor),
@@ -285,14 +294,14 @@ long Scheduler::run_instead(Thread& thread, const Call& call) {
   replace_call(thread, call);
   ptrace(PTRACE_SYSCALL, thread.id, nullptr, nullptr);
   await(thread.id, thread.process);
-  thread.is_at_entry = false;
+  thread.stop = Stop::Other;
   const auto result = static_cast<long>(registers_of(thread.id).rax);
   return result <= kFirstRestartCode ? -EINTR : result;
 }
 
 void Scheduler::wake(Wait reason) {
   for (Thread& each : threads_)
-    if (each.wait == reason) each.wait = Wait::None;
+    if (each.wait == reason) each.wake();
 }
 
 long Scheduler::wake_futex(int process, Word address, long count) {
@@ -304,8 +313,9 @@ long Scheduler::wake_futex(int process, Word address, long count) {
           order_.chance(1, ++waiting))
         chosen = &each;
     if (!chosen || woken == count) return woken;
-    chosen->wait = Wait::None;
-    chosen->result = 0;
+    base::check(chosen->resume == Resume::Return, "a futex wait is never retried");
+    chosen->wake();
+    chosen->return_from_call(0);
   }
 }
 
@@ -319,7 +329,7 @@ void Scheduler::wake_shared_futex(int process, Word address) {
 void Scheduler::wake_signalled() {
   std::set<int> served;  // processes; one thread takes the signals of each
   for (Thread& each : threads_) {
-    if (each.wait == Wait::None && !each.repeats) continue;
+    if (each.is_runnable() && !each.will_retry()) continue;
     const std::string status = proc_file(each.id, "status");
     const Word caught = signal_mask(status, "SigCgt");
     const Word harmless = Word{1} << (SIGCHLD - 1) | Word{1} << (SIGURG - 1);
@@ -350,7 +360,7 @@ Thread* Scheduler::find(int id) {
 
 void Scheduler::wake_other_processes(int process) {
   for (Thread& each : threads_)
-    if (each.process != process && each.wait == Wait::Descriptors) each.wait = Wait::None;
+    if (each.process != process && each.wait == Wait::Descriptors) each.wake();
 }
 
 }  // namespace ovid::exec

@@ -19,66 +19,77 @@
 
 namespace ovid::exec {
 
-/// Its members throw ProgramError.
+/// Any member function may throw ProgramError.
 class Scheduler {
  public:
-  /// So many readings of the clock make a thread wait until that time has come.
+  /// Each clock reading advances the program's clock. After this many, the reading thread blocks
+  /// until the simulation has caught up.
   static constexpr std::int64_t kClockReadingsMax = 2000;
 
   Scheduler(const Program& program, const std::string& directory, std::uint64_t seed);
 
-  /// Runs until all threads wait. Returns the first of their deadlines.
+  /// Runs the program until all its threads are blocked, and returns their earliest deadline.
   std::optional<base::Duration> run(base::Duration now);
 
-  // For system calls.
-  /// Lets the kernel run this call, which must not block, in the place of the thread's own.
+  // The handlers in system_calls.cpp use the following members.
+  /// Makes the kernel run `call`, which must not block, instead of the thread's own call, and
+  /// returns its result.
   long run_instead(Thread& thread, const Call& call);
   /// Changes the call that the kernel will run.
   static void replace_call(const Thread& thread, const Call& call);
-  /// Lets those with this reason check again.
+  /// Wakes all threads that wait for `reason`; most then retry their system call.
   void wake(Thread::Wait reason);
+  /// Wakes up to `count` waiters of a futex, chosen by the seed, and returns their number.
   long wake_futex(int process, Word address, long count);
-  /// Other processes may map it elsewhere, so this wakes all that wait at the same offset in a
-  /// page.
+  /// Other processes may map a shared futex at another address, so this wakes all their threads
+  /// that wait at the same offset within a page.
   void wake_shared_futex(int process, Word address);
+  /// Interrupts the system calls of threads that have a deliverable signal pending.
   void wake_signalled();
-  /// Writes to descriptors 1 and 2 do not stop, and those may be pipes to another process.
+  /// Wakes the threads of other processes that wait for descriptors. Writes to standard output and
+  /// standard error are not traced, and those may be pipes to another process.
   void wake_other_processes(int process);
-  /// What getpid returns, and the reverse. Real ids stay as they are.
+  /// These convert between a real process id and the deterministic one that getpid returns.
+  /// real_id() returns any other id unchanged.
   int virtual_id(int process) const;
   int real_id(int id) const;
-  /// Null unless it belongs to the program.
+  /// Returns the thread with this real id, or null if the program has none.
   Thread* find(int id);
 
   SharedClock clock;
   sim::SeededRandom entropy;
   std::shared_ptr<Child> child;
-  std::set<std::string> refused;  ///< system calls
-  std::uint64_t clock_waits = 0;  ///< after kClockReadingsMax; the owner resets it
+  std::set<std::string> refused;  ///< the names of unsupported calls
+  std::uint64_t clock_waits = 0;  ///< the waits that kClockReadingsMax forced; Process resets it
 
  private:
   /// Unwinds the handling of a thread that has exited, or was replaced by an exec.
-  struct Gone {};
+  struct ThreadEnded {};
 
+  /// Returns the thread that runs next, or null if all are blocked beyond the horizon.
   Thread* pick();
-  /// These return whether a thread may be able to continue.
-  bool feed();
+  /// These write the program's input and read its output. They return whether that may have
+  /// unblocked a thread.
+  bool flush_input();
   bool drain();
+  /// Runs the thread to its next stop, and handles that stop.
   void resume(Thread& thread);
-  /// Returns the status of its next stop.
+  /// Waits until the thread stops again, and returns the status of waitpid. Throws ThreadEnded.
   int await(int id, int process);
-  void bury(int id, int status);
-  void adopt(const Thread& parent);
+  /// Removes a thread that has exited, and wakes the threads that may be waiting for that.
+  void reap(int id, int status);
+  /// Starts to schedule the thread or process that `parent` has just created.
+  void add_child(const Thread& parent);
   void prepare_image(int process);
   Word map_clock(Thread& thread);
   bool emulate_rdtsc(Thread& thread);
 
   sim::SeededRandom order_;
-  const Nanoseconds origin_;    // the clock at time 0
-  const int first_virtual_id_;  // above all real ones
-  std::list<Thread> threads_;   // oldest first, so that real ids decide nothing
-  std::vector<int> processes_;  // likewise, with those that have exited
-  std::set<int> newborn_;       // stopped before their parents have reported them
+  const Nanoseconds origin_;      // the program's clock at simulated time 0
+  const int first_virtual_id_;    // greater than any real process id
+  std::list<Thread> threads_;     // oldest first, so that real ids decide nothing
+  std::vector<int> processes_;    // oldest first, including those that have exited
+  std::set<int> early_children_;  // stopped before their parent's clone event
   int current_ = 0;
   Nanoseconds horizon_ = 0;  // later deadlines belong to a later run()
   Watchdog* watchdog_ = nullptr;

@@ -14,7 +14,7 @@
 namespace ovid::exec {
 namespace {
 
-/// The smallest shared object in which glibc, musl and Go find the function.
+/// The smallest ELF shared object in which glibc, musl and Go find __vdso_clock_gettime.
 struct Vdso {
   static constexpr Elf64_Word kFunctionName = 1, kVersionName = 22, kVersionHash = 0x3ae75f6;
 

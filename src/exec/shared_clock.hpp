@@ -1,7 +1,7 @@
 #pragma once
 
-// A program's clock, in memory that it shares with us, and a vDSO whose clock_gettime reads that.
-// Stopping at each reading instead would double the cost of Go programs.
+// The virtual clock of a traced program, in shared memory, with a vDSO whose clock_gettime reads
+// it. A ptrace stop at each reading would double the cost of Go programs.
 
 #include <cstddef>
 #include <cstdint>
@@ -12,9 +12,9 @@ namespace ovid::exec {
 
 class SharedClock {
  public:
-  /// The vDSO, and then the State, on a page each.
+  /// The mapping has one page for the vDSO, followed by one for the State.
   static constexpr std::size_t kBytes = 8192;
-  /// What each reading adds, so that a loop that waits for a time ends.
+  /// Each reading advances the clock by this much, so that a busy wait for a deadline ends.
   static constexpr Nanoseconds kTick = 1000;
 
   struct State {

@@ -29,14 +29,15 @@ namespace {
 
 constexpr Nanoseconds kSecond = 1'000'000'000;
 constexpr Nanoseconds kMillisecond = 1'000'000;
-/// Libraries try these, and do without: rseq, io_uring_setup, clone3, epoll_pwait2, futex_waitv.
+/// These calls fail with ENOSYS, and libraries fall back to older ones: membarrier, rseq,
+/// io_uring_setup, clone3, epoll_pwait2, futex_waitv.
 constexpr std::array<std::uint32_t, 6> kMissingCalls{SYS_membarrier, 334, 425, 435, 441, 449};
 
 timespec timespec_of(Nanoseconds time) {
   return {time / kSecond, time % kSecond};
 }
 
-/// Handles one call.
+/// Emulates one system call of one thread.
 class Emulation {
  public:
   using Handler = void (Emulation::*)();
@@ -45,13 +46,15 @@ class Emulation {
   Emulation(Scheduler& scheduler, Thread& thread) : scheduler_(scheduler), thread_(thread) {}
 
  private:
+  using Resume = Thread::Resume;
   using Wait = Thread::Wait;
 
   Nanoseconds now() const { return scheduler_.clock->now; }
   int integer(std::size_t position) const { return static_cast<int>(arguments_[position]); }
-  void reply(long result) { thread_.result = result; }
+  void reply(long result) { thread_.return_from_call(result); }
 
-  /// For a timespec, or a timeval if the unit is 1000. A null address means never.
+  /// Returns the deadline that the timespec at `address` sets, or the timeval if `unit` is 1000. A
+  /// null address means no deadline.
   Nanoseconds deadline_at(Word address, bool is_absolute = false, Nanoseconds unit = 1) const {
     constexpr std::int64_t kSecondsMax = 4'000'000'000;
     const auto time = address == 0 ? timespec{kSecondsMax, 0} : thread_.load<timespec>(address);
@@ -61,27 +64,29 @@ class Emulation {
   }
 
   void wait(Wait reason, Nanoseconds deadline) {
-    if (!is_repeated_) scheduler_.wake_other_processes(thread_.process);
-    if (deadline <= now() && !is_repeated_) return idle();
+    if (!is_retry_) scheduler_.wake_other_processes(thread_.process);
+    if (deadline <= now() && !is_retry_) return idle();
     thread_.wait = reason;
     thread_.deadline = deadline;
     thread_.idle_polls = 0;
   }
 
-  /// Computing takes no time, so a thread that only polls would stop the clock.
+  /// Puts a busy-polling thread to sleep. Computing takes no virtual time, so such a thread would
+  /// stop the clock.
   void idle() {
     if (++thread_.idle_polls <= kIdlePollsMax) return;
     thread_.wait = Wait::Input;
     thread_.deadline = now() + std::min(thread_.idle_polls - kIdlePollsMax, 10) * kMillisecond;
   }
 
-  [[noreturn]] void give_up(const char* name) {
+  [[noreturn]] void throw_unsupported(const char* name) {
     scheduler_.child->drain();
     throw ProgramError(fmt::format(
         "made the system call {}, which virtual time cannot simulate; try --real-time", name));
   }
 
-  /// Runs a call with a pointer to the value, which borrows memory below the stack's red zone.
+  /// Runs a call whose argument at `position` points to a copy of `value`. The copy borrows memory
+  /// below the red zone of the thread's stack.
   long run_with(Call call, std::size_t position, const auto& value) {
     const Word address = call.arguments[position] = thread_.registers.rsp - 160;
     const auto before = thread_.load<std::array<Word, 2>>(address);
@@ -119,13 +124,13 @@ class Emulation {
   }
 
   void set_timer() {
-    if (number_ == SYS_alarm && integer(0) != 0) give_up("alarm");
+    if (number_ == SYS_alarm && integer(0) != 0) throw_unsupported("alarm");
     if (number_ == SYS_alarm) return;
     const timespec first =
         thread_.load<itimerspec>(arguments_[number_ == SYS_setitimer ? 1 : 2]).it_value;
     scheduler_.refused.erase("timer_settime");
     if (first.tv_sec == 0 && first.tv_nsec == 0) return;
-    if (number_ == SYS_setitimer) give_up("setitimer");
+    if (number_ == SYS_setitimer) throw_unsupported("setitimer");
     scheduler_.refused.insert("timer_settime");  // Ruby sets one in case a signal is lost
     reply(0);
   }
@@ -140,7 +145,7 @@ class Emulation {
       reply(-ETIMEDOUT);
       return wait(Wait::Futex, deadline_at(arguments_[3], operation == FUTEX_WAIT_BITSET));
     }
-    // Waking too many is allowed.
+    // Futex users must tolerate spurious wakeups, so these operations wake all waiters.
     const bool wakes_all = operation == FUTEX_WAKE_BITSET || operation == FUTEX_REQUEUE ||
                            operation == FUTEX_CMP_REQUEUE;
     if (operation != FUTEX_WAKE && !wakes_all) return;
@@ -149,45 +154,46 @@ class Emulation {
     reply(scheduler_.wake_futex(thread_.process, arguments_[0], wakes_all ? INT_MAX : integer(2)));
   }
 
-  /// After the call has run without a timeout. Returns whether it waits and then repeats.
-  bool conclude_poll(long result, Nanoseconds deadline, long empty = 0) {
+  /// Takes the result of a poll that ran with a zero timeout, and blocks the thread if nothing was
+  /// ready. Returns whether the call will be retried.
+  bool finish_poll(long result, Nanoseconds deadline, long empty = 0) {
     reply(result);
-    if (is_repeated_) deadline = thread_.deadline;
+    if (is_retry_) deadline = thread_.deadline;
     if (result != empty) return false;
-    thread_.repeats = deadline > now();
+    if (deadline > now()) thread_.resume = Resume::RetryUntilDeadline;
     wait(Wait::Descriptors, deadline);
-    return thread_.repeats;
+    return thread_.will_retry();
   }
 
   void poll_in_milliseconds() {
     Call call = thread_.call;
     const auto timeout =
         static_cast<int>(std::exchange(call.arguments[number_ == SYS_poll ? 2 : 3], 0));
-    conclude_poll(scheduler_.run_instead(thread_, call),
-                  timeout < 0 ? kForever : now() + timeout * kMillisecond);
+    finish_poll(scheduler_.run_instead(thread_, call),
+                timeout < 0 ? kForever : now() + timeout * kMillisecond);
   }
 
   void poll_with_timespec() {
-    conclude_poll(run_with(thread_.call, 2, timespec()), deadline_at(arguments_[2]),
-                  number_ == SYS_ppoll ? 0 : -EAGAIN);
+    finish_poll(run_with(thread_.call, 2, timespec()), deadline_at(arguments_[2]),
+                number_ == SYS_ppoll ? 0 : -EAGAIN);
   }
 
   void await_signal() {
-    conclude_poll(run_with({SYS_ppoll, {0, 0, 0, number_ == SYS_pause ? 0 : arguments_[0], 8}}, 2,
-                           timespec()),
-                  kForever);
+    finish_poll(run_with({SYS_ppoll, {0, 0, 0, number_ == SYS_pause ? 0 : arguments_[0], 8}}, 2,
+                         timespec()),
+                kForever);
   }
 
   void select() {
     const auto bytes = static_cast<std::size_t>(std::clamp(integer(0), 0, 1 << 20) + 63) / 64 * 8;
-    std::map<Word, std::string> sets;  // which the kernel overwrites
+    std::map<Word, std::string> sets;  // The kernel overwrites these descriptor sets.
     for (const Word each : {arguments_[1], arguments_[2], arguments_[3]})
       if (each != 0) thread_.read(each, sets[each].assign(bytes, 0).data(), bytes);
-    if (!conclude_poll(run_with(thread_.call, 4, timespec()),
-                       deadline_at(arguments_[4], false, number_ == SYS_select ? 1000 : 1)))
+    if (!finish_poll(run_with(thread_.call, 4, timespec()),
+                     deadline_at(arguments_[4], false, number_ == SYS_select ? 1000 : 1)))
       return;
     for (const auto& [address, set] : sets) thread_.write(address, set.data(), bytes);
-    thread_.result.reset();  // at the deadline it runs once more, to clear them
+    thread_.resume = Resume::Retry;  // At the deadline, a last retry clears the sets.
   }
 
   void await_child() {
@@ -203,14 +209,14 @@ class Emulation {
   }
 
   void block(Wait reason) {
-    thread_.repeats = true;
+    thread_.resume = Resume::Retry;
     wait(reason, kForever);
   }
 
   // Descriptors.
 
   void read() {
-    if (std::exchange(thread_.is_readable, false)) return;
+    if (resumed_by_ == Resume::RetryReadable) return;
     struct stat file {
     }, input{};
     if (stat(fmt::format("/proc/{}/fd/{}", thread_.id, integer(0)).c_str(), &file) != 0 ||
@@ -225,9 +231,9 @@ class Emulation {
       return (fcntl(own, F_GETFL) & O_NONBLOCK) != 0 ? idle() : block(Wait::Input);
     }
     if (!may_block()) return;
-    thread_.repeats = true;
+    thread_.resume = Resume::Retry;
     const long ready = run_with({SYS_poll, {0, 1, 0}}, 0, pollfd{integer(0), POLLIN, 0});
-    thread_.is_readable = ready > 0;
+    if (ready > 0) thread_.resume = Resume::RetryReadable;
     if (ready == 0) block(Wait::Descriptors);
   }
 
@@ -254,7 +260,7 @@ class Emulation {
 
   // Processes.
 
-  /// The parent of vfork would wait in the kernel.
+  /// Turns vfork into fork, because the parent of a vfork would block in the kernel.
   void create() {
     Call call = thread_.call;
     if (number_ == SYS_vfork) call.number = SYS_fork;
@@ -263,7 +269,8 @@ class Emulation {
     Scheduler::replace_call(thread_, call);
   }
 
-  /// The kernel would not report the end of the first thread before that of all others.
+  /// Blocks an exiting main thread for ever, because the kernel would not report its exit before
+  /// that of all other threads.
   void exit_thread() {
     if (thread_.id == thread_.process) block(Wait::Sleep);
   }
@@ -275,7 +282,7 @@ class Emulation {
     reply(scheduler_.run_instead(thread_, {number_ == SYS_kill ? SYS_kill : SYS_tkill,
                                            {static_cast<Word>(target), arguments_[first + 1]}}));
     scheduler_.wake_signalled();
-    scheduler_.wake(Wait::Descriptors);  // some wait with another mask
+    scheduler_.wake(Wait::Descriptors);  // Calls such as ppoll wait with another signal mask.
   }
 
   // Facts about the machine.
@@ -303,14 +310,16 @@ class Emulation {
   }
 
   void get_process_id() { reply(scheduler_.virtual_id(thread_.process)); }
-  /// The program stays in its group, by which it is awaited and killed.
-  void pretend() { reply(0); }
+  /// Reports success without effect. The program must stay in its process group, by which it is
+  /// awaited and killed.
+  void ignore() { reply(0); }
 
   Scheduler& scheduler_;
   Thread& thread_;
   const long number_ = thread_.call.number;
   const std::array<Word, 6> arguments_ = thread_.call.arguments;
-  const bool is_repeated_ = std::exchange(thread_.repeats, false);
+  const Resume resumed_by_ = std::exchange(thread_.resume, Resume::Continue);
+  const bool is_retry_ = Thread::is_retry(resumed_by_);
 };
 
 const std::map<long, Emulation::Handler>& Emulation::handlers() {
@@ -340,7 +349,7 @@ const std::map<long, Emulation::Handler>& Emulation::handlers() {
     add(&Emulation::describe_machine,
         {SYS_sysinfo, SYS_getrusage, SYS_times, SYS_getcpu, SYS_sched_getaffinity});
     add(&Emulation::get_process_id, {SYS_getpid});
-    add(&Emulation::pretend, {SYS_setsid, SYS_setpgid, SYS_sched_setaffinity});
+    add(&Emulation::ignore, {SYS_setsid, SYS_setpgid, SYS_sched_setaffinity});
     return all;
   }();
   return table;
@@ -350,7 +359,7 @@ const std::map<long, Emulation::Handler>& Emulation::handlers() {
 
 std::vector<sock_filter> system_call_filter() {
   constexpr std::uint16_t kLoad = BPF_LD | BPF_W | BPF_ABS, kIfEqual = BPF_JMP | BPF_JEQ | BPF_K;
-  // Writes to standard output and standard error are too frequent to stop at.
+  // Writes to standard output and standard error are too frequent to trace.
   std::vector<sock_filter> rules{
       {kLoad, 0, 0, offsetof(seccomp_data, nr)},   {kIfEqual, 0, 4, SYS_write},
       {kLoad, 0, 0, offsetof(seccomp_data, args)}, {BPF_JMP | BPF_JGT | BPF_K, 0, 1, 2},
@@ -373,16 +382,15 @@ void handle_system_call(Scheduler& scheduler, Thread& thread) {
 void interrupt_system_call(const Scheduler& scheduler, Thread& thread) {
   const Thread::Wait reason = std::exchange(thread.wait, Thread::Wait::None);
   const long number = thread.call.number;
-  thread.is_at_entry = false;  // so a repeated call passes through the signal's handler
+  thread.stop = Thread::Stop::Other;  // A retry must run the program, so that it takes the signal.
   // As with SA_RESTART, only polls, sleeps and futexes end early.
   if (reason == Thread::Wait::Input ||
-      (!thread.result && number != SYS_select && number != SYS_pselect6))
+      (!thread.has_result() && number != SYS_select && number != SYS_pselect6))
     return;
   if (reason == Thread::Wait::Sleep)
     thread.store(thread.call.arguments[number == SYS_nanosleep ? 1 : 3],
                  timespec_of(std::max(0L, thread.deadline - scheduler.clock->now)));
-  thread.repeats = false;
-  thread.result = -EINTR;
+  thread.return_from_call(-EINTR);
 }
 
 }  // namespace ovid::exec

@@ -11,14 +11,15 @@
 
 namespace ovid::exec {
 
-/// After so many polls that neither wait nor find anything, each further one sleeps.
+/// After this many non-blocking polls that find nothing, each further poll puts the thread to
+/// sleep.
 inline constexpr int kIdlePollsMax = 100;
 
-/// For seccomp.
+/// Returns the seccomp filter that stops a thread at each handled call.
 std::vector<sock_filter> system_call_filter();
-/// The thread has stopped at the entry of its call. This decides when and how it continues.
+/// Decides when and how a thread resumes that has stopped at the entry of a system call.
 void handle_system_call(Scheduler& scheduler, Thread& thread);
-/// Ends its wait, so that it can take a signal.
+/// Ends the thread's wait, so that a pending signal can be delivered.
 void interrupt_system_call(const Scheduler& scheduler, Thread& thread);
 
 }  // namespace ovid::exec

@@ -1,21 +1,21 @@
 #pragma once
 
-// One thread under ptrace. It is stopped, usually in a system call, whenever this is used.
+// The state of one traced thread. The scheduler touches it only while the thread is stopped,
+// usually in a system call.
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
-#include <optional>
 
 #include <sys/uio.h>
 #include <sys/user.h>
 
 namespace ovid::exec {
 
-/// A register, or an address of the program.
+/// Holds a register, or an address in the traced program.
 using Word = unsigned long long;
-/// The value of all the program's clocks.
+/// All clocks of the traced program show the same virtual time, in this unit.
 using Nanoseconds = std::int64_t;
 inline constexpr Nanoseconds kForever = std::numeric_limits<Nanoseconds>::max();
 
@@ -24,28 +24,58 @@ struct Call {
   std::array<Word, 6> arguments{};
 };
 
+/// Three fields make up a thread's state: `stop` says where it is, `wait` what keeps it from
+/// running, and `resume` what happens when it runs next.
 struct Thread {
-  /// Besides its deadline, and a signal.
+  enum class Stop : std::uint8_t {
+    CallEntry,  ///< The kernel has not run anything for `call` yet.
+    Other,      ///< The thread is past that point, or has stopped for a signal or a ptrace event.
+  };
+  /// The event that makes a blocked thread runnable. Its deadline or a signal does so too.
   enum class Wait : std::uint8_t { None, Sleep, Futex, Input, Descriptors, Children };
+  /// A retry lasts until the call's handler runs again, which keeps the earlier deadline.
+  enum class Resume : std::uint8_t {
+    Continue,            ///< The thread runs on; at the entry of a call, the kernel executes it.
+    Return,              ///< The call returns `result`.
+    Retry,               ///< The call is handled again.
+    RetryUntilDeadline,  ///< A wakeup retries the call, but at the deadline it returns `result`.
+    RetryReadable,       ///< The call is a read that cannot block, so the kernel may execute it.
+  };
 
   int id = 0;
   int process = 0;
-  user_regs_struct registers{};  ///< at the entry of its call
+  user_regs_struct registers{};  ///< as of the entry of `call`, or of a later signal or event
   Call call{};
-  bool is_at_entry = false;  ///< the kernel has not run anything for that call
 
+  Stop stop = Stop::Other;
   Wait wait = Wait::None;
-  Nanoseconds deadline = kForever;
-  Word futex = 0;
+  Resume resume = Resume::Continue;
+  Nanoseconds deadline = kForever;  ///< of the latest wait
+  Word futex = 0;                   ///< the address, in Wait::Futex
+  long result = 0;                  ///< valid if has_result()
 
-  // How it continues. With neither, the kernel runs the call.
-  std::optional<long> result{};
-  bool repeats = false;  ///< the call is handled again, with the same deadline
-  int signal = 0;        ///< to deliver
+  int signal = 0;            ///< The next resumption delivers it; 0 means none.
+  int idle_polls = 0;        ///< Counts the fruitless polls since the thread last blocked.
+  Word cleared_at_exit = 0;  ///< The futex of CLONE_CHILD_CLEARTID, which its exit wakes.
 
-  bool is_readable = false;  ///< so its repeated read cannot block
-  int idle_polls = 0;        ///< since it has last waited of its own accord
-  Word cleared_at_exit = 0;  ///< CLONE_CHILD_CLEARTID
+  static bool is_retry(Resume how) { return how != Resume::Continue && how != Resume::Return; }
+  bool will_retry() const { return is_retry(resume); }
+  bool has_result() const {
+    return resume == Resume::Return || resume == Resume::RetryUntilDeadline;
+  }
+  bool is_runnable() const { return wait == Wait::None; }
+
+  void return_from_call(long value) {
+    resume = Resume::Return;
+    result = value;
+  }
+  /// Ends the wait because its event has occurred.
+  void wake() { wait = Wait::None; }
+  /// Ends the wait because its deadline has passed.
+  void time_out() {
+    wait = Wait::None;
+    if (resume == Resume::RetryUntilDeadline) resume = Resume::Return;
+  }
 
   using Transfer = ssize_t (*)(pid_t, const iovec*, unsigned long, const iovec*, unsigned long,
                                unsigned long);
@@ -54,7 +84,7 @@ struct Thread {
     const iovec remote{reinterpret_cast<void*>(address), bytes};  // NOLINT(*-int-to-ptr)
     return function(id, &local, 1, &remote, 1, 0) == static_cast<ssize_t>(bytes);
   }
-  /// These return false for an invalid address.
+  /// read() and write() access the thread's memory, and return false for an invalid address.
   bool read(Word address, void* to, std::size_t bytes) const {
     return transfer(process_vm_readv, address, to, bytes);
   }
@@ -67,7 +97,7 @@ struct Thread {
     read(address, &value, sizeof value);
     return value;
   }
-  /// Ignores a null address.
+  /// Writes a value to the thread's memory, unless the address is null.
   void store(Word address, const auto& value) const {
     if (address != 0) write(address, &value, sizeof value);
   }

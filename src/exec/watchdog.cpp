@@ -60,7 +60,7 @@ void Watchdog::inspect(int thread, int process) {
                     kCpuSecondsMax));
   }
   const std::string state = proc_file(thread, fmt::format("task/{}/stat", thread));
-  // A program can tell when a pipe is drained, unless it is blocked on it.
+  // Only a sleeping thread's pipes are drained: a running one could observe the timing.
   const bool is_blocked = state.find(") S ") != std::string::npos && child_.drain() == 0;
   blocked_ticks_ = is_blocked && added == 0 ? blocked_ticks_ + 1 : 0;
   if (blocked_ticks_ > kBlockedTicksMax)

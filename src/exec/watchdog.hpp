@@ -1,7 +1,7 @@
 #pragma once
 
-// Notices a traced thread that does not reach its next stop. It counts CPU time and never switches
-// threads, so a busy machine changes nothing in a run that it lets pass.
+// Detects a traced thread that never reaches its next stop. The watchdog measures CPU time and
+// never switches threads, so the load of the machine cannot change the course of a run.
 
 #include <cstdint>
 #include <ctime>
@@ -12,14 +12,15 @@
 
 namespace ovid::exec {
 
-/// While it lives, a signal interrupts this thread's waits every few milliseconds.
+/// While a Watchdog exists, a signal interrupts its creator's waitpid every few milliseconds.
 class Watchdog {
  public:
   explicit Watchdog(Child& child);
   ~Watchdog();
   Watchdog(const Watchdog&) = delete;
 
-  /// After an interruption. Makes room in a full pipe, or throws ProgramError.
+  /// Examines the running thread after such an interruption. Drains a full output pipe, and throws
+  /// ProgramError if the program has exceeded a limit.
   void inspect(int thread, int process);
 
  private:

@@ -85,7 +85,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "kinds": _LIBRARIES - {"kinds"},
     **_SERVER,
     "harness": {*_LIBRARIES, *_SIM},
-    "exec": {"sim/network"},
+    "exec": {"os", "sim/network"},
     "maelstrom": {*_LIBRARIES, *_SIM, "exec"},
     "explore": {*_LIBRARIES, *_SIM, "harness"},
     "explore/stepper": {"analysis/view", "core/agent", "core/observe", "explore"},
