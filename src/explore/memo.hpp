@@ -1,6 +1,7 @@
 #pragma once
 
-// A hash table for the exhaustive search, which looks up several short keys in each transition.
+// The memoization table of the exhaustive search, which looks up several short keys for each
+// transition. It uses open addressing.
 
 #include <algorithm>
 #include <cstddef>
@@ -18,14 +19,14 @@ class Memo {
  public:
   explicit Memo(std::size_t key_words) : width_(key_words + 1), words_(slots_ * width_, kNone) {}
 
-  /// kNone if the key is new; then the caller assigns it before the next call. An array is faster
-  /// than a vector, because its length is a constant.
+  /// Returns the key's value. That is kNone for a new key, and the caller must assign it before the
+  /// next lookup. An array is a faster key than a vector, because its length is a constant.
   std::uint32_t& operator[](const auto& key) {
     std::uint32_t* const slot = find(key);
     return *slot != kNone ? *slot : add(key);
   }
 
-  /// What it allocates at once if so many keys are added.
+  /// Returns how many bytes the table allocates at once if this many keys are added.
   std::size_t growth_bytes(std::size_t keys) const {
     return size_ + keys > slots_ / 2 ? 2 * words_.size() * sizeof(std::uint32_t) : 0;
   }
@@ -55,7 +56,7 @@ class Memo {
     return *slot;
   }
 
-  const std::size_t width_;  // a value, then its key
+  const std::size_t width_;  // A slot holds a value, followed by its key.
   std::size_t slots_ = 256;
   std::size_t size_ = 0;
   std::vector<std::uint32_t> words_;

@@ -7,27 +7,51 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 
 namespace ovid::explore {
 namespace {
 
-constexpr std::uint32_t kChoice = 1U << 31;
+/// Marks a node in a tree of choices. The ids of transitions and agent states stay below it.
+constexpr std::uint32_t kChoiceNode = 1U << 31;
 constexpr const char* kStepsDiffer =
     "steps differ in equal states, by nondeterminism or the order of a set";
-/// Each transition of a C++ agent is repeated with another incarnation, and in a small model often.
+/// Each transition of a C++ agent is replayed with another incarnation. A small model cycles
+/// through its transitions until it has had this many replays.
 constexpr std::size_t kVariantsMin = 1024;
+
+// One word of a TransitionKey holds the input's kind and, above it, Input::reached.
+constexpr int kInputKindBits = 3;
+constexpr std::uint32_t kReachedMax = kNone >> kInputKindBits;
+
+// A packed Judgement holds two flags and, above them, the memory.
+constexpr std::uint32_t kViolatedBit = 1;
+constexpr std::uint32_t kInBoundsBit = 2;
+constexpr int kMemoryShift = 2;
+
+std::uint32_t pack_judgement(const Judgement& judgement) {
+  base::check(judgement.memory < kNone >> kMemoryShift, "a packed judgement differs from kNone");
+  return judgement.memory << kMemoryShift | (judgement.in_bounds ? kInBoundsBit : 0) |
+         (judgement.violated ? kViolatedBit : 0);
+}
+
+Judgement unpack_judgement(std::uint32_t packed) {
+  return {.memory = packed >> kMemoryShift,
+          .in_bounds = (packed & kInBoundsBit) != 0,
+          .violated = (packed & kViolatedBit) != 0};
+}
 
 }  // namespace
 
 Transitions::Transitions(const Model& model, std::uint64_t seed, bool keeps_time)
     : Rules(model, seed),
       language_(model.language && model.language->has_checks() ? model.language : nullptr),
-      has_promises_(!Invariants(model).empty()),
+      has_checkers_(!Invariants(model).empty()),
       inspects_(Invariants(model).inspect()) {
   keeps_time_ = keeps_time;
-  add_local({}, nullptr);
-  verdicts_.emplace_back();
+  add_agent_state({}, nullptr);
+  checker_states_.emplace_back();
 }
 
 void Transitions::make(State& state, const Move& move, const Step* step) {
@@ -54,61 +78,77 @@ Step Transitions::step_with_choices(const State& state, const Move& move) {
 }
 
 bool Transitions::holds_at_end(const State& state) {
-  std::optional<bool>& holds = verdicts_[state.checks].holds_at_end;
-  if (!holds) holds = !has_promises_ || !restore_invariants(state.checks).finish();
+  std::optional<bool>& holds = checker_states_[state.checks].holds_at_end;
+  if (!holds) holds = !has_checkers_ || !restore_invariants(state.checks).finish();
   return *holds;
 }
 
 std::size_t Transitions::growth_bytes() const {
-  return transition_of_.growth_bytes(kPollWork) + verdict_of_.growth_bytes(kPollWork) +
-         judgement_of_.growth_bytes(kPollWork);
+  return transition_memo_.growth_bytes(kPollWork) + checker_step_memo_.growth_bytes(kPollWork) +
+         judgement_memo_.growth_bytes(kPollWork);
 }
 
 std::uint32_t Transitions::find_transition(const State& state, Index agent, const Input& input) {
+  static_assert(static_cast<int>(Input::Kind::Stop) < 1 << kInputKindBits);
+  // All agents share state 0, so the key of a start names the agent.
+  const std::uint32_t subject = input.kind == Input::Kind::Start ? agent : input.subject;
+  const std::uint32_t reached_and_kind =
+      input.reached << kInputKindBits | static_cast<std::uint32_t>(input.kind);
   const auto now = static_cast<std::uint64_t>(state.now.count());
-  std::uint32_t* slot = &transition_of_[std::array{
-      state.agents[agent], input.kind == Input::Kind::Start ? agent : input.subject,
-      input.reached << 3 | static_cast<std::uint32_t>(input.kind), static_cast<std::uint32_t>(now),
-      static_cast<std::uint32_t>(now >> 32)}];
+  const auto now_low = static_cast<std::uint32_t>(now);
+  const auto now_high = static_cast<std::uint32_t>(now >> 32);
+  std::uint32_t* slot = &transition_memo_[TransitionKey{state.agents[agent], subject,
+                                                        reached_and_kind, now_low, now_high}];
+  // The key of a choice begins with its node, so it cannot collide with the key of an input.
   const auto follow = [&](std::uint32_t option) {
-    slot = &transition_of_[std::array{*slot, option, kNone, 0U, 0U}];
+    slot = &transition_memo_[TransitionKey{*slot, option, kNone, 0U, 0U}];
   };
   const std::size_t first = choices_.options().size();
-  while (*slot != kNone && *slot >= kChoice) follow(choices_.take(option_counts_[*slot - kChoice]));
+  while (*slot != kNone && *slot >= kChoiceNode)
+    follow(choices_.take(option_counts_[*slot - kChoiceNode]));
   if (*slot != kNone) return *slot;
+
+  // The transition is new. Its step must make the choices that are already known, and may add more.
   const std::vector<std::uint32_t> known = choices_.counts();
   choices_.rewind(first);
   const std::uint32_t number = add_transition(agent, state.agents[agent], input, state.now);
-  if (!outcomes_[number].failed &&
+  if (!summaries_[number].failed &&
       std::ranges::mismatch(known, choices_.counts()).in1 != known.end()) {
     result_.omissions[kStepsDiffer].insert(model_.agents[agent].name);
     throw Stop();
   }
   for (std::size_t i = known.size(); i < choices_.options().size(); ++i) {
-    *slot = kChoice + static_cast<std::uint32_t>(option_counts_.size());
+    *slot = kChoiceNode + static_cast<std::uint32_t>(option_counts_.size());
     option_counts_.push_back(choices_.counts()[i]);
     follow(choices_.options()[i]);
   }
+  base::check(*slot == kNone, "each input and combination of choices runs once");
   return *slot = number;
 }
 
 const Rules::Output* Transitions::run(State& state, Index agent, const Input& input) {
   if (violated_) return nullptr;
   const std::uint32_t number = find_transition(state, agent, input);
-  const Outcome outcome = outcomes_[number];
-  violated_ = outcome.failed;
+  const TransitionSummary summary = summaries_[number];
+  violated_ = summary.failed;
   if (violated_) return nullptr;
-  const Output* const output = outcome.has_output ? &transitions_[number]->output : nullptr;
-  changed_ |= std::exchange(state.agents[agent], outcome.to) != outcome.to ||
+  const Output* const output = summary.has_output ? &transitions_[number]->output : nullptr;
+  changed_ |= std::exchange(state.agents[agent], summary.to) != summary.to ||
               (output && (!output->replies.empty() || output->crashed));
-  in_bounds_ = true;  // the last step of a move decides
-  if (has_promises_) observe(state, number);
-  if (language_ && !violated_) judge(state, outcome.has_call ? number : kNone);
+  in_bounds_ = true;  // Only the last step of a move decides this.
+  if (has_checkers_) run_checkers(state, number);
+  if (language_ && !violated_) run_language_checks(state, summary.has_call ? number : kNone);
   return violated_ ? nullptr : output;
 }
 
 std::uint32_t Transitions::add_transition(Index agent, std::uint32_t from, const Input& input,
                                           base::Duration now) {
+  base::check(from != 0 || input.kind == Input::Kind::Start, "an agent's first input is its start");
+  base::check(from == 0 || owner_of(from) == agent, "an agent state belongs to one agent");
+  base::check(input.reached <= kReachedMax, "the reach of an input fits its key");
+  base::check(keeps_time_ || now == base::Duration(), "the clock stands still");
+  base::check(transitions_.size() + 1 < kChoiceNode, "ids stay below those of choice nodes");
+  base::check(summaries_.size() == transitions_.size(), "each transition has a summary");
   std::unique_ptr<Process> process = restore(agent, from);
   const auto first_choice = std::ssize(choices_.options());
   Transition& added = *transitions_.emplace_back(std::make_unique<Transition>(
@@ -120,54 +160,66 @@ std::uint32_t Transitions::add_transition(Index agent, std::uint32_t from, const
     result_.omissions["the values of the clock were sampled"].insert(model_.agents[agent].name);
   added.output = output_of(added.performed);
   const Output& output = added.output;
-  Outcome& outcome = outcomes_.emplace_back(Outcome{
-      .to = static_cast<std::uint32_t>(locals_.size()),
+  TransitionSummary& summary = summaries_.emplace_back(TransitionSummary{
+      .to = static_cast<std::uint32_t>(agent_states_.size()),
       .failed = added.performed.failed(),
       .has_call = !output.replies.empty() ||
                   (input.kind == Input::Kind::Message && channel_of(input.subject) == kNone),
       .has_output = !output.sends.empty() || !output.replies.empty() || output.crashed});
   if (process->agent() && !(model_.language && model_.language->hosts(*process->agent())))
     native_transitions_.push_back(number);
-  if (auto state = outcome.failed ? std::nullopt : process->comparable_state())
-    outcome.to = local_of_.try_emplace(*std::move(state), outcome.to).first->second;
-  else if (!outcome.failed)
+  if (auto state = summary.failed ? std::nullopt : process->comparable_state())
+    summary.to = agent_state_ids_.try_emplace(*std::move(state), summary.to).first->second;
+  else if (!summary.failed)
     result_.remarks["compared by inputs, so few states merge"].insert(model_.agents[agent].name);
-  if (outcome.to == locals_.size())
-    add_local({number, process->timers()}, std::move(process));
-  else
-    locals_[outcome.to].spare = std::move(process);
-  if (!has_promises_) added.performed.saved.reset();
+  if (summary.to == agent_states_.size()) {
+    add_agent_state({number, process->timers()}, std::move(process));
+  } else {
+    base::check(owner_of(summary.to) == agent &&
+                    agent_states_[summary.to].timers.size() == process->timers().size(),
+                "merged states have the same agent and as many timers");
+    agent_states_[summary.to].spare = std::move(process);
+  }
+  // Only C++ checkers read the saved values of a start again.
+  if (!has_checkers_) added.performed.saved.reset();
   return number;
 }
 
-void Transitions::add_local(Local local, std::unique_ptr<Process>&& process) {
-  if (model_.language) model_.language->add_state(process ? process->agent() : nullptr);
-  (language_ || inspects_ ? local.shown : local.spare) = std::move(process);
-  locals_.push_back(std::move(local));
+Index Transitions::owner_of(std::uint32_t id) const {
+  return transitions_[agent_states_[id].reached_by]->performed.agent;
 }
 
-std::unique_ptr<Process> Transitions::restore(Index agent, std::uint32_t local) {
+void Transitions::add_agent_state(AgentState added, std::unique_ptr<Process>&& process) {
+  base::check(agent_states_.empty() || transitions_[added.reached_by]->from < agent_states_.size(),
+              "an agent state is reached from an earlier one");
+  if (model_.language) model_.language->add_state(process ? process->agent() : nullptr);
+  (language_ || inspects_ ? added.shown : added.spare) = std::move(process);
+  agent_states_.push_back(std::move(added));
+}
+
+std::unique_ptr<Process> Transitions::restore(Index agent, std::uint32_t id) {
   std::vector<std::uint32_t> path;
-  for (; local != 0 && !locals_[local].spare; local = transitions_[path.back()]->from)
-    path.push_back(locals_[local].reached_by);
+  for (; id != 0 && !agent_states_[id].spare; id = transitions_[path.back()]->from)
+    path.push_back(agent_states_[id].reached_by);
   work_ += kUserCodeWork * (path.size() + 1);
-  auto process = local != 0 ? std::move(locals_[local].spare)
-                            : std::make_unique<Process>(model_, agent, seed_);
+  auto process = id != 0 ? std::move(agent_states_[id].spare)
+                         : std::make_unique<Process>(model_, agent, seed_);
   for (auto each = path.rbegin(); each != path.rend(); ++each) {
-    if (repeats(*process, *each)) continue;
+    if (replay(*process, *each)) continue;
     result_.omissions[kStepsDiffer].insert(model_.agents[agent].name);
     throw Stop();
   }
   return process;
 }
 
-bool Transitions::repeats(Process& process, std::uint32_t number, bool with_notes) const {
+bool Transitions::replay(Process& process, std::uint32_t number, bool with_notes) const {
   const Transition& transition = *transitions_[number];
   Choices same;
   same.begin(transition.choices);
   const Performed again = perform(process, transition.input, transition.now, same);
-  return sends_of(again, with_notes) == sends_of(transition.performed, with_notes) &&
-         std::ranges::equal(process.timers(), locals_[outcomes_[number].to].timers, {},
+  return digest_of_effects(again, with_notes) ==
+             digest_of_effects(transition.performed, with_notes) &&
+         std::ranges::equal(process.timers(), agent_states_[summaries_[number].to].timers, {},
                             &Timer::name, &Timer::name);
 }
 
@@ -176,17 +228,17 @@ void Transitions::vary_incarnations() {
   for (std::size_t i = 0; count > 0 && i < std::max(count, kVariantsMin); ++i) {
     std::vector path{native_transitions_[i % count]};
     while (const std::uint32_t from = transitions_[path.back()]->from)
-      path.push_back(locals_[from].reached_by);
+      path.push_back(agent_states_[from].reached_by);
     add_work(kUserCodeWork * path.size());
     const Index agent = transitions_[path.front()]->performed.agent;
     Process process(model_, agent, seed_, i + 1);
     const auto is_repeated = [&](std::uint32_t each) {
-      return repeats(process, each, has_promises_);
+      return replay(process, each, has_checkers_);
     };
     bool is_same = std::all_of(path.rbegin(), path.rend(), is_repeated);
     if (const auto state = is_same ? process.comparable_state() : std::nullopt) {
-      const auto known = local_of_.find(*state);
-      is_same = known != local_of_.end() && known->second == outcomes_[path.front()].to;
+      const auto known = agent_state_ids_.find(*state);
+      is_same = known != agent_state_ids_.end() && known->second == summaries_[path.front()].to;
     }
     if (!is_same)
       result_.omissions["the values of Start::incarnation were sampled"].insert(
@@ -197,7 +249,7 @@ void Transitions::vary_incarnations() {
         "only for this seed's Start::incarnation; a sample of other values made no difference");
 }
 
-std::uint64_t Transitions::sends_of(const Performed& performed, bool with_notes) {
+std::uint64_t Transitions::digest_of_effects(const Performed& performed, bool with_notes) {
   using Kind = cluster::Operation::Kind;
   cluster::Step step = performed.step;
   std::erase_if(step.operations, [](const cluster::Operation& each) {
@@ -210,62 +262,64 @@ std::uint64_t Transitions::sends_of(const Performed& performed, bool with_notes)
   return digest;
 }
 
-void Transitions::observe(State& state, std::uint32_t transition) {
+void Transitions::run_checkers(State& state, std::uint32_t transition) {
   if (inspects_) {
     key_.assign(state.agents.begin(), state.agents.end());
     key_.push_back(state.checks);
     key_.push_back(transition);
   }
-  std::uint32_t& number =
-      inspects_ ? verdict_of_[key_] : verdict_of_[std::array{state.checks, transition}];
+  std::uint32_t& number = inspects_ ? checker_step_memo_[key_]
+                                    : checker_step_memo_[std::array{state.checks, transition}];
   if (number == kNone) {
+    base::check(state.checks < checker_states_.size(), "a checker state follows an earlier one");
     Invariants invariants = restore_invariants(state.checks);
-    Verdict verdict{state.checks, transition};
-    if (inspects_) verdict.agents = state.agents;
-    verdict.violated = show_step(invariants, verdict).has_value();
-    verdict.in_bounds = invariants.in_bounds();
-    number = static_cast<std::uint32_t>(verdicts_.size());
-    if (const auto same = verdict.violated ? std::nullopt : invariants.comparable_state())
-      number = verdict_by_state_
-                   .try_emplace(fmt::format("{}{}", *same, fmt::join(verdict.agents, " ")), number)
+    CheckerState checker{state.checks, transition};
+    if (inspects_) checker.agents = state.agents;
+    checker.violated = show_step(invariants, checker).has_value();
+    checker.in_bounds = invariants.in_bounds();
+    number = static_cast<std::uint32_t>(checker_states_.size());
+    if (const auto same = checker.violated ? std::nullopt : invariants.comparable_state())
+      number = checker_state_ids_
+                   .try_emplace(fmt::format("{}{}", *same, fmt::join(checker.agents, " ")), number)
                    .first->second;
-    else if (!verdict.violated)
+    else if (!checker.violated)
       result_.remarks.try_emplace("the invariants are not agent::Comparable, so no states merge");
-    if (number == verdicts_.size()) verdicts_.push_back(std::move(verdict));
+    if (number == checker_states_.size()) checker_states_.push_back(std::move(checker));
   }
   changed_ |= std::exchange(state.checks, number) != number;
-  violated_ = verdicts_[number].violated;
-  in_bounds_ &= verdicts_[number].in_bounds;
+  violated_ = checker_states_[number].violated;
+  in_bounds_ &= checker_states_[number].in_bounds;
 }
 
-Invariants Transitions::restore_invariants(std::uint32_t verdict) {
+Invariants Transitions::restore_invariants(std::uint32_t checker) {
   std::vector<std::uint32_t> path;
-  for (; verdict != 0; verdict = verdicts_[verdict].parent) path.push_back(verdict);
+  for (; checker != 0; checker = checker_states_[checker].parent) path.push_back(checker);
   work_ += kUserCodeWork;
   Invariants invariants(model_);
   for (auto each = path.rbegin(); each != path.rend(); ++each)
-    show_step(invariants, verdicts_[*each]);
+    show_step(invariants, checker_states_[*each]);
   return invariants;
 }
 
-void Transitions::judge(State& state, std::uint32_t call) {
+void Transitions::run_language_checks(State& state, std::uint32_t call) {
   key_.assign(state.agents.begin(), state.agents.end());
   key_.push_back(state.memory);
   key_.push_back(call);
-  std::uint32_t& packed = judgement_of_[key_];
+  std::uint32_t& packed = judgement_memo_[key_];
   if (packed == kNone) {
+    base::check(!violated_, "no check runs after a violation");
     work_ += kUserCodeWork;
-    const Judgement found = language_->judge(
-        state.memory, state.agents, call == kNone ? nullptr : &transitions_[call]->performed);
-    packed = found.memory << 2 | 2U * found.in_bounds | found.violated;
+    packed = pack_judgement(language_->judge(
+        state.memory, state.agents, call == kNone ? nullptr : &transitions_[call]->performed));
   }
-  changed_ |= std::exchange(state.memory, packed >> 2) != packed >> 2;
-  in_bounds_ &= (packed & 2) != 0;
-  violated_ = (packed & 1) != 0;
+  const Judgement judgement = unpack_judgement(packed);
+  changed_ |= std::exchange(state.memory, judgement.memory) != judgement.memory;
+  in_bounds_ &= judgement.in_bounds;
+  violated_ = judgement.violated;
 }
 
 const std::vector<Timer>& Transitions::timers(const State& state, Index agent) const {
-  return locals_[state.agents[agent]].timers;
+  return agent_states_[state.agents[agent]].timers;
 }
 
 MessageId Transitions::add_message(Message message) {
@@ -279,25 +333,25 @@ const Properties& Transitions::properties_in(const State& state) {
   key_.assign(state.agents.begin(), state.agents.end());
   key_.push_back(state.memory);
   key_.push_back(state.checks);
-  std::uint32_t& number = properties_of_[key_];
+  std::uint32_t& number = properties_memo_[key_];
   if (number != kNone) return *properties_[number];
   work_ += kUserCodeWork;
-  Properties all = has_promises_ ? restore_invariants(state.checks).leads_to() : Properties();
+  Properties all = has_checkers_ ? restore_invariants(state.checks).leads_to() : Properties();
   if (language_) all.merge(language_->leads_to(state.memory, state.agents));
   number = static_cast<std::uint32_t>(properties_.size());
   return *properties_.emplace_back(&*distinct_properties_.insert(std::move(all)).first);
 }
 
 std::optional<std::string> Transitions::show_step(Invariants& invariants,
-                                                  const Verdict& verdict) const {
+                                                  const CheckerState& checker) const {
   if (inspects_) {
     std::vector<const Process*> processes;
-    processes.reserve(verdict.agents.size());
-    for (const std::uint32_t local : verdict.agents)
-      processes.push_back(locals_[local].shown.get());
+    processes.reserve(checker.agents.size());
+    for (const std::uint32_t id : checker.agents)
+      processes.push_back(agent_states_[id].shown.get());
     invariants.show(processes);
   }
-  return invariants.observe(transitions_[verdict.transition]->performed);
+  return invariants.observe(transitions_[checker.transition]->performed);
 }
 
 }  // namespace ovid::explore
