@@ -15,18 +15,19 @@
 
 namespace ovid::explore {
 
-/// The option of each choice, from 0.
+/// Lists the option that each choice took, numbered from 0.
 using Options = std::vector<std::uint32_t>;
 
 class Choices final : public cluster::Chooser {
  public:
-  /// Borrows both. Choices beyond the given ones are random, or else take the first option.
+  /// Begins a move, borrowing both arguments. Choices beyond the given ones are drawn from
+  /// `random`, or take the first option if that is null.
   void begin(std::span<const std::uint32_t> given, sim::SeededRandom* random = nullptr) {
     given_ = given;
     random_ = random;
     rewind(0);
   }
-  /// Forgets all but the first choices.
+  /// Forgets all but the first `kept` choices.
   void rewind(std::size_t kept) {
     options_.resize(kept);
     counts_.resize(kept);
@@ -38,7 +39,7 @@ class Choices final : public cluster::Chooser {
           "more than 1000 choices in a step; a loop must end whatever is chosen");
     return take(count);
   }
-  /// Like choose(), for a choice that an agent is known to make.
+  /// Works like choose() without its limit, for a memoized choice of an agent.
   std::uint32_t take(std::uint32_t count) {
     std::uint64_t option = random_ ? random_->below(count) : 0;
     if (options_.size() < given_.size()) option = std::min(given_[options_.size()], count - 1);
@@ -48,7 +49,7 @@ class Choices final : public cluster::Chooser {
 
   const Options& options() const { return options_; }
   const std::vector<std::uint32_t>& counts() const { return counts_; }
-  /// What to give next, to visit all combinations depth-first.
+  /// Returns the next options to pass to begin() in order to visit all combinations depth-first.
   std::optional<Options> next() const {
     Options following = options_;
     for (; !following.empty(); following.pop_back())
@@ -62,7 +63,7 @@ class Choices final : public cluster::Chooser {
   std::span<const std::uint32_t> given_;
   sim::SeededRandom* random_ = nullptr;
   Options options_;
-  std::vector<std::uint32_t> counts_;  // of the options that each choice had
+  std::vector<std::uint32_t> counts_;  // how many options each choice had
 };
 
 }  // namespace ovid::explore

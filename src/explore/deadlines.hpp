@@ -1,8 +1,8 @@
 #pragma once
 
-// Which of one agent's timers can be the next to fire, if each fires on time and messages arrive at
-// any time. A difference bound matrix: D. Dill, "Timing Assumptions and Verification of
-// Finite-State Concurrent Systems", 1989.
+// Tracks which of one agent's timers can be the next to fire, if each fires on time and messages
+// arrive at any time. It is a difference bound matrix: D. Dill, "Timing Assumptions and
+// Verification of Finite-State Concurrent Systems", 1989.
 
 #include <cstddef>
 #include <span>
@@ -16,7 +16,7 @@ namespace ovid::explore {
 
 class Deadlines {
  public:
-  // Within a step.
+  // A step calls these three for its event and its effects.
   void fire(agent::TimerId timer);
   void set(agent::TimerId timer, base::Duration min, base::Duration max);
   void cancel(agent::TimerId timer);
@@ -24,15 +24,16 @@ class Deadlines {
   void wait();
 
   bool may_fire(agent::TimerId timer) const;
-  /// Equal if the same orders can follow. `timers` lists all that are set.
+  /// Returns bytes that are equal only if the timers can fire in the same orders. `timers` must
+  /// list all pending timers.
   std::string comparable_state(std::span<const agent::TimerId> timers) const;
 
  private:
   std::size_t position_of(agent::TimerId timer) const;
 
   std::vector<agent::TimerId> timers_;
-  // The most by which instant i can lie after instant j. Instant 0 is now, and the deadlines of
-  // timers_ follow. Every bound is tight.
+  // after_[i][j] is the most by which instant i can lie after instant j. Instant 0 is now, and the
+  // deadlines of timers_ follow. Every bound is tight.
   std::vector<std::vector<base::Duration>> after_{{base::Duration()}};
 };
 

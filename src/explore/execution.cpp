@@ -47,7 +47,7 @@ bool Execution::take(const Step& step) {
   if (!move) return false;
   const bool substitutes = traced_ && is_message(step.action) && !is_exact(step);
   if (step.action == Action::Crash && state_.left.crashes == 0 && !state_.has_crashed(step.subject))
-    state_.left.crashes = 1;  // the bound only limits the schedulers
+    state_.left.crashes = 1;  // The bound applies only to random schedulers.
   if (!make(*move, &step.choices, step.id,
             step.action == Action::Call && step.id == 0 ? &step.text : nullptr))
     return false;

@@ -1,6 +1,6 @@
 #pragma once
 
-// One schedule, run step by step on live agents. To go back, make a new Execution and repeat the
+// One schedule, run step by step on live agents. To go back, create a new Execution and replay the
 // steps.
 
 #include <cstdint>
@@ -17,40 +17,41 @@
 
 namespace ovid::explore {
 
-/// The first word, which in most protocols is the type of a message.
+/// Returns the first word of a message, which in most protocols is its type.
 std::string_view type_of(std::string_view text);
 
 class Execution final : public Rules {
  public:
-  /// If `traced`, it collects events, and its steps have messages as their receivers describe them.
+  /// A traced execution collects events, and its steps show messages as their receivers describe
+  /// them.
   Execution(const Model& model, std::uint64_t seed, bool traced = false, const Bounds& bounds = {});
 
-  /// Takes the step, or the most similar one: a message of the same type will do. False if none is
-  /// possible, as after a violation.
+  /// Takes the step, or the most similar enabled one, such as the delivery of another message of
+  /// the same type. Returns false if there is none, as after a violation.
   bool take(const Step& step);
-  /// Takes the possible steps, and marks where its cycle begins.
+  /// Takes those steps of the schedule that are enabled, and marks where its cycle begins.
   void take_all(const Schedule& schedule);
   void begin_cycle() { schedule_.cycle = schedule_.steps.size(); }
-  /// Ends the schedule with a violation, unless it has one. The agent may be empty.
+  /// Ends the schedule with a violation, unless it already has one. `agent` may be empty.
   void fail(std::string why, const std::string& agent);
-  /// Those that are possible now, with losses. A delivered message has left the list.
+  /// Returns the enabled steps, including losses but not the duplicates of delivered messages.
   std::vector<Step> enabled();
-  /// The deliveries that an unreliable network may repeat now.
+  /// Returns the deliveries that an unreliable network may duplicate now.
   std::vector<Step> repeatable();
   void lift_bounds() { state_.left = {}; }
   /// Runs the final checks. No step may follow.
   void finish(FinalChecks which);
-  /// No step may follow.
+  /// Evaluates all checks for display. No step may follow.
   std::vector<CheckStatus> statuses() const { return invariants_.statuses(); }
 
-  // The same for schedulers, without the cost of texts.
+  // Random schedulers work with moves instead of steps, which saves formatting and matching text.
   void add_moves(std::vector<Move>& moves) { Rules::add_moves(state_, moves); }
-  /// Without `options`, the agents' choices are random.
+  /// Makes the move, or returns false if it is disabled. Without `options`, choices are random.
   bool make(const Move& move, const Options* options = nullptr) {
     return make(move, options, 0, nullptr);
   }
   void seed_choices(std::uint64_t seed) { random_ = sim::SeededRandom(seed); }
-  /// Whether its sender has restarted or crashed since.
+  /// Returns whether the message's sender has restarted or crashed since it sent the message.
   bool is_orphan(MessageId id) const;
   /// Called after each step; may be empty.
   std::function<void(const Move&)> on_move;
@@ -58,20 +59,20 @@ class Execution final : public Rules {
   MessageId oldest_copy(MessageId id) const;
 
   const std::optional<std::string>& violation() const { return violation_; }
-  /// The steps so far.
+  /// Returns the steps that have been taken so far.
   const Schedule& schedule() const { return schedule_; }
-  /// Its messages are those that have been neither delivered nor lost.
+  /// The state lists only the messages that have been neither delivered nor lost.
   const State& state() const { return state_; }
   const Process& process(Index agent) const { return processes_[agent]; }
-  /// Of all steps and their effects; the same whenever the schedule is.
+  /// Returns a hash of all steps and their effects, which is equal for equal schedules.
   std::uint64_t digest() const { return digest_; }
 
-  // If traced.
+  // Only a traced execution provides the following three.
   /// The first event of each step has the step's number in the schedule.
   const std::vector<observe::AgentEvent>& events() const { return events_; }
-  /// The first timer that has overtaken one that was certain to be due before it; may be empty.
+  /// Describes the first timer that fired ahead of one that was certainly due earlier, if any.
   const std::string& early_timer() const { return early_timer_; }
-  /// How often take() has used another message or choice than the step names.
+  /// Returns how often take() has used another message or choice than the step names.
   std::size_t substitutions() const { return substitutions_; }
 
  private:
@@ -85,11 +86,11 @@ class Execution final : public Rules {
 
   bool make(Move move, const Options* options, std::uint32_t id, const std::string* request);
   std::optional<Move> find_move(const Step& step) const;
-  /// Whether the step is possible with precisely its text; for a call, that of the workload.
+  /// Returns whether the step is enabled with exactly its text. A call must match the workload.
   bool is_exact(const Step& step);
   std::optional<MessageId> find_message(const Step& step) const;
   std::string describe(MessageId id) const;
-  /// With the names of the peer and of the timer, instead of their numbers.
+  /// Describes an input with the names of its peer or timer instead of their numbers.
   std::string describe(Index agent, const Input& input) const;
   Step described(const Move& move);
 

@@ -13,7 +13,7 @@
 namespace ovid::explore {
 namespace {
 
-/// Some edges of a graph, which it borrows.
+/// A subset of the edges of a borrowed graph.
 class Subgraph {
  public:
   using Id = FairGraph::Id;
@@ -24,7 +24,7 @@ class Subgraph {
     for (const Id edge : edges_) nodes_[graph.edges[edge].from].out.push_back(edge);
   }
 
-  /// The edges within each strongly connected component that has any.
+  /// Returns the internal edges of each strongly connected component that has any.
   std::vector<Edges> components() && {
     for (const Id edge : edges_)
       if (Node& root = nodes_[graph_.edges[edge].from]; root.number == 0) label_components(root);
@@ -39,7 +39,7 @@ class Subgraph {
     return all;
   }
 
-  /// The subgraph must be strongly connected and fair as a whole.
+  /// Builds a fair cycle through `entry`. The subgraph must be strongly connected and fair.
   FairGraph::Cycle fair_cycle(Id entry) const {
     FairGraph::Cycle cycle{entry};
     for (Id at = entry;; at = graph_.edges[cycle.edges.back()].to) {
@@ -55,13 +55,13 @@ class Subgraph {
  private:
   struct Node {
     Edges out{};
-    // Of Tarjan's algorithm; 0 until they are known.
+    // Tarjan's algorithm assigns these; 0 means not yet assigned.
     Id number = 0;
     Id low = 0;
     Id component = 0;
   };
 
-  /// Consumes the lists of edges.
+  /// Runs Tarjan's algorithm from `root` without recursion, and empties the visited edge lists.
   void label_components(Node& root) {
     std::vector<Node*> open;
     for (std::vector path{&root}; !path.empty();) {
@@ -92,7 +92,7 @@ class Subgraph {
            std::ranges::any_of(edge.sent, [&](Id each) { return owed.unsent.contains(each); });
   }
 
-  /// A shortest path whose last edge is wanted.
+  /// Returns a shortest path from `start` whose last edge satisfies the predicate.
   template <typename Predicate>
   Edges path_from(Id start, const Predicate& is_wanted) const {
     std::unordered_map<Id, Id> reached_by;
@@ -147,7 +147,7 @@ std::optional<FairGraph::Cycle> FairGraph::fair_cycle() const {
       const Id lowest = std::ranges::min(within, {}, [this](Id each) { return edges[each].from; });
       Cycle all{edges[lowest].from, std::move(within)};
       const Unfairness owed = unfairness(all);
-      // What starves in a component starves in each of its parts.
+      // An action that starves in a component also starves in each of its parts.
       if (!owed.starved.empty() || (best && best->entry < all.entry)) continue;
       const std::size_t removed = std::erase_if(all.edges, [&](Id each) {
         const Edge& edge = edges[each];

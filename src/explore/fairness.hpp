@@ -18,7 +18,7 @@ struct FairGraph {
   struct Edge {
     Id from = 0;
     Id to = 0;
-    std::optional<Id> action{};  ///< if it takes a fair one
+    std::optional<Id> action{};  ///< the fair action that it takes, if any
     std::optional<Id> delivered{};
     std::vector<Id> sent{};
   };
@@ -34,13 +34,13 @@ struct FairGraph {
     Edges edges{};  ///< empty if the entry is stuck
   };
 
-  /// By node, its fair actions, including those that leave the graph.
+  /// Lists the enabled fair actions of each node, including those that leave the graph.
   std::vector<std::vector<Id>> enabled{};
   std::vector<Edge> edges{};
 
-  /// Of a behaviour that takes exactly these edges for ever, in any order.
+  /// Returns what is unfair in a behaviour that takes exactly these edges for ever, in any order.
   Unfairness unfairness(const Cycle& cycle) const;
-  /// Prefers a stuck node, and then the lowest entry.
+  /// Finds a fair cycle, if there is one. It prefers a stuck node, and then the lowest entry node.
   std::optional<Cycle> fair_cycle() const;
 };
 

@@ -12,9 +12,10 @@ constexpr std::uint32_t kRolloutSteps = 20;
 constexpr std::uint32_t kStepsAfterNovelty = 8;
 constexpr std::uint32_t kRestartCost = 10;
 constexpr int kSampledEntries = 12;
-/// A table that is full starts afresh.
+/// A table with more entries than this is cleared.
 constexpr std::size_t kEntriesMax = 100'000;
-// Shares of the rollouts.
+// These fractions of the rollouts ignore the corpus, use random steps instead of rounds, and end
+// with the final checks.
 constexpr double kFromStart = 0.02;
 constexpr double kWithRandomSteps = 0.1;
 constexpr double kWithFinalChecks = 0.1;
@@ -24,15 +25,15 @@ constexpr double kWithFinalChecks = 0.1;
 Guide::Prefix Guide::pick() {
   for (Table& table : tables_)
     if (table.entries.size() > kEntriesMax) table = {};
-  std::vector<Entry>& entries = tables_[tables_[1].entries.empty() ? 0 : dice_.below(2)].entries;
-  if (entries.empty() || dice_.chance(kFromStart))
-    return {std::make_shared<Path>(Path{dice_.next() >> 40})};
+  std::vector<Entry>& entries = tables_[tables_[1].entries.empty() ? 0 : random_.below(2)].entries;
+  if (entries.empty() || random_.chance(kFromStart))
+    return {std::make_shared<Path>(Path{random_.next() >> 40})};
   const auto score = [](const Entry* entry) {
     return (entry->uses + 1) * entry->prefix.cost * entry->prefix.cost;
   };
   Entry* best = nullptr;
   for (int i = 0; i < kSampledEntries; ++i)
-    if (Entry* each = &entries[dice_.below(entries.size())]; !best || score(each) < score(best))
+    if (Entry* each = &entries[random_.below(entries.size())]; !best || score(each) < score(best))
       best = each;
   ++best->uses;
   return best->prefix;
@@ -75,10 +76,10 @@ std::optional<Trial> Guide::roll_out() {
   for (std::size_t i = 0; i < from.length; ++i)
     execution.make(from.path->moves[i],
                    from.path->choices.contains(i) ? &from.path->choices.at(i) : nullptr);
-  const auto take_steps = dice_.chance(kWithRandomSteps) ? take_random_steps : take_rounds;
-  take_steps(execution, dice_.next(), [&] { return reached.depth < end; });
+  const auto take_steps = random_.chance(kWithRandomSteps) ? take_random_steps : take_rounds;
+  take_steps(execution, random_.next(), [&] { return reached.depth < end; });
   execution.on_move = nullptr;
-  if (!execution.violation() && !dice_.chance(kWithFinalChecks)) return std::nullopt;
+  if (!execution.violation() && !random_.chance(kWithFinalChecks)) return std::nullopt;
   Trial trial = run_final_checks(execution);
   return trial.violation ? std::optional(std::move(trial)) : std::nullopt;
 }

@@ -12,19 +12,19 @@
 #include <unordered_map>
 #include <vector>
 
-#include "explore/dice.hpp"
 #include "explore/novelty.hpp"
+#include "explore/random.hpp"
 #include "explore/walk.hpp"
 
 namespace ovid::explore {
 
-/// Its rollouts depend only on the model, the bounds and the seed.
+/// The rollouts of a Guide depend only on the model, the bounds and the seed.
 class Guide {
  public:
   Guide(const Model& model, std::uint64_t seed, const Bounds& bounds)
-      : model_(model), bounds_(bounds), dice_(seed ^ 0x6775696465) {}
+      : model_(model), bounds_(bounds), random_(seed ^ 0x6775696465) {}
 
-  /// Runs one, and returns it if it has a violation.
+  /// Runs one rollout, and returns its trial if it found a violation.
   std::optional<Trial> roll_out();
 
  private:
@@ -56,7 +56,7 @@ class Guide {
 
   const Model& model_;
   const Bounds bounds_;
-  Dice dice_;
+  Random random_;
   FeatureReader reader_;
   std::array<Table, std::tuple_size_v<Features>> tables_;
   std::uint64_t rollouts_ = 0;

@@ -20,7 +20,7 @@ std::string encoded(const State& state) {
   return bytes;
 }
 
-/// Says which moves are fair, and numbers them so that they can be recognized in other states.
+/// Decides which moves are fair, and numbers them so that they can be recognized in other states.
 class FairActions {
  public:
   explicit FairActions(StateSpace& space)
@@ -74,7 +74,7 @@ class FairActions {
   StateSpace& space_;
   const bool is_lossy_;
   std::map<std::tuple<Action, Index, std::string>, Index> numbers_;
-  std::vector<Step> steps_;  // an example of each
+  std::vector<Step> steps_;  // one example of each fair action
 };
 
 /// The graph of the states in which P has held, and Q has not since.
@@ -133,7 +133,7 @@ class PendingStates {
     }
   }
 
-  /// False if the search has not counted the next state.
+  /// Adds the edge of a move. Returns false if its target is not among the states of the search.
   bool follow(Index node, State state, const Move& move) {
     FairGraph::Edge edge = actions_.take(state, move);
     const auto found = known_.find(encoded(state));
@@ -197,7 +197,7 @@ LassoVerdict judge_lasso(StateSpace& space, const Schedule& lasso) {
   std::set<std::string> met_in_cycle;
   for (std::size_t i = 0; i < lasso.steps.size(); ++i) {
     const Step& step = lasso.steps[i];
-    if (step.action == Action::Lose) continue;  // no state of a search records that
+    if (step.action == Action::Lose) continue;  // The states of a search do not record losses.
     const auto move = move_for(space, state, step);
     if (!move) return {false, fmt::format("step {} does not repeat", i + 1)};
     const auto edge = static_cast<Index>(path.edges.size());

@@ -14,23 +14,23 @@
 
 namespace ovid::explore {
 
-/// What the check needs of the search.
+/// The view of a finished search that the leads-to check uses.
 class StateSpace {
  public:
   virtual ~StateSpace() = default;
 
   virtual const Rules& rules() const = 0;
-  /// Before the start, and without bounds.
+  /// Returns the state before the start, with no bound on any kind of move.
   virtual State first_state() const = 0;
-  /// Valid as long as the search.
+  /// Evaluates the properties in a state. The result is valid as long as the search exists.
   virtual const Properties& properties(const State& state) = 0;
-  /// With the timers that the bound forbids.
+  /// Returns the enabled moves, including timers that only the bound on timers forbids.
   virtual std::vector<Move> moves(const State& state) = 0;
   virtual Step step_for(const State& state, const Move& move) = 0;
-  /// Returns the messages that have entered the network. A step overrides the move's request and
-  /// choices.
+  /// Applies the move, and returns the messages that entered the network. If `step` is given, its
+  /// request and choices replace those of the move.
   virtual std::vector<MessageId> advance(State& state, const Move& move, const Step* step) = 0;
-  /// After advance(): the same move with its next combination of choices.
+  /// Returns the move that advance() has just applied with its next combination of choices.
   virtual std::optional<Move> alternative(const Move& move) = 0;
   virtual bool is_expanded(StateSet::Position position) const = 0;
   virtual Schedule path_to(StateSet::Position position) = 0;
@@ -48,7 +48,8 @@ struct LassoVerdict {
   std::string text{};  ///< the violation, or why there is none
 };
 
-/// The schedule has a cycle, and only possible steps with raw texts.
+/// Decides whether the lasso is a fair counterexample. It must have a cycle, and only enabled steps
+/// with the raw texts of their messages.
 LassoVerdict judge_lasso(StateSpace& space, const Schedule& lasso);
 
 }  // namespace ovid::explore

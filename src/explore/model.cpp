@@ -113,7 +113,7 @@ Workloads::Workloads(const Model& model, std::uint64_t seed) {
     app::TerminalWorkload workload = make ? make(context) : app::TerminalWorkload{context.unique};
     callers_.push_back({std::move(workload.next), !types || workload.awaits_replies});
   }
-  if (model.language) sampled_ = false;  // it has only seeded its own generators
+  if (model.language) sampled_ = false;  // The language has only drawn seeds for its generators.
 }
 
 const std::string* Workloads::request(Index caller, std::uint32_t number) {

@@ -20,16 +20,16 @@
 
 namespace ovid::explore {
 
-/// Of an agent, a channel or a caller in its Model.
+/// The index of an agent, a channel or a caller in its Model.
 using Index = std::uint32_t;
 inline constexpr Index kNone = ~Index{0};
 
-/// One direction between two agents. A route in either direction makes both.
+/// A one-way connection between two agents. A route in either direction creates both channels.
 struct Channel {
   Index from = 0;
   Index to = 0;
   Index reverse = 0;
-  std::set<std::uint16_t> ports{};  ///< at which its messages arrive
+  std::set<std::uint16_t> ports{};  ///< the receiver's ports on this channel
 };
 
 struct Target {
@@ -44,8 +44,8 @@ struct Actor {
   cluster::Kind factory{};
   cluster::GroupPlan plan{};
   std::map<std::uint16_t, std::vector<Target>> routes{};
-  std::vector<Index> channels{};             ///< that leave it
-  std::set<std::uint16_t> reserved_ports{};  ///< by routes, so that no call may use them
+  std::vector<Index> channels{};             ///< the outgoing channels
+  std::set<std::uint16_t> reserved_ports{};  ///< Routes use these, so calls must not.
   std::vector<Index> callers{};
 };
 
@@ -55,10 +55,10 @@ struct Coverage {
   bool has_called = false;
   bool has_replied = false;
   std::set<std::string> warnings{};
-  /// The first failure of a FinalChecks::Undeclared that only further calls have cured.
+  /// The first failure of an undeclared final check that held only after further calls.
   std::string needed_calls{};
   bool has_acted = false;  ///< an agent has got a message, a call or a timer
-  /// By name, the file of the first schedule in which a condition of `sometimes` has held.
+  /// Maps each `sometimes` condition to the text of the first schedule in which it held.
   std::map<std::string, std::string> examples{};
 
   static auto fields(auto& self) {
@@ -68,14 +68,14 @@ struct Coverage {
   void add(const Coverage& other);
 };
 
-/// Used by one thread. With a Language, only the newest Execution of a process may take steps.
+/// A Model is used by one thread. With a Language, only the newest Execution may take steps.
 class Model {
  public:
   Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery on,
         int callers_per_agent);
   Model(const Model&) = delete;
 
-  /// kNone if there is none.
+  /// These two lookups return kNone if they find nothing.
   Index agent_named(std::string_view name) const;
   Index channel_between(Index from, Index to) const;
   /// Forgets which `sometimes` checks have held, but not their examples.
@@ -86,9 +86,10 @@ class Model {
   const sim::Delivery network;
   std::vector<Actor> agents;
   std::vector<Channel> channels;
-  std::vector<Index> callers;  ///< the agent of each
+  std::vector<Index> callers;  ///< the agent that each caller calls
   Language* language = nullptr;
-  bool orders_timers = false;  ///< those of one agent fire in an order that their durations allow
+  /// If set, the timers of one agent fire only in orders that their durations allow.
+  bool orders_timers = false;
 
   /// Called before each step of an agent; may be empty.
   std::function<void()> on_step;
@@ -108,10 +109,10 @@ class Workloads {
   Workloads(const Model& model, std::uint64_t seed);
   Workloads(const Workloads&) = delete;
 
-  /// Null after the last one. Valid until the next call.
+  /// Returns a caller's nth request, or null past the last one. It is valid until the next call.
   const std::string* request(Index caller, std::uint32_t number);
   bool awaits_replies(Index caller) const { return callers_[caller].awaits_replies; }
-  /// Whether a workload in C++ has drawn a random number.
+  /// Returns whether a C++ workload has drawn a random number.
   bool sampled() const { return sampled_; }
 
  private:

@@ -98,7 +98,7 @@ std::uint64_t FeatureReader::feature_of(const Message& message, const Channel& c
 
 const Features& FeatureReader::read(const Execution& execution) {
   for (Index agent = 0; agent < agents_.size(); ++agent) refresh(execution, agent);
-  std::uint64_t all_coarse = 0;  // sums, so that the order of agents and of fields does not matter
+  std::uint64_t all_coarse = 0;  // Sums ignore the order of agents and of fields.
   std::uint64_t all_ranked = 0;
   for (const Agent& agent : agents_) {
     std::uint64_t coarse = 0;

@@ -13,7 +13,7 @@
 
 namespace ovid::explore {
 
-/// Two kinds, kept apart so that the more numerous cannot crowd out the other:
+/// The two kinds of features are kept apart, so that the more numerous cannot crowd out the other:
 /// 0. The agents' coarse states (their symbols, and whether a list diverges from a peer's), with
 ///    the rank of each number and length among the agents.
 /// 1. For each message whose sender has restarted since: its type, the coarse states, and how its
@@ -22,9 +22,9 @@ using Features = std::array<std::vector<std::uint64_t>, 2>;
 
 class FeatureReader {
  public:
-  /// Before the first read() of an execution.
+  /// Must precede the first read() of each execution.
   void begin(const Model& model) { agents_.assign(model.agents.size(), {}); }
-  /// Valid until the next call.
+  /// Returns the features of the current state, which are valid until the next call.
   const Features& read(const Execution& execution);
 
  private:

@@ -19,7 +19,7 @@ namespace ovid::explore {
 namespace {
 
 constexpr base::Duration kUnixTimeAtStart = std::chrono::seconds(1'700'000'000);
-/// So that a timer without a delay cannot hold the clock still.
+/// Every timer takes at least this long, so that one without a delay cannot stop the clock.
 constexpr base::Duration kDelayMin = std::chrono::milliseconds(1);
 
 agent::StepTime time_at(base::Duration now) {
@@ -30,7 +30,7 @@ void add_part(std::string& state, std::string_view part) {
   (state += fmt::format("{}:", part.size())) += part;
 }
 
-/// False if none of its final checks is among them.
+/// Restricts a checker to the selected final checks. Returns false if it has none of them.
 bool select_checks(agent::Promises& promises, FinalChecks which) {
   if (which == FinalChecks::All) return true;
   std::optional<bool> wanted;
@@ -257,7 +257,7 @@ Properties Invariants::leads_to() const {
 
 std::vector<CheckStatus> Invariants::statuses() const {
   std::vector<CheckStatus> all;
-  bool has_mixed = false;  // those of all kinds share their checks
+  bool has_mixed = false;  // The MixedChecks of all kinds share the same checks.
   for (const auto& [type, promises] : by_type_) {
     if (auto* mixed = dynamic_cast<MixedChecks*>(promises.get())) {
       if (!std::exchange(has_mixed, true))

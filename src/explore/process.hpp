@@ -1,7 +1,7 @@
 #pragma once
 
 // The live objects of an exploration: an agent with its timers and saved values, and the invariants
-// that watch all agents. Neither can be copied, so a state is restored by repeating its inputs.
+// that watch all agents. Neither can be copied, so a state is restored by replaying its inputs.
 
 #include <cstdint>
 #include <map>
@@ -19,23 +19,23 @@
 namespace ovid::explore {
 
 struct Timer {
-  std::string name;  ///< unique within its agent; unlike `id`, it does not depend on the past
+  std::string name;  ///< unique within its agent and, unlike `id`, free of history
   agent::TimerId id;
   base::Duration earliest{};
   base::Duration latest{};
-  base::Duration due{};  ///< drawn between the two
+  base::Duration due{};  ///< a random time from `earliest` to `latest`
   bool may_fire = true;  ///< see Model::orders_timers
 };
 
-/// A step of an agent.
+/// The record of one step of an agent: its event and its effects.
 struct Performed {
   Index agent = 0;
   agent::Event event{};
   cluster::Step step{};
   std::shared_ptr<const void> saved{};  ///< owns what a Start refers to
-  bool stops = false;                   ///< instead of an event, the agent has crashed for good
+  bool stops = false;                   ///< The agent crashed permanently, with no event.
 
-  /// An exception, a breach of the contract, or a crash during the start.
+  /// Returns whether the step threw, violated the agent contract, or crashed during the start.
   bool failed() const;
 };
 
@@ -47,19 +47,20 @@ class Process {
 
   /// Starts or restarts the agent from what it has saved.
   Performed start(base::Duration now, cluster::Chooser& chooser);
-  /// The result borrows what the event borrows.
+  /// Runs one step. The result refers to the same memory as the event's views.
   Performed run(const agent::Event& event, base::Duration now, cluster::Chooser& chooser);
-  /// Ends the agent for good.
+  /// Crashes the agent permanently.
   Performed stop();
 
-  /// Null before the start, after one that has failed, and after stop().
+  /// Returns null before the start, after a failed start, and after stop().
   const agent::Agent* agent() const { return instance_.agent(); }
   const agent::Describing& describing() const;
   std::uint64_t starts() const { return starts_; }
   std::uint64_t steps() const { return steps_; }
-  /// Sorted by name.
+  /// Returns the pending timers, sorted by name.
   const std::vector<Timer>& timers() const { return timers_; }
-  /// Equal for processes of one agent that will behave alike; nullopt if that is unknown.
+  /// Returns bytes that are equal only for processes of one agent that will behave alike, or
+  /// nullopt if the agent cannot be compared.
   std::optional<std::string> comparable_state() const;
 
  private:
@@ -79,30 +80,30 @@ class Process {
   bool has_stopped_ = false;
 };
 
-/// The agent::Promises of all kinds, for one schedule.
+/// The C++ invariant checkers of all kinds of agents, for one schedule.
 class Invariants {
  public:
   explicit Invariants(const Model& model);
 
   bool empty() const { return by_type_.empty(); }
-  /// Whether one is an agent::Inspector. Then show() must precede each observe().
+  /// Returns whether a checker is an agent::Inspector. If so, show() must precede each observe().
   bool inspect() const { return !inspectors_.empty(); }
-  /// By agent; null before its start.
+  /// Gives the inspectors one process for each agent, or null for an agent that has not started.
   void show(const std::vector<const Process*>& processes);
-  /// These return the first violation.
+  /// observe() and finish() return the first violation, if any.
   std::optional<std::string> observe(const Performed& performed);
   std::optional<std::string> finish(FinalChecks which = FinalChecks::All);
 
   bool in_bounds() const;
   Properties leads_to() const;
-  /// No step may follow.
+  /// Evaluates all checks for display. No step may follow, because final checks may change state.
   std::vector<CheckStatus> statuses() const;
   std::optional<std::string> comparable_state() const;
-  /// Null if the agent's kind has none.
+  /// Returns the checker of the agent's kind, or null if there is none.
   agent::Promises* of(Index agent) const { return by_agent_[agent]; }
 
  private:
-  /// Null if it has none, or reads agents that have yet to start.
+  /// Returns null if the checker has no conditions, or inspects agents that have yet to start.
   const agent::SearchConditions* conditions_of(const agent::Promises* promises) const;
   void note_sometimes(const agent::Promises* promises) const;
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <vector>
 
-#include "explore/dice.hpp"
+#include "explore/random.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -13,23 +13,23 @@ constexpr std::size_t kHeldMax = 12;
 constexpr int kRoundStepsMax = 40;
 constexpr int kIdleRoundsMax = 20;
 
-class Rounds : Dice {
+class Rounds : Random {
  public:
   Rounds(Execution& execution, std::uint64_t seed)
-      : Dice(seed),
+      : Random(seed),
         execution_(execution),
         model_(execution.model()),
         state_(execution.state()),
         group_(model_.agents.size()) {}
 
-  void run(const std::function<bool()>& go_on) {
+  void run(const std::function<bool()>& should_continue) {
     execution_.seed_choices(next());
     execution_.make({Action::Start});
-    if (first_ == 0) {  // what they have sent at their start
+    if (first_ == 0) {  // The agents have just started; deliver their first messages.
       draw_group();
       deliver();
     }
-    for (int idle = 0; idle < kIdleRoundsMax && !execution_.violation() && go_on();) {
+    for (int idle = 0; idle < kIdleRoundsMax && !execution_.violation() && should_continue();) {
       if (chance(0.7)) actor_ = below(model_.agents.size());
       first_ = execution_.next_message();
       idle = trigger() ? 0 : idle + 1;
@@ -44,7 +44,7 @@ class Rounds : Dice {
   const Channel& channel_of(MessageId id) const {
     return model_.channels[execution_.channel_of(id)];
   }
-  /// Of those in flight.
+  /// Counts the messages in flight whose id is at least `first`.
   auto messages_since(MessageId first) const {
     return std::ranges::count_if(state_.messages,
                                  [first](MessageId each) { return each >= first; });
@@ -61,11 +61,11 @@ class Rounds : Dice {
                            (kind == 1 && call()) || (kind == 2 && release()) ||
                            (kind == 3 && execution_.make({Action::Disconnect, any(channels)}));
     draw_group();
-    if (messages_since(first_) > 0 && chance(amnesia_)) restart(actor_);
+    if (messages_since(first_) > 0 && chance(restart_after_send_)) restart(actor_);
     return has_acted;
   }
 
-  /// Tries one agent after another, until one sends something.
+  /// Calls one agent after another, until one of them sends a message.
   bool call() {
     bool has_called = false;
     for (std::size_t tried = 0; tried < model_.agents.size(); ++tried) {
@@ -91,19 +91,20 @@ class Rounds : Dice {
     return has_delivered;
   }
 
-  /// Holds all that is in flight, and lets the agent recover.
+  /// Restarts or crashes the agent. A restart holds back all messages in flight and begins a new
+  /// round, in which the agent recovers.
   bool restart(Index agent) {
     const MessageId first = execution_.next_message();
     if (state_.left.crashes > 0 && chance(0.3)) return execution_.make({Action::Crash, agent});
     if (!execution_.make({Action::Restart, agent})) return false;
     actor_ = agent;
     first_ = first;
-    const bool is_unheard = execution_.next_message() > first && messages_since(first) == 0;
+    const bool lost_all_sends = execution_.next_message() > first && messages_since(first) == 0;
     draw_group();
     if (chance(0.9)) group_.assign(group_.size(), true);
     reconnect();
     const std::vector<Timer>& timers = execution_.process(agent).timers();
-    if (is_unheard)
+    if (lost_all_sends)
       execution_.make(
           {Action::Timer, agent,
            static_cast<Index>(std::ranges::min_element(timers, {}, &Timer::due) - timers.begin())});
@@ -130,7 +131,7 @@ class Rounds : Dice {
           execution_.make({action, i});
   }
 
-  /// The oldest message of this round within the group, or one that must arrive before it.
+  /// Returns this round's oldest message within the group, or one that must arrive before it.
   MessageId next_delivery() const {
     MessageId oldest = kNone;
     for (const MessageId id : state_.messages)
@@ -149,7 +150,7 @@ class Rounds : Dice {
       if (!execution_.make({Action::Deliver, id})) return;
       const Index receiver = channel_of(id).to;
       const auto sent = messages_since(first_sent);
-      if (sent > 0 && chance(amnesia_ / 8)) {
+      if (sent > 0 && chance(restart_after_send_ / 8)) {
         restart(receiver);
       } else if (sent > 1 && chance(0.35)) {
         first_ = first_sent;
@@ -162,14 +163,14 @@ class Rounds : Dice {
   const Model& model_;
   const State& state_;
 
-  // Weights of triggers; that of a timer is 1.
+  // These weights choose what triggers a round; a timer has weight 1.
   const double call_ = log_uniform(0.3, 2);
   const double release_ = chance(0.75) ? log_uniform(0.5, 2) : 0;
   const double restart_ = fault_rate(0.05, 0.5);
   const double disconnect_ = model_.network == sim::Delivery::Ordered ? fault_rate(0.1, 1) : 0;
-  // Chances.
-  const double early_end_ = fault_rate(0.03, 0.4);  // before each delivery
-  const double amnesia_ = fault_rate(0.25, 0.7);    // of a restart right after a trigger that sends
+  // These are probabilities.
+  const double early_end_ = fault_rate(0.03, 0.4);           // before each delivery
+  const double restart_after_send_ = fault_rate(0.25, 0.7);  // after a trigger that sends
 
   Index actor_ = below(model_.agents.size());
   std::vector<bool> group_;                      // by agent
@@ -178,8 +179,9 @@ class Rounds : Dice {
 
 }  // namespace
 
-void take_rounds(Execution& execution, std::uint64_t seed, const std::function<bool()>& go_on) {
-  Rounds(execution, seed).run(go_on);
+void take_rounds(Execution& execution, std::uint64_t seed,
+                 const std::function<bool()>& should_continue) {
+  Rounds(execution, seed).run(should_continue);
 }
 
 }  // namespace ovid::explore

@@ -1,8 +1,8 @@
 #pragma once
 
-// Schedules in rounds: one agent acts, and what follows is delivered within a group, often a bare
-// quorum. All other messages are held, so that they can arrive much later. Random steps rarely
-// complete one exchange while they keep the messages of another back.
+// Schedules in rounds: one agent acts, and what follows is delivered within a group, often a
+// minimal quorum. All other messages are held, so that they can arrive much later. Random steps
+// rarely complete one exchange while they keep the messages of another back.
 
 #include <cstdint>
 #include <functional>
@@ -11,7 +11,9 @@
 
 namespace ovid::explore {
 
-/// Starts the agents if necessary. Ends when `go_on` is false, or when nothing more happens.
-void take_rounds(Execution& execution, std::uint64_t seed, const std::function<bool()>& go_on);
+/// Starts the agents if necessary, and runs rounds until `should_continue` returns false or the
+/// agents stay idle.
+void take_rounds(Execution& execution, std::uint64_t seed,
+                 const std::function<bool()>& should_continue);
 
 }  // namespace ovid::explore

@@ -150,7 +150,7 @@ void Rules::apply(State& state, const Move& move, const std::string* request) {
       connect(state, move.subject);
       break;
   }
-  tell_reach(state, model_.channels[move.subject].from, move.subject);
+  report_reach(state, model_.channels[move.subject].from, move.subject);
 }
 
 Step Rules::step_of(const State& state, const Move& move) {
@@ -232,7 +232,7 @@ void Rules::start(State& state, bool connected) {
   for (Index agent = 0; agent < state.agents.size(); ++agent) step(state, agent, {});
   if (!connected) return spend(state.left.disconnects);
   std::ranges::fill(state.links, Link::Up);
-  for (Index agent = 0; agent < state.agents.size(); ++agent) tell_reach(state, agent, kNone);
+  for (Index agent = 0; agent < state.agents.size(); ++agent) report_reach(state, agent, kNone);
 }
 
 void Rules::restart(State& state, Index agent) {
@@ -243,10 +243,10 @@ void Rules::restart(State& state, Index agent) {
   if (model_.network == sim::Delivery::Ordered) return;
   for (const Index channel : actor.channels)
     if (!state.has_crashed(model_.channels[channel].to)) state.links[channel] = Link::Up;
-  tell_reach(state, agent, kNone);
+  report_reach(state, agent, kNone);
 }
 
-/// Each peer learns of it by a disconnect. Until then, what the agent has sent may arrive.
+/// Each peer learns of the crash by a disconnect. Until then, the agent's messages may arrive.
 void Rules::crash(State& state, Index agent) {
   state.crashed.insert(std::ranges::lower_bound(state.crashed, agent), agent);
   for (const Index caller : model_.agents[agent].callers) state.callers[caller].port = 0;
@@ -283,7 +283,7 @@ void Rules::drop_messages(State& state, Index channel) const {
   std::erase_if(state.messages, [&](MessageId id) { return channel_of(id) == channel; });
 }
 
-void Rules::tell_reach(State& state, Index agent, Index channel) {
+void Rules::report_reach(State& state, Index agent, Index channel) {
   const int crashes = crashes_;
   for (const auto& [route, targets] : model_.agents[agent].routes) {
     if (channel != kNone && std::ranges::count(targets, channel, &Target::channel) == 0) continue;
@@ -291,7 +291,7 @@ void Rules::tell_reach(State& state, Index agent, Index channel) {
         targets, [&](const Target& each) { return is_up(state.links[each.channel]); });
     if (channel != kNone || reached > 0)
       step(state, agent, {Input::Kind::Reach, route, static_cast<std::uint32_t>(reached)});
-    if (crashes_ != crashes) return;  // the news was for the former incarnation
+    if (crashes_ != crashes) return;  // The remaining events are for a dead incarnation.
   }
 }
 

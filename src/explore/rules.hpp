@@ -1,7 +1,7 @@
 #pragma once
 
 // The transition system: which moves a state allows, and what they do. An Execution runs it on live
-// agents, and the exhaustive search on numbers that stand for their states.
+// agents, and the exhaustive search on the ids of their memoized states (transitions.hpp).
 
 #include <algorithm>
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace ovid::explore {
 
 inline constexpr std::uint32_t kUnbounded = std::numeric_limits<std::uint32_t>::max();
 
-/// So many moves of each kind a schedule may have.
+/// The maximum number of moves of each kind in a schedule.
 struct Bounds {
   std::uint32_t calls = kUnbounded;
   std::uint32_t timers = kUnbounded;
@@ -29,7 +29,7 @@ struct Bounds {
 
 using MessageId = std::uint32_t;
 
-/// Between two agents, or a request of a caller.
+/// A message between two agents, or a caller's request.
 struct Message {
   Index channel = kNone;  ///< kNone for a request
   std::uint16_t port = 0;
@@ -53,7 +53,7 @@ struct State {
     std::uint32_t port = 0;  ///< of the call for which it waits; 0 if there is none
   };
 
-  std::vector<std::uint32_t> agents{};  ///< for the subclass of Rules, like `checks` and `memory`
+  std::vector<std::uint32_t> agents{};  ///< Only Transitions uses this and the next two.
   std::uint32_t checks = 0;
   std::uint32_t memory = 0;
   bool started = false;
@@ -64,7 +64,7 @@ struct State {
   /// Ordered network: by channel, then oldest first. Unreliable network: a sorted set, from which a
   /// delivery removes nothing.
   std::vector<MessageId> messages{};
-  std::vector<Index> crashed{};  ///< for good; sorted
+  std::vector<Index> crashed{};  ///< the permanently crashed agents, sorted
 
   bool has_crashed(Index agent) const { return std::ranges::binary_search(crashed, agent); }
   bool all_links_up() const {
@@ -77,7 +77,7 @@ struct Move {
   Action action = Action::Start;
   Index subject = 0;          ///< the message, caller, agent or channel
   std::uint32_t timer = 0;    ///< its position among the agent's timers
-  std::uint32_t choices = 0;  ///< only in a search, which numbers their combinations
+  std::uint32_t choices = 0;  ///< in a search, the id of a combination of choices
 };
 
 class Rules {
@@ -87,11 +87,11 @@ class Rules {
 
   const Model& model() const { return model_; }
   const Message& message(MessageId id) const { return messages_[id]; }
-  /// Faster than through message().
+  /// Returns message(id).channel, from a denser array.
   Index channel_of(MessageId id) const { return channels_[id]; }
   /// The id that the next message gets.
   MessageId next_message() const { return static_cast<MessageId>(channels_.size()); }
-  /// Those of the last move.
+  /// Returns the choices that the agents made in the last move.
   const Choices& choices() const { return choices_; }
 
  protected:
@@ -111,39 +111,39 @@ class Rules {
     std::vector<std::uint32_t> replies{};  ///< the ports of calls
     bool crashed = false;
   };
-  /// Stands for the port of a line at the terminal.
+  /// This pseudo-port marks a line typed at the terminal.
   static constexpr std::uint16_t kTerminalPort = 1;
 
   Rules(const Model& model, std::uint64_t seed);
 
   State initial_state(const Bounds& bounds) const;
-  /// Appends all but losses, and the calls of callers that are waiting.
+  /// Appends the enabled moves, except losses and the calls of callers that still await a reply.
   void add_moves(const State& state, std::vector<Move>& moves);
   bool allows(const State& state, const Move& move);
-  /// The move must be allowed. A call makes `request` instead of its caller's, unless that is null.
+  /// Applies an allowed move. If `request` is given, a call sends it instead of the workload's.
   void apply(State& state, const Move& move, const std::string* request = nullptr);
-  /// The move as a line of a schedule, with the raw text of its message.
+  /// Converts the move to a step of a schedule, with the raw text of its message.
   Step step_of(const State& state, const Move& move);
 
   Performed perform(Process& process, const Input& input, base::Duration now,
                     Choices& choices) const;
   Output output_of(const Performed& performed);
-  /// Gives it the next id.
+  /// Stores the message under the next id, and returns that id.
   MessageId store(Message message);
 
-  /// Steps an agent and runs the checks. Null after a violation, and perhaps if it is empty;
-  /// valid until the next call.
+  /// Steps an agent and runs the checks. The output is valid until the next call. It is null after
+  /// a violation, and may be null if it is empty.
   virtual const Output* run(State& state, Index agent, const Input& input) = 0;
   virtual const std::vector<Timer>& timers(const State& state, Index agent) const = 0;
   virtual MessageId add_message(Message message) = 0;
-  /// A message enters the network, or is lost at once.
+  /// Announces that a message has entered the network, or was lost at once.
   virtual void sent(MessageId /*id*/, bool /*lost*/) {}
 
   const Model& model_;
   const std::uint64_t seed_;
   std::deque<Message> messages_;
-  Choices choices_;         ///< of the current move; the subclass begins them
-  bool keeps_time_ = true;  ///< otherwise the clock stands still
+  Choices choices_;         ///< The subclass calls begin() before each move.
+  bool keeps_time_ = true;  ///< If false, the clock stands still.
 
  private:
   Workloads& workloads();
@@ -156,15 +156,16 @@ class Rules {
   void connect(State& state, Index channel);
   void leave_session(State& state, Index channel);
   void drop_messages(State& state, Index channel) const;
-  /// Tells an agent of the routes that use this channel, or of all if it is kNone.
-  void tell_reach(State& state, Index agent, Index channel);
+  /// Delivers a Reach event for each route that uses this channel, or for each route with a
+  /// reachable target if the channel is kNone.
+  void report_reach(State& state, Index agent, Index channel);
 
   std::vector<Index> channels_;  // by message
   int crashes_ = 0;              // in the current move
 
  protected:
-  std::optional<Workloads> workloads_;  ///< made at the first use, after the checks
-  bool crashes_forever_ = false;        ///< an agent has crashed again and again within a move
+  std::optional<Workloads> workloads_;  ///< created on first use, after the checkers
+  bool crashes_forever_ = false;        ///< An agent is in a crash loop within one move.
 };
 
 }  // namespace ovid::explore

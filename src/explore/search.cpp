@@ -31,10 +31,10 @@ class Search final : Transitions, public StateSpace {
         result_.omissions.try_emplace("the first state is outside the constraints");
       else if (!has_ended_ && language_ && language_->has_final_checks())
         result_.omissions.try_emplace("messages are always in flight, so no final check has run");
-      else if (!has_ended_ && has_promises_)
+      else if (!has_ended_ && has_checkers_)
         result_.remarks.try_emplace("messages are always in flight, so no final check has run");
     } catch (const Stop&) {
-      if (!result_.counterexample) save_examples();  // the result has the reason
+      if (!result_.counterexample) save_examples();  // result_ says why the search stopped.
     } catch (const std::bad_alloc&) {
       visited_ = {};
       result_.omissions.try_emplace("out of memory");
@@ -87,7 +87,7 @@ class Search final : Transitions, public StateSpace {
       if (visited_.insert(bytes_of(begin, each), each.hash, position_)) result_.depth = depth;
       begin = each.end;
     }
-    result_.states = visited_.size() - 1;  // without the one before the start
+    result_.states = visited_.size() - 1;  // The state before the start does not count.
     if (!examples_.empty()) save_examples();
   }
 
@@ -121,7 +121,7 @@ class Search final : Transitions, public StateSpace {
         examples_[model_.newly_held.back()] = move;
       if (!choices_.options().empty())
         if (const auto other = next_alternative(move)) moves_.push_back(*other);
-      // Most deliveries from a set of messages are repetitions that change nothing.
+      // On an unreliable network, most deliveries are duplicates that change nothing.
       is_copy = !changed_ && move.action == Action::Deliver &&
                 next_.messages.size() == state.messages.size() &&
                 model_.network == sim::Delivery::Unreliable;
@@ -238,9 +238,9 @@ class Search final : Transitions, public StateSpace {
   const SearchOptions& options_;
 
   StateSet visited_;
-  StateSet ended_;         // states without their messages that have had the final checks
+  StateSet ended_;         // states, less their messages, whose final checks have run
   Position position_ = 0;  // of the state that is being expanded
-  Position first_unexpanded_ = ~Position{0};  // at the bound of the depth
+  Position first_unexpanded_ = ~Position{0};  // the first state at the depth bound
   bool is_tracing_ = false;
   bool has_ended_ = false;  // some state has had the final checks
 
@@ -273,7 +273,7 @@ LassoVerdict verify_once(const Model& model, const Schedule& lasso, bool keeps_t
   try {
     verdict = judge_lasso(space, lasso);
   } catch (const Stop&) {
-    // The verdict has the reason.
+    // A replay has diverged, which the initial verdict reports.
   }
   if (model.language) model.language->set_searching(false);
   return verdict;

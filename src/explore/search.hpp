@@ -18,7 +18,7 @@ struct SearchResult {
   std::uint64_t states = 0;
   std::uint32_t depth = 0;   ///< the steps to the deepest state, with the start
   bool constrained = false;  ///< a state was out of the checks' bounds
-  Reasons omissions{};       ///< why it is not complete
+  Reasons omissions{};       ///< The search is complete only if this is empty.
   Reasons remarks{};
   std::optional<Schedule> counterexample{};       ///< a shortest one, unless it has a cycle
   std::map<std::string, std::string> leads_to{};  ///< by name, a line for the summary
@@ -28,13 +28,13 @@ struct SearchOptions {
   Bounds bounds{};
   std::uint32_t depth = kUnbounded;
   std::uint64_t seed = 1;
-  /// Called often, with the figures so far and the bytes that may be allocated at once before the
-  /// next call. Returns why the search must stop, or nothing.
+  /// The search calls this often, with its statistics and the bytes that it may allocate at once
+  /// before the next call. A non-empty result stops the search, and gives the reason.
   std::function<std::string(const SearchResult&, std::size_t growth_bytes)> poll{};
 };
 
 SearchResult search(const Model& model, const SearchOptions& options);
-/// Whether a schedule with a cycle violates a leads-to check. Skips steps that are not possible.
+/// Decides whether a schedule with a cycle violates a leads-to check. Disabled steps are skipped.
 LassoVerdict verify_lasso(const Model& model, const Schedule& lasso);
 
 }  // namespace ovid::explore

@@ -9,14 +9,18 @@ namespace {
 
 /// Passes whose cost is quadratic wait for a schedule of at most this length.
 constexpr std::size_t kShortSteps = 60;
-/// Over all attempts. Every pass pays for this, so it is small.
+/// Limits the steps of all attempts to shrink one example. Every successful exploration pays this
+/// cost, so the limit is small.
 constexpr std::size_t kExampleStepsMax = 20'000;
 
 class Shrinker {
  public:
   using Test = std::function<Trial(const Schedule&)>;
-  Shrinker(Test test, Trial failure, const std::function<bool()>& go_on, std::size_t kept)
-      : test_(std::move(test)), go_on_(go_on), kept_(kept), best_(std::move(failure)) {}
+  Shrinker(Test test, Trial failure, const std::function<bool()>& should_continue, std::size_t kept)
+      : test_(std::move(test)),
+        should_continue_(should_continue),
+        kept_(kept),
+        best_(std::move(failure)) {}
 
   Trial run() && {
     for (std::size_t before = 0; std::exchange(before, size()) != size();) {
@@ -32,14 +36,14 @@ class Shrinker {
   std::size_t size() const { return best_.schedule.steps.size(); }
 
   bool attempt(std::vector<Step> steps) {
-    if (steps.size() > size() || !go_on_()) return false;
+    if (steps.size() > size() || !should_continue_()) return false;
     Trial trial = test_({best_.schedule.seed, std::move(steps), best_.schedule.settles});
     if (!trial.violation || trial.schedule.steps.size() >= size()) return false;
     best_ = std::move(trial);
     return true;
   }
 
-  /// `is_removed` takes a position and its step.
+  /// Tries the schedule without the steps for which `is_removed(position, step)` is true.
   bool remove(const auto& is_removed) {
     std::vector<Step> steps;
     for (std::size_t i = 0; i < size(); ++i)
@@ -85,19 +89,21 @@ class Shrinker {
   }
 
   const Test test_;
-  const std::function<bool()>& go_on_;
+  const std::function<bool()>& should_continue_;
   const std::size_t kept_;
   Trial best_;
 };
 
 }  // namespace
 
-/// Little patience is much faster, but may end at a schedule that only needs longer to settle.
-Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& go_on,
+/// Shrinking with few stages of settling is much faster, but may end at a schedule that only needs
+/// longer to settle. In that case it starts again with more stages.
+Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& should_continue,
              std::size_t kept) {
-  for (const int patience : {2, 4, 6, 7, kSettleStages}) {
-    const auto test = [&](const Schedule& each) { return run_schedule(model, each, patience); };
-    Trial trial = run_schedule(model, Shrinker(test, failure, go_on, kept).run().schedule);
+  for (const int stages_max : {2, 4, 6, 7, kSettleStages}) {
+    const auto test = [&](const Schedule& each) { return run_schedule(model, each, stages_max); };
+    Trial trial =
+        run_schedule(model, Shrinker(test, failure, should_continue, kept).run().schedule);
     if (trial.violation) return trial;
   }
   return failure;

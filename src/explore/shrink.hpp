@@ -9,12 +9,13 @@
 
 namespace ovid::explore {
 
-/// `failure` has a violation, and so has the result, though perhaps another. The first `kept` steps
-/// stay. It returns the best so far once `go_on` is false.
-Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& go_on,
+/// Returns a shorter trial that also has a violation, though perhaps another one. The first `kept`
+/// steps stay. Once `should_continue` returns false, the shortest trial so far is the result.
+Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& should_continue,
              std::size_t kept = 1);
 
-/// For a schedule in which the `sometimes` check of this name holds. Calls Model::watch_sometimes.
+/// Shrinks a schedule in which the `sometimes` check of this name holds. Calls
+/// Model::watch_sometimes.
 Schedule shrink_example(const Model& model, const Schedule& example, const std::string& name);
 
 }  // namespace ovid::explore

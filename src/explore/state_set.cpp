@@ -11,7 +11,7 @@ constexpr int kChunkBits = 20;
 constexpr std::uint64_t kChunkBytes = std::uint64_t{1} << kChunkBits;
 constexpr std::uint64_t kPositionMask = (std::uint64_t{1} << 40) - 1;
 constexpr std::size_t kHeaderBytes = sizeof(StateSet::Position) + sizeof(std::uint32_t);
-constexpr std::size_t kWordBytesMax = 5;  ///< of 32 bits, as a varint
+constexpr std::size_t kWordBytesMax = 5;  ///< the longest varint of 32 bits
 
 void put(char*& to, std::uint64_t number) {
   for (; number >= 0x80; number >>= 7) *to++ = static_cast<char>(number | 0x80);
@@ -51,7 +51,7 @@ std::size_t encode(const State& state, std::string& buffer, std::size_t begin) {
   for (const std::uint32_t each : state.agents) put(to, each);
   if (!all_up)
     for (const Link each : state.links) *to++ = static_cast<char>(each);
-  if (left.calls > 0)  // otherwise the callers have no future
+  if (left.calls > 0)  // Without further calls, the callers' state is irrelevant.
     for (const State::Caller& each : state.callers) {
       put(to, each.calls);
       put(to, each.port);
@@ -123,7 +123,7 @@ std::size_t StateSet::growth_bytes() const {
 
 void StateSet::grow() {
   const std::size_t count = slots_.size() * 2;
-  slots_ = std::vector<std::uint64_t>();  // first, so that both never exist together
+  slots_ = std::vector<std::uint64_t>();  // Freeing the old table first lowers the peak.
   slots_.resize(count);
   for (Position position = 0;; position = next(position)) {
     const std::uint64_t bits = hash(at(position));

@@ -1,7 +1,7 @@
 #pragma once
 
-// The states that a breadth-first search has reached, in that order, each with its parent. They are
-// stored whole, so no hash collision can hide one.
+// The states that a breadth-first search has reached, in that order, each with its parent. States
+// are stored whole, so no hash collision can hide one.
 
 #include <cstddef>
 #include <cstdint>
@@ -13,10 +13,11 @@
 
 namespace ovid::explore {
 
-/// Writes a compact form, which is equal exactly for equal states of one model, at `begin` and
-/// returns its end. The buffer grows as needed, and never shrinks.
+/// Writes a compact encoding of the state at `begin`, and returns its end. Two states of one model
+/// have the same encoding exactly if they are equivalent. The buffer grows as needed, and never
+/// shrinks.
 std::size_t encode(const State& state, std::string& buffer, std::size_t begin);
-/// `state` must have the sizes of the model.
+/// Reverses encode(). The vectors of agents, links and callers must already have the model's sizes.
 void decode(std::string_view bytes, State& state);
 
 class StateSet {
@@ -25,16 +26,16 @@ class StateSet {
   using Position = std::uint64_t;
 
   std::uint64_t size() const { return size_; }
-  /// Also starts to fetch the memory that insert() will need.
+  /// Hashes a state, and prefetches the slot that insert() will read.
   std::uint64_t hash(std::string_view state) const;
-  /// False if it is known.
+  /// Adds the state, or returns false if the set already contains it.
   bool insert(std::string_view state, std::uint64_t hash, Position parent);
-  /// What the next few insertions may allocate at once.
+  /// Returns how many bytes the next few insertions may allocate at once.
   std::size_t growth_bytes() const;
 
   std::string_view at(Position position) const;
   Position parent(Position position) const;
-  /// Of the state after this one, which must exist.
+  /// Returns the position of the next state, which must exist.
   Position next(Position position) const;
   Position last() const { return last_; }
 

@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
-#include "explore/dice.hpp"
+#include "explore/random.hpp"
 
 namespace ovid::explore {
 namespace {
 
 struct Stage {
-  int calls = 0;  // of each caller, first
+  int calls = 0;  // Each caller makes this many before the timers fire.
   int timers = 0;
   std::chrono::seconds time{};  // more timers fire until this has passed
 };
@@ -26,11 +26,11 @@ constexpr std::array<Stage, kSettleStages> kStages{{{0, 0},
                                                     {4, 256},
                                                     {16, 256},
                                                     {0, 1792, std::chrono::seconds(30)}}};
-/// Between two timers, in case the agents never stop sending.
+/// Limits the deliveries between two timers, in case the agents never stop sending.
 constexpr int kDeliveriesMax = 500;
 constexpr std::size_t kStageStepsMax = 200'000;
 
-/// The timer that is due first.
+/// Returns the move of the timer that is due first.
 std::optional<Move> next_timer(const Execution& execution) {
   std::optional<Move> next;
   base::Duration due = base::Duration::max();
@@ -43,7 +43,7 @@ std::optional<Move> next_timer(const Execution& execution) {
   return next;
 }
 
-/// False if there is nothing to connect or deliver.
+/// Repairs one link or delivers the oldest message. Returns false if neither is possible.
 bool make_progress(Execution& execution) {
   const State& state = execution.state();
   for (Index channel = 0; channel < state.links.size(); ++channel)
@@ -52,27 +52,27 @@ bool make_progress(Execution& execution) {
         execution.make({link == Link::Stale ? Action::Disconnect : Action::Connect, channel}))
       return true;
   MessageId oldest = kNone;
-  for (const MessageId id : state.messages)  // that of a crashed agent may never arrive
+  for (const MessageId id : state.messages)  // A message for a crashed agent may never arrive.
     if (state.links[execution.model().channels[execution.channel_of(id)].reverse] == Link::Up)
       oldest = std::min(oldest, id);
   return execution.make({Action::Deliver, oldest});
 }
 
 /// Swarm testing (A. Groce et al., ISSTA 2012): each walk has its own rates, and omits some faults.
-class Walker : Dice {
+class Walker : Random {
  public:
   Walker(Execution& execution, std::uint64_t seed)
-      : Dice(seed ^ 0x77616c6b),
+      : Random(seed ^ 0x77616c6b),
         execution_(execution),
         model_(execution.model()),
         ordered_(model_.network == sim::Delivery::Ordered),
         isolated_(model_.channels.size()) {}
 
-  void run(const std::function<bool()>& go_on) {
+  void run(const std::function<bool()>& should_continue) {
     if (chance(0.1)) execution_.make({Action::StartDisconnected});
     execution_.make({Action::Start});
     const int steps = chance(0.05) ? 1500 : 300;
-    for (; step_ < steps && !execution_.violation() && go_on(); ++step_) {
+    for (; step_ < steps && !execution_.violation() && should_continue(); ++step_) {
       sort_moves();
       if (!arrivals_.empty() && !chance(interruption_))
         arrive();
@@ -89,8 +89,8 @@ class Walker : Dice {
     return execution_.make(move);
   }
 
-  /// Decides the fate of the messages that the last step has sent.
-  void disturb_new_messages() {
+  /// Chooses which of the messages from the last step are delayed or lost.
+  void delay_or_drop_new_messages() {
     std::vector<MessageId> to_others;
     for (const MessageId id : execution_.state().messages) {
       if (!due_.try_emplace(id, step_).second) continue;
@@ -100,7 +100,7 @@ class Walker : Dice {
           channel.from != channel.to)
         to_others.push_back(id);
     }
-    if (!bare_quorums_ || !chance(0.9)) return;
+    if (!minimal_quorums_ || !chance(0.9)) return;
     for (std::size_t count = to_others.size() / 2; count > 0; --count) {
       std::swap(to_others[below(to_others.size())], to_others.back());
       if (!make({Action::Lose, to_others.back()})) due_[to_others.back()] += 10;
@@ -109,7 +109,7 @@ class Walker : Dice {
   }
 
   void sort_moves() {
-    disturb_new_messages();
+    delay_or_drop_new_messages();
     if (!ordered_ && isolation_loses_)
       for (const MessageId id : std::vector(execution_.state().messages))
         if (isolated_[execution_.channel_of(id)]) execution_.make({Action::Lose, id});
@@ -122,7 +122,7 @@ class Walker : Dice {
     }
   }
 
-  /// What the network does by itself: deliveries, and news of sessions.
+  /// Returns whether the network makes this move by itself: a due delivery or a session change.
   bool is_arrival(const Move& move) const {
     if (move.action == Action::Deliver)
       return !isolated_[execution_.channel_of(move.subject)] && due_.at(move.subject) <= step_;
@@ -162,7 +162,7 @@ class Walker : Dice {
                              model_.callers.empty() ? 0 : timeout_,
                              crash_};
     const std::size_t kind = weighted(weights);
-    if (kind == 0) execution_.make(punctual_ ? *next_timer(execution_) : any(timers_));
+    if (kind == 0) execution_.make(timers_in_order_ ? *next_timer(execution_) : any(timers_));
     if (kind == 1) execution_.make(any(calls_));
     if (kind == 2) change_isolation();
     if (kind == 3) execution_.make({Action::Restart, restart_victim()});
@@ -171,7 +171,7 @@ class Walker : Dice {
     if (kind == 6) execution_.make({Action::Crash, restart_victim()});
   }
 
-  /// Often the agent that has just acted, which may not have saved what it has told others.
+  /// Prefers the agent that has just acted, which may not have saved what it has sent.
   Index restart_victim() {
     const Step& last = execution_.schedule().steps.back();
     return last.action == Action::Deliver && chance(0.7) ? model_.channels[last.subject].to
@@ -197,26 +197,26 @@ class Walker : Dice {
 
   // Broadcasts reach only half of their receivers, calls compete, and there are few other faults:
   // the protocol keeps making progress, but on quorums that barely overlap.
-  const bool bare_quorums_ = chance(0.3);
-  // Chances for each arrival.
-  const double interruption_ = bare_quorums_ ? log_uniform(0.1, 0.3) : log_uniform(0.03, 0.5);
-  const double loss_ = bare_quorums_ ? 0 : fault_rate(0.02, 0.4);
+  const bool minimal_quorums_ = chance(0.3);
+  // These probabilities apply to each arrival.
+  const double interruption_ = minimal_quorums_ ? log_uniform(0.1, 0.3) : log_uniform(0.03, 0.5);
+  const double loss_ = minimal_quorums_ ? 0 : fault_rate(0.02, 0.4);
   const double repetition_ = fault_rate(0.02, 0.3);
-  const double reordering_ = bare_quorums_ ? 1 : fault_rate(0.1, 1);
+  const double reordering_ = minimal_quorums_ ? 1 : fault_rate(0.1, 1);
   const double delay_ = fault_rate(0.02, 0.4);
-  // Weights of interruptions; that of a timer is 1.
-  const double call_ = bare_quorums_ ? log_uniform(1, 30) : log_uniform(0.1, 3);
-  const double isolation_ = bare_quorums_ ? 0 : log_uniform(0.05, 1);
-  const double restart_ = bare_quorums_ ? call_ * fault_rate(0.1, 1) : fault_rate(0.01, 0.3);
+  // These weights choose the kind of an interruption; a timer has weight 1.
+  const double call_ = minimal_quorums_ ? log_uniform(1, 30) : log_uniform(0.1, 3);
+  const double isolation_ = minimal_quorums_ ? 0 : log_uniform(0.05, 1);
+  const double restart_ = minimal_quorums_ ? call_ * fault_rate(0.1, 1) : fault_rate(0.01, 0.3);
   const double disconnect_ = ordered_ || chance(0.2) ? fault_rate(0.02, 0.5) : 0;
   const double timeout_ = fault_rate(0.01, 0.1);  // a caller stops waiting, and calls again
-  const bool punctual_ = chance(0.25);
+  const bool timers_in_order_ = chance(0.25);
   const double crash_ = execution_.state().left.crashes > 0 ? log_uniform(0.01, 1) : 0;
 
   int step_ = 0;
   std::unordered_map<MessageId, double> due_;  // the step from which each may arrive
   std::vector<bool> isolated_;                 // by channel
-  bool isolation_loses_ = false;               // otherwise it holds messages back
+  bool isolation_loses_ = false;               // If false, isolation only delays messages.
   std::vector<Move> copies_;                   // deliveries to repeat
   std::vector<Move> moves_, arrivals_, timers_, calls_;
 };
@@ -232,13 +232,13 @@ Trial conclude(Execution& execution, int stages, FinalChecks checks) {
 }
 
 /// Settles for more and more stages, until the checks hold. Also returns whether it made calls.
-std::pair<Trial, bool> run_stages(const Model& model, const Schedule& schedule, int patience,
+std::pair<Trial, bool> run_stages(const Model& model, const Schedule& schedule, int stages_max,
                                   FinalChecks checks) {
   for (int stages = 1;; ++stages) {
     Execution execution(model, schedule.seed);
     for (const Step& step : schedule.steps) execution.take(step);
     Trial trial = conclude(execution, schedule.settles ? stages : 0, checks);
-    if (trial.violation && trial.schedule.settles && stages < patience) continue;
+    if (trial.violation && trial.schedule.settles && stages < stages_max) continue;
     const auto added = std::span(execution.schedule().steps).subspan(trial.schedule.steps.size());
     return {std::move(trial), std::ranges::count(added, Action::Call, &Step::action) > 0};
   }
@@ -270,22 +270,22 @@ void settle(Execution& execution, int stages, FinalChecks checks) {
   }
 }
 
-Trial run_schedule(const Model& model, const Schedule& schedule, int patience) {
-  const auto [trial, has_called] = run_stages(model, schedule, patience, FinalChecks::All);
+Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max) {
+  const auto [trial, has_called] = run_stages(model, schedule, stages_max, FinalChecks::All);
   if (trial.violation || !has_called) return trial;
-  if (model.coverage.needed_calls.empty() && patience == kSettleStages) {
-    Trial undeclared = run_stages(model, schedule, patience, FinalChecks::Undeclared).first;
+  if (model.coverage.needed_calls.empty() && stages_max == kSettleStages) {
+    Trial undeclared = run_stages(model, schedule, stages_max, FinalChecks::Undeclared).first;
     if (!undeclared.schedule.settles) return undeclared;  // an invariant has failed on the way
     model.coverage.needed_calls = undeclared.violation.value_or("");
   }
-  const Trial strict = run_stages(model, schedule, patience, FinalChecks::ForbiddingCalls).first;
+  const Trial strict = run_stages(model, schedule, stages_max, FinalChecks::ForbiddingCalls).first;
   return strict.violation ? strict : trial;
 }
 
 void take_random_steps(Execution& execution, std::uint64_t seed,
-                       const std::function<bool()>& go_on) {
+                       const std::function<bool()>& should_continue) {
   execution.seed_choices(~seed);
-  Walker(execution, seed).run(go_on);
+  Walker(execution, seed).run(should_continue);
 }
 
 Trial run_final_checks(Execution& execution) {

@@ -17,7 +17,7 @@ struct Trial {
   Schedule schedule{};  ///< the steps that were possible, up to a violation
   std::optional<std::string> violation{};
   std::uint64_t digest = 0;
-  FinalChecks checks = FinalChecks::All;  ///< that it has settled for
+  FinalChecks checks = FinalChecks::All;  ///< the final checks that were selected
 };
 
 /// Settling has stages: the first only reconnects and delivers, and later ones add more and more
@@ -25,20 +25,21 @@ struct Trial {
 inline constexpr int kSettleStages = 8;
 void settle(Execution& execution, int stages, FinalChecks checks);
 
-/// Skips steps that are not possible. A final check fails only if it does so after each of the
-/// first `patience` stages; since it can run only once, the schedule is repeated for each stage.
-/// If they hold only after calls, it settles again without any, for the checks that do not allow
-/// them.
-Trial run_schedule(const Model& model, const Schedule& schedule, int patience = kSettleStages);
+/// Runs a schedule, skipping disabled steps. A final check fails only if it does so after each of
+/// the first `stages_max` stages of settling; since it can run only once, the schedule is replayed
+/// for each stage. If the checks hold only after further calls, those that forbid such calls are
+/// run again without any.
+Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max = kSettleStages);
 
-/// Starts the agents if necessary. Ends after the length of a walk, or when `go_on` is false.
+/// Starts the agents if necessary, and takes random steps up to the length of a walk, or until
+/// `should_continue` returns false.
 void take_random_steps(Execution& execution, std::uint64_t seed,
-                       const std::function<bool()>& go_on);
-/// Settles for as long as they need. No step may follow.
+                       const std::function<bool()>& should_continue);
+/// Settles for as many stages as the final checks need, and runs them. No step may follow.
 Trial run_final_checks(Execution& execution);
 
-/// Continues `prefix` with random steps, whose rates depend on the seed too, and then settles. An
-/// empty prefix takes this seed for its own.
+/// Continues `prefix` with random steps, whose rates depend on the seed too, and then settles. With
+/// an empty prefix, the seed also becomes that of the schedule.
 Trial walk(const Model& model, std::uint64_t seed, const Bounds& bounds = {},
            const Schedule& prefix = {});
 

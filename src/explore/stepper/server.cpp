@@ -37,7 +37,7 @@ std::string make_secret() {
   return fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
 }
 
-/// In constant time.
+/// Compares a token with the secret in constant time.
 bool is_secret(std::string_view given, std::string_view secret) {
   if (given.size() != secret.size()) return false;
   int difference = 0;
@@ -139,7 +139,7 @@ void respond(httplib::Response& response, int status, const json& body) {
                    "application/json");
 }
 
-/// Empty if the request is allowed.
+/// Returns why the request is refused, or an empty string if it is allowed.
 std::string objection(const httplib::Request& request, const std::string& token) {
   const std::string host = request.get_header_value("Host");
   const std::string name = host.substr(0, host.rfind(':'));  // a tunnel may change the port

@@ -1,6 +1,6 @@
 #pragma once
 
-// The random numbers of a scheduler.
+// The seeded distributions from which random schedulers draw their moves and their parameters.
 
 #include <cmath>
 #include <cstddef>
@@ -13,19 +13,19 @@
 
 namespace ovid::explore {
 
-class Dice {
+class Random {
  public:
-  explicit Dice(std::uint64_t seed) : random_(seed) {}
+  explicit Random(std::uint64_t seed) : generator_(seed) {}
 
-  std::uint64_t next() { return random_.next(); }
-  double uniform() { return static_cast<double>(random_.next() >> 11) * 0x1p-53; }
+  std::uint64_t next() { return generator_.next(); }
+  double uniform() { return static_cast<double>(generator_.next() >> 11) * 0x1p-53; }
   bool chance(double of) { return uniform() < of; }
   double log_uniform(double min, double max) { return min * std::pow(max / min, uniform()); }
-  /// 0 half of the time.
+  /// Returns 0 half of the time, which disables a fault, and otherwise a log-uniform rate.
   double fault_rate(double min, double max) { return chance(0.5) ? log_uniform(min, max) : 0; }
-  Index below(std::size_t count) { return static_cast<Index>(random_.below(count)); }
+  Index below(std::size_t count) { return static_cast<Index>(generator_.below(count)); }
   auto any(const auto& items) { return items[below(items.size())]; }
-  /// A position, or the size if all weights are 0.
+  /// Returns an index with a probability proportional to its weight, or the size if all are 0.
   std::size_t weighted(std::span<const double> weights) {
     double point = std::accumulate(weights.begin(), weights.end(), 0.0) * uniform();
     std::size_t position = 0;
@@ -34,7 +34,7 @@ class Dice {
   }
 
  private:
-  sim::SeededRandom random_;
+  sim::SeededRandom generator_;
 };
 
 }  // namespace ovid::explore
