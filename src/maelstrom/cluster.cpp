@@ -12,7 +12,9 @@
 namespace ovid::maelstrom {
 namespace {
 
-// A storm. A node may well read thousands of keys from a service, so those messages weigh 1.
+// These limits detect a message storm. A chain is a sequence of messages in which each immediately
+// causes the next. A node may well read thousands of keys from a service, so messages to and from
+// services weigh only 1 in a chain.
 constexpr std::uint32_t kChainMax = 1000;
 constexpr std::uint32_t kPeerMessageWeight = 50;
 constexpr std::size_t kInFlightMin = 20'000;
@@ -81,52 +83,52 @@ void Cluster::send(Message message, std::uint32_t chain) {
                                         addresses_.at(message.destination));
   const bool has_client = is_client(path.first) || is_client(path.second);
   const bool has_service = !has_client && std::max(path.first, path.second) >= nodes_.size();
-  Flight flight{std::move(message), path, traffic_.clients.sent + traffic_.servers.sent,
-                chain + (has_service ? 1 : kPeerMessageWeight)};
+  Envelope envelope{std::move(message), path, traffic_.clients.sent + traffic_.servers.sent,
+                    chain + (has_service ? 1 : kPeerMessageWeight)};
   ++(has_client ? traffic_.clients : traffic_.servers).sent;
   ++in_flight_;
-  if (listeners_.message) listeners_.message(flight.message, false);
-  if (!is_client(path.first)) trace(has_client ? Kind::Reply : Kind::Send, flight);
+  if (listeners_.message) listeners_.message(envelope.message, false);
+  if (!is_client(path.first)) trace(has_client ? Kind::Reply : Kind::Send, envelope);
   const base::Duration latency = has_client ? base::Duration() : network_.draw_latency();
   const base::Duration arrival = now() + network_.transit_time(path) + latency;
-  if (latency >= kChainLatencyMax) flight.chain = 0;
+  if (latency >= kChainLatencyMax) envelope.chain = 0;
   if (path.second < nodes_.size()) nodes_[path.second].arrivals.insert(arrival);
-  at(arrival, [this, sent = std::move(flight)]() mutable { arrive(std::move(sent)); });
+  at(arrival, [this, sent = std::move(envelope)]() mutable { arrive(std::move(sent)); });
 }
 
-void Cluster::arrive(Flight flight) {
+void Cluster::arrive(Envelope envelope) {
   --in_flight_;
-  const std::size_t to = flight.path.second;
+  const std::size_t to = envelope.path.second;
   if (to < nodes_.size()) nodes_[to].arrivals.erase(nodes_[to].arrivals.begin());
-  if (network_.loses(flight.path) || (to < nodes_.size() && !nodes_[to].process))
-    return trace(Kind::Lose, flight);
-  deliver(std::move(flight));
+  if (network_.loses(envelope.path) || (to < nodes_.size() && !nodes_[to].process))
+    return trace(Kind::Lose, envelope);
+  deliver(std::move(envelope));
 }
 
-void Cluster::deliver(Flight flight) {
-  const auto [from, to] = flight.path;
-  Message& message = flight.message;
+void Cluster::deliver(Envelope envelope) {
+  const auto [from, to] = envelope.path;
+  Message& message = envelope.message;
   const bool serves_init =
       is_client(from) ? member(message.body, "type") == "init" : from >= nodes_.size();
   if (to < nodes_.size() && (nodes_[to].is_paused || !(nodes_[to].is_admitted || serves_init)))
-    return nodes_[to].waiting.push_back(std::move(flight));
+    return nodes_[to].waiting.push_back(std::move(envelope));
   ++(is_client(from) || is_client(to) ? traffic_.clients : traffic_.servers).received;
   if (listeners_.message) listeners_.message(message, true);
   if (is_client(to)) return clients_.at(to)(std::move(message.body));
-  trace(is_client(from) ? Kind::Call : Kind::Deliver, flight);
-  if (to < nodes_.size()) return feed(to, flight);
+  trace(is_client(from) ? Kind::Call : Kind::Deliver, envelope);
+  if (to < nodes_.size()) return feed(to, envelope);
   if (Json reply = services_.answer(message); !reply.is_null())
-    send({message.destination, message.source, std::move(reply)}, flight.chain);
+    send({message.destination, message.source, std::move(reply)}, envelope.chain);
 }
 
-/// A node runs until it is idle, so two short handlers overlap only if it gets their inputs
-/// together.
-void Cluster::feed(std::size_t node, const Flight& flight) {
+/// Passes a message to a node, sometimes batched with the next one. A node runs until it is idle,
+/// so two short handlers overlap only if it gets their inputs together.
+void Cluster::feed(std::size_t node, const Envelope& envelope) {
   Node& own = nodes_[node];
   const bool may_wait = own.input.empty() && !options_.is_real_time && !own.arrivals.empty() &&
                         *own.arrivals.begin() <= now() + kOverlap;
-  own.input += line_of(flight.message, flight.id);
-  own.chain = std::max(own.chain, flight.chain);
+  own.input += line_of(envelope.message, envelope.id);
+  own.chain = std::max(own.chain, envelope.chain);
   if (!may_wait || random_.chance(1, 2)) return run(node);
   at(*own.arrivals.begin(), [this, node] {  // in case that message is lost
     if (is_running(node) && !nodes_[node].input.empty()) run(node);
@@ -141,7 +143,8 @@ void Cluster::run(std::size_t node) try {
   if (listeners_.log && !output.log.empty()) listeners_.log(name, output.log);
   if (input.empty() && !output.lines.empty()) trace(Kind::Input, name, "wakes up");
   if (output.failure) {
-    for (const std::string& line : output.lines) parse_message(line);  // may be the earlier mistake
+    for (const std::string& line : output.lines)
+      parse_message(line);  // Report a malformed line first.
     throw exec::ProgramError(*output.failure);
   }
   send_output(output.lines, std::exchange(own.chain, 0));
@@ -207,7 +210,7 @@ void Cluster::admit(std::size_t node) {
 }
 
 void Cluster::release_waiting(std::size_t node) {
-  for (Flight& each : std::exchange(nodes_[node].waiting, {})) deliver(std::move(each));
+  for (Envelope& each : std::exchange(nodes_[node].waiting, {})) deliver(std::move(each));
 }
 
 void Cluster::set_fault(const Fault& fault, bool is_active) {
@@ -242,10 +245,10 @@ std::string Cluster::refusals() const {
   return {};
 }
 
-void Cluster::trace(Kind kind, const Flight& flight) const {
+void Cluster::trace(Kind kind, const Envelope& envelope) const {
   if (!listeners_.event) return;
-  const auto& [source, destination, body] = flight.message;
-  observe::AgentEvent event{kind, destination, source, describe(body), flight.id + 1, now()};
+  const auto& [source, destination, body] = envelope.message;
+  observe::AgentEvent event{kind, destination, source, describe(body), envelope.id + 1, now()};
   if (event.is_consequence()) std::swap(event.agent, event.peer);
   if (kind == Kind::Call || kind == Kind::Reply)
     event.id = base::text_hash(

@@ -20,10 +20,10 @@
 
 namespace ovid::maelstrom {
 
-/// Ends a test.
+/// Thrown when a node crashes or violates the protocol, which ends the test.
 struct NodeFailure {
   std::string node{};
-  std::string what{};       ///< one line, without the subject
+  std::string what{};       ///< one line, which follows the node's name
   std::string diagnosis{};  ///< indented lines
   bool is_over_limit = false;
 };
@@ -33,60 +33,60 @@ struct Traffic {
     std::uint64_t sent = 0;
     std::uint64_t received = 0;
   };
-  Counts clients{};  ///< from or to one
+  Counts clients{};  ///< messages from or to a client
   Counts servers{};
-  std::uint64_t hash = 0;  ///< of all that the nodes have written, with its times
+  std::uint64_t hash = 0;  ///< covers every line that the nodes wrote, and its time
 };
 
-/// Each may be empty.
+/// Callbacks that observe a test. Each of them may be empty.
 struct Listeners {
   std::function<void(const std::string& node, std::string_view text)> log{};
   std::function<void(const Message& message, bool is_received)> message{};
   std::function<void(observe::AgentEvent event)> event{};
 };
 
-/// Its members throw NodeFailure.
+/// Any member function may throw NodeFailure.
 class Cluster {
  public:
-  /// Borrows both. The nodes have yet to start.
+  /// Borrows the options and the listeners. No node runs until start() is called for it.
   Cluster(const TestOptions& options, std::uint64_t seed, const Listeners& listeners);
 
   base::Duration now() const { return agenda_.now().time_since_epoch(); }
   void at(base::Duration time, std::function<void()> action);
-  /// Runs the next event. In real time it waits for that, or for a node.
+  /// Runs the next event. In real time, it waits until that is due or a node writes output.
   void step();
 
-  /// Returns its name.
+  /// Registers a client with a callback for its replies, and returns the client's name.
   std::string add_client(std::function<void(Json body)> receive);
-  /// A client's request.
+  /// Sends a client's request.
   void send(Message message);
 
-  /// Until admit(), it gets only init and the replies of services.
+  /// Starts the node's process. Until admit(), the node gets only init and replies from services.
   void start(std::size_t node);
   void admit(std::size_t node);
   bool is_running(std::size_t node) const {
     return nodes_[node].process && !nodes_[node].is_paused;
   }
-  /// Ending a kill does not start the nodes.
+  /// Begins or ends a fault. After a kill has ended, the caller must start the nodes again.
   void set_fault(const Fault& fault, bool is_active);
   [[noreturn]] void fail(std::size_t node, const std::string& what,
                          bool is_over_limit = false) const;
-  /// See exec::Process.
+  /// Returns exec::Process::diagnosis() of the node, if it has a process.
   std::string diagnosis(std::size_t node) const {
     return nodes_[node].process ? nodes_[node].process->diagnosis() : "";
   }
-  /// A line on a node's refused system calls; usually empty.
+  /// Returns a line about the first node with refused system calls, or an empty string.
   std::string refusals() const;
 
   const Traffic& traffic() const { return traffic_; }
 
  private:
   using Kind = observe::AgentEvent::Kind;
-  struct Flight {
+  struct Envelope {
     Message message;
     sim::DatagramNetwork::Path path;
     std::uint64_t id;
-    std::uint32_t chain;  // the weight of the messages that have caused it, each at once
+    std::uint32_t chain;  // the total weight of its causal chain; see kChainMax
   };
   struct Node {
     exec::ScratchDirectory directory;  // survives a kill
@@ -94,24 +94,24 @@ class Cluster {
     std::optional<base::Duration> deadline;
     bool is_admitted = false;
     bool is_paused = false;
-    std::vector<Flight> waiting;
+    std::vector<Envelope> waiting;
     std::multiset<base::Duration> arrivals;  // of the messages in flight to it
     std::string input;                       // delivered since it last ran
-    std::uint32_t chain = 0;                 // the longest of those
+    std::uint32_t chain = 0;                 // the heaviest chain among those messages
   };
 
   bool is_client(std::size_t address) const {
     return address >= nodes_.size() + kServiceNames.size();
   }
   void send(Message message, std::uint32_t chain);
-  void arrive(Flight flight);
-  void deliver(Flight flight);
+  void arrive(Envelope envelope);
+  void deliver(Envelope envelope);
   void release_waiting(std::size_t node);
-  void feed(std::size_t node, const Flight& flight);
+  void feed(std::size_t node, const Envelope& envelope);
   void run(std::size_t node);
   void send_output(const std::vector<std::string>& lines, std::uint32_t chain);
   bool poll_nodes();
-  void trace(Kind kind, const Flight& flight) const;
+  void trace(Kind kind, const Envelope& envelope) const;
   void trace(Kind kind, const std::string& agent, const std::string& text = {}) const;
 
   const TestOptions& options_;

@@ -22,7 +22,7 @@ constexpr agent::TimerId kRunTimer{1}, kInitTimer{2}, kFailTimer{3};
 constexpr base::Duration kPollMin = 100us, kPollMax = 10ms;
 constexpr std::size_t kHeldInputBytesMax = std::size_t{16} << 20;
 constexpr int kNotesPerStepMax = 100;
-/// In virtual time, where a storm would never end.
+/// This limit applies only in virtual time, where a message storm would never end.
 constexpr std::uint64_t kMessagesPerSecondMax = 20'000;
 
 class ExecAgent final : public agent::PeerAgent, public agent::Describing {
@@ -39,7 +39,7 @@ class ExecAgent final : public agent::PeerAgent, public agent::Describing {
     return value.is_object() ? describe(value.contains("src") ? member(value, "body") : value)
                              : std::string(contents);
   }
-  /// Without a name, a trace leaves out the steps that do nothing.
+  /// A trace omits the steps of an unnamed timer that have no effect.
   std::string describe_timer(agent::TimerId id) const override {
     return id == kInitTimer ? "init" : "";
   }
@@ -90,7 +90,7 @@ class ExecAgent final : public agent::PeerAgent, public agent::Describing {
     return line_of({client_, node_, std::move(body)}, ++deliveries_);
   }
 
-  /// For this node or its client.
+  /// Handles a message that is addressed to this node or to its client.
   void accept(Message message) {
     if (message.destination == node_) return run(line_of(message, ++deliveries_));
     const Json& number = member(message.body, "in_reply_to");
@@ -128,7 +128,7 @@ class ExecAgent final : public agent::PeerAgent, public agent::Describing {
     fail(error.what());
   }
 
-  /// Returns its first input.
+  /// Starts the program, and returns its init request.
   std::string spawn() {
     if (const std::string why = exec::obstacle_to_running(options_.program.path); !why.empty())
       throw exec::ProgramError(why);
@@ -167,7 +167,8 @@ class ExecAgent final : public agent::PeerAgent, public agent::Describing {
     }
   }
 
-  /// On a real box it waits, so that a program that cannot start does not restart in a tight loop.
+  /// Fails the agent. A real box waits a second first, so that a program that cannot start does not
+  /// restart in a tight loop.
   void fail(const std::string& what) {
     if (!failure_.empty()) return;
     failure_ = fmt::format("{} ({}) {}\n{}", options_.program.path, node_, what,

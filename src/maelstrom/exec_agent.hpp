@@ -16,7 +16,8 @@ namespace ovid::maelstrom {
 /// Marks a simulated request as a final read. The program does not see it.
 inline constexpr const char* kFinalMember = "final?";
 
-/// The nodes of the agent's set, and its attributes for a workload. That may be empty.
+/// Returns the options that an agent's attributes imply: the nodes of its set, its workload (which
+/// may be empty) and its consistency model.
 TestOptions options_of(const config::Attributes& attributes);
 
 /// With a directory, the program runs there in real time. Otherwise it runs in virtual time.

@@ -16,7 +16,7 @@
 namespace ovid::maelstrom {
 namespace {
 
-/// The unique values of one simulated caller.
+/// Each simulated caller draws its unique values from a range of this size.
 constexpr std::int64_t kValuesPerCaller = 1'000'000;
 
 /// A workload that owns its options.
@@ -45,7 +45,7 @@ app::TerminalWorkload simulated_calls(const app::WorkloadContext& context) {
       }};
   if (Json read = own->workload->final_request; !read.is_null()) {
     read[kFinalMember] = true;
-    calls.final_delay = kRest;
+    calls.final_delay = kConvergenceDelay;
     calls.final_lines.push_back(json_text(read));
   }
   return calls;
@@ -58,7 +58,7 @@ bool fails_simulation(const Findings::Problem& problem) {
   return problem.severity == Findings::Severity::Invalid && problem.title != "no progress";
 }
 
-/// Checks the calls of each set that has a workload. Steps stand for time.
+/// Checks the calls of each set that has a workload. Its clock counts steps, one per millisecond.
 class WorkloadChecks final : public agent::Promises, public agent::Liveness, public agent::Caveats {
  public:
   WorkloadChecks(const config::Configuration& service, const std::string& type) {
@@ -111,7 +111,7 @@ class WorkloadChecks final : public agent::Promises, public agent::Liveness, pub
  private:
   struct Set : ConfiguredWorkload {
     using ConfiguredWorkload::ConfiguredWorkload;
-    /// Then a fault that never heals excuses it.
+    /// Convergence is a liveness property, which is not checked under a permanent fault.
     bool must_converge() const { return !workload->final_request.is_null(); }
     History history;
   };

@@ -12,7 +12,8 @@ inline constexpr const char* kExecPrefix = "exec:";
 
 bool has_programs(const config::Configuration& service);
 
-/// The kind whose loader provides them. `extend` may add to each, and may be empty.
+/// Returns the kind whose loader provides all "exec:" types. If given, `extend` may modify each
+/// kind that is loaded.
 app::AgentKind exec_kinds(std::function<void(app::AgentKind&)> extend = nullptr);
 
 }  // namespace ovid::maelstrom

@@ -21,20 +21,22 @@ struct Message {
   Json body{};
 };
 
-/// Integers beyond 64 bits survive a round trip. The result is_discarded() if the text is invalid.
+/// Parses JSON such that json_text() reproduces integers beyond 64 bits. For invalid text, the
+/// result is_discarded().
 Json parse_json(std::string_view text);
 std::string json_text(const Json& value);
-/// Keys become keywords, as in Jepsen's files. So do strings that begin with a colon.
+/// Formats JSON as EDN. As in Jepsen's files, keys become keywords, and so do strings that begin
+/// with a colon.
 std::string edn_text(const Json& value);
-/// Null if there is none.
+/// Returns the named member of an object, or JSON null if there is none.
 const Json& member(const Json& object, std::string_view name);
 
-/// Throws exec::ProgramError.
+/// Parses a line that a node has written. Throws exec::ProgramError if it is malformed.
 Message parse_message(std::string_view line);
-/// With the newline.
+/// Formats a message as a line of a node's input, including the newline.
 std::string line_of(const Message& message, std::uint64_t id);
 Json error_body(int code, const std::string& text);
-/// For people, and shortened: "cas(from=1, key=0, to=2)".
+/// Returns a short description for reports, such as "cas(from=1, key=0, to=2)".
 std::string describe(const Json& body);
 
 }  // namespace ovid::maelstrom

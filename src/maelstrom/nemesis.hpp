@@ -14,8 +14,8 @@ struct Fault {
   Nemesis kind = Nemesis::Partition;
   base::Duration at{};
   base::Duration end{};                           ///< at the latest at the time limit
-  std::vector<std::size_t> nodes{};               ///< that are killed or paused
-  std::vector<sim::DatagramNetwork::Path> cut{};  ///< by a partition
+  std::vector<std::size_t> nodes{};               ///< the nodes that are killed or paused
+  std::vector<sim::DatagramNetwork::Path> cut{};  ///< the paths that a partition cuts
   std::string text{};
 };
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// What a Maelstrom test runs. The defaults are Maelstrom's.
+// The options of a Maelstrom test. The defaults are Maelstrom's.
 
 #include <cstdint>
 #include <set>
@@ -21,7 +21,7 @@ struct TestOptions {
   std::vector<std::string> nodes{"n1", "n2", "n3", "n4", "n5"};
   std::size_t workers = 5;
   double seconds = 60;
-  double rate = 5;  ///< of operations, per second
+  double rate = 5;  ///< operations per second
   sim::DatagramNetwork::Latency latency{};
   std::set<Nemesis> nemeses{};
   double nemesis_seconds = 10;

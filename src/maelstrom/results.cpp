@@ -26,7 +26,7 @@ struct Tally {
   }
 };
 
-/// By type, and of all under the empty name.
+/// Counts the operations by type. The empty name holds the totals.
 std::map<std::string, Tally> tallies_of(const History& history) {
   std::map<std::string, Tally> tallies{{"", {}}};
   for (const Operation& each : history)
@@ -49,7 +49,7 @@ const char* validity_of(int status) {
   return status == 0 ? "true" : status == 2 ? ":unknown" : "false";
 }
 
-/// Logarithmic, from 0.1 ms to 10 s.
+/// Plots the latencies as SVG, on a logarithmic axis from 0.1 ms to 10 s.
 std::string latency_plot(const TestResult& result) {
   namespace svg = base::svg;
   constexpr int kLeft = 60, kWidth = 840, kBottom = 280, kDecade = 50;
@@ -155,11 +155,11 @@ std::string results_edn(const TestOptions& options, const TestResult& result, st
   const auto lacks = [&](const char* title) {
     return std::ranges::count(result.findings.problems, title, &Findings::Problem::title) == 0;
   };
-  std::string by_type, figures;
+  std::string by_type, statistics;
   for (const auto& [type, each] : tallies)
     by_type += fmt::format("\n          :{} {{{}}}", type, each.edn(each.by_status[0] > 0));
-  for (const auto& [name, value] : result.findings.figures)
-    figures += fmt::format(",\n            :{} {}", name, value);
+  for (const auto& [name, value] : result.findings.statistics)
+    statistics += fmt::format(",\n            :{} {}", name, value);
   const auto counts = [&](Traffic::Counts each) {
     return fmt::format("{{:send-count {0}, :recv-count {1}, :msg-count {0}, :msgs-per-op {2:.4f}}}",
                        each.sent, each.received, all.per_operation(each.sent));
@@ -188,7 +188,7 @@ std::string results_edn(const TestOptions& options, const TestResult& result, st
                      counts({clients.sent + servers.sent, clients.received + servers.received}),
                      counts(clients), counts(servers),
                      validity_of(result.failure ? 2 : status_of(options, result.workload_findings)),
-                     figures, edn_text(problems), edn_text(warnings),
+                     statistics, edn_text(problems), edn_text(warnings),
                      validity_of(exit_status(options, result)));
 }
 

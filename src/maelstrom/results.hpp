@@ -9,14 +9,14 @@
 
 namespace ovid::maelstrom {
 
-/// Maelstrom's: 0 valid, 1 invalid, 2 unknown, 255 if a node has failed.
+/// Returns Maelstrom's exit status: 0 valid, 1 invalid, 2 unknown, 255 if a node has failed.
 int exit_status(const TestOptions& options, const TestResult& result);
-/// Lines with the counts of operations and messages.
+/// Returns lines with the counts of operations and messages.
 std::string summary_of(const TestResult& result);
 
 std::string history_edn(const TestOptions& options, const TestResult& result);
 std::string results_edn(const TestOptions& options, const TestResult& result, std::uint64_t seed);
-/// A page without scripts. The text may be any bytes.
+/// Returns an HTML page without scripts. `text` may contain any bytes.
 std::string report_html(const std::string& text, const TestResult& result,
                         const std::string& diagram_title,
                         std::span<const observe::AgentEvent> events);

@@ -19,12 +19,12 @@ class Services {
  public:
   explicit Services(std::uint64_t seed) : random_(seed) {}
 
-  /// The body of the reply; null for an unknown type.
+  /// Returns the body of the reply, or null if the request has an unknown type.
   Json answer(const Message& request);
 
  private:
   using Cell = std::optional<Json>;
-  /// By the text of each key.
+  /// Maps the JSON text of each key to its value.
   using Store = std::map<std::string, Cell>;
 
   Json answer_sequentially(const std::string& key, const Message& request);
@@ -33,7 +33,7 @@ class Services {
   Store linearizable_;
   std::array<Store, 2> replicas_;  // of lww-kv; as in Maelstrom, they never converge
   std::uint64_t timestamp_ = 0;
-  // Of seq-kv.
+  // The remaining members are the state of seq-kv.
   std::map<std::string, std::map<std::uint64_t, Cell>> versions_;  // by key
   std::map<std::string, std::uint64_t> positions_;                 // by sender
   std::uint64_t newest_ = 0;

@@ -28,7 +28,7 @@ class TestRun {
     try {
       set_up();
       run_workload();
-      read_finally();
+      run_final_reads();
       workload_->check(result_.history, result_.workload_findings);
       result_.findings = result_.workload_findings;
       check_progress(options_, *workload_, result_.history, result_.findings);
@@ -51,22 +51,22 @@ class TestRun {
   }
 
  private:
-  /// The workers, and then one for the setup of each node.
+  /// clients_ holds one for each worker, followed by one for the setup of each node.
   struct Client {
     std::size_t node = 0;
     std::size_t process = 0;
     std::string name{};
     std::uint64_t last_id = 0;
     std::optional<Operation> open{};
-    std::size_t position = 0;  // of that in the history
+    std::size_t position = 0;  // the index of `open` in the history
     bool is_busy = false;      // also between the parts of an operation
   };
 
   sim::Usage& usage() { return result_.verdict.coverage.usage; }
   void run_until(base::Duration time) {
-    bool has_come = false;
-    cluster_.at(time, [&] { has_come = true; });
-    while (!has_come) cluster_.step();
+    bool is_due = false;
+    cluster_.at(time, [&] { is_due = true; });
+    while (!is_due) cluster_.step();
   }
   void await_clients() {
     while (std::ranges::any_of(clients_, &Client::is_busy)) cluster_.step();
@@ -87,13 +87,13 @@ class TestRun {
     for (std::size_t i = 0; i < nodes && !workload_->setup_request.is_null(); ++i)
       invoke(options_.workers + i, workload_->setup_request, Role::Setup);
     await_clients();
-    for (std::size_t i = 0; i < options_.workers; ++i) rename(i);
+    for (std::size_t i = 0; i < options_.workers; ++i) assign_new_name(i);
     began_ = cluster_.now();
   }
 
   /// Some programs fail on a peer's message before their init_ok, but others wait for one.
   void initialize(std::size_t node) {
-    rename(options_.workers + node);
+    assign_new_name(options_.workers + node);
     cluster_.at(cluster_.now() + (options_.is_real_time ? kInitTimeout / 2 : kPeerHold),
                 [this, node, name = clients_[options_.workers + node].name] {
                   if (awaits(options_.workers + node, name, 1)) cluster_.admit(node);
@@ -112,10 +112,10 @@ class TestRun {
     for (base::Duration at{}; options_.rate > 0 && at < limit;
          at += random.between({}, from_seconds(2 / options_.rate)), ++slot) {
       Json request = workload_->plan(random);
-      const std::uint64_t luck = random.next();
+      const std::uint64_t random_number = random.next();
       if (reduction_.omits(at, at)) continue;
       run_until(began_ + reduction_.actual(at));
-      if (const auto worker = worker_for(slot, luck)) {
+      if (const auto worker = worker_for(slot, random_number)) {
         usage().calls.push_back({{slot, *worker}, cluster_.now() - began_});
         invoke(*worker, std::move(request), Role::Planned);
       }
@@ -124,8 +124,8 @@ class TestRun {
     await_clients();
   }
 
-  /// Any free one; in a reduced run, the same as before.
-  std::optional<std::size_t> worker_for(std::size_t slot, std::uint64_t luck) const {
+  /// Picks a random free worker. A reduced run may use only the worker of the original run.
+  std::optional<std::size_t> worker_for(std::size_t slot, std::uint64_t random_number) const {
     std::vector<std::size_t> free;
     for (std::size_t i = 0; i < options_.workers; ++i)
       if (!clients_[i].is_busy) free.push_back(i);
@@ -135,7 +135,7 @@ class TestRun {
         return found == kept->end() || *found != sim::CallId{slot, each};
       });
     }
-    return free.empty() ? std::nullopt : std::optional(free[luck % free.size()]);
+    return free.empty() ? std::nullopt : std::optional(free[random_number % free.size()]);
   }
 
   void schedule(std::size_t number, Fault fault) {
@@ -160,17 +160,17 @@ class TestRun {
     });
   }
 
-  /// In a random order, since the last read of a set decides.
-  void read_finally() {
+  /// The workers begin at a random one, because the last read of a set decides its verdict.
+  void run_final_reads() {
     if (workload_->final_request.is_null()) return;
-    run_until(cluster_.now() + kRest);
+    run_until(cluster_.now() + kConvergenceDelay);
     const std::size_t first = sim::SeededRandom(seed_).below(options_.workers);
     for (std::size_t i = 0; i < options_.workers; ++i)
       invoke((first + i) % options_.workers, workload_->final_request, Role::Final);
     await_clients();
   }
 
-  void rename(std::size_t client) {
+  void assign_new_name(std::size_t client) {
     clients_[client].last_id = 0;
     const auto name = std::make_shared<std::string>();
     clients_[client].name = *name = cluster_.add_client([this, client, name](Json body) {
@@ -212,9 +212,9 @@ class TestRun {
     cluster_.at(cluster_.now() + timeout, [this, client, timeout, name = clients_[client].name,
                                            id = clients_[client].last_id] {
       if (!awaits(client, name, id)) return;
-      const bool is_excused =
+      const bool is_node_down =
           client >= options_.workers && !cluster_.is_running(clients_[client].node);
-      is_excused ? set_timeout(client, timeout) : complete(client, {});
+      is_node_down ? set_timeout(client, timeout) : complete(client, {});
     });
   }
 
@@ -230,7 +230,7 @@ class TestRun {
       result_.hint =
           fmt::format("before any fault, {}\n{}", text_of(operation), cluster_.diagnosis(own.node));
     if (operation.status == Status::Info) own.process += options_.workers;
-    if (operation.status == Status::Info && !workload_->keeps_client_names) rename(client);
+    if (operation.status == Status::Info && !workload_->keeps_client_names) assign_new_name(client);
     if (const auto next = workload_->completed(operation)) {
       own.is_busy = true;
       const Role role = operation.role == Role::Final ? Role::Final : Role::FollowUp;
@@ -274,9 +274,9 @@ TestResult run_test(const TestOptions& options, std::uint64_t seed, const sim::R
 
 std::optional<sim::Reduction> shrink_test(const TestOptions& options, std::uint64_t seed,
                                           const TestResult& failed,
-                                          const std::function<bool()>& go_on) {
+                                          const std::function<bool()>& should_continue) {
   const std::string title = failed.verdict.violation.value();
-  // Any short run would show these.
+  // Any short run would fail in these ways, so shrinking would explain nothing.
   if (failed.history.empty() || title == "no progress" ||
       (title == "unavailable" && options.availability < 1) ||
       (!failed.failure && failed.findings.problems[0].severity == Findings::Severity::Unknown))
@@ -294,7 +294,7 @@ std::optional<sim::Reduction> shrink_test(const TestOptions& options, std::uint6
     result.verdict.ended = sim::length_of(part);
     return result.verdict;
   };
-  return sim::shrink_service(whole, seed, go_on, run).reduction;
+  return sim::shrink_service(whole, seed, should_continue, run).reduction;
 }
 
 }  // namespace ovid::maelstrom

@@ -17,23 +17,25 @@ namespace ovid::maelstrom {
 
 struct TestResult {
   History history{};
-  std::vector<Fault> faults{};  ///< that have begun, at their actual times
+  std::vector<Fault> faults{};  ///< the faults that began, with their actual times
   Traffic traffic{};
-  std::optional<NodeFailure> failure{};  ///< then the history is not checked
+  std::optional<NodeFailure> failure{};  ///< If set, the history was not checked.
   Findings findings{};
-  Findings workload_findings{};  ///< a part of those
+  Findings workload_findings{};  ///< the subset of `findings` from the workload's checker
   std::string hint{};            ///< what may explain a failure; usually empty
-  /// Its times count from the end of the setup. `violation` is set unless the test is valid.
+  /// The verdict's times count from the end of the setup. `violation` is set unless the test is
+  /// valid.
   sim::Verdict verdict{};
 };
 
 TestResult run_test(const TestOptions& options, std::uint64_t seed, const sim::Reduction& reduction,
                     const Listeners& listeners = {});
 
-/// Fewer operations and faults with which the seed fails in the same way. Nullopt for a failure
-/// that shrinking would not explain. It stops early once `go_on` is false.
+/// Finds fewer operations and faults with which the seed fails in the same way. Returns nullopt for
+/// a failure that shrinking would not explain, and stops early once `should_continue` returns
+/// false.
 std::optional<sim::Reduction> shrink_test(const TestOptions& options, std::uint64_t seed,
                                           const TestResult& failed,
-                                          const std::function<bool()>& go_on);
+                                          const std::function<bool()>& should_continue);
 
 }  // namespace ovid::maelstrom

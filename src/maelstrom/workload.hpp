@@ -1,6 +1,6 @@
 #pragma once
 
-// What clients ask of the nodes, and the check of what they were told. Each family of workloads has
+// A workload generates the clients' requests and checks their replies. Each family of workloads has
 // a file in workloads/.
 
 #include <cstdint>
@@ -15,11 +15,12 @@
 
 namespace ovid::maelstrom {
 
-/// Before the final reads.
-inline constexpr base::Duration kRest = std::chrono::seconds(10);
+/// The nodes get this long to converge before the final reads.
+inline constexpr base::Duration kConvergenceDelay = std::chrono::seconds(10);
 
 struct Operation {
-  /// Jepsen's terms: it has taken effect; it never will; that is unknown.
+  /// As in Jepsen, Ok means that the operation took effect, Fail that it never will, and Info that
+  /// its outcome is unknown.
   enum class Status : std::uint8_t { Ok, Fail, Info };
   enum class Role : std::uint8_t {
     Planned,
@@ -31,14 +32,14 @@ struct Operation {
   Json request{};
   Role role = Role::Planned;
   std::size_t worker = 0;
-  std::size_t process = 0;  ///< a worker's next one begins after each Info
+  std::size_t process = 0;  ///< A worker becomes a new process after each Info.
   std::string node{};
   base::Duration invoked{};
   base::Duration completed{};
   Status status = Status::Info;
   Json reply{};  ///< null after a timeout
   bool is_malformed = false;
-  bool counts_steps = false;  ///< a millisecond stands for a step
+  bool counts_steps = false;  ///< Its times count steps, one per millisecond.
 
   std::string type() const { return request.at("type").get<std::string>(); }
   std::string time_text(base::Duration time) const;
@@ -46,7 +47,7 @@ struct Operation {
     return status == Status::Ok && request.at("type") == of_type;
   }
 };
-/// In the order of invocation.
+/// A history lists its operations in the order of invocation.
 using History = std::vector<Operation>;
 
 /// "t=1.250 n0 read() -> read_ok(value=3)"
@@ -66,14 +67,14 @@ struct Findings {
     std::string details;
   };
 
-  /// Keeps the first with each title. The operations follow the text, one to a line.
+  /// Adds a problem, unless one has the same title. The operations follow the text, one per line.
   void add(Severity severity, const std::string& title, std::string text,
            const std::vector<const Operation*>& operations = {});
   bool has(Severity severity) const;
 
   std::vector<Problem> problems{};
-  std::map<std::string, std::string> figures{};  ///< as EDN, under Maelstrom's keys
-  std::string summary{};                         ///< a line for people; may be empty
+  std::map<std::string, std::string> statistics{};  ///< as EDN, under Maelstrom's keys
+  std::string summary{};                            ///< a line for the report; may be empty
 };
 
 class Workload {
@@ -86,13 +87,13 @@ class Workload {
 
   virtual ~Workload() = default;
 
-  /// The next request of the plan, whether or not it will be made.
+  /// Generates the next request of the plan, even if a reduced run will omit it.
   virtual Json plan(sim::SeededRandom& random) = 0;
   /// Adapts a request to the worker that is about to make it.
   virtual void assign(Operation& /*operation*/) {}
   virtual std::optional<FollowUp> completed(const Operation& /*operation*/) { return std::nullopt; }
   virtual void check(const History& history, Findings& findings) const = 0;
-  /// The :value of its invocation, or of its successful completion, in history.edn.
+  /// Returns the :value in history.edn of the operation's invocation or successful completion.
   virtual Json value_of(const Operation& operation, bool is_completion) const;
 
   /// Sets the operation's status by its reply.
@@ -102,7 +103,7 @@ class Workload {
   Json setup_request;  ///< to each node; may be null
   Json final_request;  ///< of each worker; may be null
   base::Duration timeout = std::chrono::seconds(5);
-  bool keeps_client_names = false;  ///< otherwise each process is a new client
+  bool keeps_client_names = false;  ///< If false, each process is a new client.
   /// Values that must be unique count up from here, so that several plans can share a history.
   std::int64_t first_value = 0;
 
@@ -113,17 +114,17 @@ class Workload {
     bool (*is_valid)(const Json& value) = nullptr;  ///< null: anything
   };
 
-  /// By the type of the request. All other replies have no member of their own.
+  /// Maps a request's type to the member that its reply must have. Other replies need none.
   std::map<std::string, ReplyMember> reply_members_;
   bool has_definite_errors_ = true;
 };
 
-/// What Maelstrom asks of every workload.
+/// Runs the checks that Maelstrom applies to every workload, such as progress and availability.
 void check_progress(const TestOptions& options, const Workload& workload, const History& history,
                     Findings& findings);
 
 std::vector<std::string> workload_names();
-/// Borrows the options.
+/// Creates the workload that the options name. It borrows the options.
 std::unique_ptr<Workload> make_workload(const TestOptions& options);
 
 }  // namespace ovid::maelstrom

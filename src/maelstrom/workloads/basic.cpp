@@ -38,7 +38,7 @@ class UniqueIdsWorkload final : public Workload {
         findings.add(Severity::Invalid, "duplicate id", "two requests got the same id",
                      {at->second, &each});
     }
-    findings.figures = {
+    findings.statistics = {
         {"attempted-count", edn_text(history.size())},
         {"acknowledged-count",
          edn_text(std::ranges::count(history, Operation::Status::Ok, &Operation::status))},

@@ -32,7 +32,7 @@ class PossibleSums {
   std::int64_t most() const { return least_ + std::ssize(is_possible_) - 1; }
 
   std::int64_t least_ = 0;
-  std::vector<std::uint8_t> is_possible_{1};  // from least_ on
+  std::vector<std::uint8_t> is_possible_{1};  // indexed by the sum minus least_
 };
 
 class CounterWorkload final : public Workload {
@@ -54,7 +54,7 @@ class CounterWorkload final : public Workload {
   void check(const History& history, Findings& findings) const override {
     PossibleSums sums;
     std::map<base::Duration, std::pair<std::int64_t, std::int64_t>> ranges{
-        {base::Duration::min(), {}}};  // of any read, from each time on
+        {base::Duration::min(), {}}};  // the bounds of a valid read from each time on
     for (const Operation& each : history) {
       if (each.type() != "add") continue;
       const auto delta = each.request.at("delta").get<std::int64_t>();
@@ -86,7 +86,7 @@ class CounterWorkload final : public Workload {
       previous = &each;
       final_values.push_back(value);
     }
-    findings.figures["final-reads"] = edn_text(final_values);
+    findings.statistics["final-reads"] = edn_text(final_values);
   }
 
  private:

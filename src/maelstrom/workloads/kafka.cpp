@@ -9,7 +9,7 @@ namespace ovid::maelstrom {
 namespace {
 
 constexpr std::size_t kFinalPollKeysMax = 16;
-/// A second apart.
+/// The final polls end after this many passes over the keys without progress, a second apart.
 constexpr int kFruitlessPollsMax = 10;
 constexpr double kClientSeconds = 30;
 
@@ -42,7 +42,7 @@ class KafkaWorkload final : public Workload {
     final_request = {{"type", "poll"}};
   }
 
-  /// A poll carries the keys that its worker takes if it has none.
+  /// A planned poll lists keys, to which its worker subscribes if it has no subscription yet.
   Json plan(sim::SeededRandom& random) override {
     const bool is_new_client = random.chance(1, operations_per_client_);
     const bool picks_keys = is_new_client || random.chance(1, 64);
@@ -110,7 +110,7 @@ class KafkaWorkload final : public Workload {
  private:
   using Offsets = std::map<std::string, std::int64_t>;
   struct Consumer {
-    Offsets next;  // of its keys
+    Offsets next;  // the next offset of each subscribed key
     bool is_final = false;
     std::string last_polled;    // the final polls take the keys in turns
     bool has_advanced = false;  // in this turn
@@ -148,7 +148,7 @@ class KafkaWorkload final : public Workload {
   KeyPool keys_;
   const std::uint64_t operations_per_client_;
   std::map<std::size_t, Consumer> consumers_;  // by worker
-  Offsets highest_;                            // that were acknowledged
+  Offsets highest_;                            // the highest acknowledged offset of each key
 };
 
 }  // namespace

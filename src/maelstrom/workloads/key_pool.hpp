@@ -1,7 +1,7 @@
 #pragma once
 
-// The keys in use. Each is twice as popular as the one before, and is replaced after its last
-// write.
+// The keys that a workload currently uses. Each is twice as popular as the one before, and is
+// replaced after its last write.
 
 #include <cstdint>
 #include <utility>
@@ -18,7 +18,7 @@ class KeyPool {
   }
 
   std::int64_t draw_key(sim::SeededRandom& random) { return draw(random).first; }
-  /// A key and its next value, from 1.
+  /// Returns a random key and the next value to write to it, counting from 1.
   std::pair<std::int64_t, int> draw_write(sim::SeededRandom& random) {
     auto& key = draw(random);
     if (++key.second > writes_max_) key = {next_key_++, 1};

@@ -9,7 +9,8 @@ namespace {
 
 /// Each process that ends with an unknown outcome makes the check of its key harder.
 constexpr std::size_t kProcessesPerKeyMax = 20;
-/// Of the search. Counting its polls keeps the verdict independent of the machine.
+/// Limits the linearizability search. Counting its polls instead of seconds keeps the verdict
+/// independent of the machine.
 constexpr int kSearchPollsMax = 5000;
 constexpr std::size_t kSearchBytesMax = std::size_t{1} << 30;
 constexpr std::size_t kExplainedMax = 20;

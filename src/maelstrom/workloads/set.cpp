@@ -81,12 +81,12 @@ class SetWorkload final : public Workload {
     else if (latencies.empty())
       findings.add(Severity::Unknown, "nothing was read",
                    "no read returned anything that was added");
-    findings.figures = {{"attempt-count", edn_text(all.size())},
-                        {"stable-count", edn_text(latencies.size())}};
+    findings.statistics = {{"attempt-count", edn_text(all.size())},
+                           {"stable-count", edn_text(latencies.size())}};
     for (const auto& [name, values] :
          {std::pair("lost", lost), {"never-read", never_read}, {"stale", stale}}) {
-      findings.figures[name] = edn_text(values);
-      findings.figures[std::string(name) + "-count"] = edn_text(values.size());
+      findings.statistics[name] = edn_text(values);
+      findings.statistics[std::string(name) + "-count"] = edn_text(values.size());
     }
     if (!latencies.empty()) add_quantiles(latencies, findings);
   }
@@ -95,7 +95,7 @@ class SetWorkload final : public Workload {
   static constexpr base::Duration kUnknown = base::Duration::max();
   struct Element {
     const Operation* added = nullptr;
-    base::Duration known{};  // since its addition, or a read of it, has completed
+    base::Duration known{};  // when its addition, or a read of it, first completed
     const Operation* last_present = nullptr;
     const Operation* last_absent = nullptr;
   };
@@ -129,8 +129,8 @@ class SetWorkload final : public Workload {
     const auto at = [&](std::size_t percent) {
       return latencies[std::min(latencies.size() - 1, latencies.size() * percent / 100)];
     };
-    findings.figures["stable-latencies"] = fmt::format("{{0 {}, 0.5 {}, 0.95 {}, 0.99 {}, 1 {}}}",
-                                                       at(0), at(50), at(95), at(99), at(100));
+    findings.statistics["stable-latencies"] = fmt::format(
+        "{{0 {}, 0.5 {}, 0.95 {}, 0.99 {}, 1 {}}}", at(0), at(50), at(95), at(99), at(100));
     findings.summary = fmt::format("stable latency: median {} ms, maximum {} ms", at(50), at(100));
   }
 

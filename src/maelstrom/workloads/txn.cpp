@@ -11,7 +11,7 @@ namespace {
 
 using transactions::Access;
 
-/// Reads that could have seen a write of another node, before we expect one to do so.
+/// After this many reads that could have seen another node's write, at least one should have.
 constexpr int kUnreplicatedReadsMax = 50;
 
 template <bool kHasLists>
@@ -67,7 +67,7 @@ class TxnWorkload final : public Workload {
         findings.add(Severity::Warning, each.name, each.explanation);
       }
     }
-    findings.figures["anomaly-types"] = edn_text(types);
+    findings.statistics["anomaly-types"] = edn_text(types);
     check_replication(history, all, findings);
   } catch (const std::length_error& error) {
     findings.add(Severity::Unknown, "undecided", error.what());
