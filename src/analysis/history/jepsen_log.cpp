@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "analysis/history/operation.hpp"
 #include "analysis/history/parse_error.hpp"
 
 namespace ovid::history {
@@ -82,7 +83,7 @@ bool starts_final_analysis(std::string_view line) {
 
 }  // namespace
 
-void read_jepsen_log(std::string_view text, JepsenReader& jepsen) {
+void read_jepsen_log(std::string_view text, JepsenEvents& jepsen) {
   const std::string plain = without_colours(text);
   text = plain;
   const Edn nemesis = EdnReader("{:process :nemesis :type :info}").next();

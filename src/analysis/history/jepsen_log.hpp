@@ -5,11 +5,11 @@
 
 #include <string_view>
 
-#include "analysis/history/jepsen.hpp"
+#include "analysis/history/jepsen_events.hpp"
 
 namespace ovid::history {
 
 /// Skips unrelated lines. Throws ParseError for a line that starts like an event but is malformed.
-void read_jepsen_log(std::string_view text, JepsenReader& jepsen);
+void read_jepsen_log(std::string_view text, JepsenEvents& jepsen);
 
 }  // namespace ovid::history

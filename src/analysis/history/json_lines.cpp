@@ -183,17 +183,17 @@ std::string write_line(const Operation& operation) {
   return object.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-void read_json(std::string_view text, std::vector<Operation>& operations, JepsenReader& jepsen) {
+void read_json(std::string_view text, std::vector<Operation>* operations, JepsenEvents& jepsen) {
   JsonObjects objects(text);
   const bool is_array = objects.accept('[');
   while (objects.more() && !(is_array && objects.is_at(']'))) {
     const std::size_t line = objects.line();
     const Json object = objects.next();
-    if (jepsen.has_events() ||
-        (operations.empty() && object.contains("process") && !object.contains("operation")))
+    if (!operations || jepsen.has_events() ||
+        (operations->empty() && object.contains("process") && !object.contains("operation")))
       jepsen.read(edn_of(object), line);
     else
-      operations.push_back(operation_in(object, line));
+      operations->push_back(operation_in(object, line));
     objects.accept(',');
   }
   if (is_array && !objects.accept(']'))

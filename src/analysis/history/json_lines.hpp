@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "analysis/history/jepsen.hpp"
+#include "analysis/history/jepsen_events.hpp"
 #include "analysis/history/operation.hpp"
 
 namespace ovid::history {
@@ -15,7 +15,7 @@ namespace ovid::history {
 std::string write_line(const Operation& operation);
 
 /// Reads a sequence or an array of objects. The first object decides whether they are Ovid's
-/// operations or Jepsen's events. Throws ParseError.
-void read_json(std::string_view text, std::vector<Operation>& operations, JepsenReader& jepsen);
+/// operations or Jepsen's events; if `operations` is null, they are events. Throws ParseError.
+void read_json(std::string_view text, std::vector<Operation>* operations, JepsenEvents& jepsen);
 
 }  // namespace ovid::history

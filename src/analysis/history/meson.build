@@ -5,6 +5,7 @@ analysis_history_files = files(
   'edn.cpp',
   'foresight.cpp',
   'jepsen.cpp',
+  'jepsen_events.cpp',
   'jepsen_log.cpp',
   'json_lines.cpp',
   'operation.cpp',

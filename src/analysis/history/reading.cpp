@@ -16,7 +16,7 @@ namespace ovid::history {
 namespace {
 
 /// Reads maps, at the top level or in vectors or lists. Returns whether there was any of these.
-bool read_edn_events(std::string_view text, JepsenReader& jepsen) {
+bool read_edn_events(std::string_view text, JepsenEvents& jepsen) {
   EdnReader reader(text);
   const auto read_event = [&] {
     const std::size_t line = reader.line();
@@ -34,28 +34,23 @@ bool read_edn_events(std::string_view text, JepsenReader& jepsen) {
   return true;
 }
 
-History parse_history(std::string_view text) {
+void detect_and_read(std::string_view text, JepsenEvents& jepsen,
+                     std::vector<Operation>* operations) {
   const auto starts_with_one_of = [text](std::string_view bytes, std::string_view skipped) {
     const std::size_t first = text.find_first_not_of(skipped);
     return first != std::string_view::npos && bytes.find(text[first]) != std::string_view::npos;
   };
-  std::vector<Operation> operations;
-  JepsenReader jepsen;
   try {
-    if (starts_with_one_of("\"", " \t\r\n[{")) {
-      read_json(text, operations, jepsen);
-      return jepsen.has_events() ? jepsen.history() : History{std::move(operations)};
-    }
-    if (starts_with_one_of("{[(#;", " \t\r\n,") && read_edn_events(text, jepsen))
-      return jepsen.history();
+    if (starts_with_one_of("\"", " \t\r\n[{")) return read_json(text, operations, jepsen);
+    if (starts_with_one_of("{[(#;", " \t\r\n,") && read_edn_events(text, jepsen)) return;
   } catch (const ParseError&) {
-    if (jepsen.has_events() || !operations.empty()) throw;
+    if (jepsen.has_events() || (operations && !operations->empty())) throw;
     read_jepsen_log(text, jepsen);  // a log may start with a bracket too: "[main] INFO ..."
     if (!jepsen.has_events()) throw;
-    return jepsen.history();
+    return;
   }
   read_jepsen_log(text, jepsen);
-  if (jepsen.has_events()) return jepsen.history();
+  if (jepsen.has_events()) return;
   if (text.find_first_not_of(" \t\r\n") == std::string_view::npos)
     throw ParseError(1, "the file is empty");
   throw ParseError(1, "no operations found; expected JSON, EDN or a Jepsen log: " +
@@ -106,9 +101,9 @@ std::optional<Damage> misfit(const std::vector<Operation>& operations, Model mod
 
 }  // namespace
 
-std::variant<History, Damage> read(std::string_view text, std::optional<Model> model) {
+void read_events(std::string_view text, JepsenEvents& jepsen, std::vector<Operation>* operations) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
-    return Damage{1, "the file is encoded in UTF-16; convert it to UTF-8"};
+    throw ParseError(1, "the file is encoded in UTF-16; convert it to UTF-8");
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // byte order mark
   std::string converted;
   if (text.find('\r') != std::string_view::npos) {  // a lone CR ends a line too
@@ -117,9 +112,16 @@ std::variant<History, Damage> read(std::string_view text, std::optional<Model> m
       if (converted[at] == '\r' && converted[at + 1] != '\n') converted[at] = '\n';
     text = converted;
   }
+  detect_and_read(text, jepsen, operations);
+}
+
+std::variant<History, Damage> read(std::string_view text, std::optional<Model> model) {
   History history;
   try {
-    history = parse_history(text);
+    std::vector<Operation> operations;
+    JepsenReader jepsen;
+    read_events(text, jepsen, &operations);
+    history = operations.empty() ? jepsen.history() : History{std::move(operations)};
   } catch (const ParseError& error) {
     return Damage{error.line(), error.what()};
   }

@@ -8,7 +8,9 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
+#include "analysis/history/jepsen_events.hpp"
 #include "analysis/history/operation.hpp"
 
 namespace ovid::history {
@@ -29,5 +31,10 @@ struct Damage {
 /// The history may be empty, but a text with no sign of one is an error. A model restricts the
 /// operations that it may contain.
 std::variant<History, Damage> read(std::string_view text, std::optional<Model> model = {});
+
+/// Passes Jepsen's events to `jepsen`, whatever their format. Ovid's own format is recognized only
+/// if `operations` is given, which then receives the history. Throws ParseError.
+void read_events(std::string_view text, JepsenEvents& jepsen,
+                 std::vector<Operation>* operations = nullptr);
 
 }  // namespace ovid::history

@@ -68,7 +68,7 @@ class Analysis {
     std::size_t writes = 0;
   };
 
-  /// The text calls the transactions T1, T2 and so on.
+  /// Records an anomaly. Its text refers to the involved transactions as T1, T2 and so on.
   void report(const char* name, Model from, std::string text,
               const std::vector<std::size_t>& involved, const std::string& reasons = {}) {
     if (std::ranges::count(found_, name, &Anomaly::name) > 0) return;
@@ -233,7 +233,8 @@ class Analysis {
         add_overwrite(Edge::ReadWrite, read.by, name, key, last_of(read.values), later);
   }
 
-  /// Through a chain of the moments of commits, so that the edges stay few.
+  /// Adds the real-time edges. They pass through a chain of commit times, which keeps their number
+  /// linear.
   void order_by_time() {
     std::map<std::int64_t, std::size_t> moments;
     for (std::size_t i = 0; i < history_.size(); ++i)

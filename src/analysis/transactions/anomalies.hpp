@@ -2,7 +2,8 @@
 
 // Finds isolation anomalies by Elle's method (K. Kingsbury, P. Alvaro, "Elle: Inferring Isolation
 // Anomalies from Experimental Observations", VLDB 2020). Every anomaly that it reports is real. A
-// list reveals the order of its versions, but a register hardly does, so there many escape.
+// list reveals the order of its versions, but a register hardly does, so many anomalies on
+// registers go undetected.
 
 #include <cstdint>
 #include <functional>
@@ -14,7 +15,7 @@
 
 namespace ovid::transactions {
 
-/// Each forbids all that the earlier ones do.
+/// Each consistency model forbids all anomalies that the earlier ones forbid.
 enum class Model : std::uint8_t {
   ReadUncommitted,
   ReadCommitted,
@@ -22,7 +23,7 @@ enum class Model : std::uint8_t {
   Serializable,
   StrictSerializable
 };
-/// In the order of Model.
+/// Returns the names of the models, in the order of their enumerators.
 std::vector<std::pair<std::string, Model>> model_names();
 
 struct Anomaly {
@@ -33,7 +34,7 @@ struct Anomaly {
 
 using IsForbidden = std::function<bool(const Anomaly&)>;
 
-/// One example of each kind, but only the most serious cycle. The most serious comes first.
+/// Returns one example of each kind of anomaly, most serious first, but at most one cycle.
 /// If the history has too many dependencies to search for cycles, it throws std::length_error,
 /// unless another anomaly is forbidden and so decides the verdict.
 std::vector<Anomaly> find_anomalies(const std::vector<Transaction>& history,

@@ -15,7 +15,7 @@ struct Dependency {
   Kind kind = Kind::WriteWrite;
   std::size_t from = 0;
   std::size_t to = 0;
-  // Borrowed from the history.
+  // These three strings are borrowed from the history.
   std::string_view key{};
   std::string_view earlier{};  ///< what `from` has written or read; empty for nothing
   std::string_view later{};    ///< what `to` has written
@@ -27,14 +27,14 @@ class DependencyGraph {
   DependencyGraph(std::size_t transactions, std::size_t moments)
       : transactions_(transactions), edges_(transactions + moments) {}
 
-  /// Ignores that of a transaction on itself. Throws std::length_error if there are too many.
+  /// Adds an edge, unless it is a self-loop. Throws std::length_error if there are too many edges.
   void add(const Dependency& edge);
 
   struct Query {
     Dependency::Kind last_kind;  ///< it may use this kind and those before it
     bool allows_adjacent_read_writes = true;
   };
-  /// Empty if there is none.
+  /// Returns a short cycle that matches the query, or no edges if there is none.
   std::vector<Dependency> find_cycle(const Query& query) const;
 
  private:

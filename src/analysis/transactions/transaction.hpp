@@ -30,7 +30,7 @@ struct Transaction {
 
 /// "[r 1 [2 3]] [append 1 4]"
 std::string text_of(const Transaction& transaction);
-/// Reads a history.edn. Throws history::ParseError.
-std::vector<Transaction> read_history(std::string_view edn);
+/// Reads Jepsen's events from EDN, JSON or a log. Throws history::ParseError.
+std::vector<Transaction> read_history(std::string_view text);
 
 }  // namespace ovid::transactions

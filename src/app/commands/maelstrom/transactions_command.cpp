@@ -15,7 +15,7 @@ namespace ovid::app {
 
 void declare_transactions(CLI::App& command, TransactionsOptions& options) {
   add_text(command, "file", "FILE", options.path,
-           "history.edn of a list-append or rw-register test")
+           "history of a list-append or rw-register test: EDN, JSON or a log")
       .required();
   add(command, "--model", "NAME", take_choice(options.model, transactions::model_names()),
       "read-uncommitted, read-committed, snapshot-isolation, serializable or strict-serializable")

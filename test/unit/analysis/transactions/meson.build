@@ -1,1 +1,1 @@
-unit_analysis += files('anomalies_test.cpp')
+unit_analysis += files('anomalies_test.cpp', 'transaction_test.cpp')
