@@ -138,7 +138,8 @@ _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 MAINS = ("src/app/main.cpp", "src/bench/main.cpp", "src/python/module.cpp")
 # These implement the seam, an installed header, the families of kvs/command.hpp, or half a class.
 _NO_HEADER = re.compile(r"src/compat/json/\w+\.cpp|src/kinds/agent_kinds\.cpp"
-                        r"|src/kvs/\w+_commands\.cpp|src/gateways/protocol/resp_dispatch\.cpp")
+                        r"|src/kvs/\w+_commands\.cpp|src/gateways/protocol/resp_dispatch\.cpp"
+                        r"|src/cluster/box/operator_requests\.cpp")
 
 
 def check(root: pathlib.Path) -> List[Finding]:

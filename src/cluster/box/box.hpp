@@ -1,6 +1,7 @@
 #pragma once
 
 // The implementation of the supervisor: dispatches events, and does the work of a turn at its end.
+// The requests of operators are served in operator_requests.cpp.
 
 #include <cstdint>
 #include <deque>

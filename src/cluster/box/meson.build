@@ -5,6 +5,7 @@ cluster_box_files = files(
   'forwarder.cpp',
   'generations.cpp',
   'listeners.cpp',
+  'operator_requests.cpp',
   'peers.cpp',
   'replicas.cpp',
   'reply_downloads.cpp',
