@@ -1,9 +1,10 @@
 """Steps one agent object for hosted_agent.cpp."""
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from . import _describe
 from ._agent import Keys, Saved
 from ._codec import Payload, encode
+from ._determinism import Step
 from ._durable import Store
 from ._errors import explain, write
 from ._kind import Kind
@@ -11,14 +12,20 @@ from ._native import FIRST_CALL_PORT
 from ._replicas import Replicas
 from ._step import APPEND, FAIL, Context, Effect
 
-if TYPE_CHECKING:
-    from ._run import Run
+
+class Observer(Protocol):
+    """The simulated run to which a host reports."""
+
+    traceback: str
+    steps: list[Step] | None
+
+    def started(self, host: "Host", incarnation: int) -> Replicas | None: ...
 
 
 class Host:
     """Only C++ holds a strong reference to it, so it is gone as soon as its box crashes."""
 
-    def __init__(self, kind: Kind, attributes: dict[str, Any], run: "Run | None",
+    def __init__(self, kind: Kind, attributes: dict[str, Any], run: Observer | None,
                  repeat_reads: bool, is_explored: bool) -> None:
         self.kind = kind
         self.name: str = attributes.get("ovid.agent", attributes.get("ovid.id", ""))

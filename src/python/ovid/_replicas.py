@@ -1,9 +1,15 @@
 """Decides which of an agent's objects the invariants see."""
 import weakref
-from typing import TYPE_CHECKING
+from typing import Any, Protocol
 
-if TYPE_CHECKING:
-    from ._host import Host
+
+class Replica(Protocol):
+    """One agent object, as its host presents it."""
+
+    name: str
+    shard: int
+    agent: Any
+    history: int  # a hash of the events since the start
 
 
 class Replicas:
@@ -13,15 +19,15 @@ class Replicas:
     a deposed leader may go on with steps that never commit, so neither may stand in for it.
     """
 
-    def __init__(self, first: "Host") -> None:
+    def __init__(self, first: Replica) -> None:
         self.name = first.name if first.shard == 1 else f"{first.name}/shard{first.shard}"
         self.leader = weakref.ref(first)
         self._latest = first.history
         self._seen = {first.history}
-        self._deposed: weakref.WeakSet["Host"] = weakref.WeakSet()
-        self._unconfirmed: dict[int, weakref.ref["Host"]] = {}  # steps of deposed leaders
+        self._deposed: weakref.WeakSet[Replica] = weakref.WeakSet()
+        self._unconfirmed: dict[int, weakref.ref[Replica]] = {}  # steps of deposed leaders
 
-    def stepped(self, host: "Host") -> None:
+    def stepped(self, host: Replica) -> None:
         history, leader = host.history, self.leader()
         if history not in self._seen:
             self._seen.add(history)
@@ -39,5 +45,5 @@ class Replicas:
         elif not leader and history == self._latest:
             self._lead(host)
 
-    def _lead(self, host: "Host") -> None:
+    def _lead(self, host: Replica) -> None:
         self.leader, self._latest = weakref.ref(host), host.history
