@@ -19,6 +19,7 @@ from support.cluster import Cluster
 from support.service import Service
 
 CONSTRUCTED_BY_OVID = {"Caller", "Cluster", "Keys", "Message", "World"}
+MAELSTROM_NODE = pathlib.Path(__file__).resolve().with_name("25aac058") / "examples/node.py"
 
 
 def help_of(*command):
@@ -88,6 +89,24 @@ def redis_commands():
         return [f"redis {name.upper()}" for name in service.redis("a")("COMMAND", "LIST")]
 
 
+def features():
+    listing = subprocess.check_output([support.OVID, "features"], text=True)
+    return dict(re.findall(r"^([\w-]+) +(yes|no) ", listing, re.MULTILINE))
+
+
+def maelstrom_keys():
+    """The files of a run of `ovid maelstrom test`, and the keywords in those that are EDN."""
+    with Cluster() as cluster:
+        cluster.run("maelstrom", "test", "-w", "unique-ids", "--bin", MAELSTROM_NODE, "--seed", "1",
+                    "--node-count", "1", "--time-limit", "1", "--rate", "20")
+        latest = (cluster.directory / "store/latest").resolve()
+        for path in latest.rglob("*.*"):
+            yield f"maelstrom {path.relative_to(latest)}"
+            if path.suffix == ".edn":
+                yield from (f"maelstrom {path.name} {keyword}"
+                            for keyword in re.findall(r":[a-z][\w?-]*", path.read_text()))
+
+
 def fields(path, value):
     if isinstance(value, dict):
         for name, member in value.items():
@@ -151,5 +170,6 @@ if __name__ == "__main__":
     isolate()
     root = pathlib.Path(sys.argv[1])
     facts = {*options(), *events(root), *headers(root), *python_package(), *redis_commands(),
-             *json_fields(), *metrics()}
+             *json_fields(), *metrics(), *maelstrom_keys(),
+             *("feature " + name for name in features())}
     print("\n".join(sorted(facts)))

@@ -7,13 +7,15 @@ import json
 import os
 import pathlib
 import shutil
+import subprocess
 import sys
 import tarfile
 import tempfile
 import time
 
 from make_fixtures import anonymous
-from services import (CENTURY, SEARCH, V0_2, V0_3, contents, peer_settings, program_settings,
+from services import (CENTURY, FAIR_SEARCH, SEARCH, V0_2, V0_3, V0_4, choice_settings, contents,
+                      members, peer_settings, program_settings, result_fields, secure_redis,
                       status_fields, use_python_package)
 import support
 from support import configurations, isolate, wait_until
@@ -61,6 +63,19 @@ SCRIPTS = {
 # These are undone.
 REFUSED_SCRIPTS = ["pcall(redis.call, 'SETBIT', KEYS[1], 1, 1)", "pcall(function() bit.bor(1) end)",
                    "redis.call('SET', 'other slot', 1)"]
+LEVEL_3_SCRIPTS = {
+    "bit": "redis.call('RPUSH', KEYS[1], bit.tohex(bit.bswap(bit.rol(-2, 5))), "
+           "bit.arshift(2^31, 4), bit.bxor(1.5, 2^40 + 7))",
+    "struct": "local packed = struct.pack('>!4bI3d<sc2', -1, 70000, 0.1, 'text', 'abc') "
+              "redis.call('RPUSH', KEYS[1], packed, struct.unpack('>!4bI3d<sc2', packed))",
+    "cmsgpack": "local packed = cmsgpack.pack({a=1, bb={0.5, 2^40, false}, [4.5]='c'}, -33) "
+                "redis.call('RPUSH', KEYS[1], packed, cjson.encode({cmsgpack.unpack(packed)}))",
+    "line": "redis.call('SET', KEYS[1], select(2, pcall(function()\n return {} + 1 end)))",
+    "xadd": "redis.call('XADD', KEYS[1], '*', 'permitted', tostring(redis.acl_check_cmd('PING')))",
+}
+# Level 3 also charges for the rehashing of a table that gains and loses keys.
+REHASHING = ("local t = {} for i = 1, 1023 do t[-i] = i end redis.call('SET', KEYS[1], 1) "
+             "for i = 1, ARGV[1] do t[i + 0.5] = i t[i + 0.5] = nil end")
 
 
 def encoded(*commands):
@@ -124,7 +139,7 @@ def refused(service):
     return entries
 
 
-def write_types(redis, tag):
+def write_types(redis, tag, refused_scripts=REFUSED_SCRIPTS):
     """The large collections have several pages."""
     numbers = range(150)
     for command in (
@@ -147,22 +162,50 @@ def write_types(redis, tag):
         assert isinstance(reply, ReplyError) == (name == "failed"), (name, reply)
     cached = redis("SCRIPT", "LOAD", "return redis.call('INCRBY', KEYS[1], ARGV[1])")
     assert redis("EVALSHA", cached, 1, f"{{{tag}}}cached", 7) == 7
-    for script in REFUSED_SCRIPTS:
+    for script in refused_scripts:
         redis.pipeline([["EVAL", "redis.call('SET', KEYS[1], 1) " + script, 1, f"{{{tag}}}undone"]])
     assert redis("EXISTS", f"{{{tag}}}undone") == 0
 
 
-def exhaust_budget(redis):
+def write_level_3(redis, tag):
+    """Adds streams and the new libraries. The entries and the pending list have several pages."""
+    write_types(redis, tag, [each for each in REFUSED_SCRIPTS if "bit." not in each])
+    key, empty = f"{{{tag}}}stream", f"{{{tag}}}empty stream"
+    for command in (
+            *(["XADD", key, f"{n // 3 + 1}-*", "field", n, "", b"\xff"] for n in range(160)),
+            ["XTRIM", key, "MAXLEN", "~", 50], ["XADD", key, "MINID", 35, "*", "time", "now"],
+            ["XGROUP", "CREATE", key, "group", 0], ["XGROUP", "CREATE", key, "late", "$"],
+            ["XGROUP", "CREATE", key, "gone", 0], ["XGROUP", "DESTROY", key, "gone"],
+            *(["XREADGROUP", "GROUP", "group", consumer, "COUNT", count, "BLOCK", 0, "STREAMS",
+               key, ">"] for consumer, count in (("ann", 45), ("bob", 3), ("carol", 2))),
+            ["XREADGROUP", "GROUP", "group", "bob", "COUNT", 2, "NOACK", "STREAMS", key, ">"],
+            ["XREADGROUP", "GROUP", "group", "bob", "STREAMS", key, 0],
+            ["XGROUP", "DELCONSUMER", key, "group", "carol"],
+            ["XGROUP", "CREATECONSUMER", key, "late", "idle"],
+            ["XGROUP", "SETID", key, "late", 40, "ENTRIESREAD", 118],
+            ["XACK", key, "group", "35-0"], ["XDEL", key, "35-1", "45-1"],
+            ["XCLAIM", key, "group", "bob", 0, "40-0", "RETRYCOUNT", 7],
+            ["XAUTOCLAIM", key, "group", "dave", 0, 0, "COUNT", 3],
+            ["COPY", key, key + " copy", "DB", 15], ["EXPIRE", key, CENTURY],
+            ["XGROUP", "CREATE", empty, "group", "$", "MKSTREAM"],
+            ["XSETID", empty, "9-9", "ENTRIESADDED", 5, "MAXDELETEDID", "3-3"]):
+        redis(*command)
+    for name, script in LEVEL_3_SCRIPTS.items():  # the log has each text once, and a reference
+        call = ["EVALSHA", redis("SCRIPT", "LOAD", script), 1, f"{{{tag}}}{name}"]
+        assert redis.pipeline([["MULTI"], call, call, ["EXEC"]])[-1] == [None, None], name
+
+
+def exhaust_budget(redis, script, prefix):
     """Logs the longest loop that succeeds and the shortest that is undone."""
     fits, exceeds = 0, 2 ** 17
     while exceeds - fits > 1:
         count = (fits + exceeds) // 2
-        reply, = redis.pipeline([["EVAL", BUDGET, 1, f"budget{count:06}", f"{count:06}"]])
+        reply, = redis.pipeline([["EVAL", script, 1, f"{prefix}{count:06}", f"{count:06}"]])
         fits, exceeds = (fits, count) if isinstance(reply, ReplyError) else (count, exceeds)
     assert fits > 0 and exceeds < 2 ** 17
 
 
-def data_types(service):
+def data_types(service, write, budgets):
     """The same writes are in the snapshots and in the logs of both shards. Box c lacks the logs."""
     def log():
         return b"".join(path.read_bytes() for path in service.data("a").rglob("*.log"))
@@ -170,20 +213,21 @@ def data_types(service):
     service.start_all()
     redis = service.redis("a")
     for tag in ("snapshot", "image"):
-        write_types(redis, tag)
+        write(redis, tag)
         for _ in range(10):  # enough for a snapshot
             redis("SET", f"{{{tag}}}filler", "x" * 1_000_000)
             redis("DEL", f"{{{tag}}}filler")
     time.sleep(1)
     service.stop("c")
     for tag in ("log", "journal"):
-        write_types(redis, tag)
-    exhaust_budget(redis)
+        write(redis, tag)
+    for prefix, script in budgets.items():
+        exhaust_budget(redis, script, prefix)
     entries = contents(redis)
     service.check("backup", service.file, "kv", "-o", "kv.backup")
     time.sleep(1)
     service.kill(*service.processes)
-    assert all(script.encode() in log() for script in [BUDGET, *SCRIPTS.values()])
+    assert all(script.encode() in log() for script in [*budgets.values(), *SCRIPTS.values()])
     return entries
 
 
@@ -195,6 +239,18 @@ def keys(service):
     service.start_all()
     assert service.call("kv", "put colour blue") == "ok"
     return {"colour": "blue"}
+
+
+def secure(service):
+    """The applied file has TLS, `announce`, `max_version` and an agent of type `exec:`."""
+    shutil.copy(RELEASE / "examples/node.py", service.directory)
+    subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days "
+                   "36500 -subj /CN=store -addext subjectAltName=IP:127.0.0.1 -keyout redis.key "
+                   "-out redis.crt".split(), cwd=service.directory, check=True)
+    service.start_all()
+    redis = secure_redis(service)
+    redis("SET", "colour", "blue")
+    return contents(redis)
 
 
 def recording(service):
@@ -259,6 +315,47 @@ def save_counterexample(language):
         assert result.returncode == 1, result
 
 
+def choice_program(service):
+    """The logs have the first increments, a restore of them, and later increments."""
+    expected = program(service)
+    service.start_all()
+    service.check("restore", service.file, "counters", "counters.backup", "--delete-data")
+    for _ in range(12):
+        service.call("counters", "add e")
+    service.check("backup", service.file, "counters", "-o", "counters.backup")
+    for request in ("rolls a", "rolls e"):
+        expected["counters"][request] = service.call("counters", request)
+    service.kill(*service.processes)
+    return expected
+
+
+def save_lassos(language):
+    """A fair cycle with choices, and a stuck state after a crash."""
+    for bug in ("livelock", "deadlock"):
+        with members(language, bug) as service:
+            result = service.run("explore", service.file, *FAIR_SEARCH, "--save",
+                                 RELEASE / f"{language}-{bug}.schedule")
+            assert result.returncode == 1, result
+
+
+def lasso_recording(service):
+    """A real run, a simulated one, and both kinds of counterexample to a leads-to check."""
+    shutil.copy(RELEASE / "program.py", service.directory)
+    service.environment.update(OVID_RECORD_DIR="run", XDG_RUNTIME_DIR=".")
+    service.start_all()
+    assert service.call("counters", "add a") == "1"
+    service.stop(*service.processes)
+    shutil.rmtree(service.directory / "ovid-data")
+    service.check("sim", service.file, "--seeds", "1", "--seconds", "2", "--faults", "none",
+                  "--record", "sim.ovr")
+    for bug in ("livelock", "deadlock"):
+        service.configure(choice_settings("python", bug))
+        result = service.run("explore", service.file, *FAIR_SEARCH, "--record", bug + ".ovr")
+        assert result.returncode == 1, result
+    return {name: service.check("show", name).splitlines()
+            for name in ("run", "sim.ovr", "livelock.ovr", "deadlock.ovr")}
+
+
 def make(name, write, settings):
     with Service(settings) as service:
         expected = write(service)
@@ -266,7 +363,7 @@ def make(name, write, settings):
         (service.directory / "expected.json").write_text(json.dumps(expected, indent=1))
         with tarfile.open(RELEASE / f"{name}.tar.xz", "w:xz", preset=9) as archive:
             for pattern in ("expected.json", service.file, "ovid-data", "*.backup", "*.keys",
-                            "run", "*.ovr"):
+                            "run", "*.ovr", "redis.*", "node.py"):
                 for path in service.directory.glob(pattern):
                     archive.add(path, path.name, filter=anonymous)
 
@@ -288,7 +385,8 @@ def make_0_2(program_cpp, directory):
 
 
 def make_0_3(program_cpp, directory):
-    make("data-types", data_types, configurations.store_service(shards=2))
+    make("data-types", lambda service: data_types(service, write_types, {"budget": BUDGET}),
+         configurations.store_service(shards=2))
     support.OVID = program_cpp
     make("program-cpp", peer_program, peer_settings("cpp"))
     save_counterexample("cpp")
@@ -298,8 +396,24 @@ def make_0_3(program_cpp, directory):
     make("service-recording", agent_recording, peer_settings("python"))
 
 
+def make_0_4(program_cpp, directory):
+    budgets = {"budget": BUDGET, "rehashing": REHASHING}
+    make("data-types", lambda service: data_types(service, write_level_3, budgets),
+         configurations.store_service(shards=2))
+    make("secure", secure, (RELEASE / "examples/secure.toml").read_text())
+    support.OVID = program_cpp
+    make("program-cpp", choice_program, choice_settings("cpp"))
+    save_lassos("cpp")
+    (RELEASE / "results.txt").write_text("\n".join(sorted(result_fields("cpp"))) + "\n")
+    use_python_package(directory)
+    make("program-python", choice_program, choice_settings("python"))
+    save_lassos("python")
+    make("service-recording", lasso_recording, choice_settings("python"))
+
+
 if __name__ == "__main__":
     isolate()
     (RELEASE / "status.txt").write_text("\n".join(sorted(status_fields())) + "\n")
     with tempfile.TemporaryDirectory() as scratch:
-        {V0_2: make_0_2, V0_3: make_0_3}[RELEASE](os.path.abspath(sys.argv[2]), scratch)
+        makers = {V0_2: make_0_2, V0_3: make_0_3, V0_4: make_0_4}
+        makers[RELEASE](os.path.abspath(sys.argv[2]), scratch)

@@ -2,6 +2,8 @@
 import contextlib
 import json
 import pathlib
+import shutil
+import ssl
 import sys
 import tarfile
 
@@ -11,11 +13,13 @@ import support
 from support import configurations
 from support.service import Service
 
-V0_2, V0_3 = HERE / "4413bac", HERE / "04cb7be6"
+V0_2, V0_3, V0_4 = HERE / "4413bac", HERE / "04cb7be6", HERE / "25aac058"
 CENTURY = 100 * 365 * 86400  # seconds
 # The options with which `ovid explore` finds the bug in the programs of 0.3.0.
 SEARCH = ["--exhaustive", "--network", "unreliable", "--calls", "2", "--timers", "0",
           "--depth", "5"]
+# The same for 0.4.0.
+FAIR_SEARCH = ["--exhaustive", "--calls", "0", "--crashes", "1", "--ordered-timers"]
 
 
 @contextlib.contextmanager
@@ -30,7 +34,8 @@ def unpacked(name, release=V0_2):
 def contents(redis):
     """All keys of a store. A string in database 0 without a deadline is just its value."""
     reads = {"string": ["GET"], "list": ["LRANGE", 0, -1], "set": ["SMEMBERS"], "hash": ["HGETALL"],
-             "zset": ["ZRANGE", 0, -1, "WITHSCORES"], "stream": ["XINFO STREAM", "FULL"]}
+             "zset": ["ZRANGE", 0, -1, "WITHSCORES"],
+             "stream": ["XINFO STREAM", "FULL", "COUNT", 0]}
     entries = {}
     for database in reversed(range(16)):
         redis("SELECT", database)
@@ -63,6 +68,16 @@ def status_fields():
     return {fact for fact in facts if not fact.endswith("NoneType")}
 
 
+def secure_redis(service):
+    """A TLS client of examples/secure.toml of 0.4.0. Both sides use the same certificate."""
+    context = ssl.create_default_context(cafile=service.directory / "redis.crt")
+    context.load_cert_chain(service.directory / "redis.crt", service.directory / "redis.key")
+    redis = service.redis("a")
+    redis.socket = context.wrap_socket(redis.socket, server_hostname="127.0.0.1")
+    redis.replies = redis.socket.makefile("rb")
+    return redis
+
+
 def program_settings(language, **attributes):
     """A service of the agents in program.cpp or program.py of 0.2.0."""
     counters = {"replicas": 3, "shards": 2, "attrs": attributes}
@@ -84,6 +99,46 @@ def peer_settings(language, bug=False):
             "agents": {"counters": {"type": counters, "replicas": 3, "connect": "member"},
                        "member": {"type": member, "instances": 2,
                                   "attrs": {"bug": bug, "period": 0.25, "scales": [2.0]}}}}
+
+
+def choice_settings(language, bug="none"):
+    """The same for 0.4.0."""
+    settings = peer_settings(language)
+    agents = settings["agents"]
+    del agents["counters"]["connect"]
+    agents["counters"]["max_version"] = 2
+    agents["member"]["attrs"] = {"bug": bug}
+    return settings
+
+
+@contextlib.contextmanager
+def members(language, bug):
+    """Yields a stopped service that has only the members of 0.4.0. Their protocol is correct only
+    if they connect at the start and never restart."""
+    settings = choice_settings(language, bug)
+    del settings["agents"]["counters"]
+    with Service(settings) as service:
+        shutil.copy(V0_4 / "program.py", service.directory)
+        service.environment["TMPDIR"] = str(service.directory)  # a failure leaves files there
+        yield service
+
+
+def result_fields(language):
+    """The fields of `ovid sim --json` and `ovid explore --json` with their types."""
+    sim = ["--seeds", "1", "--seconds", "8", "--faults", "none"]
+    facts = set()
+    for bug, command, *options in (
+            ["none", "sim", *sim], ["rival", "sim", *sim, "--record", "run.ovr"],
+            ["none", "explore", *FAIR_SEARCH], ["livelock", "explore", *FAIR_SEARCH],
+            ["none", "explore", "--walks", "2", "--crashes", "1", "--restarts", "0",
+             "--disconnects", "0"],
+            ["livelock", "explore", "--replay", V0_4 / f"{language}-livelock.schedule"]):
+        with members(language, bug) as service:
+            result = json.loads(service.run(command, service.file, *options, "--json").stdout)
+        path = f"{command}.{result['result']}"
+        for prefix, table in ((path, result), (path + ".search", result.get("search", {}))):
+            facts |= {f"json {prefix}.{name} {type(table[name]).__name__}" for name in table}
+    return facts
 
 
 def use_python_package(directory):
