@@ -54,6 +54,12 @@ class InterfaceTest(unittest.TestCase):
     def test_json_fields_keep_their_names_and_types(self):
         self.assert_kept("json", interface.json_fields())
 
+    def test_features_keep_their_names(self):
+        self.assert_kept("feature", ["feature " + name for name in interface.features()])
+
+    def test_maelstrom_keeps_its_files_and_their_keys(self):
+        self.assert_kept("maelstrom", interface.maelstrom_keys())
+
     def test_metrics_keep_their_types_and_labels(self):
         self.assert_kept("metric", list(interface.metrics()) or self.skipTest("no prometheus-cpp"))
 

@@ -3,8 +3,7 @@ foreach name, programs : {
   'fixtures': [ovid], 'service': [ovid], 'service_data': [ovid], 'interface': [ovid, ovid_bench],
 }
   test('compat ' + name, python, args: ['-B', files(name + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: programs, timeout: 300,
-    suite: name == 'interface' ? quick_system : 'system')
+    env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300)
 endforeach
 
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
@@ -14,7 +13,7 @@ if get_option('b_sanitize') == 'none'  # otherwise there is no library
     env: {'OVID': frozen_program.full_path(), 'OVID_BUILD': meson.project_build_root()},
     depends: frozen_program, suite: 'system', timeout: 300)
 
-  foreach release, case : {'4413bac': 'Cpp', '04cb7be6': 'CppPeers'}
+  foreach release, case : {'4413bac': 'Cpp', '04cb7be6': 'CppPeers', '25aac058': 'CppChoices'}
     frozen_service = executable('frozen_' + release, release / 'program.cpp',
       include_directories: '../../include', link_with: libovid,
       override_options: ['optimization=0'])
@@ -27,7 +26,7 @@ endif
 
 if python_package.length() > 0
   test('compat service_program python', package_python,
-    args: ['-B', files('service_program_test.py'), 'Python', 'PythonPeers'],
+    args: ['-B', files('service_program_test.py'), 'Python', 'PythonPeers', 'PythonChoices'],
     env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
     suite: 'system', timeout: 300)
 endif

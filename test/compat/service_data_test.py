@@ -1,13 +1,15 @@
 """What the services of 0.2.0 and later stored opens whole, and their status fields still exist.
 
 A store of level 1 or 2 runs scripts, so only a build with Lua can host it."""
+import json
 import lzma
 import pathlib
 import shutil
 import unittest
 
 from fixtures import frozen
-from services import V0_2, V0_3, contents, status_fields, unpacked
+from interface import features
+from services import V0_2, V0_3, V0_4, contents, secure_redis, status_fields, unpacked
 from support import TIMEOUT, configurations, isolate, require_scripts, wait_until
 from support.resp import ReplyError
 from support.service import Service
@@ -52,11 +54,11 @@ class StoreCase(unittest.TestCase):
             # Reads come from leaders, so each replica's own state is checked through a restore.
             self.check_restores([service.data(box) for box in boxes], entries)
 
-    def check_restores(self, sources, entries):
+    def check_restores(self, sources, entries, *options):
         with Service(configurations.store_service("a")) as service:
             service.start_all()
             for source in sources:
-                service.check("restore", service.file, "kv", source, "--delete-data")
+                service.check("restore", service.file, "kv", source, "--delete-data", *options)
                 self.assert_entries(service, "a", entries)
 
 
@@ -122,6 +124,34 @@ class Level2(StoreCase):
             self.assertEqual(redis("EVALSHA", script, 1, "{log}hash"), "value")
 
 
+class Level3(StoreCase):
+    """The same, with streams, consumer groups, and the libraries and charges of level 3."""
+
+    def setUp(self):
+        require_scripts()
+
+    def test_a_sharded_store_opens_and_its_lagging_replicas_catch_up(self):
+        self.check_directories("data-types", V0_4)
+
+    def test_its_backup_and_an_unopened_directory_restore_and_are_salvaged_whole(self):
+        with unpacked("data-types", V0_4) as (old, entries):
+            for options in ([], ["--salvage"]):
+                self.check_restores([old.directory / "kv.backup", old.data("a")], entries, *options)
+
+    def test_an_applied_file_keeps_its_tls_its_announced_address_and_its_program(self):
+        if features()["tls"] != "yes":
+            self.skipTest("this build has no TLS")
+        with unpacked("secure", V0_4) as (service, entries):
+            service.start_all()
+            self.assertTrue(service.status()["file_applied"])
+            redis = secure_redis(service)
+            self.assertEqual(contents(redis), entries)
+            self.assertEqual(redis("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "kv"),
+                             ["localhost", "6379"])
+            reply = json.loads(service.call("node1", '{"type": "generate"}'))
+            self.assertEqual((reply["type"], reply["id"]), ("generate_ok", "n0-1"))
+
+
 class Streams(StoreCase):
     def test_their_directory_opens_and_their_backup_restores(self):
         self.check_directories("streams", V0_3.with_name("streams-3"))
@@ -183,6 +213,9 @@ class Monitoring(unittest.TestCase):
 
     def test_recordings_of_agents_keep_every_event(self):
         self.check_recordings(V0_3)
+
+    def test_recordings_of_cycles_and_crashes_keep_every_event(self):
+        self.check_recordings(V0_4)
 
     def check_recordings(self, release):
         with unpacked("service-recording", release) as (service, expected):

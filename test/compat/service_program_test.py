@@ -2,6 +2,7 @@
 
 For a class Cpp*, $OVID names the built program.cpp; for Python*, $PYTHONPATH has the package."""
 import importlib
+import json
 import os
 import shutil
 import sys
@@ -10,8 +11,8 @@ import unittest
 
 import interface
 from fixtures import frozen
-from services import (SEARCH, V0_2, V0_3, peer_settings, program_settings, unpacked,
-                      use_python_package)
+from services import (FAIR_SEARCH, SEARCH, V0_2, V0_3, V0_4, members, peer_settings,
+                      program_settings, result_fields, unpacked, use_python_package)
 from support import isolate
 from support.service import Service
 
@@ -138,6 +139,59 @@ class PythonPeers(Peers, PythonCase):
 
     def test_every_kind_of_step_replays(self):
         self.assertEqual(self.program.replay(V0_3 / "steps.schedule", bug=False), "0")
+
+
+class Choices:
+    """The programs of 0.4.0 behave alike in both languages."""
+
+    def result(self, bug, command, *options):
+        with members(self.language, bug) as service:
+            done = service.run(command, service.file, *options, "--json")
+        result = json.loads(done.stdout)
+        self.assertEqual(done.returncode, {"passed": 0, "failed": 1}[result["result"]], done)
+        return result
+
+    def test_its_data_opens_with_the_same_choices(self):
+        with unpacked(f"program-{self.language}", V0_4) as (service, expected):
+            shutil.copy(V0_4 / "program.py", service.directory)
+            check_data(self, service, expected)
+
+    def test_the_simulator_reads_its_agents(self):
+        options = ["--seeds", "1", "--seconds", "8", "--faults", "none"]
+        self.assertEqual(self.result("none", "sim", *options)["result"], "passed")
+        self.assertIn("the second member has asked",
+                      self.result("rival", "sim", *options)["violation"])
+
+    def test_a_search_checks_leads_to(self):
+        correct = self.result("none", "explore", *FAIR_SEARCH)
+        self.assertEqual((correct["result"], correct["search"]["complete"]), ("passed", True))
+        for bug in ("livelock", "deadlock"):
+            self.assertIn("waits leads to rests",
+                          self.result(bug, "explore", *FAIR_SEARCH)["violation"])
+
+    def test_its_cycle_and_its_stuck_state_replay_exactly(self):
+        for bug in ("livelock", "deadlock"):
+            result = self.result(bug, "explore", "--replay",
+                                 V0_4 / f"{self.language}-{bug}.schedule")
+            self.assertIn("waits leads to rests", result["violation"])
+            self.assertEqual((result["skipped"], result["substituted"]), (0, 0))
+
+    def test_results_keep_their_fields_and_their_types(self):
+        self.assertEqual(set(frozen("results.txt")) - result_fields(self.language), set())
+
+
+class CppChoices(Choices, unittest.TestCase):
+    language = "cpp"
+
+
+class PythonChoices(Choices, PythonCase):
+    language, release = "python", V0_4
+
+    def test_it_explores_and_simulates_a_cluster(self):
+        search = self.program.search()
+        self.assertTrue(search.complete, search)
+        self.assertEqual(self.program.replay(search.examples["alone"]), (0, 0))
+        self.assertIn("proceeds", self.program.simulate())
 
 
 if __name__ == "__main__":
