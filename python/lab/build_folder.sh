@@ -20,7 +20,7 @@ print(json.load(open(sys.argv[1]))["directories"][sys.argv[2]])' \
 # is_ours <folder>: whether Meson has set it up at this place for this checkout; if not, sets
 # `source`. Usually a look at the text of the file is enough; otherwise Python reads it.
 is_ours() {
-    at=$(readlink -f -- "$1") text=$(cat "$1/meson-info/meson-info.json")
+    at=$(readlink -f -- "$1") text=$(cat "$1/meson-info/meson-info.json" 2>/dev/null)
     case $text in *\"source\":\ \""$repo"\"*\"build\":\ \""$at"\"*) return 0 ;; esac
     source=$(recorded "$1" source)
     [ "$source" -ef "$repo" ] && source=$(recorded "$1" build) && [ "$source" -ef "$1" ]
@@ -86,6 +86,10 @@ renew() (
     folder=$1 options=$(given "$1")
     shift
     command -v meson >/dev/null || { tell "meson is missing; see packages.txt" && exit 1; }
+    if [ -d "$folder" ] && [ ! -O "$folder" ] && { [ ! -h "$folder" ] || belongs_here "$folder"; }; then
+        tell "$repo/$folder $reason, but belongs to user $(stat -Lc %U "$folder"); run this as that user, or remove it"
+        exit 1
+    fi
     tell "$folder/ $reason; reconfiguring it"
     clear_out "$folder" || { tell "$folder/ cannot be cleared; remove it" && exit 1; }
     set -f
@@ -186,6 +190,24 @@ programs_of() {
         tr ' ' '\n' | sort -u | sed '/^-/d'
 }
 
+# is_writable <folder>: whether this user can build in it, or create it. If not, sets `denied` to the
+# path that cannot be written.
+is_writable() {
+    denied=$repo
+    [ -d "$1" ] || { [ -w "$repo" ]; return; }
+    for denied in "$repo/$1" "$repo/$1/meson-private" "$repo/$1/.ninja_log" "$repo/$1/.ninja_deps"; do
+        [ -w "$denied" ] || [ ! -e "$denied" ] || return 1
+    done
+}
+
+# is_current <folder> [<target>...]: whether the targets are up to date and ovid can be run. Writes
+# nothing. A dry run of ninja prints NINJA_STATUS before each step that it would take.
+is_current() {
+    [ -x "$1/ovid" ] && is_ours "$1" &&
+        steps=$(NINJA_STATUS='<step>' ninja -n -C "$@" 2>/dev/null 3>&- 9>&-) || return 1
+    case $steps in *'<step>'*) return 1 ;; esac
+}
+
 # build_folder <folder> [<option of meson setup>...] [-- <target>...]: sets the folder up if need
 # be, and builds what is not up to date: everything, or the targets. One build of this checkout at a
 # time: the lock is the folder python, so that nothing has to be created.
@@ -198,6 +220,11 @@ build_folder() (
     cd "$repo" && exec 9<"$repo/python" && flock 9 || exit 1
     [ -d "$folder" ] || [ -h "$folder" ] || [ ! -e "$folder" ] ||
         { tell "$repo/$folder is in the way: it is not a directory" && exit 1; }
+    if ! is_writable "$folder"; then
+        [ -z "$options" ] && is_current "$folder" "$@" && exit
+        tell "$folder/ is missing, unreadable or out of date, and you cannot write to $denied; run ./demo as user $(stat -Lc %U "$denied"), or in a clone of your own"
+        exit 1
+    fi
     # shellcheck disable=SC2086 # options have no blanks
     set_up "$folder" $options || exit 1
     ninja -C "$folder" "$@" 3>&- 9>&- && exit

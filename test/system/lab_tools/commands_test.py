@@ -283,7 +283,7 @@ class BuildTest(CheckoutTest):
             (tools / name).symlink_to(shutil.which(name))
         output = self.run_command(self.checkout / "python" / "build", status=1,
                                   env={"PATH": str(tools)})
-        self.assertIn("meson is missing; run ./check", output)
+        self.assertIn("meson is missing; run ./demo", output)
 
     def test_a_foreign_master_can_work_here(self) -> None:
         """As masters of the lab do: build, start each in a group of its own, connect, SIGKILL the
