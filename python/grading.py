@@ -1,17 +1,18 @@
 #!/usr/bin/env python3
 """Run test scripts through master.py and compare their output with the expected output.
 
-Runs the implementation's ./build, if any, then feeds each NAME.input in SCRIPTS to master.py and
+Runs the implementation's ./build, if any, then feeds each script NAME.input to master.py and
 compares the output with NAME.output. Leading and trailing whitespace is ignored, as are a byte
-order mark and CRLF line endings in NAME.output. If SCRIPTS contains exactly one *.json file, the
-scripts start the boxes of that configuration. Prints `NAME correct` or `NAME wrong`; a failure
+order mark and CRLF line endings in NAME.output. If the scripts' directory has exactly one *.json
+file, they start the boxes of that configuration. Prints `NAME correct` or `NAME wrong`; a failure
 includes a diff and the last log lines of the master and of each node.
 
 With --process, each script runs in a fresh copy of the built directory; ./stopall is never run.
-Scripts listed in SCRIPTS/extras.txt go beyond the lab's requirements: they are counted separately
-and do not affect the exit status.
+Scripts listed in an extras.txt beside them go beyond the lab's requirements: they are counted
+separately and do not affect the exit status.
 
-example: grading.py --lab paxos --process ~/my-paxos --lab-timing
+examples: grading.py test/lab0/message.input
+          grading.py --lab paxos --process ~/my-paxos --lab-timing
 
 exit status: 0 all required scripts passed, 1 a script or the build failed, 2 usage error
 """
@@ -32,7 +33,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 
 from lab import (arguments, boxes, checkout, child, labs, namespace, picture, submission, text,
                  tool, verdict)
-from lab.script import Refused, parse
+from lab.script import Refused, is_command, parse
 from lab.side_by_side import SideBySide, one_by_one
 
 TIMEOUT_SECONDS = 120.0
@@ -157,7 +158,7 @@ def evidence(words: pathlib.Path, logs: pathlib.Path) -> List[str]:
 def ports_of(script: bytes, options: argparse.Namespace) -> Set[checkout.Address]:
     """The ports that the nodes of the script use; raises Unreadable."""
     ports = set()
-    for line in filter(bytes.strip, text.lines_of(script)):
+    for line in filter(is_command, text.lines_of(script)):
         try:
             command = parse(line, options.boxes, options.lab.language)
         except Refused:
@@ -186,6 +187,14 @@ def read_extras(directory: pathlib.Path) -> Dict[str, str]:
     return {name.strip(): reason.strip() for name, _, reason in rows}
 
 
+def extras_among(scripts: List[pathlib.Path]) -> Dict[str, str]:
+    """Results go by name, so a name is an extra only if every script with that name is one."""
+    listed = {folder: read_extras(folder) for folder in {script.parent for script in scripts}}
+    required = {script.stem for script in scripts if script.stem not in listed[script.parent]}
+    return {script.stem: listed[script.parent][script.stem] for script in scripts
+            if script.stem not in required}
+
+
 def build(process_dir: pathlib.Path) -> bool:
     """Run ./build if there is one; its output is printed only if it fails."""
     if not os.access(process_dir / "build", os.X_OK) or (process_dir / "build").is_dir():
@@ -199,9 +208,10 @@ def build(process_dir: pathlib.Path) -> bool:
         tool.show(f"grading: {process_dir}/build cannot be run: {tool.reason(error)}")
         return False
     if result.returncode != 0:
-        for line in result.stdout.splitlines():
-            tool.show(tool.printable(line.decode("utf-8", "backslashreplace")))
-        tool.show(f"grading: {process_dir}/build failed with status {result.returncode}")
+        lines = [line.decode("utf-8", "backslashreplace") for line in result.stdout.splitlines()]
+        failure = f"grading: {process_dir}/build failed with status {result.returncode}"
+        for line in [f"{failure}: {lines[0]}"] if len(lines) == 1 else [*lines, failure]:
+            tool.show(tool.printable(line))
     return result.returncode == 0
 
 
@@ -248,9 +258,9 @@ class Progress:
 
 
 def add_arguments(parser: arguments.Parser) -> None:
-    parser.add_argument("dir", metavar="SCRIPTS", nargs="?", type=pathlib.Path,
-                        help="script directory (default: the lab's scripts in "
-                             f"{checkout.REPOSITORY / 'test'})")
+    parser.add_argument("paths", metavar="SCRIPTS", nargs="*", type=pathlib.Path,
+                        help="NAME.input files, or directories of them (default: the lab's "
+                             f"scripts in {checkout.REPOSITORY / 'test'})")
     labs.add_arguments(parser)
     boxes.add_arguments(parser)
     parser.add_argument("--lab-timing", action="store_true",
@@ -274,26 +284,44 @@ def add_arguments(parser: arguments.Parser) -> None:
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
 
 
+def scripts_at(parser: arguments.Parser, path: pathlib.Path) -> List[pathlib.Path]:
+    """NAME.output stands for its script, so that a shell pattern such as crash* works."""
+    if path.is_dir():
+        return sorted(path.glob("*.input"))
+    if path.suffix not in (".input", ".output"):
+        parser.error(f"{path} is not named NAME.input" if path.exists()
+                     else f"no such directory: {path}")
+    script = path.with_suffix(".input")
+    if not script.exists():
+        parser.error(f"no such file: {script}")
+    return [script]
+
+
+def config_beside(parser: arguments.Parser, scripts: List[pathlib.Path]) -> Optional[pathlib.Path]:
+    """The only *.json file in the directory of the scripts, if there is one."""
+    found = [list(folder.glob("*.json")) for folder in {script.parent for script in scripts}]
+    configs = {files[0].resolve() if len(files) == 1 else None for files in found}
+    if len(configs) > 1:
+        parser.error("the scripts need different configurations; grade each directory separately")
+    return found[0][0] if configs.pop() else None
+
+
 def parse_arguments() -> argparse.Namespace:
     parser = arguments.Parser("grading.py", __doc__)
     add_arguments(parser)
-    options = parser.parse_args()
-    if options.dir is None:
-        options.dir = labs.LABS[options.lab].scripts
-    if not options.dir.is_dir():
-        parser.error(f"no such directory: {options.dir}")
-    beside = list(options.dir.glob("*.json"))
-    if options.config is None and len(beside) == 1:
-        options.config = beside[0]
+    options = parser.parse_intermixed_args()
+    paths = options.paths or [labs.LABS[options.lab or "chatroom"].scripts]
+    options.scripts = list(dict.fromkeys(
+        script for path in paths for script in scripts_at(parser, path)
+        if fnmatch.fnmatchcase(script.stem, options.only)))
+    if not options.scripts:
+        parser.error(f"no {options.only}.input in {', '.join(map(str, paths))}")
+    options.config = options.config or config_beside(parser, options.scripts)
     options.strict |= options.process is None
-    labs.settle(parser, options)
+    labs.settle(parser, options, options.scripts)
     boxes.settle(parser, options)
     # Ovid's own nodes write only to OVID_DATA_DIR, which is new for each script.
     options.in_place |= options.process in (options.lab.folder, boxes.PROCESS_DIR)
-    options.scripts = sorted(path for path in options.dir.glob("*.input")
-                             if fnmatch.fnmatchcase(path.stem, options.only))
-    if not options.scripts:
-        parser.error(f"no {options.only}.input in {options.dir}")
     processors = len(os.sched_getaffinity(0))
     # Masters of the later labs mostly sleep, for seconds.
     if (options.lab_timing and options.lab is labs.LABS["chatroom"]
@@ -326,7 +354,7 @@ def grade_all(options: argparse.Namespace) -> int:
     if not build(options.process) or not has_interpreter(options.process / "process"):
         return 1
     progress = Progress(len(options.scripts) * options.repeat,
-                        {} if options.strict else read_extras(options.dir))
+                        {} if options.strict else extras_among(options.scripts))
     with contextlib.closing(verdicts(options, progress)) as found:
         for name, wrong in found:
             progress.end(name, wrong)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Run a script from standard input: start chatroom nodes, send commands and print the replies.
+"""Run a script: start chatroom nodes, send commands and print the replies.
 For the commands of --lab threephase and --lab paxos, see docs/labs/grading.md.
 
   <id> start <n> <port>    run ./process <id> <n> <port>; port 10000..65535, n 1..1000
@@ -16,8 +16,8 @@ With --config FILE, the nodes are the boxes of that configuration and <id> is a 
   127.0.0.1:5000 start <port>     run ./process FILE 127.0.0.1:5000 <port>
   127.0.0.1:5000 alive            lists names: `alive 127.0.0.1:5000,127.0.0.1:5001`
 
-A script is UTF-8, or UTF-16 with a byte order mark, with LF or CRLF line endings. Blank lines are
-ignored. An invalid command is not sent; it prints one of:
+A script is UTF-8, or UTF-16 with a byte order mark, with LF or CRLF line endings. Blank lines and
+lines that begin with # are ignored. An invalid command is not sent; it prints one of:
   Invalid port: <port>     the port is not in 10000..65535, or is in use
   Invalid pid: <id>        the node is unknown, not running, or in the wrong state: start or resume
                            of a running node; get, alive, count or pause of a paused one
@@ -28,16 +28,17 @@ After crash and pause, it waits up to 1 s for them to detect the failure. Timeou
 node exits are reported on standard error, and the script continues. With --lab-timing it sleeps
 instead, 3 s after start and 1 s after crash, pause and resume, and fails after 120 s.
 
-example: master.py < test/lab0/message.input
+example: master.py test/lab0/message.input
 
 exit status: 0 success, 1 failure, 2 usage error, 128 + signal number after SIGINT, SIGTERM or
 SIGHUP (all nodes are killed first; a signal ignored at startup stays ignored)
 """
 import argparse
 import contextlib
+import os
 import pathlib
 import sys
-from typing import Container, Iterator, Optional
+from typing import Iterator, Optional
 
 # python3 -I and PYTHONSAFEPATH leave the directory of the script out of the module search path.
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
@@ -46,7 +47,7 @@ from lab import arguments, boxes, checkout, child, labs, tool
 from lab.actions import Actions
 from lab.grid import ANSWER_SECONDS, Grid
 from lab.loop import Loop, OutOfTime, OutputClosed, Stopped
-from lab.script import Language, Refused, parse
+from lab.script import Refused, is_command, parse
 from lab.text import Lines, Unreadable
 
 LAB_SECONDS_MAX = 120.0
@@ -76,28 +77,24 @@ class Report:
             self.say(f"{text} {start}{more}")
 
 
-def script_lines(loop: Loop) -> Iterator[bytes]:
+def script_lines(loop: Loop, script: Optional[pathlib.Path]) -> Iterator[bytes]:
     """The lines of standard input without their ends; waits for each while serving the nodes."""
     lines = Lines()
     while True:
         try:
             data = loop.read_when_ready(0)
         except OSError as error:
-            raise OSError(error.errno, error.strerror, "standard input") from None
+            raise OSError(error.errno, error.strerror, script or "standard input") from None
         if not data:
             break
         yield from lines.feed(data)
     yield from lines.end()
 
 
-def run_script(actions: Actions, language: Language, loop: Loop, report: Report,
-               names: Optional[Container[str]]) -> None:
-    """The nodes are boxes with these names, or numbered if there are no names."""
-    for line in script_lines(loop):
-        if not line.strip():
-            continue
+def run_script(actions: Actions, options: argparse.Namespace, loop: Loop, report: Report) -> None:
+    for line in filter(is_command, script_lines(loop, options.script)):
         try:
-            command = parse(line, names, language)
+            command = parse(line, options.boxes, options.lab.language)
             if command.verb == b"exit":
                 break
             report.debug_line("script:", line)
@@ -107,15 +104,35 @@ def run_script(actions: Actions, language: Language, loop: Loop, report: Report,
                 actions.carry_out(command)
         except Refused as refusal:
             report.show(refusal.message + b"\n")
+            if "\N{NO-BREAK SPACE}".encode() in refusal.message:
+                report.say("that line has a no-break space (U+00A0); use ordinary spaces")
         loop.check()
     actions.finish()
 
 
+def open_script(parser: arguments.Parser, options: argparse.Namespace) -> None:
+    """Tells FILE from the word `debug`, in either order, and makes the file standard input."""
+    words = [word for word in (options.script, options.debug) if word is not None]
+    files = [word for word in words if word != "debug"]
+    if len(files) > 1:
+        parser.error(f"expected one script, not {' and '.join(files)}; grading.py runs several")
+    options.debug = "debug" in words
+    options.script = pathlib.Path(files[0]) if files and files != ["-"] else None
+    if options.script:
+        try:
+            with options.script.open("rb") as file:
+                os.dup2(file.fileno(), 0)
+        except OSError as error:
+            parser.error(tool.reason(error))
+
+
 def parse_arguments() -> argparse.Namespace:
     parser = arguments.Parser("master.py", __doc__)
-    parser.add_argument("debug", nargs="?", choices=["debug"],
-                        help="trace requests, replies, waits and node logs on standard error; "
-                             "unchanged replies to polling are omitted")
+    parser.add_argument("script", metavar="FILE", nargs="?",
+                        help="the script (default: standard input)")
+    parser.add_argument("debug", nargs="?",
+                        help="this word traces requests, replies, waits and node logs on standard "
+                             "error; unchanged replies to polling are omitted")
     parser.add_argument("--lab-timing", action="store_true",
                         help="use the fixed delays and the 120 s limit of the course's master")
     labs.add_arguments(parser)
@@ -127,8 +144,9 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--log-dir", metavar="DIR", type=pathlib.Path,
                         help="append the output of each node to DIR/node-<id>.log")
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
-    options = parser.parse_args()
-    labs.settle(parser, options)
+    options = parser.parse_intermixed_args()
+    open_script(parser, options)
+    labs.settle(parser, options, [options.script] if options.script else [])
     boxes.settle(parser, options)
     if options.log_dir:
         try:
@@ -142,7 +160,7 @@ def run(options: argparse.Namespace, grid: Grid, loop: Loop, report: Report) -> 
     actions = options.lab.actions(grid, loop, report, options.lab.pace_of(options.dialect),
                                   options.lab_timing)
     try:
-        run_script(actions, options.lab.language, loop, report, options.boxes)
+        run_script(actions, options, loop, report)
     except Stopped as stopped:
         return 128 + stopped.signum
     except OutOfTime:
@@ -162,6 +180,10 @@ def run(options: argparse.Namespace, grid: Grid, loop: Loop, report: Report) -> 
 
 def main() -> int:
     options = parse_arguments()
+    missing = checkout.missing_build(options.process)
+    if missing:
+        tool.say("master", missing)
+        return 1
     child.adopt_orphans()
     child.want_descriptors()
     loop = Loop(LAB_SECONDS_MAX if options.lab_timing else None)

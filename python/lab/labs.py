@@ -3,7 +3,7 @@ import argparse
 import dataclasses
 import os
 import pathlib
-from typing import Callable, Mapping, Type, Union
+from typing import Callable, Mapping, Sequence, Type, Union
 
 from . import arguments, chat_sets, verdict
 from .actions import Chatroom
@@ -63,18 +63,30 @@ LABS = {
 
 
 def add_arguments(parser: arguments.Parser) -> None:
-    parser.add_argument("--lab", choices=list(LABS), default="chatroom",
-                        help="the lab that the scripts are written for (default: %(default)s)")
+    parser.add_argument("--lab", choices=list(LABS),
+                        help="the lab that the scripts are written for (default: threephase for "
+                             "scripts in test/lab1, paxos for test/lab2, otherwise chatroom)")
     parser.add_argument("--dialect", choices=DIALECTS, default="",
                         help="use the reply framing and delays of that year's master: lines until "
                              f"2017, then <length>-<text> (default: {_DIALECT})")
 
 
-def settle(parser: arguments.Parser, options: argparse.Namespace) -> None:
+def _lab_of(script: pathlib.Path) -> str:
+    folder = os.path.realpath(script.parent)
+    return next((name for name, lab in LABS.items() if str(lab.scripts) == folder), "chatroom")
+
+
+def settle(parser: arguments.Parser, options: argparse.Namespace,
+           scripts: Sequence[pathlib.Path]) -> None:
     """Replaces the name of the lab, and sets the folder of ./process if none was given.
 
     All children learn the dialect from the environment.
     """
+    if options.lab is None:
+        names = sorted(set(map(_lab_of, scripts))) or ["chatroom"]
+        if len(names) > 1:
+            parser.error(f"the scripts belong to different labs: {', '.join(names)}")
+        options.lab = names[0]
     options.lab_options = ["--lab", options.lab, *(["--dialect", options.dialect]
                                                    if options.dialect else [])]
     if options.config and options.lab != "chatroom":

@@ -19,12 +19,11 @@ def draw(recordings: pathlib.Path, page: pathlib.Path) -> str:
     """Draw them all on one page; returns why that is impossible, or nothing."""
     if not recordings.is_dir():
         return "the nodes wrote no recordings"
-    ovid = checkout.REPOSITORY / "build" / "ovid"
     try:
         page.parent.mkdir(parents=True, exist_ok=True)
-        done = subprocess.run([ovid, "draw", recordings, "-o", page], stdin=subprocess.DEVNULL,
-                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                              timeout=_SECONDS_MAX, check=False)
+        done = subprocess.run([checkout.OVID, "draw", recordings, "-o", page],
+                              stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                              stderr=subprocess.PIPE, timeout=_SECONDS_MAX, check=False)
     except (OSError, subprocess.TimeoutExpired) as error:
         return str(error)
     words = done.stderr.decode("utf-8", "replace").strip()

@@ -115,6 +115,12 @@ class Command:
     sleep_ms: int = 0
 
 
+def is_command(line: bytes) -> bool:
+    """Blank lines and comments are not commands. Only a whole line is a comment, because a message
+    may contain #."""
+    return line.lstrip()[:1] not in (b"", b"#")
+
+
 def parse(line: bytes, boxes: Optional[Container[str]] = None,
           language: Language = CHATROOM) -> Command:
     """The command of a line that has no line end and is not blank; raises Refused.

@@ -12,7 +12,6 @@ from lab import checkout, child
 FILE = "store.toml"
 BOXES = ("a", "b", "c")
 AGENT = ("[agents.kv]", 'type = "kvs"', "replicas = 3")
-_OVID = checkout.REPOSITORY / "build" / "ovid"
 _SECONDS_MAX = 60.0
 
 
@@ -36,9 +35,9 @@ class Store:
     def start(self, box: str) -> None:
         with (self._directory / f"{box}.log").open("wb") as log:
             self._boxes[box] = subprocess.Popen(
-                [_OVID, "run", FILE, box, "--no-feed"], cwd=self._directory, env=self._environment,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
-                preexec_fn=child.dies_with_parent(signal.SIGKILL))
+                [checkout.OVID, "run", FILE, box, "--no-feed"], cwd=self._directory,
+                env=self._environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                start_new_session=True, preexec_fn=child.dies_with_parent(signal.SIGKILL))
 
     def kill(self, box: str) -> int:
         """Returns the id of the killed process."""
@@ -76,9 +75,10 @@ class Store:
 
     def _run(self, *arguments: str) -> str:
         try:
-            done = subprocess.run([_OVID, *arguments], cwd=self._directory, env=self._environment,
-                                  stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8",
-                                  errors="replace", timeout=_SECONDS_MAX, check=False)
+            done = subprocess.run([checkout.OVID, *arguments], cwd=self._directory,
+                                  env=self._environment, stdin=subprocess.DEVNULL,
+                                  capture_output=True, encoding="utf-8", errors="replace",
+                                  timeout=_SECONDS_MAX, check=False)
         except subprocess.TimeoutExpired:
             raise Failed(f"`ovid {arguments[0]}` timed out") from None
         if not done.stdout:

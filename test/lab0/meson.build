@@ -4,4 +4,4 @@ configure_file(input: 'process.in', output: 'process', configuration: {'ovid': o
 test('grading', python,
   args: ['-B', meson.project_source_root() / 'python' / 'grading.py',
     '--process', meson.current_build_dir(), '--strict', '--jobs', '4'],
-  depends: ovid, suite: ['system', 'quick'], timeout: 600)
+  depends: ovid, suite: ['system', 'quick', 'lab'], timeout: 600)

@@ -1,5 +1,5 @@
 # The Python tools, with fake nodes and with the real one.
-foreach part : ['alerts', 'arguments', 'boxes', 'commands', 'demo', 'environment',
+foreach part : ['alerts', 'arguments', 'boxes', 'commands', 'demo', 'entry', 'environment',
     'foreign_master', 'grading', 'labs', 'later_labs', 'later_masters', 'master', 'master_end',
     'ownership', 'pictures', 'script', 'stopall', 'submission', 'text', 'verdict']
   test('python ' + part.replace('_', ' '), python, args: ['-B', files(part + '_test.py')],
