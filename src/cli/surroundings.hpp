@@ -28,8 +28,9 @@ struct Surroundings {
   /// Ports of that range that the kernel does not give (ip_local_reserved_ports).
   std::vector<PortRange> reserved;
   Environment variable = [](const char*) { return std::string(); };
-  AgentKinds kinds{};            ///< for configurations
-  std::string program = "ovid";  ///< as people call it, for commands that they can repeat
+  AgentKinds kinds{};               ///< for configurations
+  std::string program = "ovid";     ///< as people call it, for commands that they can repeat
+  std::string invocation = "ovid";  ///< the shell word that starts the program, perhaps a path
 };
 
 /// The range of those ports that are ephemeral.

@@ -4,6 +4,7 @@ os_files = files(
   'files.cpp',
   'growing_memory.cpp',
   'host_address.cpp',
+  'invocation.cpp',
   'local_addresses.cpp',
   'processes.cpp',
   'program_hash.cpp',

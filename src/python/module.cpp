@@ -28,6 +28,8 @@ int run_program(std::vector<std::string> arguments, const py::object& runtime) {
   if (started.test_and_set()) throw std::runtime_error("a process runs one ovid command");
   static char name[] = "ovid";
   program_invocation_short_name = name;
+  static auto path = py::module_::import("ovid._launch").attr("program")().cast<std::string>();
+  program_invocation_name = path.data();
   prctl(PR_SET_NAME, name);
   std::vector<char*> argv{name};
   for (std::string& argument : arguments) argv.push_back(argument.data());

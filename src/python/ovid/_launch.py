@@ -6,10 +6,13 @@ import marshal
 import operator
 import os
 import pickle
+import shutil
 import sys
+import sysconfig
 import traceback
 import types
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 from ._world import Invariant, Workload
@@ -38,6 +41,31 @@ def module_of(cls: type) -> str:
         raise TypeError(f"other processes must import class {cls.__name__}; define it in a file "
                         "NAME.py, where NAME has no dot and is not that of a library module")
     return name
+
+
+def _native_program() -> Path | None:
+    """Returns the program that hands over to this package; pip's installations have none."""
+    packages = Path(__file__).resolve().parents[1]
+    if packages.match("src/python"):
+        return packages.parents[1] / "ovid"
+    return packages.parents[2] / "bin/ovid" if packages.match("lib/ovid/python") else None
+
+
+def search_path() -> bytes:
+    """Returns the PYTHONPATH that this package needs, or nothing if pip has installed it."""
+    return bytes(Path(__file__).resolve().parents[1]) if _native_program() else b""
+
+
+def program() -> bytes:
+    """Returns the shortest path of the `ovid` command that runs this package."""
+    schemes = (sysconfig.get_default_scheme(), sysconfig.get_preferred_scheme("user"))
+    scripts = [Path(sysconfig.get_path("scripts", each), "ovid") for each in schemes]
+    path = next((each for each in (_native_program(), *scripts) if each and each.exists()), None)
+    if path is None or Path(shutil.which("ovid") or "").resolve() == path.resolve():
+        return b"ovid"
+    if path.parent.parent.is_relative_to(Path.cwd()):
+        return bytes(path.relative_to(Path.cwd()))
+    return bytes(path)
 
 
 def environment() -> dict[str, str]:

@@ -14,7 +14,7 @@ from typing import Any
 from . import _coverage
 from ._checks import unused_checks
 from ._cluster import Cluster, file_in
-from ._launch import COMMAND, TEST_VARIABLE, TestCode, environment
+from ._launch import COMMAND, TEST_VARIABLE, TestCode, environment, program
 from ._world import Check, T, Workload, invariant
 
 _NO_REPLIES = """no call was answered in any run, so the simulation may have tested nothing
@@ -156,17 +156,22 @@ def _run(arguments: list[str], variables: dict[str, str],
         return status, output.read(), errors
 
 
+def _with_line(report: str, label: str, line: str) -> str:
+    return re.sub(rf"(?m)(?<=^  ){label}: .*", lambda _: line, report)
+
+
 def _failure(result: dict[str, Any], test_file: str) -> SimulationFailure:
     failure, report = SimulationFailure(), result["report"]
     failure.seed = result.get("seed", 0)
     if replay := result.get("replay"):
-        failure.replay = f"{TEST_VARIABLE}={shlex.quote(test_file)} {replay}"
-        report = report.replace(replay, failure.replay)
+        arguments = replay.partition(" ")[2]
+        failure.replay = (f"{TEST_VARIABLE}={shlex.quote(test_file)} "
+                          f"{shlex.quote(os.fsdecode(program()))} {arguments}")
+        report = _with_line(report, "replay", f"replay: {failure.replay}")
     if recording := result.get("recording"):
         diagram = Path(recording).with_suffix(".html")
         if _run(["draw", recording, "-o", str(diagram)], {})[0] == 0:
             failure.diagram = diagram
-            report = report.replace(f"picture: ovid draw {recording} -o run.html",
-                                    f"diagram: {diagram}")
+            report = _with_line(report, "picture", f"diagram: {diagram}")
     failure.args = (report.strip(),)
     return failure

@@ -11,6 +11,7 @@
 #include "config/service/toml.hpp"
 #include "core/base/text_hash.hpp"
 #include "drivers/net/resolver.hpp"
+#include "os/invocation.hpp"
 #include "server/security/certificate.hpp"
 
 namespace ovid::app {
@@ -79,7 +80,7 @@ std::vector<std::string> security_objections(const config::Configuration& servic
   std::vector<std::string> objections;
   const auto object = [&](const std::string& problem, bool may_opt_out) {
     objections.push_back(
-        fmt::format("{}; run `ovid keys {}`{}", problem, file,
+        fmt::format("{}; run `{} keys {}`{}", problem, own_program(), shell_word(file),
                     may_opt_out ? ", or set security = \"none\" on a trusted network" : ""));
   };
   const bool keyed = uses_keys(service);

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "os/invocation.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
 
@@ -48,10 +49,10 @@ NodeOptions with_node_keys(NodeOptions options) {
   const bool exposed = !net::is_loopback_host(listener.host);
   if (const config::Configuration& grid = options.box.grid; grid.is_service()) {
     if (exposed && !uses_keys(grid) && grid.security != "none")
-      throw base::CannotStart(
-          fmt::format("box {} has no key, so it cannot listen on {}; run `ovid keys {}`, "
-                      "or set security = \"none\" on a trusted network",
-                      options.box.name(), listener.host, options.box.file));
+      throw base::CannotStart(fmt::format(
+          "box {} has no key, so it cannot listen on {}; run `{} keys {}`, "
+          "or set security = \"none\" on a trusted network",
+          options.box.name(), listener.host, own_program(), shell_word(options.box.file)));
     mesh.key = box_key(grid, options.box.name(), {options.box.file, options.box.key});
     return options;
   }

@@ -160,7 +160,7 @@ class Apply(ServiceCase):
             wait_until(lambda: "box d" in (service.status()["change"] or ""), "the change")
             service.wipe("a", "b")
             service.start("a", "b")
-            self.assert_exits(service, "apply", 1, "`ovid apply --abort` rebuilds it")
+            self.assert_exits(service, "apply", 1, f"apply --abort {service.file}` rebuilds it")
             self.assert_fails(service, "rebuilding it needs box d", "apply", "--yes")
             service.start("d")
             wait_until(lambda: not any(each.startswith("box ")

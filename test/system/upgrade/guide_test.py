@@ -126,7 +126,8 @@ class Upgrade(ServiceCase):
         return output
 
     def finalize(self):
-        self.assertIn("`ovid upgrade`", self.service.check("status", self.service.file))
+        self.assertIn(f" upgrade {self.service.file}`",
+                      self.service.check("status", self.service.file))
         self.assertRegex(self.follow("Finalizing", "new"), r"no way back(.|\n)*is at level 4")
         self.assertEqual(self.service.levels(), (4, [4, 4, 4]))
         self.assertEqual(self.service.redis("beta")("PREPEND", "word", "b"), len("bending"))

@@ -17,6 +17,7 @@
 #include "core/base/shown.hpp"
 #include "drivers/net/resolver.hpp"
 #include "os/files.hpp"
+#include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
@@ -86,9 +87,9 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
   deployment.exporter = exporter_of(service, location);
   if (!deployment.exporter)
     warnings.insert(fmt::format(
-        "there is no metrics exporter, because it needs an observer's secret key; run `ovid keys "
+        "there is no metrics exporter, because it needs an observer's secret key; run `{} keys "
         "{} --observer NAME`",
-        options.file));
+        own_program(), shell_word(options.file)));
   return deployment;
 }
 
@@ -161,11 +162,11 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
   for (const auto& [id, agent] : service.agents)
     if (agent.type.starts_with("python:"))
       warnings.insert(fmt::format(
-          "agent {} needs the `ovid` of the Python wheel, and its module next to the deployed "
-          "service file{}",
+          "agent {} needs an `ovid` with the feature `python`, and its module next to the "
+          "deployed service file{}",
           agent.name,
           kubernetes ? ""
-                     : "; install the wheel outside /home and /root, which the unit cannot see "
+                     : "; install a wheel outside /home and /root, which the unit cannot see "
                        "(ProtectHome)"));
     else if (agent.type.starts_with("exec:"))
       warnings.insert(
@@ -184,8 +185,8 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
     else if (!gateway.keys.empty() && gateway.server_key.empty() && gateway.listen.size() > 1)
       warnings.insert(fmt::format(
           "gateway {0} has a different server key at each box, so clients of its Service cannot "
-          "fail over; run `ovid keys {1} --gateway {0} --server-key`",
-          gateway.name, options.file));
+          "fail over; run `{2} keys {1} --gateway {0} --server-key`",
+          gateway.name, shell_word(options.file), own_program()));
   return warnings;
 }
 

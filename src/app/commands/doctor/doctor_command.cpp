@@ -17,6 +17,7 @@
 #include "compat/json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
 #include "server/security/node_keys.hpp"
@@ -125,7 +126,7 @@ std::string nobody_runs(const GridPlan& wanted) {
   return fmt::format(
       "no running node{} was found on this machine; specify the grid with {} doctor --nodes N or "
       "--config FILE",
-      which, program_invocation_name);
+      which, own_program());
 }
 
 GridPlan plan_of(const RawDoctor& raw, const config::Configuration& grid) {

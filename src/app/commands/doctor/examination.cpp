@@ -23,6 +23,7 @@
 #include "core/wire/envelope.hpp"
 #include "drivers/net/question.hpp"
 #include "os/host_address.hpp"
+#include "os/invocation.hpp"
 #include "os/tcp_table.hpp"
 
 namespace ovid::app {
@@ -238,7 +239,7 @@ Examination examine(const GridPlan& plan, const Surroundings& surroundings) {
   Examination all;
   all.plan = plan;
   all.surroundings = surroundings;
-  all.ovid = program_invocation_name;
+  all.ovid = own_program();
   Sockets sockets;
   look_at_ports(all, sockets);
   ask_whom_they_see(all.ports);

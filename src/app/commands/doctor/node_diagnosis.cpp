@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "os/invocation.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -79,7 +81,7 @@ class NodeDoctor {
   std::string start_command(const std::string& rest, bool chat = false) const {
     const GridPlan& plan = all_.plan;
     if (!plan.file.empty())
-      return fmt::format("{} run {} {}", all_.ovid, plan.file,
+      return fmt::format("{} run {} {}", all_.ovid, shell_word(plan.file),
                          plan.boxes[static_cast<std::size_t>(id_)]);
     const net::MeshConfig& mesh = plan.mesh;
     const net::MeshConfig usual;

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "core/wire/envelope.hpp"
+#include "os/invocation.hpp"
 #include "server/security/credentials.hpp"
 
 namespace ovid::app {
@@ -86,9 +87,9 @@ std::optional<Finding> diagnose_remote(const RemoteGrid& plan, const RemoteBox& 
   if (found.fingerprint != plan.fingerprint)
     return finding(
         "other_file", "it runs another file, with different boxes, agents, gateways or keys",
-        fmt::format("compare them with `ovid apply {} --dry-run`; if this file is already applied "
+        fmt::format("compare them with `{} apply {} --dry-run`; if this file is already applied "
                     "or the grid is not founded yet, copy it to the box's host and restart the box",
-                    plan.file));
+                    own_program(), shell_word(plan.file)));
   if (!found.release.empty() && found.release != OVID_VERSION)
     return finding("versions_differ",
                    fmt::format("it runs version {}, not {}", found.release, OVID_VERSION), "",

@@ -15,6 +15,7 @@
 #include "app/commands/explore/explore_serve.hpp"
 #include "app/commands/explore/findings.hpp"
 #include "app/commands/explore/interruption.hpp"
+#include "app/commands/sim/seed_runs.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/codec.hpp"
 #include "core/base/counted.hpp"
@@ -261,6 +262,19 @@ int refuse_exploration(const std::string& why) {
   return 2;
 }
 
+/// Turns --seeds into --seed and --walks. Returns the usage error, if any.
+std::optional<std::string> choose_walks(ExploreOptions& options) {
+  if (options.seeds.empty()) return std::nullopt;
+  SeedRange range;
+  if (auto wrong = choose_seed_range({}, options.seeds, range)) return wrong;
+  if (range.last - range.first >= std::numeric_limits<int>::max())
+    return fmt::format("--seeds has more than {} seeds", std::numeric_limits<int>::max());
+  options.seed = std::to_string(range.first);
+  options.walks = static_cast<int>(range.last - range.first) + 1;
+  if (Workers::assignment().empty() && !options.json) print_error(single_seed_note(options.seeds));
+  return std::nullopt;
+}
+
 }  // namespace
 
 void declare_explore(CLI::App& explore, ExploreOptions& options) {
@@ -297,6 +311,11 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
   add_integer(explore, "--walks", options.walks, 0, kMax, "stop after this many random walks")
       .shown_default("any");
   add_text(explore, "--seed", "NUMBER", options.seed, "seed of the search and of the first walk");
+  add_text(explore, "--seeds", "FIRST..LAST", options.seeds,
+           "after the search, run one random walk for each of these seeds")
+      .excludes("--seed")
+      .excludes("--walks")
+      .excludes("--exhaustive");
   add_integer(explore, "--jobs", options.jobs, 1, 256, "number of parallel walks");
   add_text(explore, "--replay", "FILE", options.replay,
            "run a schedule that --save wrote, and print its trace; for a recording (*.ovr), use "
@@ -314,7 +333,8 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
       .shown_default("any free one");
 }
 
-int run_explore(const ExploreOptions& options) {
+int run_explore(ExploreOptions options) {
+  if (const auto wrong = choose_walks(options)) return refuse_exploration(*wrong);
   const auto seed =
       base::read_integer<std::uint64_t>(options.seed, 0, std::numeric_limits<std::uint64_t>::max());
   if (!seed) return refuse_exploration("--seed " + options.seed + " is not a number of 64 bits");

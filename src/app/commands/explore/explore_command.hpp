@@ -29,6 +29,7 @@ struct ExploreOptions {
   int memory_mib = -1;
   int walks = -1;
   std::string seed = "1";
+  std::string seeds{};
   int jobs = default_jobs();
   std::string replay{};
   std::string save{};
@@ -42,6 +43,6 @@ struct ExploreOptions {
 void declare_explore(CLI::App& explore, ExploreOptions& options);
 
 /// Exit status: 0 if all checks held, 1 if one failed, 2 for invalid files, 130 after SIGINT.
-int run_explore(const ExploreOptions& options);
+int run_explore(ExploreOptions options);
 
 }  // namespace ovid::app

@@ -13,7 +13,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/commands/sim/sim_setting.hpp"
+#include "app/commands/sim/sim_recording.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
@@ -23,6 +23,7 @@
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "os/files.hpp"
+#include "os/invocation.hpp"
 #include "ovid/agent/liveness.hpp"
 
 namespace ovid::app {
@@ -77,11 +78,11 @@ std::vector<observe::AgentEvent> without_initial_fields(std::vector<observe::Age
 }
 
 std::string replay_command(const ExploreOptions& options, const std::string& schedule) {
-  return fmt::format("{} explore {}{} --replay {}", options.program, replay_argument(options.file),
+  return fmt::format("{} explore {}{} --replay {}", options.program, shell_word(options.file),
                      options.callers == ExploreOptions().callers
                          ? ""
                          : fmt::format(" --callers {}", options.callers),
-                     replay_argument(schedule));
+                     shell_word(schedule));
 }
 
 /// Returns lines that say where the files are. A failure does not hide the violation.
@@ -97,9 +98,8 @@ std::string save_files(const ExploreOptions& options, const explore::Execution& 
   const std::string command = replay_command(options, path);
   disk::append(recording, record::recording_of(execution.events(), {command, ""}));
   report.fields.update({{"schedule", path}, {"replay", command}, {"recording", recording.path}});
-  return fmt::format(
-      "  schedule: {0}\n  replay: {1}\n  recording: {2}\n  picture: ovid draw {2} -o run.html\n",
-      path, command, recording.path);
+  return fmt::format("  schedule: {}\n  replay: {}\n{}", path, pasteable(command),
+                     recording_lines(recording.path));
 } catch (const std::runtime_error& error) {
   return fmt::format("  not saved: {}\n{}", error.what(), schedule);
 }

@@ -20,6 +20,7 @@
 #include "drivers/net/curve.hpp"
 #include "drivers/net/loop.hpp"
 #include "os/files.hpp"
+#include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
@@ -104,10 +105,11 @@ class KeyGenerator {
     int count = 0;
     const auto absent = [&](const std::string& what, const std::string& options) {
       ++count;
-      warn(fmt::format(
-          "{}; if it is lost, replace it with `ovid keys {}{} {}`", what,
-          options_.file.empty() ? fmt::format("--nodes {}", options_.nodes) : options_.file,
-          options_.directory.empty() ? "" : " --dir " + directory_, options));
+      warn(fmt::format("{}; if it is lost, replace it with `{} keys {}{} {}`", what, own_program(),
+                       options_.file.empty() ? fmt::format("--nodes {}", options_.nodes)
+                                             : shell_word(options_.file),
+                       options_.directory.empty() ? "" : " --dir " + shell_word(directory_),
+                       options));
     };
     for (const config::Box& box : grid_.boxes)
       if (const std::string path = box_stem(directory_, box.name) + kSecretSuffix; !may_exist(path))

@@ -230,6 +230,7 @@ int run_maelstrom(MaelstromOptions options) try {
                                          options.test.nodes[0], path, why));
   const exec::ScratchRoot scratch;
   choose_time(options.test);
+  print_error(options.note);
   return run_seed_range(options);
 } catch (const std::runtime_error& error) {
   print_error(fmt::format("ovid: {}\n", error.what()));

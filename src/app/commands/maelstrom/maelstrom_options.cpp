@@ -142,6 +142,7 @@ std::optional<std::string> choose_seeds(const RawMaelstrom& raw, MaelstromOption
   options.seeds = {
       seeds->first,
       std::max(seeds->last, seeds->first + static_cast<std::uint64_t>(raw.test_count - 1))};
+  options.note = single_seed_note(raw.seeds);
   if (raw.reduction.empty()) return std::nullopt;
   if (given.empty()) return "--case needs the --seed of its report";
   return read_case(raw.reduction, options.reduction);

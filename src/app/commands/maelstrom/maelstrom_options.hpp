@@ -18,6 +18,7 @@ inline constexpr int kMaelstromUsageStatus = 254;
 struct MaelstromOptions {
   maelstrom::TestOptions test{};
   SeedRange seeds{};
+  std::string note{};  ///< on the seeds, for standard error
   sim::Reduction reduction{};
   int jobs = default_jobs();
   double shrink_seconds = 20;

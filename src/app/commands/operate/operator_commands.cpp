@@ -3,14 +3,18 @@
 #include <charconv>
 #include <string_view>
 
+#include <fmt/format.h>
+
 #include "app/commands/operate/apply_command.hpp"
 #include "app/commands/operate/backup_command.hpp"
 #include "app/commands/operate/call_command.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/status_command.hpp"
 #include "app/commands/operate/upgrade_command.hpp"
+#include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
+#include "os/invocation.hpp"
 #include "server/security/credentials.hpp"
 
 namespace ovid::app {
@@ -101,6 +105,25 @@ std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions o
   }
   options.kinds = kinds;
   return options;
+}
+
+int run_operator(const OperatorOptions& options) try {
+  return options.run(options);
+} catch (const base::CannotStart& error) {
+  throw base::CannotStart(with_complete_commands(error.what(), options));
+}
+
+std::string with_complete_commands(std::string text, const OperatorOptions& options) {
+  const std::string key = options.key.empty() ? "" : " --key " + shell_word(options.key);
+  for (const char* command : {"status", "upgrade", "apply", "apply --abort", "apply --dry-run"}) {
+    const std::string partial = fmt::format("`ovid {}`", command);
+    const std::string complete =
+        fmt::format("`{} {} {}{}`", own_program(), command, shell_word(options.file), key);
+    for (auto at = text.find(partial); at != text.npos;
+         at = text.find(partial, at + complete.size()))
+      text.replace(at, partial.size(), complete);
+  }
+  return text;
 }
 
 }  // namespace ovid::app

@@ -55,4 +55,11 @@ void declare_restore(CLI::App& command, OperatorOptions& options);
 std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
                                                                const AgentKinds& kinds);
 
+/// Runs the command. Returns the exit status, or throws base::CannotStart.
+int run_operator(const OperatorOptions& options);
+
+/// Boxes recommend commands such as `ovid apply --abort` without knowing the operator's files. This
+/// completes them in the text, so that they can be pasted.
+std::string with_complete_commands(std::string text, const OperatorOptions& options);
+
 }  // namespace ovid::app

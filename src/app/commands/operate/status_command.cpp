@@ -190,7 +190,10 @@ StatusTable replica_table(const StatusJson& groups) {
   return rows;
 }
 
-void print_status(const StatusJson& status) {
+void print_status(const StatusJson& status, const OperatorOptions& options) {
+  const auto advise = [&](const std::string& line) {
+    print_result(with_complete_commands(line, options));
+  };
   const bool founded = status["founded"];
   print_result(
       fmt::format("{}: {}{}\n", status_cell(status["name"]),
@@ -199,15 +202,15 @@ void print_status(const StatusJson& status) {
                                         status_cell(status["level"]))
                           : ""));
   for (const StatusJson& problem : status["problems"])
-    print_result(fmt::format("  {}\n", status_cell(problem)));
+    advise(fmt::format("  {}\n", status_cell(problem)));
   for (const StatusJson& warning : status["warnings"])
-    print_result(fmt::format("warning: {}\n", status_cell(warning)));
+    advise(fmt::format("warning: {}\n", status_cell(warning)));
   if (!status["change"].is_null())
-    print_result(fmt::format("change in progress: {}\n", status_cell(status["change"])));
+    advise(fmt::format("change in progress: {}\n", status_cell(status["change"])));
   else if (founded && !status["file_applied"].get<bool>())
-    print_result("this file differs from what the grid runs; see `ovid apply --dry-run`\n");
+    advise("this file differs from what the grid runs; see `ovid apply --dry-run`\n");
   if (status["upgradable"].get<bool>())
-    print_result("every box supports a higher level; `ovid upgrade` raises it\n");
+    advise("every box supports a higher level; `ovid upgrade` raises it\n");
   StatusTable boxes{{"BOX", "ADDRESS", "STATE", "VERSION", "MAX LEVEL"}};
   for (const StatusJson& box : status["boxes"]) {
     const char* failure = box["key_rejected"].get<bool>() ? "rejects the key" : "down";
@@ -247,7 +250,7 @@ int run_status(const OperatorOptions& options) {
   if (options.json)
     print_result(status.dump(2, ' ', false, StatusJson::error_handler_t::replace) + "\n");
   else
-    print_status(status);
+    print_status(status, options);
   return status["problems"].empty() ? 0 : 1;
 }
 

@@ -170,7 +170,7 @@ int run_replay(const ReplayOptions& options) {
   if (run->names().all().empty()) {
     sim::PastLife past = sim::past_life(setting, length, node, chosen.life);
     observe::Stream stream;
-    stream.give(comparison, observe::Kinds::all());
+    stream.give(comparison, observe::kRecordable);
     node::replay(past.entries, past.config, std::move(past.agents), stream, true);
   } else {  // the callers and the operator of a service span its boxes
     sim::observe_life(setting, length, {node, chosen.life}, comparison);

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "cluster/layout/codec.hpp"
 #include "core/base/numbers.hpp"
 
@@ -50,6 +52,25 @@ std::optional<SeedRange> read_seeds(std::string_view text) {
   const auto last = dots == std::string_view::npos ? first : seed(text.substr(dots + 2));
   if (!first || !last || *first > *last) return std::nullopt;
   return SeedRange{*first, *last};
+}
+
+std::optional<std::string> choose_seed_range(const std::string& seed, const std::string& seeds,
+                                             SeedRange& into) {
+  const std::string& typed = seed.empty() ? seeds : seed;
+  const auto range = read_seeds(typed);
+  if (!range)
+    return fmt::format("{} {} is not a seed in 0..{} or a range of them, first..last",
+                       seed.empty() ? "--seeds" : "--seed", typed,
+                       std::numeric_limits<std::uint64_t>::max());
+  into = *range;
+  return std::nullopt;
+}
+
+std::string single_seed_note(const std::string& seeds) {
+  const auto range = read_seeds(seeds);
+  if (!range || range->first < 2 || seeds.find("..") != std::string::npos) return {};
+  return fmt::format("note: --seeds {0} runs only seed {0}; to run {0} seeds, use --seeds 1..{0}\n",
+                     range->first);
 }
 
 SeedRuns run_seeds(const SeedRange& range, int jobs,

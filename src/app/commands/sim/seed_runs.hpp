@@ -31,6 +31,11 @@ struct SeedRuns {
 
 /// "7" or "1..100".
 std::optional<SeedRange> read_seeds(std::string_view text);
+/// Reads the argument of --seed or, if that is empty, of --seeds. Returns the usage error, if any.
+std::optional<std::string> choose_seed_range(const std::string& seed, const std::string& seeds,
+                                             SeedRange& into);
+/// A line for a user who may have meant the argument of --seeds as a count; usually empty.
+std::string single_seed_note(const std::string& seeds);
 
 /// Ends at the first failure. `tell`, if set, often gets the number of seeds that are done.
 SeedRuns run_seeds(const SeedRange& range, int jobs,

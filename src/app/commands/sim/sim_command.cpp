@@ -1,5 +1,6 @@
 #include "app/commands/sim/sim_command.hpp"
 
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <iterator>
@@ -14,6 +15,7 @@
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "os/files.hpp"
+#include "os/invocation.hpp"
 #include "os/resources.hpp"
 #include "sim/shrinker.hpp"
 
@@ -88,7 +90,7 @@ std::string short_case(const std::string& text, std::uint64_t seed) try {
   const int file = mkstemp(path.data());
   if (file < 0) return text;
   const bool is_written = ::write(file, text.data(), text.size()) == std::ssize(text);
-  return ::close(file) == 0 && is_written ? replay_argument(path) : text;
+  return ::close(file) == 0 && is_written ? shell_word(path) : text;
 } catch (const std::filesystem::filesystem_error&) {
   return text;
 }
@@ -108,7 +110,7 @@ int report_failure(const SimOptions& options, std::uint64_t seed, RunReport& rep
   const std::string command = has_case(campaign) ? options.command + " --case " +
                                                        short_case(text_of(campaign.reduction), seed)
                                                  : options.command;
-  const std::string text = sim::report(campaign, seed, command);
+  const std::string text = sim::report(campaign, seed, pasteable(command));
   print_result(base::printable_lines(text) + recording.tell(report));
   campaign.record = nullptr;
   if (options.json)
@@ -168,6 +170,8 @@ int run_range(const SimOptions& options, RunReport& report) {
       print_result(fmt::format("  {:<68}{:>10}\n", name, count));
   }
   print_result(fmt::format("trace hash {:016x}\n", runs.hash));
+  std::fflush(stdout);
+  print_error(options.note);
   if (!options.record.empty()) {
     sim::CampaignOptions campaign = options.campaign;
     SimRecording recording = recording_of(options, campaign, options.seeds.first);
@@ -212,6 +216,7 @@ int run_script(const SimOptions& options, RunReport& report) {
                             options.script, kScriptBytesMax >> 20));
     return 2;
   }
+  text = as_utf8(text);
   auto setting = setting_of(options, text);
   if (const auto* what = std::get_if<std::string>(&setting)) {
     print_error(fmt::format("ovid: --script {}: {}\n", options.script, *what));

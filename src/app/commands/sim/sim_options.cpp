@@ -1,7 +1,6 @@
 #include "app/commands/sim/sim_options.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -9,7 +8,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/commands/sim/sim_setting.hpp"
 #include "cli/arguments.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
@@ -21,12 +19,12 @@
 #include "labs/chatroom/chatroom_promises.hpp"
 #include "maelstrom/exec_kind.hpp"
 #include "os/files.hpp"
+#include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {
 
-constexpr std::uint64_t kSeedMax = std::numeric_limits<std::uint64_t>::max();
 /// Together with what the simulator writes before it, a text is not longer than a line may be (1
 /// MiB).
 constexpr int kLongTextBytesMax = 1'000'000;
@@ -208,7 +206,7 @@ std::optional<std::string> choose_part(const RawSim& raw, sim::CampaignOptions& 
 std::string command_of(const RawSim& raw) {
   const RawSim usual;
   std::string command = raw.program + " sim";
-  if (!raw.file.empty()) command += " " + replay_argument(raw.file);
+  if (!raw.file.empty()) command += " " + shell_word(raw.file);
   const auto append = [&]<typename Value>(std::string_view name, Value RawSim::*field,
                                           const auto& shown) {
     if (raw.*field != usual.*field) command += fmt::format(" {} {}", name, shown);
@@ -226,8 +224,8 @@ std::string command_of(const RawSim& raw) {
   append("--unacked-kib-max", &RawSim::unacked_kib_max, raw.unacked_kib_max);
   append("--long-text-bytes", &RawSim::long_text_bytes, raw.long_text_bytes);
   append("--lab", &RawSim::lab, word_of(kLabs, raw.lab));
-  append("--path", &RawSim::path, raw.path);
-  append("--apply", &RawSim::apply, replay_argument(raw.apply));
+  append("--path", &RawSim::path, shell_word(raw.path));
+  append("--apply", &RawSim::apply, shell_word(raw.apply));
   if (raw.healthy) command += " --healthy";
   if (raw.progress) command += " --progress";
   if (raw.require_replies) command += " --require-replies";
@@ -274,7 +272,9 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
   add_integer(sim, "--nodes", raw.nodes, 0, base::kNodesMax, "number of nodes; 0: random, 1 to 9");
   add_real(sim, "--seconds", raw.seconds, 1, 100000,
            "virtual seconds per run; only permanent faults extend into the last 6");
-  add_text(sim, "--seeds", "FIRST..LAST", raw.seeds, "a seed or a range, such as 1..10000");
+  add_text(sim, "--seed", "NUMBER", raw.seed, "run this one seed");
+  add_text(sim, "--seeds", "FIRST..LAST", raw.seeds, "run a range of seeds, such as 1..10000")
+      .excludes("--seed");
   add_text(
       sim, "--faults", "LIST", raw.faults,
       "all, none, or some of: crash pause partition block cut refuse slow late drift "
@@ -328,11 +328,9 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
 
 std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   SimOptions options;
-  const auto seeds = read_seeds(raw.seeds);
-  if (!seeds)
-    return fmt::format("--seeds {} is not a seed in 0..{} or a range of them, first..last",
-                       raw.seeds, kSeedMax);
-  options.seeds = *seeds;
+  if (const auto wrong = choose_seed_range(raw.seed, raw.seeds, options.seeds)) return *wrong;
+  if (raw.seed.empty() && raw.only_faults.empty() && raw.reduction.empty() && !raw.json)
+    options.note = single_seed_note(raw.seeds);
   options.only_faults = raw.only_faults;
   sim::CampaignOptions& campaign = options.campaign;
   std::vector<config::Configuration> files;

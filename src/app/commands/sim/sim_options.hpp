@@ -27,6 +27,7 @@ struct RawSim {
   std::string program = "ovid";
   int nodes = 0;
   double seconds = 30;
+  std::string seed;  // if given, it takes the place of `seeds`
   std::string seeds = "1..100";
   std::string faults = "all";
   std::string only_faults;  // empty: all
@@ -68,6 +69,7 @@ struct SimOptions {
   bool shrink = true;
   bool has_programs = false;  ///< some agents are processes
   std::string checks;         ///< lines for the summary of a configuration
+  std::string note;           ///< for standard error, after all seeds have passed
   std::string only_faults;    ///< as typed
   std::string command;        ///< to be typed to repeat the run, without seeds
 };

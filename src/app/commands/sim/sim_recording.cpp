@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "app/commands/sim/report.hpp"
+#include "os/invocation.hpp"
 
 namespace ovid::app {
 
@@ -44,7 +45,12 @@ std::string SimRecording::tell(RunReport& report) {
   if (!failure_.empty()) return fmt::format("  no recording: {}\n", failure_);
   is_kept_ = true;
   report.fields["recording"] = file_->path;
-  return fmt::format("  recording: {0}\n  picture: ovid draw {0} -o run.html\n", file_->path);
+  return recording_lines(file_->path);
+}
+
+std::string recording_lines(const std::string& path) {
+  return fmt::format("  recording: {}\n  picture: {} draw {} -o run.html\n", path, own_program(),
+                     shell_word(path));
 }
 
 }  // namespace ovid::app

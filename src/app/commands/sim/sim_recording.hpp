@@ -38,4 +38,7 @@ class SimRecording {
   std::string failure_;
 };
 
+/// Indented lines with the path of a recording, and the command that draws it.
+std::string recording_lines(const std::string& path);
+
 }  // namespace ovid::app

@@ -71,14 +71,4 @@ std::variant<Repetition, std::string> repetition_of(const record::Inputs& inputs
   return Repetition{std::get<sim::Setting>(std::move(setting)), campaign.length};
 }
 
-std::string replay_argument(const std::string& path) {
-  if (path.find_first_of(" \t\n\"\\$`'&|;<>()[]{}*?#~") == std::string::npos) return path;
-  std::string word = "\"";
-  for (const char each : path) {
-    if (each == '"' || each == '\\' || each == '$' || each == '`') word += '\\';
-    word += each;
-  }
-  return word + '"';
-}
-
 }  // namespace ovid::app

@@ -23,7 +23,4 @@ struct Repetition {
 std::variant<Repetition, std::string> repetition_of(const record::Inputs& inputs,
                                                     const AgentKinds& kinds);
 
-/// Quotes a path, if necessary, for both a shell and repetition_of().
-std::string replay_argument(const std::string& path);
-
 }  // namespace ovid::app
