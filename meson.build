@@ -55,9 +55,11 @@ if get_option('wheel')
   subdir_done()
 endif
 # Here and not in src, so that they are build/ovid and, beside it, build/ovid-bench.
-ovid = executable('ovid', 'src/app/main.cpp',
+ovid = executable('ovid', 'src/app/main.cpp', 'src/app/python_handover.cpp', cpp_args: python_args,
   link_whole: libraries, dependencies: app_dep, install: true)
 ovid_bench = executable('ovid-bench', 'src/bench/main.cpp',
   link_whole: libraries, dependencies: bench_dep, install: true)
+# What ./demo builds.
+alias_target('program', ovid, python_package)
 subdir('share')
 subdir('test')

@@ -29,7 +29,7 @@ if get_option('b_sanitize') == 'none'
     # Before version 1.0 each minor version may break programs.
     soversion: '.'.join(version[0], version[1]),
     install: true)
-  alias_target('installable', ovid, ovid_bench, libovid)
+  alias_target('installable', ovid, ovid_bench, libovid, python_package)
   # Plain texts, so that programs do not need what libovid itself is made with.
   import('pkgconfig').generate(
     name: 'ovid',

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "config/kind_loader.hpp"
 #include "drivers/net/curve.hpp"
 #include "explore/stepper/server.hpp"
 #include "gateways/tls.hpp"
@@ -43,7 +44,7 @@ struct Feature {
 
 }  // namespace
 
-std::string feature_table() {
+std::string feature_table(const AgentKinds& kinds) {
   const std::optional<std::string>& obstacle = agents::script_obstacle();
   const std::string lua = "Lua 5.1 and cjson; " + obstacle.value_or("");
   std::string table;
@@ -58,6 +59,8 @@ std::string feature_table() {
            Feature{"tls", gateways::has_tls(), "TLS for Redis clients", "OpenSSL"},
            Feature{"curve", net::has_curve(), "authentication and encryption",
                    "a libzmq with CURVE"},
+           Feature{"python", loader_of(kinds, "python:") != nullptr, "agents in Python",
+                   "pybind11 and Python 3.11 or later"},
        })
     table += is_available ? fmt::format("{:<13} yes  {}\n", name, provides)
                           : fmt::format("{:<13} no   needs {}\n", name, needs);

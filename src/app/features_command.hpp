@@ -4,9 +4,11 @@
 
 #include <string>
 
+#include "ovid/app/agent_kinds.hpp"
+
 namespace ovid::app {
 
 /// One line for each feature: a word that names it, "yes" or "no", and a description.
-std::string feature_table();
+std::string feature_table(const AgentKinds& kinds);
 
 }  // namespace ovid::app

@@ -18,6 +18,11 @@ class KindLoader {
   virtual void begin_simulation() {}
   /// The result is valid while the loader lives. Throws base::CannotStart with the reason.
   virtual const AgentKind& load(const std::string& type) = 0;
+  /// Called when a command cannot use its file, before it has had any effect. If load() failed only
+  /// because another program has the kind, that program replaces this process.
+  virtual void hand_over_if_needed() {}
+  /// The shell command that starts the language's interpreter with Ovid's package, if there is one.
+  virtual std::string shell_command() const { return {}; }
 };
 
 /// Null if this type is not loaded on demand.

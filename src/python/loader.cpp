@@ -14,6 +14,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "maelstrom/exec_kind.hpp"
+#include "os/invocation.hpp"
 
 namespace ovid::python {
 namespace {
@@ -87,6 +88,14 @@ class Loader final : public app::Interpreter, public PythonLanguage {
       kind.traits.scope = [loaded](std::string_view message) { return scope_of(*loaded, message); };
     add_python_checks(kind, runtime_);
     return kinds_.emplace(type, std::move(kind)).first->second;
+  }
+
+  std::string shell_command() const override {
+    const Gil gil;
+    const py::module_ launch = py::module_::import("ovid._launch");
+    const auto package = launch.attr("search_path")().cast<std::string>();
+    return (package.empty() ? "" : "PYTHONPATH=" + app::shell_word(package) + " ") +
+           app::program_word(command().front());
   }
 
   std::vector<std::string> command() const override {

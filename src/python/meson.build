@@ -1,8 +1,9 @@
-# The Python package. After a build it can be imported with PYTHONPATH=build/src/python. Only pip
-# installs it (pyproject.toml).
+# The Python package. After a build it can be imported with PYTHONPATH=build/src/python. pip installs
+# it for import (pyproject.toml), and `meson install` where only the program `ovid` looks for it.
 python_wanted = get_option('python').require(get_option('b_sanitize') == 'none',
   error_message: 'an interpreter cannot load a module that is built with sanitizers')
 python_package = []
+python_args = ['-DOVID_PYTHON=""', '-DOVID_PYTHON_VERSION=""']
 package_python = import('python').find_installation(required: python_wanted)
 if not package_python.found()
   subdir_done()
@@ -16,6 +17,8 @@ if not python_headers.found() or not pybind11.found() or not cpp.has_header('Pyt
   subdir_done()
 endif
 
+python_args = ['-DOVID_PYTHON="@0@"'.format(package_python.full_path()),
+  '-DOVID_PYTHON_VERSION="@0@"'.format(package_python.language_version())]
 python_files = files(
   'exploration.cpp',
   'fields.cpp',

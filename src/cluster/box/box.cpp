@@ -94,8 +94,10 @@ void Box::start(const agent::Start& start) {
 std::string Box::missing_type(const Spec& spec) const {
   for (const auto& [name, agent] : spec.agents)
     if (!settings.find_kind(agent.type))
-      return fmt::format("the program of box {} has no type {}, which agent {} needs", settings.box,
-                         agent.type, name);
+      return fmt::format(
+          "the program of box {} has no type {}, which agent {} needs; restart the box "
+          "with this file, and a program that has the type",
+          settings.box, agent.type, name);
   return {};
 }
 

@@ -31,17 +31,19 @@ package_files = [
   '_world.py',
   'py.typed',
 ]
+# src/app/python_handover.cpp and _launch.py know this path.
+private_dir = 'lib/ovid/python/ovid'
 python_package += package_python.extension_module('_native', python_files,
   cpp_args: version_args, link_whole: libraries,
   # meson-python ignores the option `strip`.
   link_args: ['-Wl,--exclude-libs,ALL', get_option('wheel') ? '-Wl,--strip-all' : []],
   dependencies: [app_dep, nlohmann_json, python_headers.as_system(), pybind11],
-  subdir: 'ovid', install: get_option('wheel'))
+  install: true, kwargs: get_option('wheel') ? {'subdir': 'ovid'} : {'install_dir': private_dir})
 if get_option('wheel')
   package_python.install_sources(package_files, subdir: 'ovid', pure: false)
 else
   foreach name : package_files
     python_package += custom_target(input: name, output: name, build_by_default: true,
-      command: ['cp', '@INPUT@', '@OUTPUT@'])
+      command: ['cp', '@INPUT@', '@OUTPUT@'], install: true, install_dir: private_dir)
   endforeach
 endif

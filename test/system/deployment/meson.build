@@ -5,5 +5,5 @@ foreach name, suite : {'files': 'system', 'commands': 'system', 'apiserver': 'lo
 endforeach
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
   test('deployment lintian', python, args: ['-B', files('lintian_test.py')],
-    env: faults_env, depends: [ovid, ovid_bench, libovid], suite: 'lint', timeout: 600)
+    env: faults_env, depends: [ovid, ovid_bench, libovid, python_package], suite: 'lint', timeout: 600)
 endif
