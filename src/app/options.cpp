@@ -1,6 +1,7 @@
 #include "app/options.hpp"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -17,6 +18,7 @@
 #include "app/features_command.hpp"
 #include "cli/arguments.hpp"
 #include "cli/help.hpp"
+#include "cli/suggestion.hpp"
 
 namespace ovid::app {
 namespace {
@@ -72,6 +74,9 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
               {"NAME --python|--cpp", "create a project with an agent and its test",
                "--python --cpp", "tickets --python"},
               declare_new, new_options_of),
+      command("examples",
+              {"[DIR]", "copy the manual's examples into a new directory", "", "samples"},
+              declare_examples, as_typed<ExamplesOptions>),
       command("grid",
               {"FILE [options] [-- options of run]", "run all local boxes of a configuration",
                "--terminal --restart", "examples/store.toml"},
@@ -186,13 +191,14 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
   return {
       command("sim",
               {"[FILE] [options]", "run grids in the deterministic simulator",
-               "--network --apply --require-replies --seeds --seconds --faults --record --trace "
-               "--coverage",
+               "--network --apply --require-replies --seed --seeds --seconds --faults --record "
+               "--trace",
                "examples/store.toml --seeds 1..20"},
               declare_sim, sim_options),
       command("explore",
               {"FILE [options]", "search the schedules of a service's agents",
-               "--network --seconds --exhaustive --calls --timers --depth --replay --save --serve",
+               "--network --seconds --exhaustive --restarts --depth --seed --replay --record "
+               "--serve",
                "examples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
       command(
@@ -219,7 +225,7 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
   };
 }
 
-std::vector<Command> inspection_commands() {
+std::vector<Command> inspection_commands(const Surroundings& surroundings) {
   return {
       command("show", {"FILE...", "print recordings as text", "", "run.ovr"}, declare_show,
               as_typed<ShowOptions>),
@@ -234,7 +240,9 @@ std::vector<Command> inspection_commands() {
       command<std::monostate>(
           "features", {"[options]", "list the optional features of this build", "", "| grep curve"},
           [](CLI::App&, std::monostate&) {},
-          [](std::monostate) { return as_typed(Answer{feature_table()}); }),
+          [&surroundings](std::monostate) {
+            return as_typed(Answer{feature_table(surroundings.kinds)});
+          }),
   };
 }
 
@@ -272,7 +280,7 @@ std::vector<std::pair<std::string, std::vector<Command>>> command_groups(
           {"Testing commands", testing_commands(surroundings)},
           {"Operator commands", operator_commands(surroundings)},
           {"Monitoring commands", monitoring_commands(surroundings)},
-          {"Inspection commands", inspection_commands()},
+          {"Inspection commands", inspection_commands(surroundings)},
           {"Chat and lab commands", lab_commands(surroundings)}};
 }
 
@@ -289,10 +297,25 @@ std::vector<std::string> arguments_of(int argc, const char* const* argv) {
   return arguments;
 }
 
+/// Names the option that the first unknown one resembles, if there is any.
+std::string option_suggestion(const CLI::App& command) {
+  std::vector<std::string> names;
+  for (const CLI::Option* option : command.get_options())
+    for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
+  for (const std::string& extra : command.remaining())
+    if (extra.starts_with('-')) return suggestion_for(extra.substr(0, extra.find('=')), names);
+  return {};
+}
+
 }  // namespace
 
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings) {
   const std::string word = argc > 1 ? argv[1] : "";
+  if (word == "help") {
+    const bool has_topic = argc > 2 && argv[2] != word;
+    const std::array<const char*, 3> asked{argv[0], has_topic ? argv[2] : "--help", "--help"};
+    return parse(has_topic ? 3 : 2, asked.data(), surroundings);
+  }
   if (word == "bench" && argv[argc - 1] != std::string_view("--version"))
     return BenchOptions{std::vector<std::string>(argv + 2, argv + argc)};
   CLI::App app("", surroundings.program);
@@ -300,19 +323,21 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
   add_help(app, kProgramHelp, "ovid " OVID_VERSION);
   const auto groups = command_groups(surroundings);
   std::map<std::string, const Command*> commands;
+  std::vector<std::string> names{"help", "--version"};
   for (const auto& [heading, group] : groups)
     for (const Command& each : group) {
       CLI::App& parser = *app.add_subcommand(each.name)->group(heading);
       each.declare(parser);
       add_help(parser, each.help, "ovid " OVID_VERSION);
       commands[each.name] = &each;
+      names.push_back(each.name);
     }
   const bool is_known = commands.contains(word);
-  const std::string usage =
-      fmt::format("{0} {1} (more: {0} --help)", surroundings.program + (is_known ? " " + word : ""),
-                  (is_known ? commands.at(word)->help : kProgramHelp).arguments);
+  const std::string usage = fmt::format(
+      "{0}{2} {3} (more: {1}{2} --help)", surroundings.program, surroundings.invocation,
+      is_known ? " " + word : "", (is_known ? commands.at(word)->help : kProgramHelp).arguments);
   if (!is_known && argc > 1 && !word.starts_with('-'))
-    return usage_error("ovid", "unknown command: " + word, usage);
+    return usage_error("ovid", "unknown command: " + word + suggestion_for(word, names), usage);
   const auto answer = [&](Answer made) {
     if (word == "maelstrom" && made.exit_code != 0) made.exit_code = kMaelstromUsageStatus;
     return made;
@@ -330,6 +355,9 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
         run && end != argv + argc)
       run->test.program.arguments.insert(run->test.program.arguments.end(), end + 1, argv + argc);
     return std::get<Parsed>(std::move(options));
+  } catch (const CLI::ExtrasError& extras) {
+    const CLI::App& parser = is_known ? *app.get_subcommand(word) : app;
+    return answer(usage_error(app.get_name(), extras.what() + option_suggestion(parser), usage));
   } catch (const CLI::ParseError& stopped) {
     return answer(answer_to(app, stopped, usage));
   }

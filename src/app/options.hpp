@@ -38,7 +38,7 @@ using Parsed =
                  ReplayOptions, DoctorOptions, WatchOptions, TopOptions, RecordOptions,
                  MetricsOptions, CheckOptions, KeysOptions, PlanOptions, GridOptions,
                  LinearizableOptions, OperatorOptions, BenchOptions, DeployOptions, ProbeOptions,
-                 ExploreOptions, MaelstromOptions, TransactionsOptions, Answer>;
+                 ExploreOptions, MaelstromOptions, TransactionsOptions, ExamplesOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

@@ -25,6 +25,7 @@
 #include "maelstrom/exec_kind.hpp"
 #include "os/clocks.hpp"
 #include "os/growing_memory.hpp"
+#include "os/invocation.hpp"
 #include "os/processes.hpp"
 #include "os/resources.hpp"
 #include "os/signals.hpp"
@@ -211,7 +212,7 @@ struct Serve {
     return 2;  // a usage error, because the name is from the command line
   }
   int operator()(const BenchOptions& options) const { run_bench(options); }
-  int operator()(const OperatorOptions& options) const { return ended(options.run(options)); }
+  int operator()(const OperatorOptions& options) const { return ended(run_operator(options)); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
   int operator()(const ExploreOptions& options) const { return ended(run_explore(options)); }
   int operator()(const MaelstromOptions& options) const { return ended(run_maelstrom(options)); }
@@ -219,6 +220,7 @@ struct Serve {
     return ended(run_transactions(options));
   }
   int operator()(const NewOptions& options) const { return ended(run_new(options)); }
+  int operator()(const ExamplesOptions& options) const { return ended(run_examples(options)); }
   int operator()(const DataOptions& options) const { return ended(run_data(options)); }
   int operator()(const ShowOptions& options) const { return ended(run_show(options)); }
   int operator()(const DrawOptions& options) const { return ended(run_draw(options)); }
@@ -250,6 +252,7 @@ int program(int argc, char** argv, AgentKinds kinds) {
     if (!loader_of(kinds, maelstrom::kExecPrefix)) kinds.push_back(maelstrom::exec_kinds());
     around.kinds = std::move(kinds);
     around.program = program_invocation_short_name;
+    around.invocation = own_program();
     return std::visit(Serve{around}, parse(argc, argv, around));
   } catch (const net::PortTaken& taken) {
     return fail_program(text_of(taken).c_str());

@@ -5,5 +5,6 @@ cli_files = files(
   'editing_console.cpp',
   'help.cpp',
   'results.cpp',
+  'suggestion.cpp',
   'surroundings.cpp',
 )

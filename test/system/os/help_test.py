@@ -34,6 +34,36 @@ class Help(Sandbox):
                 own_options = re.findall(r"--[\w-]+", example.split(" -- ")[0])
                 self.assertLessEqual(set(own_options), options_in(short))
 
+    def test_help_is_also_a_command(self):
+        self.assertEqual(self.ovid("help"), self.ovid("--help"))
+        self.assertEqual(self.ovid("help", "sim"), self.ovid("sim", "--help"))
+
+    def test_a_misspelt_command_or_option_gets_a_suggestion(self):
+        for line, meant in {"stauts": "status", "simulate": "sim", "Explore": "explore",
+                            "help explor": "explore", "version": "--version",
+                            "explore s.toml --exhaustiv": "--exhaustive",
+                            "sim --fualts=all": "--faults"}.items():
+            self.assertIn(f"(did you mean {meant}?)", self.ovid(*line.split(), status=2))
+        self.assertNotIn("did you mean", self.ovid("dance", status=2))
+
+    def test_the_short_help_has_the_options_of_the_readme(self):
+        lines = re.findall(r"build/ovid (\w+)([^`\n]*)", (ROOT / "README.md").read_text())
+        self.assertGreater(len(lines), 5)
+        for command, arguments in lines:
+            self.assertLessEqual(set(re.findall(r"--[\w-]+", arguments)),
+                                 options_in(self.ovid(command, "--help")), command)
+
+    def test_seed_and_seeds_agree_and_a_likely_count_is_explained(self):
+        sim = "sim --nodes 2 --seconds 1 --faults none".split()
+        self.assertEqual(self.ovid(*sim, "--seed", 20), self.ovid(*sim, "--seeds", "20..20"))
+        self.assertEqual(self.ovid(*sim, "--seeds", 20), self.ovid(*sim, "--seed", 20) +
+                         "note: --seeds 20 runs only seed 20; to run 20 seeds, use --seeds 1..20\n")
+        self.assertIn("excludes", self.ovid(*sim, "--seed", 1, "--seeds", "1..2", status=2))
+        explore = ["explore", ROOT / "examples/mutex.toml", "--depth", 2, "--json"]
+        by_range, by_count = (json.loads(self.ovid(*explore, *each.split()))
+                              for each in ("--seeds 5..7", "--seed 5 --walks 3"))
+        self.assertEqual((by_range["walks"], by_range["steps"]), (3, by_count["steps"]))
+
     def test_testing_and_services_come_first(self):
         commands = self.commands()
         self.assertLess(max(map(commands.index, ("sim", "explore"))), commands.index("status"))

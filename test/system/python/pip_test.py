@@ -30,6 +30,7 @@ def test_pip_installs_the_module_and_the_command(tmp_path, monkeypatch, install)
     subprocess.run([sys.executable, "-m", "venv", "--system-site-packages", tmp_path / "venv"],
                    check=True)
     shell(tmp_path, f". venv/bin/activate; {install} >&2; rm -rf source\n"
+                    "ovid examples; ovid check examples/python/election.toml\n"
                     "ovid new shop --python; cd shop; python -m pytest")
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid/py.typed"))
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid_agents-*.dist-info"))

@@ -1,19 +1,50 @@
-project_templates = []
+# `ovid examples` writes these files, and `ovid new` the projects among them.
+example_files = []
 foreach name : [
+  'chat.json',
+  'counter.json',
+  'election/election.toml',
+  'election/main.cpp',
+  'election/meson.build',
+  'election/voter.hpp',
+  'kvs.json',
+  'kvs_paxos.json',
+  'lease.toml',
+  'maelstrom/broadcast.py',
+  'maelstrom/broadcast.toml',
+  'mutex.json',
+  'mutex.toml',
+  'python/causal_broadcast.py',
+  'python/causal_broadcast.toml',
+  'python/counters.py',
+  'python/counters.toml',
+  'python/election.py',
+  'python/election.toml',
+  'python/or_set.py',
+  'python/or_set.toml',
+  'python/paxos.py',
+  'python/paxos.toml',
+  'python/raft.py',
+  'python/raft.toml',
+  'python/tickets/test_tickets.py',
   'python/tickets/tickets.py',
   'python/tickets/tickets.toml',
-  'python/tickets/test_tickets.py',
+  'python/two_phase_commit.py',
+  'python/two_phase_commit.toml',
+  'shop.toml',
+  'shop_sharded.toml',
+  'store.toml',
   'tickets/dispenser.hpp',
   'tickets/dispenser_test.cpp',
   'tickets/main.cpp',
   'tickets/meson.build',
   'tickets/tickets.toml',
 ]
-  project_templates += files('../../../../examples' / name)
+  example_files += files('../../../../examples' / name)
 endforeach
 app_commands_new_files = [
-  files('new_command.cpp'),
-  custom_target(input: project_templates, output: 'templates.cpp',
+  files('examples_command.cpp', 'new_command.cpp'),
+  custom_target(input: example_files, output: 'examples.cpp',
     command: [find_program('python3'), '-B', files('embed.py'), '@OUTPUT@',
-      '@INPUT@']),
+      meson.project_source_root() / 'examples', '@INPUT@']),
 ]

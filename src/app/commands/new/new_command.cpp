@@ -1,13 +1,12 @@
 #include "app/commands/new/new_command.hpp"
 
-#include <filesystem>
-
 #include <fmt/format.h>
 
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
-#include "core/base/cannot_start.hpp"
+#include "config/kind_loader.hpp"
 #include "os/files.hpp"
+#include "os/invocation.hpp"
 
 namespace ovid::app {
 namespace {
@@ -53,19 +52,20 @@ std::variant<NewOptions, std::string> new_options_of(const NewOptions& options) 
 
 int run_new(const NewOptions& options) {
   const std::string& name = options.name;
-  if (std::error_code error; !std::filesystem::create_directory(name, error))
-    throw base::CannotStart(
-        fmt::format("cannot create {}: {}", name, error ? error.message() : "it already exists"));
-  for (const TemplateFile& file : template_files()) {
-    if (file.python != options.python) continue;
-    const std::string path = name + "/" + with_project_name(file.name, name);
+  create_new_directory(name);
+  const std::string_view project = options.python ? "python/tickets/" : "tickets/";
+  for (const ExampleFile& file : example_files()) {
+    if (!file.path.starts_with(project)) continue;
+    const std::string path = name + "/" + with_project_name(file.path.substr(project.size()), name);
     write_file(path, with_project_name(file.text, name));
     print_result(fmt::format("created {}\n", path));
   }
+  const KindLoader* const loader = loader_of(options.kinds, "python:");
+  const std::string python = loader ? loader->shell_command() : "python3";
   print_result(fmt::format(
       "test it: cd {0} && {1}\nthen run it: {2} grid {0}.toml\n", name,
-      options.python ? "python -m pytest" : "meson setup build && ninja -C build all test",
-      options.python ? "ovid" : "build/" + name));
+      options.python ? python + " -m pytest" : "meson setup build && ninja -C build all test",
+      options.python ? own_program_anywhere() : "build/" + name));
   return 0;
 }
 

@@ -5,9 +5,10 @@
 #include <string>
 #include <string_view>
 #include <variant>
-#include <vector>
 
+#include "app/commands/new/examples_command.hpp"
 #include "cli/arguments.hpp"
+#include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::app {
 
@@ -15,6 +16,7 @@ struct NewOptions {
   std::string name;
   bool python = false;
   bool cpp = false;
+  AgentKinds kinds{};
 };
 
 void declare_new(CLI::App& command, NewOptions& options);
@@ -23,15 +25,8 @@ std::variant<NewOptions, std::string> new_options_of(const NewOptions& options);
 /// Never overwrites anything. Throws base::CannotStart.
 int run_new(const NewOptions& options);
 
-struct TemplateFile {
-  bool python = false;
-  std::string_view name;
-  std::string_view text;
-};
-
-// embed.py generates these two.
-std::vector<TemplateFile> template_files();
-/// Names that a Python module cannot have, with a space before and after each.
+/// Names that a Python module cannot have, with a space before and after each. embed.py generates
+/// this function.
 std::string_view reserved_module_names();
 
 }  // namespace ovid::app

@@ -1,0 +1,12 @@
+#pragma once
+// Guesses which command or option a misspelt word stands for.
+
+#include <string>
+#include <vector>
+
+namespace ovid::app {
+
+/// Returns " (did you mean X?)" for the most similar name, or nothing if none is similar.
+std::string suggestion_for(const std::string& typed, const std::vector<std::string>& names);
+
+}  // namespace ovid::app
