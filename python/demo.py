@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Run a three-node chatroom through startup, broadcasts, a crash and a restart, and then a
-replicated key-value store through the loss of its leader.
+"""Run a three-node chatroom through startup, broadcasts, a crash and a restart, and a
+replicated key-value store through the loss of its leader. Then find the bug in a leader election.
 
 Prints each command with its actual reply. Exits with status 1 if a reply
 is not the expected one.
@@ -20,7 +20,7 @@ from typing import Dict, Iterable, List, Tuple
 # python3 -I and PYTHONSAFEPATH leave the directory of the script out of the module search path.
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 
-from lab import arguments, checkout, child, picture, store, tool
+from lab import arguments, checkout, child, election, picture, store, tool
 
 NODES = 3
 MASTER_PORT = 10000
@@ -279,6 +279,20 @@ def show_store(boxes: store.Store, page: Page) -> None:
     call("get colour", "green")
 
 
+def show_election(page: Page, scratch: pathlib.Path) -> None:
+    page.step("A search finds a bug",
+              "Three Python agents, examples/python/election.py, elect a leader. Ovid",
+              "tries every order of their messages and timers, with one restart:")
+    page.told(f"build/ovid {' '.join(election.SEARCH)} \\")
+    page.told(f"    {' '.join(election.BOUNDS)}")
+    violation = election.find_bug(scratch)
+    if violation is None:
+        page.result("Skipped: this build has no Python agents; see `build/ovid features`.")
+        return
+    page.result(violation)
+    page.tell(f"A node forgets its vote when it restarts. {election.PICTURE} shows how.")
+
+
 def taken_ports(base_port: int) -> List[int]:
     """Those of the demo's ports that other programs use."""
     ports = [first + node for first in (MASTER_PORT, base_port) for node in range(NODES)]
@@ -298,7 +312,7 @@ def show(options: argparse.Namespace, page: Page) -> int:
                         "`ss -ltnp` identifies it; python/stopall kills this checkout's nodes; "
                         f"{arguments.BASE_PORT}=20000 ./demo uses 20000-20002 instead of "
                         f"{options.base_port}-{options.base_port + NODES - 1}.")
-    page.title(f"Ovid {checkout.version()}: a chatroom without a server, and a replicated store")
+    page.title(f"Ovid {checkout.version()}: a chatroom, a replicated store, and a search for a bug")
     with tempfile.TemporaryDirectory(prefix="ovid-demo-") as folder:
         master = Master(options.process, pathlib.Path(folder), options.base_port)
         try:
@@ -307,7 +321,8 @@ def show(options: argparse.Namespace, page: Page) -> int:
             no_picture = picture.draw(pathlib.Path(folder, "recordings"), PICTURE)
             with contextlib.closing(store.Store(pathlib.Path(folder), options.base_port)) as boxes:
                 show_store(boxes, page)
-        except store.Failed as failure:
+            show_election(page, pathlib.Path(folder))
+        except (store.Failed, election.Failed) as failure:
             return complain(*str(failure).splitlines())
         except Failed as failure:
             return complain(f"{failure}.", *("  " + line for line in master.evidence()))

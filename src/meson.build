@@ -206,6 +206,20 @@ hosting = static_library('ovid_hosting', kinds_files, kinds_agents_files, kinds_
   compat_json_files, server_service_files,
   harness_files, harness_checkers_files, harness_clients_files, harness_faults_files,
   override_options: cold, cpp_args: version_args, dependencies: net_dep)
+# Ninja starts the units in this order, so the large ones come before the small ones.
+commands = static_library('ovid_commands',
+  app_files,
+  cli_files,
+  app_commands_chat_files,
+  app_commands_config_files,
+  app_commands_doctor_files,
+  app_commands_grid_files,
+  app_commands_inspect_files,
+  app_commands_labs_files,
+  app_commands_new_files,
+  app_commands_sim_files,
+  app_commands_monitor_files,  # last, because curses.h defines many macros
+  override_options: cold, kwargs: app_settings)
 operator_sources = [operator_files, operator_salvage_files]
 operator = static_library('ovid_operator', operator_sources,
   override_options: cold, dependencies: core_dep)
@@ -232,19 +246,6 @@ tools = static_library('ovid_tools', server_security_files, app_commands_deploy_
   app_commands_explore_files, app_commands_keys_files, app_commands_operate_files,
   override_options: cold, cpp_args: version_args,
   dependencies: [net_dep, nlohmann_json, tomlplusplus])
-commands = static_library('ovid_commands',
-  app_files,
-  cli_files,
-  app_commands_chat_files,
-  app_commands_config_files,
-  app_commands_doctor_files,
-  app_commands_grid_files,
-  app_commands_inspect_files,
-  app_commands_labs_files,
-  app_commands_new_files,
-  app_commands_sim_files,
-  app_commands_monitor_files,  # last, because curses.h defines many macros
-  override_options: cold, kwargs: app_settings)
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, search, drivers, paxos, cluster, kvs, sim, three_phase_commit, server, gateways,

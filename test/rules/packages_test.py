@@ -57,7 +57,7 @@ class PackagesTest(CommandsTest):
     def test_where_there_is_no_dpkg_the_build_is_tried(self) -> None:
         (self.tools / "dpkg-query").unlink()
         self.assertIn("not Debian", self.run_command("demo"))
-        self.assertIn("ninja -C build ovid", self.calls())
+        self.assertIn("ninja -C build program", self.calls())
 
     def test_a_conda_environment_with_a_compiler_needs_no_packages(self) -> None:
         prefix = self.folder / "environment"
@@ -87,7 +87,7 @@ class OptionalPackagesTest(CommandsTest):
         self.not_root()
         self.lack(*self.OPTIONAL, "libgtest-dev")
         self.assertIn("Packages: all installed.\n", self.run_command("demo"))
-        self.assertIn("ninja -C build ovid", self.calls())
+        self.assertIn("ninja -C build program", self.calls())
 
     def test_demo_installs_the_libraries_of_all_commands_if_it_can(self) -> None:
         self.lack("prometheus-cpp-dev")

@@ -47,5 +47,5 @@ foreach name : ['core', 'analysis', 'services', 'app', 'bench', 'sim']
     override_options: test_options, link_args: test_linker,
     dependencies: [name == 'bench' ? bench_dep : app_dep, gtest, rapidcheck, nlohmann_json])
   test('unit ' + name, program, env: property_env, protocol: 'gtest', timeout: 600,
-    suite: [name in ['sim', 'bench'] ? name : 'unit', 'quick'])
+    suite: {'bench': 'bench', 'sim': ['sim', 'quick']}.get(name, ['unit', 'quick']))
 endforeach

@@ -17,9 +17,7 @@ class Step(NamedTuple):
 
 
 def sessions(text):
-    """Yields lists of steps. A program that keeps running is stopped at the end of its list.
-    Each step has a shell of its own, so it begins with the earlier exports."""
-    exports = ""
+    """Yields lists of steps. A program that keeps running is stopped at the end of its list."""
     for match in re.finditer(r"(?m)^```(\w*)\n((?s:.*?))^```\n"
                              r"|^\|.*\| Run \|\n((?:\|.*\n)+)", text):
         language, block, table = match.groups()
@@ -28,8 +26,7 @@ def sessions(text):
             for _, group in itertools.groupby(steps, lambda step: step.keeps_running):
                 yield list(group)
         elif language == "console":
-            yield [Step(exports + command, output, manual.exit_status(output))
+            yield [Step(command, output, manual.exit_status(output))
                    for command, output in manual.commands(block)]
         elif language in ("", "sh"):
-            yield [Step(exports + line) for line in block.splitlines()]
-            exports += "".join(f"{line}; " for line in re.findall(r"(?m)^export .*", block))
+            yield [Step(line) for line in block.splitlines()]

@@ -31,6 +31,7 @@ class DemoTest(LabCase):
         (self.folder / "build").mkdir()
         (self.folder / "build" / "ovid").symlink_to(OVID)
         (self.folder / "ovid").symlink_to(OVID)
+        (self.folder / "examples").symlink_to(support.ROOT / "examples")
         self.write_program(self.nodes / "process",
                            f"#!/bin/sh\nexec '{self.folder}/ovid' node \"$@\"\n")
 
@@ -69,9 +70,15 @@ class DemoTest(LabCase):
                       "crashes", "2 alive   alive 0,2\n", "comes back", "1 alive   alive 0,1,2\n",
                       "1 get     messages \n", "1 get     messages I am back.\n",
                       "replicas = 3", "blue'   ok\n", "kill -9 ", "has taken over", " blue\n",
-                      " green\n", "The end"):
+                      " green\n", "A search finds a bug", "The end"):
             place = output.find(words, place + 1)
             self.assertNotEqual(place, -1, f"{words} is missing or too early in\n{output}")
+
+    def test_it_ends_by_finding_the_bug_in_the_election(self) -> None:
+        if not support.has_feature("python"):
+            self.skipTest("this build has no Python agents")
+        self.assertIn("one_leader: two leaders", self.demo()[0])
+        self.assertIn("two leaders", (self.folder / "build/bug.svg").read_text())
 
     def test_a_box_that_cannot_start_is_reported(self) -> None:
         (self.folder / "build" / "ovid").unlink()

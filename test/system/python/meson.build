@@ -5,16 +5,14 @@ if python_package.length() > 0
     'PYTHONPATH': meson.project_build_root() / 'src/python',
   }
   package_runner = ['-B', files('run.py')]
-  foreach name : ['boxes', 'codec', 'durable', 'examples', 'loading', 'mistakes', 'network', 'peers',
-      'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial', 'versions'] + (
+  foreach name : ['boxes', 'codec', 'durable', 'examples', 'handover', 'loading', 'mistakes',
+      'network', 'peers', 'readme', 'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial',
+      'versions'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], timeout: 300,
-      suite: name in ['aliases', 'codec', 'tutorial'] ? quick_system : 'system')
+      suite: name in ['aliases', 'codec', 'handover', 'readme'] ? quick_system : 'system')
   endforeach
-  # It is quick, so that ./check builds the package that the README's first example needs.
-  test('package readme', package_python, args: [package_runner, files('readme_test.py')],
-    env: package_env, depends: [python_package, ovid], suite: quick_system, timeout: 300)
   foreach name : ['examples', 'pip']
     test('package ' + name + ' long', package_python,
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},

@@ -23,8 +23,6 @@ def test_the_commands_find_the_bug_and_draw_the_picture(tmp_path, monkeypatch, s
     (tmp_path / "build").symlink_to(os.environ["OVID_BUILD"])
     (tmp_path / "examples").symlink_to(ROOT / "examples")
     with Shell(shell_name, tmp_path) as shell:
-        shell.run(re.search(r"(?m)^export .*", EXAMPLE)[0])
-        shell.run("python3 -Bc 'import ovid; print(ovid.__file__)'", ".../build/src/python/...\n")
         shell.follow("".join(re.findall(r"(?s)```console\n(.*?)```", EXAMPLE)))
     if shell.runs_slow_commands:
         picture = ROOT / "docs/diagrams/election.svg"
