@@ -34,15 +34,31 @@ command:      MALLOC_PERTURB_=138 /usr/bin/python3 -B plot_test.py
 ============================================
 """
 
+SKIPPED_CASES = """=================== 4/9 ===================
+test:         with unittest
+result:       exit status 0
+command:      /usr/bin/python3 -B x.py
+skipped: Case.test_a: needs root
+OK (skipped=3)
+============================================
+
+=================== 5/9 ===================
+test:         with pytest
+result:       exit status 0
+command:      /usr/bin/python3 -B run.py
+========= 2 passed, 1 skipped in 0.31s =========
+============================================
+"""
+
 
 class DemoTest(CommandsTest):
     def test_it_builds_the_programs_and_then_runs_the_demo(self) -> None:
         self.run_command("demo")
         story = f"python3 {self.checkout}/python/demo.py"
         self.assertEqual(self.calls(), ["meson setup build",
-                                        "ninja -C build ovid", story])
+                                        "ninja -C build program", story])
         self.run_command("demo")
-        self.assertEqual(self.calls(), ["ninja -C build ovid", story])
+        self.assertEqual(self.calls(), ["ninja -C build program", story])
 
     def test_a_base_port_is_passed_on(self) -> None:
         self.run_command("demo")
@@ -76,7 +92,7 @@ class CheckTest(CommandsTest):
                 f"--print-errorlogs --timeout-multiplier 4 {options}")
 
     def test_by_default_there_is_one_build_and_no_long_test(self) -> None:
-        quick = ["ninja -C build installable", self.stage("tests", "--setup quick --suite quick")]
+        quick = ["ninja -C build program", self.stage("tests", "--setup quick --suite quick")]
         self.assertTrue(self.run_command("check").endswith(" s\ncheck: everything passed\n"))
         self.assertEqual(self.calls(), [f"meson setup build {self.OPTIONS}", *quick])
         self.run_command("check", "--fast", OVID_SKIP_HINDERED="1")
@@ -152,7 +168,7 @@ class CheckTest(CommandsTest):
         self.calls()
         self.run_command("check")
         self.assertEqual(self.calls()[:2], [f"meson configure build {self.OPTIONS}",
-                                            "ninja -C build installable"])
+                                            "ninja -C build program"])
 
     def test_skipped_tests_are_named_with_the_reason(self) -> None:
         self.tests(passed=20, skipped=2)
@@ -165,6 +181,26 @@ class CheckTest(CommandsTest):
                                  r"  skipped: page \(one case: needs root\)\n"
                                  r"  skipped: bench plot\n"
                                  r"check: everything passed\n$")
+
+    def test_cases_that_a_runner_only_counts_are_listed_too(self) -> None:
+        log = self.tools / "testlog.txt"
+        log.write_text(SKIPPED_CASES + log.read_text())
+        self.assertIn(" s\n  skipped: with unittest (Case.test_a: needs root)\n"
+                      "  skipped: with unittest (cases without a reason: 2)\n"
+                      "  skipped: with pytest (cases without a reason: 1)\ncheck: everything passed",
+                      self.run_command("check"))
+
+    def test_ci_fails_on_a_skip_that_is_not_expected(self) -> None:
+        log = self.tools / "testlog.txt"
+        log.write_text(SKIPPED_TESTS + log.read_text())
+        expected = self.checkout / ".ci/expected-skips.txt"
+        expected.write_text("# A comment.\n\n^rule formatting\nneeds root\n")
+        output = self.run_command(".ci/run", status=1)
+        self.assertIn("  skipped: page (one case: needs root)\n  UNEXPECTED skip: bench plot\n",
+                      output)
+        self.assertEqual(output.splitlines()[-1], "60 passed, 1 failed")
+        expected.write_text(expected.read_text() + "^bench plot$\n")
+        self.run_command(".ci/run")
 
     def test_failures_are_reported_and_the_rest_still_runs(self) -> None:
         self.tests(passed=19, failed=1)

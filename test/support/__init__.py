@@ -14,6 +14,8 @@ import sys
 import time
 import unittest
 
+from support import skips
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OVID = os.path.abspath(os.environ.get("OVID", ROOT / "build" / "ovid"))
 LONG = os.environ.get("OVID_LONG") == "1"
@@ -42,10 +44,14 @@ def require_programs(*programs):
 
 
 @functools.cache
+def has_feature(name):
+    features = subprocess.check_output([OVID, "features"], text=True)
+    return [name, "yes"] in (line.split()[:2] for line in features.splitlines())
+
+
 def has_scripts():
     """Whether OVID runs Lua scripts."""
-    features = subprocess.check_output([OVID, "features"], text=True)
-    return ["scripts", "yes"] in (line.split()[:2] for line in features.splitlines())
+    return has_feature("scripts")
 
 
 def require_scripts():
@@ -114,6 +120,7 @@ def wait_until(condition, what, pause=0.05):
 
 
 sys.dont_write_bytecode = True
+unittest.TextTestRunner.resultclass = skips.ReportingResult
 sys.path.append(str(ROOT / "python"))
 for _number in signal.valid_signals():
     if signal.getsignal(_number) == signal.SIG_IGN:

@@ -14,13 +14,6 @@ from support.processes import Process, processes_with
 
 
 class Case(unittest.TestCase):
-    def run(self, result):
-        """Reports a skipped case in the form that ./check lists in its summary."""
-        before = len(result.skipped)
-        super().run(result)
-        for _, reason in result.skipped[before:]:
-            print(f"skipped: {self.id().rpartition('.')[2]}: {reason}", flush=True)
-
     def own(self, resource):
         """Returns the resource, and closes it after the test."""
         self.addCleanup(resource.close)

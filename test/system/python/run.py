@@ -4,7 +4,7 @@ import os
 import sys
 import tempfile
 
-from support import isolate, skip
+from support import isolate, skip, skips
 
 if not importlib.util.find_spec("pytest"):
     skip("pytest is not installed")
@@ -14,4 +14,5 @@ with tempfile.TemporaryDirectory(prefix="ovid-test-") as directory:
     tempfile.tempdir = os.environ["TMPDIR"] = directory
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     sys.exit(importlib.import_module("pytest").main(
-        ["-p", "no:cacheprovider", "--tb=short", f"--basetemp={directory}/pytest", *sys.argv[1:]]))
+        ["-p", "no:cacheprovider", "--tb=short", f"--basetemp={directory}/pytest", *sys.argv[1:]],
+        plugins=[skips]))

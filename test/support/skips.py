@@ -1,0 +1,18 @@
+"""Makes unittest and pytest print each skipped case in the form that .ci/skipped.awk lists."""
+import unittest
+
+
+def report(case, reason):
+    print(f"\nskipped: {case}: {' '.join(str(reason).split())}", flush=True)
+
+
+class ReportingResult(unittest.TextTestResult):
+    def addSkip(self, test, reason):
+        super().addSkip(test, reason)
+        report(test.id().replace("__main__.", ""), reason)
+
+
+def pytest_terminal_summary(terminalreporter):
+    """This hook makes the module a plugin of pytest."""
+    for each in terminalreporter.stats.get("skipped", ()):
+        report(each.nodeid.rpartition("::")[2], each.longrepr[2].removeprefix("Skipped: "))
