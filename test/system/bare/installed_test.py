@@ -15,6 +15,7 @@ import urllib.request
 
 import support
 from support import ROOT, TIMEOUT, wait_until
+from support.manual import Shell
 from support.service import Service
 
 GLIBC = re.compile(r"ld-linux|lib(c|dl|gcc_s|m|pthread|rt)\.so|linux-vdso")
@@ -61,6 +62,19 @@ class Commands(unittest.TestCase):
             self.assertTrue(GLIBC.search(line) or "/ovid_agents.libs/" in line, line)
         licensed = {each.parent.name for each in files if each.match("third-party/*/*")}
         self.assertLessEqual({"libsodium", "libstdcxx", "lua-cjson", "lua5.1", "zeromq3"}, licensed)
+
+    def test_no_file_names_the_build_directory(self):
+        for file in importlib.metadata.files("ovid-agents"):
+            if ".so" in file.name:
+                self.assertNotIn(b"build-wheel/tools", file.read_binary(), file)
+
+    def test_the_examples_of_the_readme_run_outside_a_checkout(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        readme = (ROOT / "README.md").read_text(encoding="utf-8")
+        sessions = re.findall(r"(?s)```console\n(.*?)```", readme.partition("## Run a repl")[0])
+        with Shell("bash", directory) as shell:
+            shell.run("ovid examples")
+            self.assertIn("two leaders", shell.follow("".join(sessions).replace("build/", "")))
 
     def test_every_feature_is_available(self):
         answers = {line.split()[1] for line in self.service.check("features").splitlines()}
