@@ -1,5 +1,6 @@
 #include "os/files.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <cstdio>
@@ -45,6 +46,20 @@ std::string from_wide(std::string_view bytes, std::size_t width, bool big_endian
   return text;
 }
 
+std::string decode_unicode(std::string_view bytes) {
+  using namespace std::string_view_literals;
+  if (bytes.starts_with("\xef\xbb\xbf")) return std::string(bytes.substr(3));
+  if (bytes.starts_with("\xff\xfe\0\0"sv)) return from_wide(bytes.substr(4), 4, false);
+  if (bytes.starts_with("\0\0\xfe\xff"sv)) return from_wide(bytes.substr(4), 4, true);
+  if (bytes.starts_with("\xff\xfe")) return from_wide(bytes.substr(2), 2, false);
+  if (bytes.starts_with("\xfe\xff")) return from_wide(bytes.substr(2), 2, true);
+  std::string zeros;  // without a mark, they show the encoding of text that starts in ASCII
+  for (const char byte : bytes.substr(0, 4)) zeros += byte == '\0' ? '0' : 'x';
+  if (zeros == "x0x0" || zeros == "0x0x") return from_wide(bytes, 2, zeros.front() == '0');
+  if (zeros == "x000" || zeros == "000x") return from_wide(bytes, 4, zeros.front() == '0');
+  return std::string(bytes);
+}
+
 }  // namespace
 
 std::string read_file(const std::string& path, std::string& bytes, std::size_t bytes_max) {
@@ -68,17 +83,15 @@ void write_file(const std::string& path, std::string_view bytes) {
 }
 
 std::string as_utf8(std::string_view bytes) {
-  using namespace std::string_view_literals;
-  if (bytes.starts_with("\xef\xbb\xbf")) return std::string(bytes.substr(3));
-  if (bytes.starts_with("\xff\xfe\0\0"sv)) return from_wide(bytes.substr(4), 4, false);
-  if (bytes.starts_with("\0\0\xfe\xff"sv)) return from_wide(bytes.substr(4), 4, true);
-  if (bytes.starts_with("\xff\xfe")) return from_wide(bytes.substr(2), 2, false);
-  if (bytes.starts_with("\xfe\xff")) return from_wide(bytes.substr(2), 2, true);
-  std::string zeros;  // without a mark, they show the encoding of text that starts in ASCII
-  for (const char byte : bytes.substr(0, 4)) zeros += byte == '\0' ? '0' : 'x';
-  if (zeros == "x0x0" || zeros == "0x0x") return from_wide(bytes, 2, zeros.front() == '0');
-  if (zeros == "x000" || zeros == "000x") return from_wide(bytes, 4, zeros.front() == '0');
-  return std::string(bytes);
+  std::string text = decode_unicode(bytes);
+  const auto is_lone_cr = [&](std::size_t at) { return text[at] == '\r' && text[at + 1] != '\n'; };
+  std::ptrdiff_t lone_crs = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) lone_crs += is_lone_cr(at) ? 1 : 0;
+  // Among lines that end in LF, a CR may be data, as in the text of a scenario's `line`.
+  if (lone_crs <= std::ranges::count(text, '\n')) return text;
+  for (std::size_t at = 0; at < text.size(); ++at)
+    if (is_lone_cr(at)) text[at] = '\n';
+  return text;
 }
 
 void sync_parent(const std::string& path) {

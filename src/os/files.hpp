@@ -17,7 +17,8 @@ std::string read_file(const std::string& path, std::string& bytes,
 void write_file(const std::string& path, std::string_view bytes);
 
 /// The text of a file as editors save it: in UTF-8, UTF-16 or UTF-32, with or without a byte order
-/// mark. Bytes in any other encoding are returned as they are.
+/// mark. Bytes in any other encoding are not converted. If most lines end in CR alone, those line
+/// ends become LF; CR LF is kept.
 std::string as_utf8(std::string_view bytes);
 
 /// Makes the creation or replacement of `path` durable. Throws CannotStart.

@@ -57,7 +57,7 @@ std::variant<Json, Mistake> read_toml(std::string_view file) {
     return whole_file(fmt::format("the file has {} bytes", file.size()),
                       fmt::format("at most {}", kServiceFileBytesMax));
   if (file.substr(0, 4).find('\0') != std::string_view::npos)
-    return whole_file("the file is binary, UTF-16 or UTF-32", "UTF-8");
+    return whole_file("the file is binary", "text");
   if (std::ranges::count(file, '.') > kDotsMax)
     return whole_file("the file has too many dots", fmt::format("at most {}", kDotsMax));
   try {

@@ -25,7 +25,7 @@ constexpr std::size_t kFileBytesMax = 64 << 20;  // far beyond any configuration
 
 /// JSON if it starts like JSON; otherwise the extension decides, if it is one of the two.
 bool is_service_file(std::string_view path, std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n\xef\xbb\xbf");
+  const std::size_t first = text.find_first_not_of(" \t\r\n");
   if (path.ends_with(".json") || (first != text.npos && text[first] == '{')) return false;
   return path.ends_with(".toml") || text.find('=') != text.npos;
 }
@@ -72,13 +72,16 @@ std::variant<config::Configuration, Unusable> read_either_format(
   }
   for (const AgentKind& kind : kinds)
     if (kind.loader) kind.loader->search_beside(path);
+  const std::string text = as_utf8(bytes);
   ParsedFile result;
-  if (is_service_file(path, bytes))
-    result = check_types ? parse_typed_service(bytes, kinds, masters) : parse_service(bytes);
+  if (is_service_file(path, text))
+    result = check_types ? parse_typed_service(text, kinds, masters) : parse_service(text);
   else
-    result = compat::parse(bytes, types_of(kinds), canonical_host, masters, finds_aliases);
+    result = compat::parse(text, types_of(kinds), canonical_host, masters, finds_aliases);
   if (auto* configuration = std::get_if<config::Configuration>(&result))
     return std::move(*configuration);
+  for (const AgentKind& kind : kinds)
+    if (kind.loader) kind.loader->hand_over_if_needed();
   for (const config::Mistake& each : std::get<std::vector<config::Mistake>>(result))
     print_error(config::text_of(each, path) + "\n");
   return Unusable{1};

@@ -18,6 +18,7 @@ config::Configuration load_service(const std::string& path) {
   std::string text;
   if (const std::string error = read_file(path, text, kServiceFileBytesMax); !error.empty())
     throw base::CannotStart(fmt::format("cannot read {}: {}", path, error));
+  text = as_utf8(text);
   ParsedFile parsed = parse_service(text);
   if (auto* service = std::get_if<config::Configuration>(&parsed)) return std::move(*service);
   if (path.ends_with(".json") || text.starts_with('{'))

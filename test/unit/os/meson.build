@@ -1,4 +1,5 @@
 unit_app += files(
+  'files_test.cpp',
   'growing_memory_test.cpp',
   'resources_test.cpp',
   'tcp_table_test.cpp',
