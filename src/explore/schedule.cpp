@@ -100,6 +100,14 @@ void parse_text(std::string_view line, Step& step) {
   }
 }
 
+/// A saved schedule has these bytes only as escapes. Taking them for text would hide steps.
+void check_encoding(std::string_view line) {
+  if (line.find('\0') != std::string_view::npos)
+    throw std::invalid_argument("NUL byte; the file is binary or mixes encodings");
+  if (without_trailing_blanks(line).find('\r') != std::string_view::npos)
+    throw std::invalid_argument("CR within the line; the file mixes line ends");
+}
+
 /// The only word of a line such as "seed 7".
 std::string_view value_of(std::string_view line) {
   return without_trailing_blanks(take(line, "#"));
@@ -220,13 +228,12 @@ bool orders_timers(std::string_view file) {
 }
 
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file) {
-  if (file.find('\n') == std::string_view::npos &&
-      without_trailing_blanks(file).find('\r') != std::string_view::npos)
-    return "the lines end in CR; expected LF or CRLF";
   Schedule schedule;
   for (int number = 1; !file.empty(); ++number) {
+    std::string_view line = take(file, "\n");
+    const bool has_no_break_space = line.find("\u00a0") != std::string_view::npos;
     try {
-      std::string_view line = take(file, "\n");
+      check_encoding(line);
       if (line.empty() || line.starts_with('#')) continue;
       const std::string_view verb = take(line);
       if (schedule.settles) throw std::invalid_argument("nothing may follow settle");
@@ -253,7 +260,8 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
       else if (line != text_of(model.network))
         return fmt::format("the schedule needs --network {}, not {}", line, text_of(model.network));
     } catch (const std::invalid_argument& error) {
-      return fmt::format("line {}: {}", number, base::shown(error.what()));
+      return fmt::format("line {}: {}{}", number, base::shown(error.what()),
+                         has_no_break_space ? " (the line has a no-break space)" : "");
     }
   }
   if (schedule.steps.empty() || schedule.cycle == 0U ||

@@ -133,14 +133,14 @@ class AScenario(unittest.TestCase):
         self.assertIn("node 0 says: messages hi\n", plain.stdout)
         for text in (b"\xef\xbb\xbft=1 line 0 broadcast hi\r\n\r\nt=2 line 0 get\r\n",
                      b"# hello\r\n   \r\n\tt=1 line 0 broadcast hi\r\nt=2 line 0 get",
-                     b"t=1 line 0 broadcast hi\rt=2 line 0 get"):
+                     b"t=1 line 0 broadcast hi\rt=2 line 0 get",
+                     *("t=1 line 0 broadcast hi\r\nt=2 line 0 get\r\n".encode(encoding)
+                       for encoding in ("utf-16", "utf-16-be", "utf-32"))):
             with self.subTest(text=text):
                 self.assertEqual(self.run_script(text).stdout, plain.stdout)
 
     def test_that_cannot_be_read_is_named_in_one_line(self) -> None:
-        for text, part in (("t=1 heal\n".encode("utf-16"), "UTF-16"),
-                           ("t=1 heal\n".encode("utf-16-le"), "NUL byte"),
-                           ("t=1 heal\n".encode("utf-32"), "UTF-32"),
+        for text, part in ((b"t=1 heal\n" + "heal\n".encode("utf-16"), "line 2 has a NUL byte"),
                            (b"t=1 heal\r\n\r\nt=1 explode\x1b\r\n", "line 3: unknown verb"),
                            (b"t=4 heal\n", "line 1: t=4 is after the end of the run, 3 s")):
             with self.subTest(text=text):

@@ -2,18 +2,19 @@
 
 #include <algorithm>
 #include <array>
-#include <sstream>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "core/base/numbers.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::sim {
 namespace {
 
 constexpr double kLastingMsMax = 1e9;
 constexpr double kSecondsMax = 1e6;
+constexpr std::string_view kWhiteSpace = " \t\n\v\f\r";
 
 /// How the arguments of a verb are written.
 enum class Form : std::uint8_t { Nothing, Node, Groups, Arrow, Pair, Text };
@@ -112,9 +113,9 @@ std::optional<std::vector<base::NodeId>> parse_ids(std::string_view text, int no
   }
 }
 
-/// The time in a text such as "t=1.5"; nullopt if it is not valid.
+/// The time in a text such as "1.5"; nullopt if it is not valid.
 std::optional<base::Duration> parse_time(std::string_view word) {
-  const auto seconds = base::read_real(word.substr(2), 0, kSecondsMax);
+  const auto seconds = base::read_real(word, 0, kSecondsMax);
   if (!seconds) return std::nullopt;
   return std::chrono::microseconds(static_cast<std::int64_t>(*seconds * 1e6 + 0.5));
 }
@@ -198,11 +199,52 @@ class Settings {
   QualitySettings quality_;
 };
 
-std::vector<std::string> words_of(std::string_view text) {
-  std::istringstream stream{std::string(text)};
-  std::vector<std::string> words;
-  for (std::string word; stream >> word;) words.push_back(word);
-  return words;
+/// Removes and returns the first word, which is empty if there is none.
+std::string_view take_word(std::string_view& text) {
+  text.remove_prefix(std::min(text.find_first_not_of(kWhiteSpace), text.size()));
+  const std::string_view word = text.substr(0, text.find_first_of(kWhiteSpace));
+  text.remove_prefix(word.size());
+  return word;
+}
+
+/// The words before any comment, with one space between them and none around "," and "=".
+std::string compacted(std::string_view text) {
+  const auto joins = [](char c) { return c == ',' || c == '='; };
+  std::string result;
+  for (auto word = take_word(text); !word.empty() && word[0] != '#'; word = take_word(text)) {
+    if (!result.empty() && !joins(result.back()) && !joins(word[0])) result += ' ';
+    result += word;
+  }
+  return result;
+}
+
+/// Turns "a>b" into "a > b". Names may contain hyphens, so the text is changed only if exactly one
+/// separator stands between known nodes.
+std::string with_spaced_separator(const std::string& text, Form form, int nodes,
+                                  const observe::Names& names) {
+  const std::string separator(separator_of(form));
+  if (separator.empty() || text.find(" " + separator + " ") != std::string::npos) return text;
+  std::vector<std::string> readings;
+  for (auto at = text.find(separator); at != std::string::npos; at = text.find(separator, at + 1)) {
+    std::string_view before = std::string_view(text).substr(0, at);
+    std::string_view after = std::string_view(text).substr(at + 1);
+    if (form == Form::Arrow && before.ends_with('-') &&
+        !parse_ids(before, nodes, names))  // "->", as in schedules
+      before.remove_suffix(1);
+    if (before.ends_with(' ')) before.remove_suffix(1);
+    const std::string_view right = take_word(after);
+    if (parse_ids(before, nodes, names) && parse_ids(right, nodes, names))
+      readings.push_back(fmt::format("{} {} {}{}", before, separator, right, after));
+  }
+  return readings.size() == 1 ? readings.front() : text;
+}
+
+/// How a script may name the nodes: "0..4", or "one of a, b, c".
+std::string known_nodes(int nodes, const observe::Names& names) {
+  std::vector<std::string> known;
+  for (const auto& [id, name] : names.all()) known.push_back(name);
+  if (known.empty()) return fmt::format("0..{}", nodes - 1);
+  return base::shown(fmt::format("one of {}", fmt::join(known, ", ")));
 }
 
 }  // namespace
@@ -239,45 +281,44 @@ std::string text_of(const Action& action, const observe::Names& names) {
 std::variant<Action, std::string> parse_action(std::string_view line, int nodes,
                                                std::optional<base::Duration> before,
                                                const observe::Names& names) {
-  std::vector<std::string> words = words_of(line);
-  const bool timed = !words.empty() && words[0].starts_with("t=");
-  std::size_t next = timed ? 1 : 0;
-  if (words.size() <= next || (!timed && !before)) return "expected: t=<seconds> <verb> ...";
-  const auto at = timed ? parse_time(words[0]) : before;
-  if (!at) return fmt::format("a time is t=<seconds>, 0 to {}", kSecondsMax);
-  const std::string& word = words[next++];
+  const bool timed = compacted(line).starts_with("t=");
+  if (timed) line.remove_prefix(line.find('=') + 1);
+  const auto at = timed ? parse_time(take_word(line)) : before;
+  if (timed && !at) return fmt::format("a time is t=<seconds>, 0 to {}", kSecondsMax);
+  const std::string_view word = take_word(line);
+  if (word.empty() || !at) return "expected: t=<seconds> <verb> ...";
   const auto verb = verb_of(word);
   if (!verb) return fmt::format("unknown verb: {}", word);
   const Grammar& grammar = grammar_of(*verb);
+  const std::string arguments = with_spaced_separator(compacted(line), grammar.form, nodes, names);
+  if (grammar.form != Form::Text) line = arguments;
   Action action;
   action.at = *at;
   action.follows = !timed;
   action.verb = *verb;
   if (grammar.form != Form::Nothing) {
-    auto left = words.size() > next ? parse_ids(words[next++], nodes, names) : std::nullopt;
+    auto left = parse_ids(take_word(line), nodes, names);
     if (!left || (grammar.form != Form::Groups && left->size() != 1))
-      return fmt::format("{} needs a node, 0..{}", grammar.word, nodes - 1);
+      return fmt::format("{} needs a node, {}", grammar.word, known_nodes(nodes, names));
     action.left = *left;
   }
   if (const std::string_view separator = separator_of(grammar.form); !separator.empty()) {
-    if (words.size() < next + 2 || words[next] != separator)
-      return fmt::format("{} needs: <node> {} <node>", grammar.word, separator);
-    auto right = parse_ids(words[next + 1], nodes, names);
+    if (take_word(line) != separator || line.empty())
+      return fmt::format("{0} needs: {1} {2} {1}", grammar.word,
+                         grammar.form == Form::Groups ? "<node>,..." : "<node>", separator);
+    auto right = parse_ids(take_word(line), nodes, names);
     if (!right || (grammar.form != Form::Groups && right->size() != 1))
-      return fmt::format("{} needs nodes, 0..{}", grammar.word, nodes - 1);
+      return fmt::format("{} needs nodes, {}", grammar.word, known_nodes(nodes, names));
     action.right = *right;
-    next += 2;
   }
   if (grammar.form == Form::Text) {
-    const std::size_t node = line.find(words[next - 1], line.find(word) + word.size());
-    const std::size_t text = line.find_first_of(" \t", node);
-    if (text == std::string_view::npos) return "line needs a text";
-    action.text = line.substr(text + 1);
+    if (line.empty()) return "line needs a text";
+    action.text = line.substr(1);
     return action;
   }
   Settings settings(grammar);
-  for (; next < words.size(); ++next)
-    if (std::string what = settings.take(words[next]); !what.empty()) return what;
+  while (!line.empty())
+    if (std::string what = settings.take(take_word(line)); !what.empty()) return what;
   if (std::string what = settings.give_to(action); !what.empty()) return what;
   return action;
 }

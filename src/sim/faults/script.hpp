@@ -1,8 +1,7 @@
 #pragma once
 // A scenario as text: one action a line (action.hpp), the first with a time. Blank lines and lines
 // that begin with `#` are skipped. The text is UTF-8. A byte order mark is allowed, lines may end
-// with LF, CR LF or CR, and the last line needs no end. Other encodings are recognized, named and
-// refused.
+// with LF, CR LF or CR, and the last line needs no end. The caller converts other encodings.
 
 #include <string>
 #include <string_view>

@@ -82,6 +82,9 @@ def test_a_counterexample_is_drawn_and_replays_as_a_regression_test(tmp_path):
         "network unreliable", "seed 1", "start", "timer adder1 go",
         *["deliver adder1 -> adder2 add"] * 2]
     assert "added twice" in str(failure_of(wrong, invariants=checks, replay=saved))
+    edited = tmp_path / "edited.schedule"
+    edited.write_text(saved.read_text().replace("\n", "\r  "), "utf-16")
+    assert "added twice" in str(failure_of(wrong, invariants=checks, replay=edited))
     fixed = ovid.cluster(Adder, n=2, idempotent=True)
     assert ovid.explore(fixed, invariants=checks, replay=saved).skipped == 0
     saved.write_text(saved.read_text() + "timer adder2 go\n")

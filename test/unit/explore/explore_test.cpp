@@ -224,7 +224,11 @@ TEST(Schedule, KeepsAnyBytesAndNamesTheLineOfAnError) {
                     .starts_with("line 2: "))
         << line;
   EXPECT_EQ(std::get<std::string>(parse_schedule(model, "start\rsettle\r")),
-            "the lines end in CR; expected LF or CRLF");
+            "line 1: CR within the line; the file mixes line ends");
+  EXPECT_EQ(std::get<std::string>(parse_schedule(model, std::string("start\ns\0e\0", 10))),
+            "line 2: NUL byte; the file is binary or mixes encodings");
+  EXPECT_TRUE(std::get<std::string>(parse_schedule(model, "\u00a0start\n"))
+                  .ends_with("(the line has a no-break space)"));
 }
 
 /// Its messages have one type, recur, look like comments, and share their descriptions.

@@ -59,6 +59,31 @@ TEST(Actions, TakeTheirSettingsInAnyOrder) {
   EXPECT_EQ(again("t=1 slow 3 for_ms=900 by_ms=5"), "t=1.000000 slow 3 by_ms=5 for_ms=900");
 }
 
+TEST(Actions, MayHaveBlanksAroundAnySeparatorOrNone) {
+  for (const std::string line :
+       {"t=1 partition 0, 1 | 2 ,3 , 4 for_ms=9", "t = 1 partition 0,1|2,3,4 for_ms = 9",
+        "t= 1\tpartition 0,\t1| 2,3,4 for_ms =9 # a | b", "t =1 partition 0,1 |2,3,4 for_ms= 9"})
+    EXPECT_EQ(again(line), "t=1.000000 partition 0,1 | 2,3,4 for_ms=9") << line;
+  for (const std::string path : {"0>1", "0> 1", "0 >1", "0->1", "0 -> 1"})
+    EXPECT_EQ(again("t=1 block " + path), "t=1.000000 block 0 > 1") << path;
+  EXPECT_EQ(again("t=1 cut 0-1"), "t=1.000000 cut 0 - 1");
+  EXPECT_EQ(again("t=1 drift 3 by_ppm = -5"), "t=1.000000 drift 3 by_ppm=-5");
+  EXPECT_EQ(again("t = 1 line 0 , a = b # c"), "t=1.000000 line 0 , a = b # c");
+}
+
+TEST(Actions, TellAHyphenInANameFromTheSeparator) {
+  const observe::Names names({{"a", 0}, {"a-b", 1}, {"b-c", 2}, {"c", 3}});
+  const auto named = [&names](const std::string& line) {
+    const auto parsed = parse_action("t=1 " + line, 4, {}, names);
+    const auto* what = std::get_if<std::string>(&parsed);
+    return what ? *what : text_of(std::get<Action>(parsed));
+  };
+  EXPECT_EQ(named("cut a-b - c"), "t=1.000000 cut 1 - 3");
+  EXPECT_EQ(named("cut a - b-c"), "t=1.000000 cut 0 - 2");
+  EXPECT_EQ(named("cut c-a-b"), "t=1.000000 cut 3 - 1");
+  EXPECT_EQ(named("cut a-b-c"), "cut needs a node, one of a, a-b, b-c, c");
+}
+
 TEST(Actions, ThatCannotBeUnderstoodAreNamed) {
   const auto error = [](const std::string& line) { return again(line).substr(7); };
   EXPECT_EQ(error(""), "expected: t=<seconds> <verb> ...");
@@ -71,7 +96,7 @@ TEST(Actions, ThatCannotBeUnderstoodAreNamed) {
     EXPECT_EQ(error("t=1 crash" + node), "crash needs a node, 0..4") << node;
   EXPECT_EQ(error("t=1 cut 0"), "cut needs: <node> - <node>");
   EXPECT_EQ(error("t=1 cut 0 > 1"), "cut needs: <node> - <node>");
-  EXPECT_EQ(error("t=1 partition 0,1 |"), "partition needs: <node> | <node>");
+  EXPECT_EQ(error("t=1 partition 0,1 |"), "partition needs: <node>,... | <node>,...");
   EXPECT_EQ(error("t=1 partition 0,1 | 2,9"), "partition needs nodes, 0..4");
   EXPECT_EQ(error("t=1 block 0 > 1,2"), "block needs nodes, 0..4");
   EXPECT_EQ(error("t=1 heal 0"), "heal does not take 0");

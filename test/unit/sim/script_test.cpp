@@ -54,18 +54,13 @@ TEST(AScript, KeepsTheBytesOfATextAndItsBlanks) {
   EXPECT_EQ(read("t=2\tline\t0\tget\n"), "t=2.000000 line 0 get\n");
 }
 
-TEST(AScript, OfAnotherEncodingIsNamed) {
-  EXPECT_EQ(read("\xff\xfet\0=\0"sv),
-            "error: the text is UTF-16 by its byte order mark; save it as UTF-8");
-  EXPECT_EQ(read("\xfe\xff\0t\0="sv),
-            "error: the text is UTF-16 by its byte order mark; save it as UTF-8");
-  EXPECT_EQ(read("\xff\xfe\0\0t\0\0\0"sv),
-            "error: the text is UTF-32 by its byte order mark; save it as UTF-8");
+TEST(AScript, ThatMixesEncodingsIsRefused) {
   EXPECT_EQ(read("t=1 heal\nt\0=\0"sv),
-            "error: line 2 has a NUL byte: no text, or UTF-16; save it as UTF-8");
+            "error: line 2 has a NUL byte: the file is binary or mixes encodings");
 }
 
 TEST(AScript, NamesTheLineThatIsWrong) {
+  EXPECT_TRUE(read("t=1\u00a0heal").ends_with("(which has a no-break space)"));
   EXPECT_EQ(read("# one\r\n\r\nt=1 explode\r\n"),
             "error: line 3: unknown verb: explode, in: t=1 explode");
   EXPECT_EQ(read("t=1 crash 0 for_ms=-3"),
