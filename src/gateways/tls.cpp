@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 
 namespace ovid::gateways {
@@ -23,13 +24,61 @@ std::string take_tls_error() {
   return reason ? reason : "unknown error";
 }
 
+template <typename Object>
+using Owned = std::unique_ptr<Object, void (*)(Object*)>;
+
+/// Keeps OpenSSL from prompting on the terminal.
+int no_passphrase(char* /*buffer*/, int /*size*/, int /*is_writing*/, void* /*data*/) {
+  return 0;
+}
+
+bool use_certificate_chain(SSL_CTX* context, BIO* pem) {
+  const Owned<X509> own(PEM_read_bio_X509_AUX(pem, nullptr, no_passphrase, nullptr), X509_free);
+  if (!own || SSL_CTX_use_certificate(context, own.get()) != 1) return false;
+  while (const Owned<X509> next{PEM_read_bio_X509(pem, nullptr, no_passphrase, nullptr), X509_free})
+    if (SSL_CTX_add1_chain_cert(context, next.get()) != 1) return false;
+  return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;  // the end of the file
+}
+
+bool use_private_key(SSL_CTX* context, BIO* pem) {
+  const Owned<EVP_PKEY> key(PEM_read_bio_PrivateKey(pem, nullptr, no_passphrase, nullptr),
+                            EVP_PKEY_free);
+  return key && SSL_CTX_use_PrivateKey(context, key.get()) == 1 &&
+         SSL_CTX_check_private_key(context) == 1;
+}
+
+bool trust_certificates(SSL_CTX* context, BIO* pem) {
+  const Owned<STACK_OF(X509_INFO)> items(
+      PEM_X509_INFO_read_bio(pem, nullptr, no_passphrase, nullptr),
+      [](STACK_OF(X509_INFO) * all) { sk_X509_INFO_pop_free(all, X509_INFO_free); });
+  bool has_any = false;
+  for (int i = 0; items && i < sk_X509_INFO_num(items.get()); ++i) {
+    X509* const certificate = sk_X509_INFO_value(items.get(), i)->x509;
+    if (!certificate) continue;
+    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), certificate) != 1) return false;
+    has_any = true;
+  }
+  return has_any;
+}
+
+/// OpenSSL's own reasons for the common mistakes are as vague as "unsupported".
+std::string take_pem_error(const std::string& text, const std::string& label) {
+  const auto has = [&text](const std::string& part) { return text.find(part) != text.npos; };
+  std::string reason = take_tls_error();
+  if (!has("-----BEGIN ")) return "it has no BEGIN line (DER and PKCS #12 are not supported)";
+  if (!has(label + "-----")) return "it has no " + label;
+  if (label == "PRIVATE KEY" && has("ENCRYPTED")) return "it has a passphrase";
+  return reason;
+}
+
 }  // namespace
 
 bool has_tls() {
   return true;
 }
 
-TlsContext load_tls(const config::Gateway& gateway, const std::string& directory) {
+TlsContext load_tls(const config::Gateway& gateway, const std::string& directory,
+                    const ReadPem& read) {
   if (gateway.tls_cert_file.empty()) return nullptr;
   TlsContext owner(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   SSL_CTX* const context = owner.get();
@@ -39,23 +88,20 @@ TlsContext load_tls(const config::Gateway& gateway, const std::string& directory
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
-  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });  // no prompt
-  const auto load = [&](const std::string& file, const char* expected, const auto& use) {
+  const auto load = [&](const std::string& file, const char* label, const char* expected,
+                        bool (*use)(SSL_CTX*, BIO*)) {
     const std::string path = std::filesystem::path(directory) / file;
-    if (!use(path.c_str()))
-      throw base::CannotStart(
-          fmt::format("cannot use {}: {}; expected {} in PEM", path, take_tls_error(), expected));
+    const std::string text = read(path);
+    const Owned<BIO> pem(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_vfree);
+    ERR_clear_error();
+    if (!pem || !use(context, pem.get()))
+      throw base::CannotStart(fmt::format("cannot use {}: {}; expected {} in PEM", path,
+                                          take_pem_error(text, label), expected));
   };
-  load(gateway.tls_cert_file, "a certificate chain",
-       [&](const char* path) { return SSL_CTX_use_certificate_chain_file(context, path) == 1; });
-  load(gateway.tls_key_file, "the certificate's unencrypted key", [&](const char* path) {
-    return SSL_CTX_use_PrivateKey_file(context, path, SSL_FILETYPE_PEM) == 1 &&
-           SSL_CTX_check_private_key(context) == 1;
-  });
+  load(gateway.tls_cert_file, "CERTIFICATE", "a certificate chain", use_certificate_chain);
+  load(gateway.tls_key_file, "PRIVATE KEY", "the certificate's unencrypted key", use_private_key);
   if (gateway.tls_client_ca_file.empty()) return owner;
-  load(gateway.tls_client_ca_file, "certificates", [&](const char* path) {
-    return SSL_CTX_load_verify_locations(context, path, nullptr) == 1;
-  });
+  load(gateway.tls_client_ca_file, "CERTIFICATE", "certificates", trust_certificates);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return owner;
 }
@@ -110,7 +156,8 @@ bool has_tls() {
   return false;
 }
 
-TlsContext load_tls(const config::Gateway& gateway, const std::string& /*directory*/) {
+TlsContext load_tls(const config::Gateway& gateway, const std::string& /*directory*/,
+                    const ReadPem& /*read*/) {
   if (gateway.tls_cert_file.empty()) return nullptr;
   throw base::CannotStart("TLS needs a build with OpenSSL (libssl-dev)");
 }

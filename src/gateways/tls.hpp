@@ -2,6 +2,7 @@
 
 // TLS for the Redis gateway, by OpenSSL. It works on bytes, so it never waits for a socket.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,8 +17,10 @@ namespace ovid::gateways {
 bool has_tls();
 
 using TlsContext = std::shared_ptr<ssl_ctx_st>;
-/// Reads the gateway's files. Null if it has no certificate. Throws base::CannotStart.
-TlsContext load_tls(const config::Gateway& gateway, const std::string& directory);
+using ReadPem = std::function<std::string(const std::string& path)>;
+/// Loads the gateway's files. Null if it has no certificate. Throws base::CannotStart.
+TlsContext load_tls(const config::Gateway& gateway, const std::string& directory,
+                    const ReadPem& read);
 
 /// The server's side of one connection.
 class TlsStream {

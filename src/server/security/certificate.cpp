@@ -18,17 +18,13 @@
 namespace ovid::app {
 namespace {
 
-constexpr std::size_t kCertificateBytesMax = std::size_t{1} << 20;
+constexpr std::size_t kCertificateBytesMax = std::size_t{16} << 20;
 
 /// Errors never quote the file, which may contain a secret.
 std::string read_certificate_field(const std::string& path, std::string_view field) {
-  std::string text;
-  if (const std::string error = read_file(path, text, kCertificateBytesMax); !error.empty())
-    throw base::CannotStart(fmt::format("cannot read the key file {}: {}", path, error));
-  text = as_utf8(text);
-  std::ranges::replace(text, '\r', '\n');
-  std::erase_if(
-      text, [](char c) { return std::string_view(" \t\"'").find(c) != std::string_view::npos; });
+  std::string text = read_key_text(path);
+  std::erase_if(text,
+                [](char c) { return std::string_view(" \"'").find(c) != std::string_view::npos; });
   const std::string prefix = fmt::format("{}=", field);
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);)
@@ -46,6 +42,19 @@ std::string public_fields(const net::KeyPair& keys) {
 }
 
 }  // namespace
+
+std::string read_key_text(const std::string& path) {
+  std::string bytes;
+  if (const std::string error = read_file(path, bytes, kCertificateBytesMax); !error.empty())
+    throw base::CannotStart(fmt::format("cannot read {}: {}", path, error));
+  std::string text;
+  for (const char each : as_utf8(bytes)) {
+    const bool starts_line = text.empty() || text.back() == '\n';
+    if ((each > ' ' && each <= '~') || (each == ' ' && !starts_line)) text += each;
+    if ((each == '\n' || each == '\r') && !starts_line) text += '\n';
+  }
+  return text;
+}
 
 std::string read_public_key(const std::string& path) {
   return read_certificate_field(path, "public-key");

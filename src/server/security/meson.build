@@ -3,4 +3,5 @@ server_security_files = files(
   'credentials.cpp',
   'node_keys.cpp',
   'password_file.cpp',
+  'secrets.cpp',
 )

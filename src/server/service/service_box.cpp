@@ -19,7 +19,7 @@
 #include "os/program_hash.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/security/credentials.hpp"
-#include "server/security/password_file.hpp"
+#include "server/security/secrets.hpp"
 #include "server/service/death_record_file.hpp"
 #include "server/service/group_figures.hpp"
 #include "server/service/readiness.hpp"
@@ -44,11 +44,7 @@ OperatorServer::Role operator_role(net::Role role) {
 }
 
 gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gateway) {
-  const auto directory = std::filesystem::absolute(box.file).parent_path();
-  const Password password =
-      gateway.password_file.empty() ? Password{} : read_password(directory / gateway.password_file);
-  return {password.forms, gateway_key(box.grid, gateway, {box.file, box.key}), password.warning,
-          gateways::load_tls(gateway, directory)};
+  return gateway_secrets(box.grid, gateway, {box.file, box.key});
 }
 
 bool has_secrets(const BoxOptions& box) try {

@@ -58,6 +58,24 @@ class Passwords(Case):
         for contents in (b"", b"\nsecret", b"\xef\xbb\xbf\r\n", "\n".encode("utf-16"), b"x" * 1025):
             (self.grid.directory / "password").write_bytes(contents)
             self.fails("the first line of", "run", self.grid.file, "a")
+            self.fails("warning: the first line of", "check", self.grid.file, status=0)
+
+    def test_check_warns_of_every_secret_that_a_box_cannot_use(self):
+        settings = protected("absent.password", "blank.password")
+        settings["gateways"]["z"] = {"protocol": "zmq", "to": "kv",
+                                     "listen": {"a": "127.0.0.1:7100"}}
+        self.grid.configure(settings)
+        self.keys("--gateway", "z")
+        (self.grid.directory / "blank.password").write_text("\nsecret")
+        (self.grid.directory / "store.keys").rename(self.grid.directory / "moved")
+        warnings = self.grid.run("check", self.grid.file).stderr.splitlines()
+        for line, name in zip(warnings, ("box-a.key_secret", "absent.password", "blank.password",
+                                         "gateway-z.key_secret"), strict=True):
+            self.assertRegex(line, f"warning: .*{name}")
+        for name in "absent.password", "blank.password":
+            (self.grid.directory / name).write_text("secret")
+        result = self.grid.run("check", self.grid.file, "--key", "moved")
+        self.assertEqual((result.returncode, result.stderr), (0, ""))
 
     def test_a_grid_that_names_a_directory_finds_its_password_in_a_pod(self):
         password = self.grid.directory / "secrets/redis"

@@ -65,6 +65,34 @@ class Tls(ServiceCase):
             self.assertRaises(OSError, self.connect, trusted, own)
         self.assertEqual(self.connect("new", "client")("SET", "k", 1), "OK")
 
+    def test_files_may_be_indented_and_in_any_encoding(self):
+        def edited(*names, encoding, newline):
+            return b"".join((self.files / name).read_text().replace("\n", newline).encode(encoding)
+                            for name in names)
+
+        for name, encoding, newline in (("a", "utf-16", "\r\n"), ("b", "utf-8-sig", "\n"),
+                                        ("c", "utf-16-be", "\r"), ("d", "utf-8", "\n \t\xa0")):
+            for suffix, parts in {".crt": ["new.crt", "old.crt"], ".key": ["new.key"],
+                                  ".ca": ["old.crt", "client.crt"]}.items():
+                (self.files / (name + suffix)).write_bytes(
+                    edited(*parts, encoding=encoding, newline=newline))
+            apply(self.service, with_tls(name, tls_client_ca_file=name + ".ca"))
+            self.assertEqual(self.connect("new", "client")("SET", "k", 1), "OK")
+
+    def test_check_names_what_is_wrong_with_a_file(self):
+        for command in ("x509 -in new.crt -outform DER -out der.crt",
+                        "pkey -in new.key -aes128 -passout pass:secret -out locked.key"):
+            subprocess.run(["openssl", *command.split()], cwd=self.files, check=True)
+        (self.files / "cut.crt").write_text(((self.files / "new.crt").read_text() * 2)[:-99])
+        for files, warning in (({"tls_cert_file": "der.crt"}, "der.crt: it has no BEGIN line"),
+                               ({"tls_cert_file": "cut.crt"}, "cannot use .*cut.crt"),
+                               ({"tls_key_file": "locked.key"}, "locked.key: it has a passphrase"),
+                               ({"tls_key_file": "new.crt"}, "new.crt: it has no PRIVATE KEY"),
+                               ({"tls_client_ca_file": "new.key"}, "it has no CERTIFICATE"),
+                               ({"tls_cert_file": "x", "tls_key_file": "y"}, "/x: No.*\n.*/y: No")):
+            self.service.configure(with_tls("new", **files))
+            self.assertRegex(self.service.run("check", self.service.file).stderr, warning)
+
 
 if __name__ == "__main__":
     require_programs("openssl")

@@ -1,18 +1,15 @@
 #include "app/commands/config/check_command.hpp"
 
-#include <filesystem>
 #include <variant>
 
 #include <fmt/format.h>
 
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
-#include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
-#include "gateways/tls.hpp"
 #include "server/options/configuration_file.hpp"
-#include "server/security/credentials.hpp"
+#include "server/security/secrets.hpp"
 
 namespace ovid::app {
 
@@ -20,21 +17,15 @@ void declare_check(CLI::App& check, CheckOptions& options) {
   add_text(check, "file", "FILE", options.file, "service file or JSON configuration").required();
   add(check, "--master-ports", "PORT,...", take_integers(options.master_ports, 1, 65535),
       "master ports on this host; report any box address that conflicts with them");
+  add_text(check, "--key", "PATH", options.key, kKeyOptionHelp);
 }
 
 int run_check(const CheckOptions& options) {
   const auto result = read_configuration(options.file, options.kinds, options.master_ports);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
-  std::vector<std::string> warnings = security_objections(configuration, options.file);
-  for (const config::Gateway& gateway : configuration.gateways) {
-    try {
-      gateways::load_tls(gateway, std::filesystem::path(options.file).parent_path());
-    } catch (const base::CannotStart& error) {  // the files may exist only on the hosts
-      warnings.emplace_back(error.what());
-    }
-  }
-  for (const std::string& each : warnings)
+  // These are not errors, because a secret may exist only on the host that needs it.
+  for (const std::string& each : secret_warnings(configuration, {options.file, options.key}))
     print_error(base::on_one_line(fmt::format("{}: warning: {}", options.file, each)) + "\n");
   print_result(fmt::format("{}: no errors; {}, {}\n", base::on_one_line(options.file),
                            base::counted(configuration.agents.size(), "agent"),

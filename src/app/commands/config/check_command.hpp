@@ -12,6 +12,7 @@ namespace ovid::app {
 struct CheckOptions {
   std::string file;
   std::vector<int> master_ports;  ///< that boxes must leave free
+  std::string key{};
   AgentKinds kinds{};
 };
 
