@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "config/address_advice.hpp"
 #include "core/base/ip_address.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
@@ -47,6 +48,11 @@ std::optional<Spelling> spelling_of(const Json& box, const std::string& key,
     return std::nullopt;
   }
   const std::string_view text = box.text;
+  if (const auto advice = address_advice(text))
+    return complain("the address " + advice->problem,
+                    advice->host.empty() || advice->port.empty()
+                        ? kExamples
+                        : fmt::format("\"{}{}\"", advice->host, advice->port));
   const std::string shown = base::shown(text);
   const std::size_t colon = text.rfind(':');
   const bool is_bare_ipv6 = !text.starts_with('[') && std::count(text.begin(), text.end(), ':') > 1;

@@ -1,4 +1,5 @@
 config_files = files(
+  'address_advice.cpp',
   'attribute_reader.cpp',
   'box_reader.cpp',
   'complaints.cpp',
@@ -9,6 +10,7 @@ config_files = files(
   'route_reader.cpp',
   'table.cpp',
   'topology.cpp',
+  'type_advice.cpp',
   'type_reader.cpp',
   'wiring_report.cpp',
 )

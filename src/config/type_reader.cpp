@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "config/type_advice.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::config {
@@ -18,6 +19,8 @@ std::string names_of(std::span<const AgentType> types) {
     names.push_back(each.name);
     names.insert(names.end(), each.aliases.begin(), each.aliases.end());
   }
+  if (std::ranges::any_of(types, [](const AgentType& each) { return each.load != nullptr; }))
+    names.insert(names.end(), {R"("python:module.Class")", R"("exec:./program")"});
   return names.empty() ? "none" : either_of(names);
 }
 
@@ -40,7 +43,7 @@ const AgentType* read_type(std::span<const AgentType> types, const Json& agent, 
     try {
       found = find_type(types, type->text);
     } catch (const std::runtime_error& error) {
-      complaints.add(type->line, "type", base::on_one_line(error.what()), "");
+      complaints.add(type->line, "type", base::on_one_line(error.what()), type_advice(type->text));
       return nullptr;
     }
   }
@@ -51,9 +54,11 @@ const AgentType* read_type(std::span<const AgentType> types, const Json& agent, 
     complaints.add_unfit(*type, "type", names_of(types));
   else if (type->text.starts_with("python:"))
     complaints.add(type->line, "type",
-                   "this program cannot run Python agents: install Ovid with pip, and use that "
-                   "package's `ovid` or `python -m ovid` (docs/reference/python.md)",
+                   "this program cannot run Python agents: use an `ovid` that has the feature "
+                   "`python`, from ./demo or from a wheel (docs/start/install.md)",
                    "");
+  else if (const std::string meant = type_advice(type->text); !meant.empty())
+    complaints.add(type->line, "type", "unknown type " + base::shown(type->text), meant);
   else
     complaints.add(
         type->line, "type",

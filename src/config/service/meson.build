@@ -2,6 +2,7 @@ config_service_files = files(
   'agent_section.cpp',
   'instances.cpp',
   'matrix.cpp',
+  'misplaced_keys.cpp',
   'plan.cpp',
   'section.cpp',
   'service_reader.cpp',

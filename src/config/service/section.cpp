@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 
 #include <fmt/format.h>
@@ -110,6 +111,18 @@ void check_name(const std::string& name, int line, const std::string& key, Compl
       line, key, fmt::format("invalid name \"{}\"", base::shown(name)),
       fmt::format("up to {} ASCII letters, digits, - and _, starting with a letter or digit",
                   kNameBytesMax));
+}
+
+bool is_public_key(std::string_view key) {
+  constexpr std::string_view kDigits =
+      "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#";
+  if (key.size() != 40 || key.find_first_not_of(kDigits) != std::string_view::npos) return false;
+  for (; !key.empty(); key.remove_prefix(5)) {
+    std::uint64_t word = 0;
+    for (const char digit : key.substr(0, 5)) word = word * kDigits.size() + kDigits.find(digit);
+    if (word > UINT32_MAX) return false;
+  }
+  return true;
 }
 
 std::string some_of(std::vector<std::string> names) {

@@ -44,6 +44,9 @@ std::vector<const Json*> strings_in(const Json& value, const std::string& key,
 bool is_name(const std::string& name);
 void check_name(const std::string& name, int line, const std::string& key, Complaints& complaints);
 
+/// 32 bytes in Z85 (https://rfc.zeromq.org/spec/32/).
+bool is_public_key(std::string_view key);
+
 /// The first few of them, for a message.
 std::string some_of(std::vector<std::string> names);
 

@@ -10,8 +10,10 @@
 #include <fmt/format.h>
 
 #include "cluster/layout/layout.hpp"
+#include "config/address_advice.hpp"
 #include "config/box_reader.hpp"
 #include "config/service/agent_section.hpp"
+#include "config/service/misplaced_keys.hpp"
 #include "config/service/section.hpp"
 #include "config/service/toml.hpp"
 #include "config/topology.hpp"
@@ -21,19 +23,6 @@ namespace ovid::config {
 namespace {
 
 constexpr const char* kKeySyntax = "a public key of 40 Z85 characters, as `ovid keys` writes it";
-
-/// 32 bytes in Z85 (https://rfc.zeromq.org/spec/32/).
-bool is_public_key(std::string_view key) {
-  constexpr std::string_view kDigits =
-      "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#";
-  if (key.size() != 40 || key.find_first_not_of(kDigits) != std::string_view::npos) return false;
-  for (; !key.empty(); key.remove_prefix(5)) {
-    std::uint64_t word = 0;
-    for (const char digit : key.substr(0, 5)) word = word * kDigits.size() + kDigits.find(digit);
-    if (word > UINT32_MAX) return false;
-  }
-  return true;
-}
 
 /// With `bind`, equal hosts may be forwarded ports of different machines.
 bool share_a_machine(const Box& x, const Box& y) {
@@ -81,7 +70,6 @@ class ServiceReader {
     if (const Json* gateways = file.table("gateways"))
       for (const Json& gateway : gateways->items) read_gateway(gateway);
     if (mistakes_.empty()) return std::move(service_);
-    std::ranges::stable_sort(mistakes_, {}, &Mistake::line);
     return std::move(mistakes_);
   }
 
@@ -134,7 +122,9 @@ class ServiceReader {
   }
 
   static Json with_port(Json bind, std::uint16_t port) {
-    const bool has_port = bind.text.find(':') != std::string::npos && !bind.text.ends_with(']');
+    const std::size_t colon = bind.text.rfind(':');
+    const bool has_port = colon != std::string::npos && !bind.text.ends_with(']') &&
+                          bind.text.compare(colon, 3, "://") != 0;
     if (bind.kind == Json::Kind::Text && !has_port)
       bind.text += fmt::format(":{}", std::max<int>(port, 1));
     return bind;
@@ -142,11 +132,15 @@ class ServiceReader {
 
   /// Leaves the port 0 after an error.
   void read_address(const Json& value, const std::string& key, Box& box) {
+    const auto reject_wildcard = [&](const std::string& text) {
+      complaints_.add(value.line, key, "peers cannot connect to " + text,
+                      R"({ address = "<host>:<port>", bind = "0.0.0.0" })");
+    };
+    if (const auto advice = address_advice(value.text); advice && advice->host == "0.0.0.0")
+      return reject_wildcard("all interfaces, and the address " + advice->problem);
     const auto address = read_endpoint(value, key, resolve_, complaints_);
     if (!address) return;
-    if (is_wildcard(*address))
-      return complaints_.add(value.line, key, "peers cannot connect to " + address_text(*address),
-                             R"({ address = "<host>:<port>", bind = "0.0.0.0" })");
+    if (is_wildcard(*address)) return reject_wildcard(address_text(*address));
     for (const Box& other : service_.boxes)
       if (Endpoint{other.host, other.port} == *address)
         return complaints_.add(value.line, key,
@@ -296,9 +290,21 @@ std::variant<Configuration, std::vector<Mistake>> read_service(std::string_view 
                                                                const ServiceTypes* types,
                                                                const Resolve& resolve,
                                                                std::span<const Listener> masters) {
-  const auto root = read_toml(toml);
+  auto root = read_toml(toml);
   if (const auto* mistake = std::get_if<Mistake>(&root)) return std::vector{*mistake};
-  return ServiceReader(types, resolve, masters).read(std::get<Json>(root), toml);
+  Json& tree = std::get<Json>(root);
+  auto result = ServiceReader(types, resolve, masters).read(tree, toml);
+  auto* const mistakes = std::get_if<std::vector<Mistake>>(&result);
+  if (!mistakes) return result;
+  if (auto misplaced = hoist_misplaced_keys(tree, *mistakes); !misplaced.empty()) {
+    // A second pass leaves out the mistakes that only follow from those.
+    const auto again = ServiceReader(types, resolve, masters).read(tree, toml);
+    if (const auto* others = std::get_if<std::vector<Mistake>>(&again))
+      misplaced.insert(misplaced.end(), others->begin(), others->end());
+    *mistakes = std::move(misplaced);
+  }
+  std::ranges::stable_sort(*mistakes, {}, &Mistake::line);
+  return result;
 }
 
 }  // namespace ovid::config

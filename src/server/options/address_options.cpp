@@ -4,6 +4,7 @@
 #include <cctype>
 #include <vector>
 
+#include "config/address_advice.hpp"
 #include "core/base/ip_address.hpp"
 #include "drivers/net/resolver.hpp"
 #include "os/host_address.hpp"
@@ -27,6 +28,7 @@ std::optional<std::string> read_host_option(std::string_view text) {
 }
 
 std::string unicast_host(const std::string& option, const std::string& text) {
+  refuse_url(option, text, false);
   const auto host = read_host_option(text);
   if (!host) refuse(option, text, "is not a host name or an IP address");
   if (net::is_numeric_host(*host) && base::is_multicast_or_broadcast(*host))
@@ -46,11 +48,20 @@ std::optional<net::Address> read_host_and_port(std::string_view text) {
   return net::Address{*host, *port};
 }
 
+void refuse_url(const std::string& option, const std::string& text, bool takes_port) {
+  const auto advice = config::address_advice(text);
+  if (!advice) return;
+  const std::string meant = advice->host + (takes_port ? advice->port : "");
+  refuse(option, text, advice->problem + (advice->host.empty() ? "" : "; expected " + meant));
+}
+
 Take take_ipv4_address(std::string& host) {
   return [&host](const std::string& option, const std::vector<std::string>& texts) {
-    for (const std::string& text : texts)
+    for (const std::string& text : texts) {
+      refuse_url(option, text, false);
       if (!net::is_numeric_host(text) || net::Address{text}.is_ipv6())
         refuse(option, text, "is not an IPv4 address");
+    }
     take_host(host)(option, texts);
   };
 }
@@ -66,6 +77,7 @@ Take take_listen_address(std::optional<net::Address>& address) {
   return [&address](const std::string& option, const std::vector<std::string>& texts) {
     std::string text;
     take_text(text)(option, texts);
+    refuse_url(option, text, true);
     const net::Address given = read_host_and_port(text).value_or(net::Address{text});
     address = {unicast_host(option, given.host), given.port};
   };

@@ -14,6 +14,9 @@ namespace ovid::app {
 /// "name:3000", "10.0.0.1:3000" or "[::1]:3000".
 std::optional<net::Address> read_host_and_port(std::string_view text);
 
+/// Refuses a text such as "tcp://*:3000", and says how to write it. Ignores any other text.
+void refuse_url(const std::string& option, const std::string& text, bool takes_port);
+
 Take take_ipv4_address(std::string& host);
 /// A name, or a unicast address of either family.
 Take take_host(std::string& host);

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "config/address_advice.hpp"
 #include "core/base/ip_address.hpp"
 #include "core/base/numbers.hpp"
 #include "core/wire/body.hpp"
@@ -130,6 +131,8 @@ std::string complaint_about_peers(const RawNode& raw) {
   std::map<base::NodeId, std::pair<net::Address, std::string>> found;
   for (const std::string& text : raw.peers) {
     const auto peer = read_peer(text, raw);
+    if (const auto advice = config::address_advice(text.substr(text.find('=') + 1)))
+      return fmt::format("--peer {}: the address {}; expected ID=HOST:PORT", text, advice->problem);
     if (!peer)
       return fmt::format("--peer {} is not <id of a peer, 0..{}>=<host>:<port, 1..{}>", text,
                          raw.nodes - 1, kPortMax);

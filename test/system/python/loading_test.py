@@ -7,6 +7,8 @@ import pytest
 @pytest.mark.parametrize("cls, settings, error", [
     ("nowhere.Agent", {}, "no module nowhere in "),
     ("Missing", {}, "no subclass of ovid.Agent named Missing"),
+    ("subjects.py", {}, 'expected "python:subjects.<class>"'),
+    ("subjects.py:Dice", {}, 'expected "python:subjects.Dice"'),
     ("Asynchronous", {}, "on_message uses async"),
     ("Impatient", {}, "use on_start instead of __init__"),
     ("Unfinished", {}, "does not define drop_keys, export_keys"),

@@ -61,6 +61,34 @@ ERRORS = [
     ('"resp"', '"resp"\nannounce.a = "[::]:1"', "15: gateways.redis.announce.a: clients cannot"),
     ("{ a =", "{ d =", "16: gateways.redis.listen.d: unknown box"),
     (":6381", ":5102", "16: gateways.redis.listen.a: 127.0.0.1:5102 conflicts with boxes.b"),
+    # Addresses as ZeroMQ and Redis clients write them.
+    (A, 'a = "tcp://127.0.0.1:5101"',
+     '5: boxes.a: the address must not start with tcp://; expected "127.0.0.1:5101"'),
+    (A, 'a = "tcp://*:5101"', "5: boxes.a: peers cannot connect to all interfaces"),
+    (A, 'a = "ipc:///tmp/a"', "5: boxes.a: the address must be a TCP address"),
+    (A, 'a = { address = "h:1", bind = "tcp://*" }',
+     '5: boxes.a.bind: the address must not start with tcp://; expected "0.0.0.0:1"'),
+    ("127.0.0.1:6381", "redis://:secret@[::1]:6381/0", "16: gateways.redis.listen.a: the address "
+     'must not start with redis://; expected "[::1]:6381"'),
+    ("127.0.0.1:6381", "*:6381", "16: gateways.redis.listen.a: the address must not have *"),
+    # Top-level keys below a table, and other things with their names.
+    (A, A + '\nsecurity = "none"', "6: security: this top-level key is inside [boxes]"),
+    ('name = "store"\n\n[boxes]', '[boxes]\nname = "store"', "3: name: this top-level key"),
+    (KV, f"operators = [{KEYS[0]}]", "11: operators: this top-level key is inside [agents.kv]"),
+    (KV, '[agents]\nsecurity = "none"', "12: security: this top-level key is inside [agents]"),
+    (KV, '[agents.kv.routes]\nsecurity = "none"', "12: security: this top-level key"),
+    (KV, f"[agents.kv.attrs]\nobservers = {KEYS[0]}", "12: observers: this top-level key"),
+    ('"resp"', '"resp"\nobservers = []', "15: observers: this top-level key"),
+    (KV, 'name = "kv"', "11: agent kv: name: unknown key"),
+    (KV, "attrs.observers = 2", "11: agent kv: attrs.observers: agents of type"),
+    (A, A + '\nsecurity = "127.0.0.1:5104"\nd = "d"', "7: boxes.d: d has no port"),
+    # Types without their prefix.
+    *(('"kvs"', f'"{written}"', f'10: agent kv: type: unknown type {written}; expected "{meant}"')
+      for written, meant in [
+          ("mine.Node", "python:mine.Node"), ("mine:Node", "python:mine.Node"),
+          ("./lab/mine.py::Node", "python:lab.mine.Node"), ("py:mine.Node", "python:mine.Node"),
+          ("mine.py", "python:mine.<class>"), ("./program", "exec:./program"),
+          ("bin/Main", "exec:bin/Main"), ("exec program", "exec:./program")]),
 ]
 
 
@@ -96,6 +124,13 @@ class ServiceFileTest(unittest.TestCase):
         text = "\ufeff" + STORE.replace("\n", "\r\n")
         result = self.service.run("check", "/dev/stdin", stdin=text)
         self.assertEqual(result.stdout, "/dev/stdin: no errors; 1 agent, 3 boxes\n")
+
+    def test_any_unicode_encoding_and_cr_line_ends_are_accepted(self):
+        plan = self.ovid("plan", STORE).stdout
+        for encoding, newline in ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("utf-8", "\r"):
+            (self.service.directory / self.service.file).write_text(STORE, encoding, None, newline)
+            self.assertEqual(self.service.check("plan", self.service.file), plan)
+            self.assertIn("updated", self.service.check("keys", self.service.file))
 
     def test_a_remote_box_without_keys_is_a_warning(self):
         remote = STORE.replace(A, 'a = "a.invalid:5101"')

@@ -25,6 +25,17 @@ TEST(NodeOptions, ANodeNeedsItsIdTheSizeAndAPortAndTheRestHasDefaults) {
   EXPECT_EQ(options.links.unacked_bytes_max, std::size_t{64} << 20);
 }
 
+TEST(NodeOptions, AnAddressWrittenAsAUrlIsExplained) {
+  const std::string node = "node 0 2 10000 ";
+  expect_refused(node + "--bind tcp://*:3000", "not start with tcp://; expected 0.0.0.0:3000");
+  expect_refused(node + "--bind ipc:///tmp/node", "must be a TCP address");
+  expect_refused(node + "--host *", "must not have * as its host; expected 0.0.0.0");
+  expect_refused(node + "--host tcp://[::1]", "not start with tcp://; expected [::1]");
+  expect_refused(node + "--master-host tcp://10.0.0.1", "; expected 10.0.0.1");
+  expect_refused(node + "--peer 1=tcp://10.0.0.1:3001", "the address must not start with tcp://");
+  expect_refused("metrics --listen http://0.0.0.0:9000/metrics", "; expected 0.0.0.0:9000");
+}
+
 TEST(NodeOptions, EveryOptionSetsItsValue) {
   const NodeOptions options = options_of(
       "node 0 1 65535 --base-port 4000 --host 10.1.2.3 --log-level debug --silence-ms 800 "

@@ -6,6 +6,7 @@
 #include "cli/arguments.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
+#include "server/options/address_options.hpp"
 
 #ifdef OVID_HAS_PROMETHEUS
 #include <chrono>
@@ -33,6 +34,7 @@ namespace {
 Take take_listen_address(MetricsOptions& options) {
   return [&options](const std::string& called, const std::vector<std::string>& texts) {
     for (const std::string& text : texts) {
+      refuse_url(called, text, true);
       std::string host = text;
       const std::size_t colon = text.rfind(':');
       if (colon != std::string::npos && (colon == text.find(':') || text[colon - 1] == ']')) {
