@@ -1,7 +1,10 @@
-"""Upgrades real boxes from the previous release (releases.py) to $OVID, under Redis clients."""
+"""Upgrades real boxes from the previous release (releases.py) to $OVID, under Redis clients.
+
+$OVID_NEXT is the pretended next release. Unlike $OVID, it always has a higher level."""
 import concurrent.futures
 import contextlib
 import itertools
+import os
 import random
 import sys
 import threading
@@ -17,6 +20,7 @@ sys.path.append(str(ROOT / "test/system/service"))
 
 import chaos  # noqa: E402
 import script_commands  # noqa: E402
+import stream_commands  # noqa: E402
 from clients import RedisClient  # noqa: E402
 from ledger import Ledger  # noqa: E402
 from locks_and_jobs import LocksAndJobs  # noqa: E402
@@ -25,10 +29,10 @@ from redis_differential_test import comparable_replies, random_requests  # noqa:
 from workload import Workload  # noqa: E402
 
 PROGRAMS = {"new": OVID}
-LEVELS = {"old": 2, "new": 3}
+LEVELS = {"old": 3, "new": 3}
 BOXES = "abc"
 READS = {"string": ["GET"], "hash": ["HGETALL"], "list": ["LRANGE", 0, -1], "set": ["SMEMBERS"],
-         "zset": ["ZRANGE", 0, -1, "WITHSCORES"]}
+         "zset": ["ZRANGE", 0, -1, "WITHSCORES"], "stream": ["XRANGE", "-", "+"]}
 
 
 def two_stores(boxes=BOXES, shards=1):
@@ -118,7 +122,10 @@ class Rolling(ServiceCase):
         rng = random.Random(seed := next(self.seeds))
         requests = [[(["SCRIPT", "FLUSH"], None)],  # each gateway has its own cache
                     *itertools.islice(random_requests(seed), 200),
+                    *itertools.islice(random_requests(seed, [stream_commands]), 50),
                     *([(script_commands.random_command(rng), script_commands.comparable)]
+                      for _ in range(20)),
+                    *([(["eval", script_commands.library_call(rng), 0], script_commands.comparable)]
                       for _ in range(20))]
         with self.service.redis(box, "scratch") as tested, self.reference.redis("z") as reference:
             for client in (tested, reference):
@@ -195,7 +202,7 @@ class Rolling(ServiceCase):
         self.clients.finish()
         self.assertEqual([failure for failure in self.clients.workload.failures
                           if not self.restarts.explains(failure)], [])
-        service.kill(*BOXES)  # so that each replays a log of both levels
+        service.kill(*BOXES)  # so that each replays a log that both releases have written
         service.start_all()
         self.clients.check()
         self.copy.installed["y"] = "new"
@@ -212,7 +219,8 @@ class Refusals(ServiceCase):
     TOO_OLD = r"its program, Ovid [\d.]+, is too old for level \d+; start the box with the new"
 
     def setUp(self):
-        self.service = self.enterContext(MixedService(store_service(BOXES), PROGRAMS))
+        self.programs = {**PROGRAMS, "new": os.path.abspath(os.environ["OVID_NEXT"])}
+        self.service = self.enterContext(MixedService(store_service(BOXES), self.programs))
         self.service.installed = dict.fromkeys(self.service.installed, "new")
         self.service.start_all()
 
@@ -263,14 +271,14 @@ class Refusals(ServiceCase):
         self.service.check("backup", self.service.file, "kv", "-o", "kv.backup")
         self.service.stop(*BOXES)
         backup, directory = self.service.directory / "kv.backup", self.service.data("a")
-        with MixedService(store_service("z"), PROGRAMS) as older:
+        with MixedService(store_service("z"), self.programs) as older:
             older.installed[OPERATOR] = "new"
             for older.installed["z"] in ("old", "new"):
                 older.stop(*older.processes)
                 older.start_all()
                 for source in ([backup], [backup, "--salvage"], [directory],
                                [directory, "--salvage"]):
-                    self.assert_fails(older, "but the grid is at level .* then `ovid upgrade`",
+                    self.assert_fails(older, "the grid is at level .* then `.*ovid_next upgrade ",
                                       "restore", "kv", *source)
             older.check("upgrade", older.file, "--yes")
             older.check("restore", older.file, "kv", backup)

@@ -9,7 +9,7 @@ from support import OVID, ROOT, require_programs, skip
 from support.cluster import OPERATOR
 from support.service import Service
 
-PREVIOUS = "04cb7be606f2d463e6955d8d50a78b135ceb4434"  # 0.3.0
+PREVIOUS = "25aac0581550e1d4291cb0a17c9749cc6ee5de06"  # 0.4.0
 
 
 class MixedService(Service):
