@@ -36,10 +36,10 @@ def test_a_module_cannot_shadow_the_standard_library(service):
     assert "rename yours" in service.run("check", service.define("queue.Agent")).stderr
 
 
-def test_the_plain_program_points_to_the_package(service):
+def test_the_program_of_a_build_hands_over_to_the_package(service):
     result = subprocess.run([os.environ["OVID_BUILD"] + "/ovid", "check", service.define("Dice")],
                             capture_output=True, text=True)
-    assert result.returncode == 1 and "install Ovid with pip" in result.stderr
+    assert result.returncode == 0 and "no errors" in result.stdout
 
 
 def test_new_uses_the_name_and_overwrites_nothing(service):
