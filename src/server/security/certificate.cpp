@@ -14,6 +14,7 @@
 
 #include "drivers/net/curve.hpp"
 #include "os/files.hpp"
+#include "os/temporary.hpp"
 
 namespace ovid::app {
 namespace {
@@ -80,8 +81,7 @@ void write_certificates(const std::string& stem, const net::KeyPair& keys) {
 
 void replace_with_mode(const std::string& path, std::string_view bytes,
                        std::filesystem::perms mode) {
-  std::string draft = path + ".XXXXXX";
-  const disk::Descriptor file(mkostemp(draft.data(), O_CLOEXEC));
+  const auto [draft, file] = create_unique_file(path + ".");
   // Keeps the owner if that is permitted: a service may run as another user than this command.
   if (struct stat old{}; file && stat(path.c_str(), &old) == 0)
     std::ignore = fchown(file.number(), old.st_uid, old.st_gid);

@@ -24,6 +24,7 @@
 #include "explore/shrink.hpp"
 #include "os/files.hpp"
 #include "os/invocation.hpp"
+#include "os/temporary.hpp"
 #include "ovid/agent/liveness.hpp"
 
 namespace ovid::app {
@@ -216,11 +217,8 @@ std::string save_examples(const ExploreOptions& options, const explore::Model& m
   nlohmann::json& paths = report.fields["examples"] = nlohmann::json::object();
   if (coverage.examples.empty()) return {};
   std::string directory = options.examples;
-  if (directory.empty()) {
-    directory = std::filesystem::temp_directory_path() / "ovid-examples-XXXXXX";
-    if (!mkdtemp(directory.data()))
-      throw std::system_error(errno, std::generic_category(), directory);
-  }
+  if (directory.empty())
+    directory = create_unique_directory(std::filesystem::temp_directory_path() / "ovid-examples-");
   std::filesystem::create_directories(directory);
   std::string lines;
   std::set<std::string> stems;

@@ -17,6 +17,7 @@
 #include "os/files.hpp"
 #include "os/invocation.hpp"
 #include "os/resources.hpp"
+#include "os/temporary.hpp"
 #include "sim/shrinker.hpp"
 
 namespace ovid::app {
@@ -85,12 +86,10 @@ void print_checks(const SimOptions& options, const sim::Coverage& coverage, bool
 /// The argument of --case: the text itself or, if that is long, a temporary file that has it.
 std::string short_case(const std::string& text, std::uint64_t seed) try {
   if (text.size() <= kCaseBytesMax) return text;
-  std::string path =
-      std::filesystem::temp_directory_path() / fmt::format("ovid-case-{}-XXXXXX", seed);
-  const int file = mkstemp(path.data());
-  if (file < 0) return text;
-  const bool is_written = ::write(file, text.data(), text.size()) == std::ssize(text);
-  return ::close(file) == 0 && is_written ? shell_word(path) : text;
+  auto [path, file] = create_unique_file(std::filesystem::temp_directory_path() /
+                                         fmt::format("ovid-case-{}-", seed));
+  return file && disk::write_all(file, text) && ::close(file.release()) == 0 ? shell_word(path)
+                                                                             : text;
 } catch (const std::filesystem::filesystem_error&) {
   return text;
 }
