@@ -71,7 +71,8 @@ std::string GridHealth::group_outage(cluster::GroupId group) const {
                          blocked.size() == 1 ? "box" : "boxes", fmt::join(blocked, ", "));
   }
   if (cluster::leader_of(reports, group)) return {};
-  if (std::string why = cluster::version_outage(layout, reports, group); !why.empty()) return why;
+  if (std::string why = cluster::version_outage(layout, reports, group).text; !why.empty())
+    return why;
   if (latest && !latest->problem.empty())
     return fmt::format("{} has no leader: {}", name, latest->problem);
   if (latest && latest->code.version == latest->code.logged && !latest->code.failure.empty())
@@ -122,7 +123,7 @@ std::string GridHealth::restore_objection(const rpc::Restore& restore) const {
     if (plan.agent != restore.agent) continue;
     if (std::string why = cluster::fence_objection(layout, reports, group); !why.empty())
       return why;
-    if (std::string why = cluster::version_outage(layout, reports, group);
+    if (std::string why = cluster::version_outage(layout, reports, group).text;
         !why.empty() && !cluster::is_stranded(layout, reports, group))
       return why;
     if (!restore.delete_data && cluster::holds_data(layout, reports, group))

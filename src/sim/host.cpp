@@ -5,6 +5,7 @@
 
 #include "core/agent/observed.hpp"
 #include "core/base/shown.hpp"
+#include "core/store/rolled_back.hpp"
 
 namespace ovid::sim {
 namespace {
@@ -53,6 +54,13 @@ class Host::Observed final : public agent::Observed {
         id_(id),
         uses_platform_(hosted.attach),
         promises_(std::move(hosted.promises)) {}
+
+  void step(const agent::Event& event, agent::Effects& effects) override try {
+    agent::Observed::step(event, effects);
+  } catch (const store::RolledBack&) {
+    host_.refused_rollback_ = true;
+    throw;
+  }
 
  private:
   bool begins(const agent::Event& event) override {
@@ -111,6 +119,7 @@ void Host::start() {
   unfinished_.reset();
   wake_at_ = base::kNever;
   failure_.clear();
+  refused_rollback_ = false;
   disk_failed_ = false;
   client_ = 1;
   lines_.push_back({{client_}, Connects{}});

@@ -88,6 +88,8 @@ class Host final : private link::Transport,
   bool disk_failed() const { return disk_failed_; }
   /// Why the process has ended, if an agent has broken the contract; otherwise empty.
   const std::string& failure() const { return failure_; }
+  /// Whether that failure is the refusal to run on an older copy of the disk.
+  bool refused_rollback() const { return refused_rollback_; }
 
   /// A line from a client; waits while the node does not accept lines.
   void line(std::string text);
@@ -183,6 +185,7 @@ class Host final : private link::Transport,
   std::optional<KillPoint> kill_point_;
   std::optional<Unfinished> unfinished_;  // set if the process was killed in this turn
   std::string failure_;
+  bool refused_rollback_ = false;
   std::uint64_t client_ = 1;  // id of the present client
   int life_ = 0;
 };

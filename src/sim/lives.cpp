@@ -1,7 +1,5 @@
 #include "sim/lives.hpp"
 
-#include <string>
-
 #include <fmt/format.h>
 
 namespace ovid::sim {
@@ -50,7 +48,7 @@ bool Lives::lose(Host& host, const DiskLoss& loss) {
 void Lives::ended_by_itself(Host& host) {
   const bool was_damaged = damaged_.erase(host.id()) > 0;
   if (was_damaged) host.disk().wipe();
-  const bool refuses_copy = was_damaged && host.failure().find("older copy") != std::string::npos;
+  const bool refuses_copy = was_damaged && host.refused_rollback();
   if (!host.failure().empty() && !refuses_copy)
     return checkers_.findings.broken(
         fmt::format("{}: {}", checkers_.findings.names().title(host.id()), host.failure()));

@@ -1,12 +1,12 @@
 #include "cluster/box/generations.hpp"
 
-#include <stdexcept>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "cluster/layout/codec.hpp"
+#include "core/store/rolled_back.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -45,7 +45,7 @@ void Generations::set_pledge(Level level) {
 const StoreStamp* Generations::stamp() {
   if (!rolled_back()) return first_write_.passed() ? &stamp_ : nullptr;
   if (!last_write_.passed()) return nullptr;
-  throw std::runtime_error(fmt::format(
+  throw store::RolledBack(fmt::format(
       "the data directory of box {} is an older copy, or another copy of it has run elsewhere: box "
       "{} has seen a later state of it. Stop any other process of this box. Start it with the "
       "current directory, or with an empty one to be repaired from the other replicas",

@@ -27,7 +27,7 @@ class Generations {
   /// During Start. `stored` is the layout in the store.
   Generations(Context& box, const Layout& stored);
 
-  /// Null until the identity is durable. Throws std::runtime_error once a rollback is on record.
+  /// Null until the identity is durable. Throws store::RolledBack once a rollback is on record.
   const StoreStamp* stamp();
   std::uint64_t store() const { return identity_.store; }
   bool rolled_back() const { return !identity_.rollback_witness.empty(); }

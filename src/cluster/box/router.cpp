@@ -45,10 +45,6 @@ std::string unavailability(const Context& box, GroupId group, const std::string&
   return text;
 }
 
-std::string shutdown_text(const Context& box) {
-  return "box " + box.settings.box + " is shutting down";
-}
-
 /// Whether the running change may still make the group redirect a call.
 bool is_losing_slots(const Layout& layout, GroupId group) {
   if (!layout.change || layout.change->stage != Stage::MoveSlots) return false;
@@ -89,13 +85,17 @@ void Router::mark_changed(base::ClientId id, Client& client) {
   if (!std::exchange(client.is_changed, true)) changed_.push_back(id);
 }
 
+Result shutdown_result(const std::string& box, Outcome outcome) {
+  return {outcome, "box " + box + " is shutting down"};
+}
+
 void Router::call(base::ClientId id, std::string_view request) {
   Client& client = clients_.at(id);
   RoutedCall& call =
       client.calls.emplace_back(std::pmr::string(request, memory_for(request.size())), box_.now());
   if (box_.settings.trace) trace(id, client, client.calls.size() - 1, nullptr);
   if (closed_)
-    call.finish({Outcome::NotExecuted, shutdown_text(box_)});
+    call.finish(shutdown_result(box_.settings.box, Outcome::NotExecuted));
   else if (request.size() > agent::kContentsBytesMax)
     call.finish({Outcome::NotExecuted,
                  fmt::format("the request exceeds {} bytes", agent::kContentsBytesMax)});
@@ -189,7 +189,8 @@ void Router::close() {
       const RoutedCall& call = client.calls[i];
       if (call.is_finished()) continue;
       complete({id, client.first + i},
-               {withdraw(call) ? Outcome::Unknown : Outcome::NotExecuted, shutdown_text(box_)});
+               shutdown_result(box_.settings.box,
+                               withdraw(call) ? Outcome::Unknown : Outcome::NotExecuted));
     }
 }
 

@@ -25,6 +25,9 @@
 
 namespace ovid::cluster {
 
+/// Returns the result of a call that the shutdown of this box has cut short.
+Result shutdown_result(const std::string& box, Outcome outcome);
+
 class Router final : public Calls {
  public:
   explicit Router(Context& box) : box_(box) {}

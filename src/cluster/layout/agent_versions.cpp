@@ -31,7 +31,7 @@ std::size_t count_voters(const Reports& reports, GroupId group, const Voters& vo
 
 }  // namespace
 
-std::string version_outage(const Layout& layout, const Reports& reports, GroupId group) {
+VersionOutage version_outage(const Layout& layout, const Reports& reports, GroupId group) {
   const ReplicaStatus* latest = most_advanced(reports, group);
   const auto replicas = running_replicas(layout, reports, group);
   if (!latest || replicas.empty() || leader_of(reports, group)) return {};
@@ -46,27 +46,28 @@ std::string version_outage(const Layout& layout, const Reports& reports, GroupId
   const std::string name = layout.group_name(group);
   const bool is_due = voters([](const auto& each) { return each.code.is_due; }) > 0;
   if (!is_due && voters([&](const auto& each) { return each.code.version == needed; }) > 0)
-    return fmt::format("{} is stopped: version {} cannot start on any of its running boxes", name,
-                       needed);
+    return {fmt::format("{} is stopped: version {} cannot start on any of its running boxes", name,
+                        needed)};
   if (furthest->executed() < latest->applied)
-    return fmt::format(
-        "{} is stopped, and has lost nothing: its log has inputs that only version {} may replay; "
-        "start that version once on box {}, and stop it with SIGTERM",
-        name, needed, box);
-  if (is_due) return fmt::format("{} has no leader while it switches to a new version", name);
+    return {fmt::format("{} is stopped, and has lost nothing: its log has inputs that only version "
+                        "{} may replay; "
+                        "start that version once on box {}, and stop it with SIGTERM",
+                        name, needed, box),
+            box};
+  if (is_due) return {fmt::format("{} has no leader while it switches to a new version", name)};
   if (2 * voters([](const auto& each) { return each.code.is_held; }) > latest->voters.size())
-    return fmt::format(
+    return {fmt::format(
         "{} is stopped: `max_version` holds the switch, and none of its running boxes has version "
         "{}; start that version on one of them, or raise `max_version` with `ovid apply`",
-        name, needed);
-  return fmt::format(
+        name, needed)};
+  return {fmt::format(
       "{} is stopped: it runs version {}, which none of its running boxes has; start that version "
       "on one of them, or a working later version on a majority",
-      name, needed);
+      name, needed)};
 }
 
 bool is_stranded(const Layout& layout, const Reports& reports, GroupId group) {
-  if (version_outage(layout, reports, group).empty()) return false;
+  if (version_outage(layout, reports, group).text.empty()) return false;
   const Voters& voters = most_advanced(reports, group)->voters;
   return voters.size() == count_voters(reports, group, voters, [](const ReplicaStatus& each) {
            return !each.code.is_due || each.code.deferred > 0;

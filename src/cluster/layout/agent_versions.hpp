@@ -12,8 +12,14 @@
 
 namespace ovid::cluster {
 
+struct VersionOutage {
+  std::string text{};
+  /// The box that must run an earlier version once to replay its log, if that is the remedy.
+  std::string replaying_box{};
+};
+
 /// Why no replica of a group without a leader may lead; empty unless its versions are the reason.
-std::string version_outage(const Layout& layout, const Reports& reports, GroupId group);
+VersionOutage version_outage(const Layout& layout, const Reports& reports, GroupId group);
 /// Whether all voters are up, and none has a version that may lead. The group then serves nothing
 /// until a box restarts, and such a box begins with the layout that it has stored.
 bool is_stranded(const Layout& layout, const Reports& reports, GroupId group);

@@ -15,7 +15,7 @@ class Observed : public Agent {
 
   bool needs_store() const final { return agent_->needs_store(); }
 
-  void step(const Event& event, Effects& effects) final {
+  void step(const Event& event, Effects& effects) override {
     if (!begins(event)) return;
     Seen seen(*this, effects);
     agent_->step(event, seen);

@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/box/router.hpp"
 #include "harness/checkers/progress_checker.hpp"
 #include "harness/clients/caller.hpp"
 #include "harness/service_run.hpp"
@@ -41,7 +42,7 @@ class CheckedCalls final : public cluster::Calls {
       progress_.returned(box_, connection.agent, called, result);
       if (box_.stopping_since && called < *box_.stopping_since &&
           result.outcome != cluster::Outcome::Replied &&
-          result.text.ends_with("is shutting down") &&
+          result == cluster::shutdown_result(box_.name, result.outcome) &&
           is_checked_store(run_, run_.id_of(connection.agent)))
         ++box_.calls_cut_short;
       --box_.open_calls;

@@ -139,9 +139,7 @@ class AgentReleases final : public Plugin {
     const cluster::Reports& reports = box.supervisor().reports();
     for (const auto& [group, plan] : layout.groups) {
       const cluster::ReplicaStatus* own = status_of(reports, box.number, group);
-      if (!own || version_outage(layout, reports, group).find("once on box " + box.name + ",") ==
-                      std::string::npos)
-        continue;
+      if (!own || version_outage(layout, reports, group).replaying_box != box.name) continue;
       for (std::size_t release = 0; release <= last_; ++release)
         if (kind_at(layout.spec.agents.at(plan.agent).type, release).version == own->code.needed)
           return release;

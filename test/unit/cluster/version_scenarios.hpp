@@ -50,7 +50,7 @@ struct VersionGrid : ProbeGrid {
     };
   }
   const cluster::Reports& reports(char at) { return (*this)[at].supervisor->reports(); }
-  std::string outage(char at) { return version_outage(layout(at), reports(at), group(at)); }
+  std::string outage(char at) { return version_outage(layout(at), reports(at), group(at)).text; }
   /// What `ovid status` would say at box a.
   std::string problems() {
     std::string all = fmt::format("{}", fmt::join(version_problems(layout(), reports('a')), ";"));
