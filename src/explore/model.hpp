@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cluster/layout/settings.hpp"
+#include "core/base/finding.hpp"
 #include "explore/language.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "sim/campaign.hpp"
@@ -54,7 +55,7 @@ struct Coverage {
   std::map<std::string, bool> sometimes{};  ///< by name, whether each condition has held
   bool has_called = false;
   bool has_replied = false;
-  std::set<std::string> warnings{};
+  std::set<base::Finding> warnings{};
   /// The first failure of an undeclared final check that held only after further calls.
   std::string needed_calls{};
   bool has_acted = false;  ///< an agent has got a message, a call or a timer

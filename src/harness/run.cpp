@@ -166,7 +166,7 @@ std::optional<std::string> Run::finish() {
       coverage.skipped[names] = 1;
     invariants->finish();
     if (const auto* caveats = dynamic_cast<const agent::Caveats*>(invariants.get()))
-      for (const std::string& text : caveats->warnings) coverage.warnings[text] = 1;
+      for (const base::Finding& each : caveats->warnings) coverage.warnings[each] = 1;
     if (const auto& what = invariants->violation()) return what;
   }
   return std::nullopt;

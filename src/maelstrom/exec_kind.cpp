@@ -52,10 +52,11 @@ app::TerminalWorkload simulated_calls(const app::WorkloadContext& context) {
 }
 
 /// Unlike in Maelstrom, faults may fill a whole run, and afterwards every node must converge.
-bool fails_simulation(const Findings::Problem& problem) {
-  for (const char* title : {"malformed reply", "incomplete node", "failed final read", "undecided"})
-    if (problem.title == title) return true;
-  return problem.severity == Findings::Severity::Invalid && problem.title != "no progress";
+bool fails_simulation(const base::Finding& finding) {
+  for (const Problem each : {Problem::MalformedReply, Problem::IncompleteNode,
+                             Problem::FailedFinalRead, Problem::Undecided})
+    if (is(finding, each)) return true;
+  return finding.severity == base::Finding::Severity::Error && !is(finding, Problem::NoProgress);
 }
 
 /// Checks the calls of each set that has a workload. Its clock counts steps, one per millisecond.
@@ -139,12 +140,11 @@ class WorkloadChecks final : public agent::Promises, public agent::Liveness, pub
         std::erase_if(history, [](const Operation& each) { return each.reply.is_null(); });
       set.workload->check(history, findings);
       check_progress(set.options, *set.workload, history, findings);
-      for (const Findings::Problem& each : findings.problems) {
-        if (fails_simulation(each)) return each.title + ": " + each.details;
-        warnings.insert(name + ": " +
-                        (each.title == "no progress"
-                             ? std::string(base::halves_of(each.details, '\n').first)
-                             : each.title));
+      for (const base::Finding& each : findings.problems) {
+        if (fails_simulation(each)) return each.full_text();
+        const std::string_view text =
+            is(each, Problem::NoProgress) ? base::halves_of(each.details, '\n').first : each.text;
+        warnings.insert(base::warning(each.kind, name + ": " + std::string(text)));
       }
     }
     return std::nullopt;

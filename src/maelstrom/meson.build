@@ -2,6 +2,7 @@ maelstrom_files = files(
   'cluster.cpp',
   'exec_agent.cpp',
   'exec_kind.cpp',
+  'findings.cpp',
   'message.cpp',
   'nemesis.cpp',
   'results.cpp',

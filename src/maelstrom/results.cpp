@@ -39,8 +39,8 @@ std::map<std::string, Tally> tallies_of(const History& history) {
 }
 
 int status_of(const TestOptions& options, const Findings& findings) {
-  using Severity = Findings::Severity;
-  if (findings.has(Severity::Invalid) || (options.is_strict && findings.has(Severity::Warning)))
+  using Severity = base::Finding::Severity;
+  if (findings.has(Severity::Error) || (options.is_strict && findings.has(Severity::Warning)))
     return 1;
   return findings.has(Severity::Unknown) ? 2 : 0;
 }
@@ -152,9 +152,7 @@ std::string history_edn(const TestOptions& options, const TestResult& result) {
 std::string results_edn(const TestOptions& options, const TestResult& result, std::uint64_t seed) {
   auto tallies = tallies_of(result.history);
   const Tally all = tallies.extract("").mapped();
-  const auto lacks = [&](const char* title) {
-    return std::ranges::count(result.findings.problems, title, &Findings::Problem::title) == 0;
-  };
+  const auto lacks = [&](Problem problem) { return !result.findings.has(problem); };
   std::string by_type, statistics;
   for (const auto& [type, each] : tallies)
     by_type += fmt::format("\n          :{} {{{}}}", type, each.edn(each.by_status[0] > 0));
@@ -166,10 +164,9 @@ std::string results_edn(const TestOptions& options, const TestResult& result, st
   };
   const auto& [clients, servers, hash] = result.traffic;
   Json problems = Json::array(), warnings = Json::array();
-  if (result.failure) problems.push_back(result.failure->node + " " + result.failure->what);
-  for (const auto& each : result.findings.problems)
-    (each.severity == Findings::Severity::Warning ? warnings : problems)
-        .push_back(each.title + ": " + each.details);
+  for (const base::Finding& each : result.findings.problems)
+    (each.severity == base::Finding::Severity::Warning ? warnings : problems)
+        .push_back(each.full_text());
   return fmt::format(R"({{:seed {},
  :stats {{{},
          :by-f {{{}}}}},
@@ -183,8 +180,8 @@ std::string results_edn(const TestOptions& options, const TestResult& result, st
  :warnings {},
  :valid? {}}}
 )",
-                     seed, all.edn(lacks("no progress")), by_type, lacks("unavailable"),
-                     all.per_operation(all.by_status[0]),
+                     seed, all.edn(lacks(Problem::NoProgress)), by_type,
+                     lacks(Problem::Unavailable), all.per_operation(all.by_status[0]),
                      counts({clients.sent + servers.sent, clients.received + servers.received}),
                      counts(clients), counts(servers),
                      validity_of(result.failure ? 2 : status_of(options, result.workload_findings)),

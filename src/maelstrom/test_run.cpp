@@ -34,19 +34,21 @@ class TestRun {
       check_progress(options_, *workload_, result_.history, result_.findings);
     } catch (const NodeFailure& failure) {
       result_.failure = failure;
-      result_.verdict.violation = failure.what;
+      result_.findings.add(
+          {"node-failure", base::Finding::Severity::Error, failure.node + " " + failure.what});
     }
     if (!stray_reply_.empty() && !result_.failure)
-      result_.findings.add(Findings::Severity::Warning, "stray reply", stray_reply_);
+      result_.findings.add(Problem::StrayReply, stray_reply_);
     if (const auto& all = result_.findings.problems;
-        !all.empty() && (options_.is_strict || all[0].severity != Findings::Severity::Warning))
-      result_.verdict.violation = all[0].title;
+        !all.empty() && (options_.is_strict || all[0].severity != base::Finding::Severity::Warning))
+      result_.verdict.violation = all[0].text;
     result_.traffic = cluster_.traffic();
     if (result_.hint.empty()) result_.hint = cluster_.refusals();
     result_.verdict.trace_hash = result_.traffic.hash;
     result_.verdict.coverage.operations = result_.history.size();
-    for (const auto& each : result_.findings.problems)
-      result_.verdict.coverage.warnings[each.title] = 1;
+    for (const base::Finding& each : result_.findings.problems)
+      if (each.severity == base::Finding::Severity::Warning)
+        result_.verdict.coverage.warnings[base::warning(each.kind, each.text)] = 1;
     return std::move(result_);
   }
 
@@ -275,26 +277,29 @@ TestResult run_test(const TestOptions& options, std::uint64_t seed, const sim::R
 std::optional<sim::Reduction> shrink_test(const TestOptions& options, std::uint64_t seed,
                                           const TestResult& failed,
                                           const std::function<bool()>& should_continue) {
-  const std::string title = failed.verdict.violation.value();
+  const base::Finding& finding = failed.findings.problems.at(0);
   // Any short run would fail in these ways, so shrinking would explain nothing.
-  if (failed.history.empty() || title == "no progress" ||
-      (title == "unavailable" && options.availability < 1) ||
-      (!failed.failure && failed.findings.problems[0].severity == Findings::Severity::Unknown))
+  if (failed.history.empty() || is(finding, Problem::NoProgress) ||
+      is(finding, Problem::RareSuccess) || is(finding, Problem::NoOperations) ||
+      (is(finding, Problem::Unavailable) && options.availability < 1) ||
+      finding.severity == base::Finding::Severity::Unknown)
     return std::nullopt;
-  sim::CampaignOptions whole{};
-  whole.length = from_seconds(options.seconds) + sim::kRecovery;
-  whole.reduction.plain = true;
-  const auto run = [&](const sim::CampaignOptions& part) {
-    TestResult result = part.reduction == whole.reduction ? TestResult{.verdict = failed.verdict}
-                                                          : run_test(options, seed, part.reduction);
-    if (result.verdict.coverage.warnings.contains(title))
-      result.verdict.violation = title;
-    else if (!failed.failure)
-      result.verdict.violation.reset();
-    result.verdict.ended = sim::length_of(part);
-    return result.verdict;
+  const auto reproduces = [&](const TestResult& result) {
+    if (failed.failure)
+      return result.failure && sim::is_same_check(result.failure->what, failed.failure->what);
+    return std::ranges::count(result.findings.problems, finding.kind, &base::Finding::kind) > 0;
   };
-  return sim::shrink_service(whole, seed, should_continue, run).reduction;
+  const auto run = [&](const sim::Candidate& candidate, std::optional<base::Duration> /*stop_at*/) {
+    const TestResult result = run_test(options, seed, candidate.reduction);
+    return sim::Attempt{reproduces(result), result.verdict.coverage.usage};
+  };
+  return sim::shrink({.whole = {.reduction = {.plain = true}},
+                      .failure = {true, failed.verdict.coverage.usage},
+                      .length = from_seconds(options.seconds) + sim::kRecovery,
+                      .seed = seed,
+                      .run = run,
+                      .should_continue = should_continue})
+      .reduction;
 }
 
 }  // namespace ovid::maelstrom

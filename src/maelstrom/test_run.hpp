@@ -20,9 +20,9 @@ struct TestResult {
   std::vector<Fault> faults{};  ///< the faults that began, with their actual times
   Traffic traffic{};
   std::optional<NodeFailure> failure{};  ///< If set, the history was not checked.
-  Findings findings{};
-  Findings workload_findings{};  ///< the subset of `findings` from the workload's checker
-  std::string hint{};            ///< what may explain a failure; usually empty
+  Findings findings{};                   ///< After a failure, that is the only finding.
+  Findings workload_findings{};          ///< the subset of `findings` from the workload's checker
+  std::string hint{};                    ///< what may explain a failure; usually empty
   /// The verdict's times count from the end of the setup. `violation` is set unless the test is
   /// valid.
   sim::Verdict verdict{};

@@ -49,18 +49,6 @@ const char* text_of(Operation::Status status) {
   return std::array{"ok", "fail", "info"}.at(static_cast<std::size_t>(status));
 }
 
-void Findings::add(Severity severity, const std::string& title, std::string text,
-                   const std::vector<const Operation*>& operations) {
-  if (std::ranges::count(problems, title, &Problem::title) > 0) return;
-  for (const Operation* each : operations) text += "\n  " + text_of(*each);
-  problems.insert(std::ranges::upper_bound(problems, severity, {}, &Problem::severity),
-                  {severity, title, std::move(text)});
-}
-
-bool Findings::has(Severity severity) const {
-  return std::ranges::count(problems, severity, &Problem::severity) > 0;
-}
-
 void Workload::classify(Operation& operation) const {
   const Json& reply = operation.reply;
   if (reply.is_null()) return;
@@ -101,7 +89,6 @@ Json Workload::value_of(const Operation& operation, bool is_completion) const {
 
 void check_progress(const TestOptions& options, const Workload& workload, const History& history,
                     Findings& findings) {
-  using Severity = Findings::Severity;
   std::map<std::string, const Operation*> examples;  // by type; a successful one if possible
   const Operation* first_failure = nullptr;
   double count = 0, successes = 0;
@@ -110,11 +97,9 @@ void check_progress(const TestOptions& options, const Workload& workload, const 
         !example || each.status == Operation::Status::Ok)
       example = &each;
     if (each.is_malformed)
-      findings.add(Severity::Warning, "malformed reply", workload.expected_reply(each.type()),
-                   {&each});
+      findings.add(Problem::MalformedReply, workload.expected_reply(each.type()), {&each});
     if (each.role == Operation::Role::Final && each.status != Operation::Status::Ok)
-      findings.add(Severity::Warning, "failed final read", "there was no fault at that time",
-                   {&each});
+      findings.add(Problem::FailedFinalRead, "there was no fault at that time", {&each});
     if (each.role == Operation::Role::FollowUp) continue;
     ++count;
     successes += each.status == Operation::Status::Ok ? 1 : 0;
@@ -122,10 +107,9 @@ void check_progress(const TestOptions& options, const Workload& workload, const 
   }
   for (const auto& [type, example] : examples)
     if (example->status != Operation::Status::Ok)
-      findings.add(Severity::Invalid, "no progress", fmt::format("no {} succeeded", type),
-                   {example});
+      findings.add(Problem::NoProgress, fmt::format("no {} succeeded", type), {example});
   if (successes < options.availability * count)
-    findings.add(Severity::Invalid, "unavailable",
+    findings.add(Problem::Unavailable,
                  fmt::format("only {} of {} operations succeeded", successes, count),
                  {first_failure});
 }

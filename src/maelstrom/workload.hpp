@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "maelstrom/findings.hpp"
 #include "maelstrom/message.hpp"
 #include "maelstrom/options.hpp"
 
@@ -55,28 +56,6 @@ std::string text_of(const Operation& operation);
 /// "ok", "fail" or "info".
 const char* text_of(Operation::Status status);
 
-struct Findings {
-  enum class Severity : std::uint8_t {
-    Invalid,
-    Unknown,
-    Warning,  ///< Maelstrom would accept it
-  };
-  struct Problem {
-    Severity severity;
-    std::string title;  ///< the same for all of one kind
-    std::string details;
-  };
-
-  /// Adds a problem, unless one has the same title. The operations follow the text, one per line.
-  void add(Severity severity, const std::string& title, std::string text,
-           const std::vector<const Operation*>& operations = {});
-  bool has(Severity severity) const;
-
-  std::vector<Problem> problems{};
-  std::map<std::string, std::string> statistics{};  ///< as EDN, under Maelstrom's keys
-  std::string summary{};                            ///< a line for the report; may be empty
-};
-
 class Workload {
  public:
   /// A further request of the same worker.
@@ -108,7 +87,6 @@ class Workload {
   std::int64_t first_value = 0;
 
  protected:
-  using Severity = Findings::Severity;
   struct ReplyMember {
     std::string name;
     bool (*is_valid)(const Json& value) = nullptr;  ///< null: anything

@@ -102,7 +102,11 @@ observe::Names names_of(const Mode& mode) {
 }
 
 base::Duration length_of(const CampaignOptions& options) {
-  return std::min(options.length, options.reduction.actual(quiet_from(options.length)) + kRecovery);
+  return length_of(options.length, options.reduction);
+}
+
+base::Duration length_of(base::Duration planned, const Reduction& reduction) {
+  return std::min(planned, reduction.actual(quiet_from(planned)) + kRecovery);
 }
 
 bool may_crash(const Faults& faults) {
@@ -385,7 +389,7 @@ std::string report(const CampaignOptions& options, std::uint64_t seed, const std
   }
   text += text_of(verdict.coverage.usage);
   for (const auto& [warning, runs] : verdict.coverage.warnings)
-    text += "  warning: " + warning + "\n";
+    text += "  warning: " + warning.text + "\n";
   if (const PathQuality path = drawn_by(options, seed).network.path; !path.perfect())
     text += fmt::format("  all paths: {}\n", text_of(path));
   text += "  last events:\n";

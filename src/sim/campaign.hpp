@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/finding.hpp"
 #include "sim/faults/schedule.hpp"
 #include "sim/reduction.hpp"
 #include "sim/world.hpp"
@@ -27,7 +28,7 @@ enum class Creatures : std::uint8_t { Never, BySeed, Always };
 struct Coverage {
   std::uint64_t operations = 0;  ///< lines of the workload that got a reply
   std::map<std::string, std::uint64_t, std::less<>> states{};  ///< visits to rare states, by name
-  std::map<std::string, std::uint64_t> warnings{};             ///< in how many runs each came up
+  std::map<base::Finding, std::uint64_t> warnings{};           ///< in how many runs each came up
   std::map<std::string, std::uint64_t> skipped{};  ///< how many runs lacked each of these checks
   Usage usage{};                                   ///< of a single run
   LivenessCounts liveness{};
@@ -136,6 +137,7 @@ struct CampaignOptions {
 
 /// Of a run, after the cuts of its reduction.
 base::Duration length_of(const CampaignOptions& options);
+base::Duration length_of(base::Duration planned, const Reduction& reduction);
 
 /// The limit of unacknowledged bytes in a run whose seed does not draw it.
 inline std::size_t unacked_bytes_max(const CampaignOptions& options) {

@@ -49,19 +49,11 @@ std::string check_of(std::string_view violation) {
 
 class Shrinker {
  public:
-  using Run = std::function<Verdict(const CampaignOptions&)>;
-  Shrinker(CampaignOptions options, std::uint64_t seed, std::function<bool()> go_on, Run run)
-      : go_on_(std::move(go_on)),
-        run_(std::move(run)),
-        seed_(seed),
-        best_(std::move(options)),
-        verdict_(run_(best_)),
-        check_(check_of(verdict_.violation.value_or(""))) {
-    best_.only_faults = chosen_faults(best_, seed);
-  }
+  explicit Shrinker(const ShrinkTask& task)
+      : task_(task), best_(task.whole), failure_(task.failure) {}
 
-  CampaignOptions shrink() {
-    attempt([](CampaignOptions& smaller) { smaller.only_faults->clear(); });
+  Candidate shrink() {
+    attempt([](Candidate& smaller) { smaller.node_faults.clear(); });
     reduce();
     for (std::size_t tries = 0; has_budget() && size() > 3 && tries < variants_to_try(); ++tries) {
       const std::size_t before = size();
@@ -71,27 +63,29 @@ class Shrinker {
     spent_ = std::min(spent_, kShrinkBudget * 9 / 10);
     cut_gaps();
     spent_ = 0;
-    attempt([this](CampaignOptions& smaller) {
+    attempt([this](Candidate& smaller) {
       smaller.reduction.calls = calls();
       smaller.reduction.message_faults = message_faults();
     });
     // For a short replay command.
-    if (!attempt([](CampaignOptions& smaller) { smaller.reduction.draws.clear(); }))
+    if (!attempt([](Candidate& smaller) { smaller.reduction.draws.clear(); }))
       std::erase_if(best_.reduction.draws, [this](const Draw& each) {
         const auto& kept = best_.reduction.message_faults;
         return kept && !std::ranges::binary_search(*kept, each.fault);
       });
-    best_.only_faults = chosen_faults(best_, seed_);
     return best_;
   }
 
  private:
-  const Usage& usage() const { return verdict_.coverage.usage; }
-  bool has_budget() const { return spent_ < kShrinkBudget && (!go_on_ || go_on_()); }
+  const Usage& usage() const { return failure_.usage; }
+  base::Duration length() const { return length_of(task_.length, best_.reduction); }
+  bool has_budget() const {
+    return spent_ < kShrinkBudget && (!task_.should_continue || task_.should_continue());
+  }
   /// The last event before the final checks is a ping.
-  bool fails_at_end() const { return verdict_.ended + 1s >= length_of(best_); }
+  bool fails_at_end() const { return !failure_.ended || *failure_.ended + 1s >= length(); }
   std::size_t size() const {
-    return usage().calls.size() + usage().message_faults.size() + best_.only_faults->size();
+    return usage().calls.size() + usage().message_faults.size() + best_.node_faults.size();
   }
 
   /// The more calls are left, the likelier it is that one is needless, and the harder to hit.
@@ -122,7 +116,7 @@ class Shrinker {
   /// Until nothing more can be left out of the present variant.
   void reduce() {
     for (std::size_t before = 0; std::exchange(before, size()) != size();) {
-      attempt([](CampaignOptions& smaller) { smaller.reduction.plain = true; });
+      attempt([](Candidate& smaller) { smaller.reduction.plain = true; });
       cut_stretches();
       drop_items();
     }
@@ -131,7 +125,7 @@ class Shrinker {
   /// A needless call or fault may seem needed, because it changes the timing of the others. So this
   /// leaves out random items, and also changes latencies, timers or the fate of a message.
   bool drop_in_variant() {
-    return attempt([this](CampaignOptions& smaller) {
+    return attempt([this](Candidate& smaller) {
       Reduction& reduction = smaller.reduction;
       if (++variants_; random_.chance(1, 2)) reduction.variant = variants_;
       for (Draw& draw : reduction.draws)
@@ -145,32 +139,31 @@ class Shrinker {
       if (kept_calls.size() > 1 && random_.chance(3, 4)) {
         for (auto count = 1 + random_.below((kept_calls.size() + 2) / 3); count > 0; --count)
           drop_one(kept_calls);
-      } else if (!smaller.only_faults->empty() && (kept_faults.empty() || random_.chance(1, 2))) {
-        drop_one(*smaller.only_faults);
+      } else if (!smaller.node_faults.empty() && (kept_faults.empty() || random_.chance(1, 2))) {
+        drop_one(smaller.node_faults);
       } else if (!kept_faults.empty()) {
         drop_one(kept_faults);
       }
     });
   }
 
-  /// Keeps the change if the run still fails the same check.
+  /// Keeps the change if the run still has the failure.
   template <typename Change>
   bool attempt(const Change& change) {
     if (!has_budget()) return false;
-    CampaignOptions smaller = best_;
+    Candidate smaller = best_;
     smaller.reduction.draws = draws();
-    const Reduction unchanged = smaller.reduction;
+    const Candidate unchanged = smaller;
     change(smaller);
-    if (smaller.reduction == unchanged && smaller.only_faults == best_.only_faults) return false;
+    if (smaller == unchanged) return false;
+    std::optional<base::Duration> stop_at;
     if (!fails_at_end())
-      smaller.stop_at =
-          smaller.reduction.actual(best_.reduction.planned(verdict_.ended)) + kShrinkSlack;
-    Verdict verdict = run_(smaller);
-    spent_ += kShrinkRunCost + verdict.delivered + verdict.coverage.usage.steps;
-    if (!verdict.violation || check_of(*verdict.violation) != check_) return false;
-    smaller.stop_at.reset();
+      stop_at = smaller.reduction.actual(best_.reduction.planned(*failure_.ended)) + kShrinkSlack;
+    Attempt tried = task_.run(smaller, stop_at);
+    spent_ += kShrinkRunCost + tried.cost;
+    if (!tried.reproduces) return false;
     best_ = std::move(smaller);
-    verdict_ = std::move(verdict);
+    failure_ = std::move(tried);
     return true;
   }
 
@@ -182,7 +175,7 @@ class Shrinker {
       const std::size_t before = items.size();
       items.erase(items.begin() + static_cast<std::ptrdiff_t>(at),
                   items.begin() + static_cast<std::ptrdiff_t>(std::min(at + count, before)));
-      if (!attempt([&](CampaignOptions& smaller) { set(smaller, items); })) at += count;
+      if (!attempt([&](Candidate& smaller) { set(smaller, items); })) at += count;
     }
   }
 
@@ -195,29 +188,27 @@ class Shrinker {
         is_last &= count <= 1;
         drop_runs(count, get, set);
       };
-      drop([this] { return *best_.only_faults; },
-           [](CampaignOptions& smaller, const auto& kept) { smaller.only_faults = kept; });
+      drop([this] { return best_.node_faults; },
+           [](Candidate& smaller, const auto& kept) { smaller.node_faults = kept; });
       drop([this] { return calls(); },
-           [](CampaignOptions& smaller, const auto& kept) { smaller.reduction.calls = kept; });
+           [](Candidate& smaller, const auto& kept) { smaller.reduction.calls = kept; });
       drop([this] { return message_faults(); },
-           [](CampaignOptions& smaller, const auto& kept) {
-             smaller.reduction.message_faults = kept;
-           });
+           [](Candidate& smaller, const auto& kept) { smaller.reduction.message_faults = kept; });
       if (is_last) return;
     }
   }
 
   /// The end of the time in which something is planned that may matter.
   base::Duration horizon() const {
-    if (!fails_at_end()) return verdict_.ended;
-    const base::Duration quiet = quiet_from(length_of(best_));
+    if (!fails_at_end()) return *failure_.ended;
+    const base::Duration quiet = quiet_from(length());
     return usage().calls.empty() ? quiet : std::max(quiet, usage().calls.back().at + 1ms);
   }
 
   /// Cuts halves, quarters and so on out of the run, with all that happens in them.
   void cut_stretches() {
     if (fails_at_end()) {
-      const base::Duration end = best_.reduction.actual(best_.length);
+      const base::Duration end = best_.reduction.actual(task_.length);
       for (base::Duration kept = 1s; kept < horizon(); kept *= 2)
         if (cut({kept, end})) break;
     }
@@ -232,8 +223,8 @@ class Shrinker {
     std::set<base::Duration> events{kFirstCut, horizon()};
     for (const Usage::Call& call : usage().calls) events.insert(call.at);
     for (const Usage::Fault& fault : usage().message_faults) events.insert({fault.at, fault.end});
-    for (const Action& fault : actions_of(best_, seed_))
-      events.insert({fault.at, fault.at + fault.lasting});
+    for (const Reduction::Interval& fault : failure_.node_faults)
+      events.insert({fault.first, fault.end});
     const std::vector times(events.lower_bound(kFirstCut),
                             events.upper_bound(std::max(kFirstCut, horizon())));
     for (std::size_t i = times.size() - 1; i > 0; --i)
@@ -243,26 +234,59 @@ class Shrinker {
   }
 
   bool cut(Reduction::Interval actual) {
-    return attempt([&](CampaignOptions& smaller) { smaller.reduction.cut(actual); });
+    return attempt([&](Candidate& smaller) { smaller.reduction.cut(actual); });
   }
 
-  const std::function<bool()> go_on_;
-  const Run run_;
-  const std::uint64_t seed_;
-  CampaignOptions best_;
-  Verdict verdict_;  // of best_
-  const std::string check_;
+  const ShrinkTask& task_;
+  Candidate best_;
+  Attempt failure_;             // of best_
   std::uint64_t variants_ = 0;  // tried so far
-  SeededRandom random_{seed_};
+  SeededRandom random_{task_.seed};
   std::uint64_t spent_ = 0;
 };
 
 }  // namespace
 
+Candidate shrink(const ShrinkTask& task) {
+  return Shrinker(task).shrink();
+}
+
+bool is_same_check(std::string_view violation, std::string_view other) {
+  return check_of(violation) == check_of(other);
+}
+
 CampaignOptions shrink_service(CampaignOptions options, std::uint64_t seed,
-                               const std::function<bool()>& go_on, const Shrinker::Run& run) {
-  const auto simulate = [seed](const CampaignOptions& part) { return run_seed(part, seed); };
-  return Shrinker(std::move(options), seed, go_on, run ? run : simulate).shrink();
+                               const std::function<bool()>& should_continue) {
+  const Verdict failed = run_seed(options, seed);
+  const auto attempt_of = [&](const CampaignOptions& part, const Verdict& verdict) {
+    Attempt attempt{.reproduces = verdict.violation &&
+                                  is_same_check(*verdict.violation, failed.violation.value_or("")),
+                    .usage = verdict.coverage.usage,
+                    .ended = verdict.ended,
+                    .cost = verdict.delivered + verdict.coverage.usage.steps};
+    for (const Action& fault : actions_of(part, seed))
+      attempt.node_faults.push_back({fault.at, fault.at + fault.lasting});
+    return attempt;
+  };
+  const auto options_of = [&](const Candidate& candidate) {
+    CampaignOptions part = options;
+    part.reduction = candidate.reduction;
+    part.only_faults = candidate.node_faults;
+    return part;
+  };
+  const auto run = [&](const Candidate& candidate, std::optional<base::Duration> stop_at) {
+    CampaignOptions part = options_of(candidate);
+    part.stop_at = stop_at;
+    return attempt_of(part, run_seed(part, seed));
+  };
+  options = options_of(shrink({.whole = {options.reduction, chosen_faults(options, seed)},
+                               .failure = attempt_of(options, failed),
+                               .length = options.length,
+                               .seed = seed,
+                               .run = run,
+                               .should_continue = should_continue}));
+  options.only_faults = chosen_faults(options, seed);
+  return options;
 }
 
 }  // namespace ovid::sim

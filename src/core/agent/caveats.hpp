@@ -3,7 +3,8 @@
 // Lets the checks of a simulated run qualify a pass.
 
 #include <set>
-#include <string>
+
+#include "core/base/finding.hpp"
 
 namespace ovid::agent {
 
@@ -11,8 +12,8 @@ namespace ovid::agent {
 struct Caveats {
   virtual ~Caveats() = default;
 
-  /// Read after finish(). The summary counts the runs that have each text.
-  std::set<std::string> warnings;
+  /// Read after finish(). The summary counts the runs that have each warning.
+  std::set<base::Finding> warnings;
 };
 
 }  // namespace ovid::agent

@@ -131,9 +131,10 @@ class Callers::Caller final : public Client {
     if (run_.scenario.requires_replies)
       return run_.fail(fmt::format("{} left \"{}\" unanswered, although there was no fault", agent_,
                                    base::shown(request)));
-    run_.coverage.warnings[agent_ +
-                           " left calls unanswered for 3 s, although there was no fault; "
-                           "--require-replies makes that a failure"] = 1;
+    const std::string text = agent_ +
+                             " left calls unanswered for 3 s, although there was no fault; "
+                             "--require-replies makes that a failure";
+    run_.coverage.warnings[base::warning("unanswered-calls", text)] = 1;
   }
 
   /// Checks a client's order on a key, and spreads data over all slots.

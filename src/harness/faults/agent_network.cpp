@@ -81,9 +81,11 @@ std::string describe_fault(const MessageFault& fault, const std::vector<std::str
 
 }  // namespace
 
-std::string unconnected_route_warning(const std::string& agent, std::uint64_t route) {
-  return fmt::format("{} sent to route {}, which is not connected; the message was dropped", agent,
-                     route);
+base::Finding unconnected_route_warning(const std::string& agent, std::uint64_t route) {
+  return base::warning(
+      "unconnected-route",
+      fmt::format("{} sent to route {}, which is not connected; the message was dropped", agent,
+                  route));
 }
 
 AgentNetwork::AgentNetwork(ServiceRun& run)

@@ -21,7 +21,7 @@
 
 namespace ovid::harness {
 
-std::string unconnected_route_warning(const std::string& agent, std::uint64_t route);
+base::Finding unconnected_route_warning(const std::string& agent, std::uint64_t route);
 
 class AgentNetwork final : public Plugin {
  public:

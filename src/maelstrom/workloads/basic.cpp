@@ -14,8 +14,7 @@ class EchoWorkload final : public Workload {
   void check(const History& history, Findings& findings) const override {
     for (const Operation& each : history)
       if (!each.is_ok("echo") || each.reply.at("echo") != each.request.at("echo"))
-        findings.add(Severity::Invalid, "wrong echo", "a request did not get its payload back",
-                     {&each});
+        findings.add(Problem::WrongEcho, "a request did not get its payload back", {&each});
   }
 };
 
@@ -35,8 +34,7 @@ class UniqueIdsWorkload final : public Workload {
       if (!each.is_ok("generate")) continue;
       const auto [at, is_new] = first.emplace(json_text(each.reply.at("id")), &each);
       if (!is_new && duplicated.insert(at->first).second)
-        findings.add(Severity::Invalid, "duplicate id", "two requests got the same id",
-                     {at->second, &each});
+        findings.add(Problem::DuplicateId, "two requests got the same id", {at->second, &each});
     }
     findings.statistics = {
         {"attempted-count", edn_text(history.size())},

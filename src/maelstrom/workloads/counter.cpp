@@ -72,17 +72,16 @@ class CounterWorkload final : public Workload {
       const auto value = given.get<double>() >= 0x1p63 ? INT64_MAX : given.get<std::int64_t>();
       if (const auto [least, most] = std::prev(ranges.upper_bound(each.completed))->second;
           value < least || value > most)
-        findings.add(Severity::Warning, "impossible count",
+        findings.add(Problem::ImpossibleCount,
                      fmt::format("the additions so far allow only {} to {}", least, most), {&each});
       if (each.role != Operation::Role::Final) continue;
       if (!sums.contains(value))
         findings.add(
-            Severity::Invalid, "wrong count",
+            Problem::WrongCount,
             fmt::format("a final read returned {}; expected {}", json_text(given), sums.text()),
             {&each});
       if (previous && final_values.back() != value)
-        findings.add(Severity::Warning, "no convergence", "the final reads differ",
-                     {previous, &each});
+        findings.add(Problem::NoConvergence, "the final reads differ", {previous, &each});
       previous = &each;
       final_values.push_back(value);
     }

@@ -50,12 +50,12 @@ class LinKvWorkload final : public Workload {
   void check(const History& all, Findings& findings) const override {
     const history::Outcome outcome = search(all, false);
     if (outcome.verdict == history::Verdict::Undecided)
-      return findings.add(Severity::Unknown, "undecided",
+      return findings.add(Problem::Undecided,
                           "the history is too hard to check; use fewer operations or clients");
     if (outcome.verdict == history::Verdict::NotLinearizable)
-      return findings.add(Severity::Invalid, "not linearizable", explain(all, outcome.conflict));
+      return findings.add(Problem::NotLinearizable, explain(all, outcome.conflict));
     if (const auto strict = search(all, true); strict.verdict == history::Verdict::NotLinearizable)
-      findings.add(Severity::Warning, "untrue error",
+      findings.add(Problem::UntrueError,
                    "if the errors 20 and 22 count as reads, " + explain(all, strict.conflict));
   }
 

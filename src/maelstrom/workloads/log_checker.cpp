@@ -30,7 +30,6 @@ class LogChecker {
   }
 
  private:
-  using Severity = Findings::Severity;
   struct Entry {
     std::string message;
     const Operation* witness;
@@ -54,14 +53,14 @@ class LogChecker {
     Log& log = logs_[key];
     Entry& entry = log.entries.try_emplace(offset, Entry{message, &witness}).first->second;
     if (entry.message != message)
-      findings_.add(Severity::Invalid, "inconsistent-offsets",
+      findings_.add(Problem::InconsistentOffsets,
                     fmt::format("offset {} of key {} has two messages", offset, key),
                     {entry.witness, &witness});
     const Sighting first =
         log.offsets.try_emplace(message, Sighting{offset, &witness}).first->second;
     if (first.offset != offset)
       findings_.add(
-          Severity::Invalid, "duplicate",
+          Problem::Duplicate,
           fmt::format("a message of key {} has the offsets {} and {}", key, first.offset, offset),
           {first.witness, &witness});
     return entry;
@@ -76,8 +75,8 @@ class LogChecker {
     add_entry(key, offset, message, send);
     const Sighting last = std::exchange(logs_[key].last_sent[send.process], {offset, &send});
     if (last.witness && offset < last.offset)
-      findings_.add(Severity::Invalid, "nonmonotonic-send",
-                    "the offsets of one client's sends go backwards", {last.witness, &send});
+      findings_.add(Problem::NonmonotonicSend, "the offsets of one client's sends go backwards",
+                    {last.witness, &send});
   }
 
   void add_poll(const Operation& poll) {
@@ -87,11 +86,11 @@ class LogChecker {
         add_entry(key, entry[0].get<std::int64_t>(), message, poll).poll = &poll;
         const Operation* const send = logs_[key].sends[message];
         if (!send)
-          findings_.add(Severity::Warning, "invented message",
+          findings_.add(Problem::InventedMessage,
                         fmt::format("nobody has sent {} to key {}", describe(entry[1]), key),
                         {&poll});
         else if (send->status == Operation::Status::Fail)
-          findings_.add(Severity::Invalid, "G1a", "a message was polled although its send failed",
+          findings_.add(Problem::AbortedRead, "a message was polled although its send failed",
                         {send, &poll});
       }
   }
@@ -104,12 +103,12 @@ class LogChecker {
         later_poll = entry.poll;
       else if (later_poll)
         findings_.add(
-            Severity::Invalid, "lost-write",
+            Problem::LostWrite,
             fmt::format("offset {} of key {} was never polled, but a later one was", offset, key),
             {entry.witness, later_poll});
       else
         findings_.add(
-            Severity::Invalid, "unseen",
+            Problem::Unseen,
             fmt::format("offset {} of key {} was never polled, not even at the end", offset, key),
             {entry.witness});
     }
@@ -124,7 +123,7 @@ class LogChecker {
           (wanted.is_null() || known.lower_bound(wanted.get<std::int64_t>()) !=
                                    known.find(entries[0][0].get<std::int64_t>())))
         findings_.add(
-            Severity::Warning, "misplaced poll",
+            Problem::MisplacedPoll,
             fmt::format("the messages of key {} do not begin at the requested offset", key),
             {&poll});
       for (const Json& entry : entries) {
@@ -135,7 +134,7 @@ class LogChecker {
         if (before.witness != &poll) polls.push_back(&poll);
         const bool skips = last.offset > before.offset;
         findings_.add(
-            Severity::Invalid, skips ? "poll-skip" : "nonmonotonic-poll",
+            skips ? Problem::PollSkip : Problem::NonmonotonicPoll,
             fmt::format("a client got offset {} of key {} right after {}{}", last.offset, key,
                         before.offset, skips ? ", although there is a message between them" : ""),
             polls);
@@ -150,11 +149,11 @@ class LogChecker {
       const Json& offset = member(listing.reply.at("offsets"), key);
       if (offset.is_null() && log.first_commit && log.first_commit->completed < listing.invoked &&
           log.first_commit->node == listing.node)
-        findings_.add(Severity::Warning, "forgotten commit", "no offset is listed for key " + key,
+        findings_.add(Problem::ForgottenCommit, "no offset is listed for key " + key,
                       {log.first_commit, &listing});
       if (offset > 0 && !log.committed.contains(offset.get<std::int64_t>()))
-        findings_.add(Severity::Warning, "invented commit",
-                      "nobody has committed this offset of key " + key, {&listing});
+        findings_.add(Problem::InventedCommit, "nobody has committed this offset of key " + key,
+                      {&listing});
     }
   }
 

@@ -75,12 +75,11 @@ class SetWorkload final : public Workload {
     }
     if (!lost.empty())
       findings.add(
-          Severity::Invalid, "lost " + element_,
+          is_broadcast_ ? Problem::LostMessage : Problem::LostElement,
           fmt::format("the last read lacks {} ({} of {} lost)", lost[0], lost.size(), all.size()),
           {all.at(lost[0]).added, last});
     else if (latencies.empty())
-      findings.add(Severity::Unknown, "nothing was read",
-                   "no read returned anything that was added");
+      findings.add(Problem::NothingRead, "no read returned anything that was added");
     findings.statistics = {{"attempt-count", edn_text(all.size())},
                            {"stable-count", edn_text(latencies.size())}};
     for (const auto& [name, values] :
@@ -106,11 +105,11 @@ class SetWorkload final : public Workload {
       const auto found =
           value.is_number_integer() ? all.find(value.get<std::int64_t>()) : all.end();
       if (found == all.end() || found->second.added->invoked > read.completed)
-        findings.add(Severity::Warning, "invented " + element_,
+        findings.add(is_broadcast_ ? Problem::InventedMessage : Problem::InventedElement,
                      "nobody has added " + describe(value), {&read});
       else if (std::exchange(found->second.last_present, &read) == &read)
-        findings.add(Severity::Warning, "repeated " + element_, "a read has the same one twice",
-                     {&read});
+        findings.add(is_broadcast_ ? Problem::RepeatedMessage : Problem::RepeatedElement,
+                     "a read has the same one twice", {&read});
       else
         found->second.known = std::min(found->second.known, read.completed);
     }
@@ -118,7 +117,7 @@ class SetWorkload final : public Workload {
       if (each.last_present == &read) continue;
       each.last_absent = &read;
       if (read.role == Operation::Role::Final && each.known < read.invoked)
-        findings.add(Severity::Warning, "incomplete node",
+        findings.add(Problem::IncompleteNode,
                      fmt::format("the final read of {} lacks {}", read.node, value),
                      {each.added, &read});
     }

@@ -62,15 +62,15 @@ class TxnWorkload final : public Workload {
     for (const transactions::Anomaly& each : transactions::find_anomalies(all, is_forbidden)) {
       if (is_forbidden(each)) {
         types.push_back(":" + each.name);
-        findings.add(Severity::Invalid, each.name, each.explanation);
+        findings.add({each.name, base::Finding::Severity::Error, each.name, each.explanation});
       } else if (each.name == "garbage-read") {
-        findings.add(Severity::Warning, each.name, each.explanation);
+        findings.add({each.name, base::Finding::Severity::Warning, each.name, each.explanation});
       }
     }
     findings.statistics["anomaly-types"] = edn_text(types);
     check_replication(history, all, findings);
   } catch (const std::length_error& error) {
-    findings.add(Severity::Unknown, "undecided", error.what());
+    findings.add(Problem::Undecided, error.what());
   }
 
  private:
@@ -98,7 +98,7 @@ class TxnWorkload final : public Workload {
       if (reads) each[2] = nullptr;
     }
     if (txn != operation.request.at("txn"))
-      findings.add(Severity::Warning, "altered transaction",
+      findings.add(Problem::AlteredTransaction,
                    "a reply differs from its request in more than its reads", {&operation});
     return made;
   }
@@ -124,7 +124,7 @@ class TxnWorkload final : public Workload {
         chances += had_chance ? 1 : 0;
       }
     if (chances > kUnreplicatedReadsMax && options_.nemeses.empty())
-      findings.add(Severity::Warning, "invisible writes",
+      findings.add(Problem::InvisibleWrites,
                    options_.nodes.size() > 1 ? "no node ever read what another had written"
                                              : "no transaction ever read what another had written");
   }

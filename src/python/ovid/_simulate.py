@@ -1,7 +1,6 @@
 """`ovid sim` as a function, for tests."""
 import json
 import os
-import re
 import shlex
 import shutil
 import subprocess
@@ -21,7 +20,8 @@ _NO_REPLIES = """no call was answered in any run, so the simulation may have tes
   Answer with message.reply(value); the return value of a handler is ignored.
   An agent with an incoming route gets no calls by default; pass workloads={"NAME": function}.
   If the service is not meant to answer calls, pass expect_replies=False."""
-_UNANSWERED = re.compile(r"warning: (no request got a reply|\S+ left calls unanswered)")
+_UNANSWERED = ("no-replies", "unanswered-calls")  # kinds of findings
+_PROGRESS_PREFIX = "\x1e"
 
 
 class SimulationFailure(AssertionError):
@@ -77,17 +77,17 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
     if isinstance(file, Cluster) and not file.takes_calls and not workloads:
         expect_replies = False
     result = run_test("sim", file, ["--seeds", seeds, "--faults", faults, *options],
-                      invariants, workloads, expect_replies=expect_replies)
+                      invariants, workloads, ignored_kinds=() if expect_replies else _UNANSWERED)
     if expect_replies and result.get("operations") == 0:
         raise AssertionError(_NO_REPLIES)
-    warnings = "".join(line for line in map("warning: {}\n".format, result["warnings"])
-                       if expect_replies or not _UNANSWERED.match(line))
-    return str(result["report"]).replace("\ntrace hash ", f"\n{warnings}trace hash ")
+    before, hash_line, after = _split_at_line(result["report"], result.get("trace_hash"))
+    return before + "".join(map("warning: {}\n".format, result["warnings"])) + hash_line + after
 
 
 def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
              invariants: Iterable[Check], workloads: Mapping[str, Workload] | None,
-             conditions: Iterable[object] = (), expect_replies: bool = True) -> dict[str, Any]:
+             conditions: Iterable[object] = (),
+             ignored_kinds: tuple[str, ...] = ()) -> dict[str, Any]:
     """Runs ``ovid sim`` or ``ovid explore`` with a test's code. Returns its JSON object."""
     __tracebackhide__ = True
     if workloads and not (isinstance(workloads, Mapping)
@@ -104,11 +104,19 @@ def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
         with _coverage.collected() as measuring:
             status, output, errors = _run(
                 [command, file_in(file, directory), "--json", *arguments],
-                {TEST_VARIABLE: test_file, "TMPDIR": directory, **measuring}, expect_replies)
+                {TEST_VARIABLE: test_file, "TMPDIR": directory, **measuring})
         if status not in (0, 1) or not output:
+            if status != 2:  # the ValueError says it all
+                sys.stderr.write(errors)
             raise (ValueError if status == 2 else RuntimeError)(
                 f"ovid {command} exited with status {status}\n{errors}".strip())
         result = json.loads(output[output.rfind("\n{\n") + 1:])  # an import may print before it
+        for each in result["findings"]:
+            if each["kind"] in ignored_kinds:
+                result["warnings"].remove(each["text"])
+                before, _, after = _split_at_line(errors, each["text"])
+                errors = before + after
+        sys.stderr.write(errors)
         if status == 1:
             raise _failure(result, test_file)
         return result
@@ -135,29 +143,41 @@ def listed(name: str, values: Iterable[T]) -> list[T]:
     return list(values)
 
 
-def _run(arguments: list[str], variables: dict[str, str],
-         expect_replies: bool = True) -> tuple[int, str, str]:
+def _run(arguments: list[str], variables: dict[str, str]) -> tuple[int, str, str]:
     """Returns the exit status, the output, and the errors. Shows the progress as it comes."""
+    variables = variables | {"OVID_PROGRESS_PREFIX": _PROGRESS_PREFIX}
     with tempfile.TemporaryFile("w+", errors="replace") as output, subprocess.Popen(
             COMMAND + arguments, env=environment() | variables, stdin=subprocess.DEVNULL,
             stdout=output, stderr=subprocess.PIPE, errors="replace") as process:
         try:
             errors = ""
             for line in process.stderr or ():
-                if re.fullmatch(r"\d+ (of \d+ seeds|s: .*)\n", line):
-                    sys.stderr.write(line)
-                elif expect_replies or not _UNANSWERED.match(line):
+                if line.startswith(_PROGRESS_PREFIX):
+                    sys.stderr.write(line.removeprefix(_PROGRESS_PREFIX))
+                else:
                     errors += line
-            if (status := process.wait()) != 2:  # those become a ValueError
-                sys.stderr.write(errors)
+            status = process.wait()
         finally:
             process.kill()
         output.seek(0)
         return status, output.read(), errors
 
 
-def _with_line(report: str, label: str, line: str) -> str:
-    return re.sub(rf"(?m)(?<=^  ){label}: .*", lambda _: line, report)
+def _split_at_line(text: str, value: str | None) -> tuple[str, str, str]:
+    """Like `str.rpartition`, for the line that ends with the value of a JSON field.
+
+    Without such a line, the first part is the whole text.
+    """
+    if not value or (found := text.rfind(value + "\n")) < 0:
+        return text, "", ""
+    start, end = text.rfind("\n", 0, found) + 1, found + len(value) + 1
+    return text[:start], text[start:end], text[end:]
+
+
+def _with_line(report: str, value: str, line: str) -> str:
+    """Replaces the line that ends with the value."""
+    before, _, after = _split_at_line(report, value)
+    return f"{before}  {line}\n{after}"
 
 
 def _failure(result: dict[str, Any], test_file: str) -> SimulationFailure:
@@ -167,11 +187,13 @@ def _failure(result: dict[str, Any], test_file: str) -> SimulationFailure:
         arguments = replay.partition(" ")[2]
         failure.replay = (f"{TEST_VARIABLE}={shlex.quote(test_file)} "
                           f"{shlex.quote(os.fsdecode(program()))} {arguments}")
-        report = _with_line(report, "replay", f"replay: {failure.replay}")
+        report = _with_line(report, arguments, f"replay: {failure.replay}")
     if recording := result.get("recording"):
         diagram = Path(recording).with_suffix(".html")
-        if _run(["draw", recording, "-o", str(diagram)], {})[0] == 0:
+        status, _, errors = _run(["draw", recording, "-o", str(diagram)], {})
+        sys.stderr.write(errors)
+        if status == 0:
             failure.diagram = diagram
-            report = _with_line(report, "picture", f"diagram: {diagram}")
+            report = _with_line(report, result["picture"], f"diagram: {diagram}")
     failure.args = (report.strip(),)
     return failure

@@ -70,7 +70,8 @@ class Exploration {
       (held ? reached : unreached).push_back(name);
     const std::string examples = save_examples(options_, model_, coverage_, report_);
     if (!unreached.empty()) {
-      report_.fields["violation"] = fmt::format("{} never held", fmt::join(unreached, ", "));
+      report_.add({"never-held", base::Finding::Severity::Error,
+                   fmt::format("{} never held", fmt::join(unreached, ", "))});
       print_result(base::printable_lines(
           fmt::format("the exploration violates a sometimes check: {} never held\n{}",
                       fmt::join(unreached, ", "), summary_ + examples)));
@@ -87,12 +88,15 @@ class Exploration {
         fmt::format("{} network, {:.2f} s: all invariants held\n{}{}",
                     explore::text_of(model_.network), clock_.seconds(), summary_, checks)));
     if (!coverage_.has_acted)
-      report_.warn("nothing happened after the start: no agent got a message, a call or a timer");
+      report_.warn(base::warning(
+          "no-activity",
+          "nothing happened after the start: no agent got a message, a call or a timer"));
     if (!coverage_.has_called && options_.calls != 0 &&
         (options_.calls > 0 || !coverage_.has_acted))
-      report_.warn("no calls were made; an agent that other agents send to may need a workload");
-    if (coverage_.has_called && !coverage_.has_replied)
-      report_.warn("no request got a reply; check the return routes and the workload");
+      report_.warn(base::warning(
+          "no-calls",
+          "no calls were made; an agent that other agents send to may need a workload"));
+    if (coverage_.has_called && !coverage_.has_replied) report_.warn(no_replies_warning());
     return 0;
   }
 
@@ -373,7 +377,7 @@ int run_explore(ExploreOptions options) {
   RunReport report(options.json, interpreter_of(options.kinds));
   const int status = options.replay.empty() ? Exploration(options, model, *seed, report).run()
                                             : replay_schedule(options, model, schedule, report);
-  for (const std::string& each : model.coverage.warnings) report.warn(each);
+  for (const base::Finding& each : model.coverage.warnings) report.warn(each);
   return report.finish(status);
 }
 

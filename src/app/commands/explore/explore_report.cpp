@@ -98,9 +98,9 @@ std::string save_files(const ExploreOptions& options, const explore::Execution& 
   if (options.replay.empty()) write_file(path, schedule);
   const std::string command = replay_command(options, path);
   disk::append(recording, record::recording_of(execution.events(), {command, ""}));
-  report.fields.update({{"schedule", path}, {"replay", command}, {"recording", recording.path}});
+  report.fields.update({{"schedule", path}, {"replay", command}});
   return fmt::format("  schedule: {}\n  replay: {}\n{}", path, pasteable(command),
-                     recording_lines(recording.path));
+                     recording_lines(recording.path, report));
 } catch (const std::runtime_error& error) {
   return fmt::format("  not saved: {}\n{}", error.what(), schedule);
 }
@@ -132,7 +132,7 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
                       const std::string& origin, RunReport& report) {
   const Traced traced = trace_failure(model, failure);
   const std::string& violation = *failure.violation;
-  report.fields["violation"] = violation;
+  report.add(base::violation(violation));
   std::string text = fmt::format("{} violates {}: {}\n  counterexample, {} ({}):\n", subject,
                                  kind_of_check(failure.schedule.cycle.has_value()), violation,
                                  base::counted(traced.schedule.steps.size(), "step"), origin);
@@ -196,7 +196,7 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
   std::optional<std::string> violation = execution.violation();
   if (!violation && schedule.settles) violation = explore::run_schedule(model, schedule).violation;
   report.fields.update({{"skipped", skipped}, {"substituted", execution.substitutions()}});
-  if (violation) report.fields["violation"] = *violation;
+  if (violation) report.add(base::violation(*violation));
   if (violation)
     print_result(base::printable_lines(fmt::format("the schedule violates {}: {}\n{}",
                                                    kind_of_check(is_lasso), *violation, notes)));

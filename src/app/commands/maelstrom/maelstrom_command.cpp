@@ -43,8 +43,8 @@ bool is_over_limit(const TestResult& result) {
 /// One seed, with its files and its report.
 class ReportedTest {
  public:
-  ReportedTest(const MaelstromOptions& options, std::uint64_t seed)
-      : options_(options), seed_(seed) {}
+  ReportedTest(const MaelstromOptions& options, std::uint64_t seed, RunReport& report)
+      : options_(options), seed_(seed), report_(report) {}
 
   /// `has_failed` says that a worker has run it before.
   int run(bool has_failed) {
@@ -61,6 +61,7 @@ class ReportedTest {
     if (const auto& arguments = test_.program.arguments; !arguments.empty())
       say(fmt::format("arguments of the program: {}\n", fmt::join(arguments, " ")));
     say_findings(result);
+    add_to_report(result);
     if (has_failed && status == 0) say("This seed failed a moment ago, so it does not repeat.\n");
     if (status != 0 && !test_.is_real_time) investigate(result);
     store_.write("report.html", report_html(text_, result, diagram_title_, excerpt_.events()));
@@ -98,19 +99,26 @@ class ReportedTest {
   }
 
   void say_findings(const TestResult& result) {
-    using Severity = maelstrom::Findings::Severity;
+    using Severity = base::Finding::Severity;
     if (const auto& failure = result.failure)
       return say(fmt::format("{} {}\n{}\n", failure->node, failure->what, failure->diagnosis));
     say(summary_of(result));
     if (result.faults.empty() && !test_.nemeses.empty() && !result.verdict.violation)
       say("note: no fault occurred; try more seeds, or a shorter --nemesis-interval\n");
-    for (const auto& [severity, title, details] : result.findings.problems)
-      say(fmt::format("{}{}: {}\n",
-                      severity == Severity::Warning && !test_.is_strict ? "warning: " : "", title,
-                      details));
+    for (const base::Finding& each : result.findings.problems)
+      say((each.severity == Severity::Warning && !test_.is_strict ? "warning: " : "") +
+          each.full_text() + "\n");
     if (!result.verdict.violation && result.findings.has(Severity::Warning))
       say("Maelstrom accepts what these warnings show; --strict does not.\n");
     if (result.verdict.violation && !result.hint.empty()) say("note: " + result.hint + "\n");
+  }
+
+  void add_to_report(const TestResult& result) {
+    for (const base::Finding& each : result.findings.problems) report_.add(each);
+    report_.fields["seed"] = seed_;
+    report_.fields["operations"] = result.verdict.coverage.operations;
+    if (result.verdict.violation)
+      report_.fields["violation"] = result.findings.problems.front().full_text();
   }
 
   /// Repeats the failure, and shrinks it.
@@ -132,7 +140,7 @@ class ReportedTest {
     });
     progress.reset();
     if (reduction)
-      show_shrunk(*reduction, *result.verdict.violation,
+      show_shrunk(*reduction, result.findings.problems.front().kind,
                   clock.seconds() >= options_.shrink_seconds);
   }
 
@@ -143,7 +151,7 @@ class ReportedTest {
            again.verdict.violation == result.verdict.violation;
   }
 
-  void show_shrunk(const sim::Reduction& reduction, const std::string& title, bool is_out_of_time) {
+  void show_shrunk(const sim::Reduction& reduction, const std::string& kind, bool is_out_of_time) {
     excerpt_ = {};
     diagram_title_ = "Messages of the shrunk run";
     const TestResult shrunk =
@@ -159,8 +167,8 @@ class ReportedTest {
                     base::counted(needed.size() - shrunk.faults.size(), "operation"),
                     base::counted(shrunk.faults.size(), "fault"),
                     is_out_of_time ? " (--shrink-seconds has run out)" : "", listed_lines(needed)));
-    for (const auto& each : shrunk.findings.problems)
-      if (each.title == title) say(fmt::format("{}: {}\n", title, each.details));
+    for (const base::Finding& each : shrunk.findings.problems)
+      if (each.kind == kind && !shrunk.failure) say(each.full_text() + "\n");
     print_result("Its messages:\n" + listed_lines(observe::trace_of(excerpt_.events())));
     const std::string word = text_of(reduction);
     say(fmt::format("To repeat this shorter run, use --seed {} --case {}\n", seed_,
@@ -170,6 +178,7 @@ class ReportedTest {
   const MaelstromOptions& options_;
   const maelstrom::TestOptions& test_ = options_.test;
   const std::uint64_t seed_;
+  RunReport& report_;
   TestStore store_{test_.workload};
   EventExcerpt excerpt_;
   std::string diagram_title_ = "Messages";
@@ -189,11 +198,12 @@ void choose_time(maelstrom::TestOptions& test) {
         "that depends on addresses\n");
 }
 
-int run_seed_range(const MaelstromOptions& options) {
+int run_seed_range(const MaelstromOptions& options, RunReport& report) {
   const auto [first, last] = options.seeds;
   if (options.test.is_real_time || first == last)  // each is reported, since it may not repeat
     for (std::uint64_t seed = first;; ++seed)
-      if (const int status = ReportedTest(options, seed).run(false); status != 0 || seed == last)
+      if (const int status = ReportedTest(options, seed, report).run(false);
+          status != 0 || seed == last)
         return status;
   std::optional<ProgressLine> progress(true);
   const SeedRuns runs = run_seeds(
@@ -206,20 +216,21 @@ int run_seed_range(const MaelstromOptions& options) {
   progress.reset();
   if (!runs.problem.empty())
     throw std::runtime_error(fmt::format("seed {}: {}", *runs.failed, runs.problem));
-  const int status = ReportedTest(options, runs.failed.value_or(last)).run(runs.failed.has_value());
+  const int status =
+      ReportedTest(options, runs.failed.value_or(last), report).run(runs.failed.has_value());
   if (status != 0) return status;
-  for (const auto& [title, count] : runs.coverage.warnings)
-    print_result(fmt::format("warning: {}, in {}; --strict shows the first\n", title,
-                             base::counted(count, "seed")));
+  for (const auto& [warning, count] : runs.coverage.warnings) {
+    const std::string text = fmt::format("{}, in {}", warning.text, base::counted(count, "seed"));
+    report.add(base::warning(warning.kind, text));
+    print_result(fmt::format("warning: {}; --strict shows the first\n", text));
+  }
+  report.fields.update({{"seeds", runs.seeds}, {"operations", runs.coverage.operations}});
   print_result(fmt::format("{}, {}: all valid\n", base::counted(runs.seeds, "seed"),
                            base::counted(runs.coverage.operations, "operation")));
   return 0;
 }
 
-}  // namespace
-
-int run_maelstrom(MaelstromOptions options) try {
-  open_standard_streams();
+int run_tests(MaelstromOptions& options, RunReport& report) try {
   if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {  // each node takes ten
     files.rlim_cur = std::min<rlim_t>(files.rlim_max, 4096);
     setrlimit(RLIMIT_NOFILE, &files);
@@ -231,10 +242,21 @@ int run_maelstrom(MaelstromOptions options) try {
   const exec::ScratchRoot scratch;
   choose_time(options.test);
   print_error(options.note);
-  return run_seed_range(options);
+  return run_seed_range(options, report);
 } catch (const std::runtime_error& error) {
   print_error(fmt::format("ovid: {}\n", error.what()));
+  report.add({"run-failure", base::Finding::Severity::Error, error.what()});
   return kUnfinishedStatus;
+}
+
+}  // namespace
+
+int run_maelstrom(MaelstromOptions options) {
+  open_standard_streams();
+  RunReport report(options.as_json, nullptr);
+  const int status = run_tests(options, report);
+  report.finish_as(status == 0 ? "passed" : status == 2 ? "unknown" : "failed");
+  return status;
 }
 
 }  // namespace ovid::app

@@ -166,6 +166,7 @@ void declare_maelstrom(CLI::App& command, RawMaelstrom& raw) {
            "time limit for shrinking a failure");
   add_text(command, "--case", "CASE", raw.reduction,
            "run only the operations and faults that a report has kept");
+  add_flag(command, "--json", options.as_json, "print the result as one JSON object");
   add_flag(command, "--log-stderr", options.logs_errors, "print the nodes' standard error");
   add_flag(command, "--log-net-send", options.logs_sends, "print each message when it is sent");
   add_flag(command, "--log-net-recv", options.logs_receipts,

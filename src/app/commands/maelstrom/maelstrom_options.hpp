@@ -18,10 +18,12 @@ inline constexpr int kMaelstromUsageStatus = 254;
 struct MaelstromOptions {
   maelstrom::TestOptions test{};
   SeedRange seeds{};
-  std::string note{};  ///< on the seeds, for standard error
+  std::string note{};                     ///< on the seeds, for standard error
+  std::vector<base::Finding> warnings{};  ///< about the command line
   sim::Reduction reduction{};
   int jobs = default_jobs();
   double shrink_seconds = 20;
+  bool as_json = false;
   bool logs_errors = false;
   bool logs_sends = false;
   bool logs_receipts = false;

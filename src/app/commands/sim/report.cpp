@@ -1,5 +1,6 @@
 #include "app/commands/sim/report.hpp"
 
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 
@@ -40,8 +41,13 @@ void ProgressLine::show(const std::string& text) {
   since_shown_ = {};
   if (terminal_ >= 0)
     dprintf(terminal_, "\x1b[K%s%s", text.c_str(), std::string(text.size(), '\b').c_str());
-  else if (logs_)
-    print_error(text + "\n");
+  else if (const char* prefix = std::getenv("OVID_PROGRESS_PREFIX"); logs_)
+    print_error((prefix ? prefix : "") + text + "\n");
+}
+
+base::Finding no_replies_warning() {
+  return base::warning("no-replies",
+                       "no request got a reply; check the return routes and the workload");
 }
 
 RunReport::RunReport(bool as_json, const Interpreter* interpreter) : interpreter_(interpreter) {
@@ -59,31 +65,53 @@ RunReport::~RunReport() {
   current_report = nullptr;
 }
 
-void RunReport::warn(const std::string& text) {
-  fields["warnings"].push_back(text);
-  print_error("warning: " + text + "\n");
+void RunReport::add(const base::Finding& finding) {
+  constexpr std::array kSeverities{"error", "unknown", "warning"};
+  nlohmann::json& added = fields["findings"].emplace_back();
+  added = {{"kind", finding.kind},
+           {"severity", kSeverities.at(static_cast<std::size_t>(finding.severity))},
+           {"text", finding.text}};
+  if (!finding.details.empty()) added["details"] = finding.details;
+  if (finding.severity == base::Finding::Severity::Warning)
+    fields["warnings"].push_back(finding.full_text());
+  if (finding.severity == base::Finding::Severity::Error) fields["violation"] = finding.full_text();
+}
+
+void RunReport::warn(const base::Finding& warning) {
+  add(warning);
+  print_error("warning: " + warning.full_text() + "\n");
 }
 
 int RunReport::fail(const std::string& subject, const std::string& problem) {
   interpreter_ = nullptr;  // its traceback is that of another run
-  fields["violation"] = problem;
+  add({"run-failure", base::Finding::Severity::Error, problem});
   print_result(base::printable_lines((subject.empty() ? "" : subject + ": ") + problem + "\n"));
   return 1;
 }
 
 int RunReport::finish(int status) {
   if (interpreter_ && status == 1) print_result(base::printable_lines(interpreter_->traceback()));
-  if (output_ < 0) return status;
+  if (status != 2)
+    finish_as(status == 0 ? "passed" : status == 1 ? "failed" : "interrupted");
+  else if (output_ >= 0)
+    end_capture();
+  return status;
+}
+
+void RunReport::finish_as(const char* result) {
+  if (output_ < 0) return;
+  fields["result"] = result;
+  fields["report"] = end_capture();
+  print_result(fields.dump(2, ' ', true, nlohmann::json::error_handler_t::replace) + "\n");
+}
+
+std::string RunReport::end_capture() {
   std::fflush(stdout);
   std::string text;
   read_file("/proc/self/fd/1", text);
   dup2(output_, STDOUT_FILENO);
   ::close(std::exchange(output_, -1));
-  fields["result"] = status == 0 ? "passed" : status == 1 ? "failed" : "interrupted";
-  fields["report"] = text;
-  if (status != 2)
-    print_result(fields.dump(2, ' ', true, nlohmann::json::error_handler_t::replace) + "\n");
-  return status;
+  return text;
 }
 
 void RunReport::give_up(const std::string& problem) {

@@ -1,6 +1,7 @@
 #pragma once
 
-// The output of `ovid sim` and `ovid explore`: progress, warnings, and the object of `--json`.
+// The output of `ovid sim`, `ovid explore` and `ovid maelstrom test`: progress, findings, and the
+// object of `--json`.
 
 #include <chrono>
 #include <string>
@@ -8,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "app/commands/sim/interpreter.hpp"
+#include "core/base/finding.hpp"
 
 namespace ovid::app {
 
@@ -24,7 +26,8 @@ class Stopwatch {
 /// One line on the terminal, even if pytest captures the output. It is erased at the end.
 class ProgressLine {
  public:
-  /// If `logs`, it prints a line every 5 s where there is no terminal.
+  /// If `logs`, it prints a line every 5 s where there is no terminal. That line begins with
+  /// $OVID_PROGRESS_PREFIX, by which a calling program can tell it from an error.
   explicit ProgressLine(bool logs);
   ~ProgressLine();
   ProgressLine(const ProgressLine&) = delete;
@@ -37,6 +40,8 @@ class ProgressLine {
   Stopwatch since_shown_;
 };
 
+base::Finding no_replies_warning();
+
 /// A process has at most one at a time.
 class RunReport {
  public:
@@ -46,17 +51,26 @@ class RunReport {
   ~RunReport();
   RunReport(const RunReport&) = delete;
 
-  void warn(const std::string& text);
+  /// Adds a finding to the object, without printing it.
+  void add(const base::Finding& finding);
+  /// Adds a warning to the object, and prints it.
+  void warn(const base::Finding& warning);
   /// For a failure without a counterexample. The subject may be empty. Returns the exit status.
   int fail(const std::string& subject, const std::string& problem);
   /// Prints the object, unless the status is that of a usage error. Returns the status.
   int finish(int status);
+  /// Prints the object with this `result`, for a command that has other exit statuses.
+  void finish_as(const char* result);
   /// Ends the run, or the worker, with this failure. On any thread.
   [[noreturn]] static void give_up(const std::string& problem);
 
-  nlohmann::json fields{{"warnings", nlohmann::json::array()}};
+  nlohmann::json fields{{"warnings", nlohmann::json::array()},
+                        {"findings", nlohmann::json::array()}};
 
  private:
+  /// Restores standard output, and returns what was written to it.
+  std::string end_capture();
+
   const Interpreter* interpreter_;
   int output_ = -1;  // the real standard output, while that is captured
 };

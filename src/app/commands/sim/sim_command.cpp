@@ -72,8 +72,9 @@ std::string skipped_in(const sim::Coverage& coverage, std::uint64_t runs) {
 }
 
 void print_warnings(const sim::Coverage& coverage, std::uint64_t runs, RunReport& report) {
-  for (const auto& [text, count] : coverage.warnings)
-    report.warn(fmt::format("{} (in {} of {})", text, count, base::counted(runs, "run")));
+  for (const auto& [warning, count] : coverage.warnings)
+    report.warn(base::warning(warning.kind, fmt::format("{} (in {} of {})", warning.text, count,
+                                                        base::counted(runs, "run"))));
 }
 
 /// After the trace of one run.
@@ -112,9 +113,11 @@ int report_failure(const SimOptions& options, std::uint64_t seed, RunReport& rep
   const std::string text = sim::report(campaign, seed, pasteable(command));
   print_result(base::printable_lines(text) + recording.tell(report));
   campaign.record = nullptr;
-  if (options.json)
-    report.fields["violation"] =
-        sim::run_seed(campaign, seed, [](const std::string&) {}).violation.value_or("");
+  if (options.json) {
+    const sim::Verdict verdict = sim::run_seed(campaign, seed, [](const std::string&) {});
+    report.add(base::violation(verdict.violation.value_or("")));
+    for (const auto& [warning, count] : verdict.coverage.warnings) report.add(warning);
+  }
   report.fields["replay"] = sim::repeated(command, campaign, seed) + " --trace";
   return 1;
 }
@@ -158,8 +161,7 @@ int run_range(const SimOptions& options, RunReport& report) {
                              skipped_in(runs.coverage, runs.seeds)));
   if (has_workload) report.fields["operations"] = runs.coverage.operations;
   print_warnings(runs.coverage, runs.seeds, report);
-  if (has_workload && runs.coverage.operations == 0)
-    report.warn("no request got a reply; check the return routes and the workload");
+  if (has_workload && runs.coverage.operations == 0) report.warn(no_replies_warning());
   if (options.coverage) {
     print_result(runs.coverage.states.empty() ? "rare states: none declared\n" : "rare states:\n");
     for (const auto& [name, count] : runs.coverage.states)
@@ -188,7 +190,7 @@ void print_line(const std::string& line) {
 /// The trace goes to standard output alone, so that it can be compared.
 void tell_recording(const SimOptions& options, const std::optional<std::string>& broken,
                     SimRecording& recording, RunReport& report) {
-  if (broken) report.fields["violation"] = *broken;
+  if (broken) report.add(base::violation(*broken));
   if (broken || !options.record.empty()) print_error(recording.tell(report));
 }
 

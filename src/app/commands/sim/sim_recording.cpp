@@ -44,13 +44,13 @@ void SimRecording::append(std::string_view piece) {
 std::string SimRecording::tell(RunReport& report) {
   if (!failure_.empty()) return fmt::format("  no recording: {}\n", failure_);
   is_kept_ = true;
-  report.fields["recording"] = file_->path;
-  return recording_lines(file_->path);
+  return recording_lines(file_->path, report);
 }
 
-std::string recording_lines(const std::string& path) {
-  return fmt::format("  recording: {}\n  picture: {} draw {} -o run.html\n", path, own_program(),
-                     shell_word(path));
+std::string recording_lines(const std::string& path, RunReport& report) {
+  const std::string draw = fmt::format("{} draw {} -o run.html", own_program(), shell_word(path));
+  report.fields.update({{"recording", path}, {"picture", draw}});
+  return fmt::format("  recording: {}\n  picture: {}\n", path, draw);
 }
 
 }  // namespace ovid::app

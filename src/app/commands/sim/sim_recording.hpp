@@ -39,6 +39,6 @@ class SimRecording {
 };
 
 /// Indented lines with the path of a recording, and the command that draws it.
-std::string recording_lines(const std::string& path);
+std::string recording_lines(const std::string& path, RunReport& report);
 
 }  // namespace ovid::app
