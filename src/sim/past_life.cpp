@@ -39,7 +39,7 @@ void rerun(const Setting& setting, base::Duration length, const Birth& process,
 void observe_life(const Setting& setting, base::Duration length, const Birth& process,
                   observe::Reader& reader) {
   rerun(setting, length, process, [&](const node::Services& host) {
-    host.stream.give(reader, observe::Kinds::all());
+    host.stream.give(reader, observe::kRecordable);
     return host;
   });
 }

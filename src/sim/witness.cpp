@@ -85,7 +85,7 @@ void Witness::reply(Host& host, const base::Rope& text) {
 }
 
 observe::Kinds Witness::kinds() const {
-  if (recording_) return observe::Kinds::all();
+  if (recording_) return observe::kRecordable;
   return StreamChecker::kKinds | (trace_ ? observe::Kinds::at_least(kTraced) : observe::Kinds());
 }
 

@@ -222,9 +222,9 @@ void Link::hear(base::Time now, const wire::Envelope& envelope, std::string_view
   look_for_rival();
   if (session_->misses_before(envelope.first)) return leave_session(now, Cause::Gap);
   if (const auto* records = std::get_if<const wire::Records*>(&content))
-    receive(now, envelope, **records, body.size());
-  else if (envelope.asks && session_->acknowledge_at() != base::kNever)
-    want_ping();
+    return receive(now, envelope, **records, body.size());
+  shared_.stream.tell(observe::Heartbeat{peer_, true, envelope.ack});
+  if (envelope.asks && session_->acknowledge_at() != base::kNever) want_ping();
 }
 
 /// False if a correct peer cannot have sent that.
@@ -351,9 +351,11 @@ bool Link::send_unsent(base::Time now) {
 /// it show as well that this node is alive.
 void Link::ping(base::Time now) {
   if (!dialer_.made() || blocked_) return;
-  blocked_ =
-      !shared_.transport.send(peer_, envelope_of(now, session_->outbox().next(), 1), shared_.ping);
-  if (!blocked_) session_->acknowledged();
+  const wire::Envelope envelope = envelope_of(now, session_->outbox().next(), 1);
+  blocked_ = !shared_.transport.send(peer_, envelope, shared_.ping);
+  if (blocked_) return;
+  session_->acknowledged();
+  shared_.stream.tell(observe::Heartbeat{peer_, false, envelope.ack});
 }
 
 wire::Envelope Link::envelope_of(base::Time now, std::uint64_t first, std::uint32_t count) const {

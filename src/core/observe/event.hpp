@@ -27,7 +27,7 @@ using Event =
                  Dropped, LineRead, Replied, AgentNote, NodeFailed, NodeStarted, OptionRemark,
                  SignalEndsNode, SignalIgnored, ClientDisconnected, LineTooLong, ConnectedToItself,
                  HandshakeMissing, LinkState, EpochDrawn, RecordsOffered, RecordText, LinkFigures,
-                 NodeCrashes, IncarnationDrawn, NodeFigures, SocketEvent, GroupFigures>;
+                 NodeCrashes, IncarnationDrawn, NodeFigures, SocketEvent, GroupFigures, Heartbeat>;
 
 /// The severity of each kind, in the order of the variant; of a kind with several, the highest.
 template <typename... E>
@@ -77,6 +77,9 @@ class Kinds {
 
   std::uint64_t bits_ = 0;
 };
+
+/// The kinds that a recording can hold. Heartbeats would crowd out everything else in an idle grid.
+inline constexpr Kinds kRecordable = Kinds::all() - Kinds::of<Heartbeat>();
 
 std::string_view name_of(const Event& event);
 base::Severity severity_of(const Event& event);

@@ -88,4 +88,19 @@ struct RecordText {
   bool operator==(const RecordText&) const = default;
 };
 
+/// A ping of the session was sent or received. Pings keep an idle session alive, and acknowledge
+/// records when there are none to send in the other direction.
+struct Heartbeat {
+  static constexpr std::string_view kName = "heartbeat";
+  static constexpr base::Severity kSeverity = base::Severity::Trace;
+  base::NodeId peer;
+  bool arrived = false;    ///< from the peer; otherwise it was sent to the peer
+  std::uint64_t last = 0;  ///< the ping acknowledges all records up to this one
+  template <typename F>
+  void fields(F&& f) const {
+    f("peer", peer), f("arrived", arrived), f("last", last);
+  }
+  bool operator==(const Heartbeat&) const = default;
+};
+
 }  // namespace ovid::observe

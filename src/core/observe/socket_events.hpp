@@ -56,9 +56,9 @@ struct SocketEvent {
   static constexpr base::Severity kSeverity = base::Severity::Trace;
   SocketRole socket = SocketRole::Mesh;
   std::string what;      ///< as in the man page: connected, connect_delayed, accepted ...
-  std::string endpoint;  ///< may be empty
+  std::string endpoint;  ///< the remote one of a peer socket, otherwise the local one; or empty
   std::optional<std::int64_t> descriptor;
-  std::optional<std::int64_t> interval_ms;  ///< until libzmq would try again by itself
+  std::optional<std::int64_t> interval_ms;  ///< no longer set; part of the recording format
   std::string error;                        ///< empty: none
   PeerKnownBy peer_known_by = PeerKnownBy::None;
   std::optional<base::NodeId> peer;

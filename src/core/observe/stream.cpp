@@ -63,5 +63,6 @@ template void Stream::publish(IncarnationDrawn) const;
 template void Stream::publish(NodeFigures) const;
 template void Stream::publish(SocketEvent) const;
 template void Stream::publish(GroupFigures) const;
+template void Stream::publish(Heartbeat) const;
 
 }  // namespace ovid::observe

@@ -225,7 +225,15 @@ std::string text(const RecordsOffered& e) {
 }
 
 std::string text(const RecordText& e) {
-  return fmt::format("record {} {}: {}", e.number, e.arrived ? "from it" : "for it", line(e.text));
+  const std::string part =
+      e.text.size() < RecordText::kBytesMax ? "" : fmt::format(" (first {} bytes)", e.text.size());
+  return fmt::format("{} record {}{}: {}", e.arrived ? "received" : "queued", e.number, part,
+                     line(e.text));
+}
+
+std::string text(const Heartbeat& e) {
+  const std::string ping = e.arrived ? "received ping" : "sent ping";
+  return e.last == 0 ? ping : fmt::format("{}, acknowledging record {}", ping, e.last);
 }
 
 std::string text(const LinkFigures& e) {
@@ -252,12 +260,27 @@ std::string text(const NodeFigures& e) {
                      base::counted(e.clients, "client"));
 }
 
+std::string_view zmq_type_of(SocketRole role) {
+  switch (role) {
+    case SocketRole::Mesh:
+      return "ROUTER";
+    case SocketRole::Peer:
+      return "DEALER";
+    case SocketRole::Clients:
+      return "STREAM";
+    case SocketRole::Feed:
+      return "XPUB";
+  }
+  return "?";
+}
+
 std::string text(const SocketEvent& e) {
-  std::string line = fmt::format("socket {}: {}", text_of(e.socket), e.what);
+  std::string line =
+      fmt::format("{} socket {}: {}", zmq_type_of(e.socket), text_of(e.socket), e.what);
   const auto to_line = std::back_inserter(line);
-  if (!e.endpoint.empty()) fmt::format_to(to_line, " {}", e.endpoint);
+  const std::string_view side = e.socket == SocketRole::Peer ? "remote" : "local";
+  if (!e.endpoint.empty()) fmt::format_to(to_line, ", {} {}", side, e.endpoint);
   if (e.descriptor) fmt::format_to(to_line, ", descriptor {}", *e.descriptor);
-  if (e.interval_ms) fmt::format_to(to_line, ", again in {} ms", *e.interval_ms);
   if (!e.error.empty()) fmt::format_to(to_line, ": {}", e.error);
   return line;
 }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::record {
@@ -198,6 +199,7 @@ const std::string& encoded_schema() {
 }
 
 void append_fields(std::string& to, const observe::Event& event) {
+  base::check(observe::kRecordable.has(event), "recordings have no such kind of event");
   Append append(to);
   std::visit([&](const auto& e) { for_each_field(e, append); }, event);
 }

@@ -57,7 +57,7 @@ using observe::kTexts;
 /// One or more for each message of a session.
 constexpr observe::Kinds kRanges =
     observe::Kinds::of<observe::RecordsOffered, observe::RecordsSent, observe::RecordsDelivered,
-                       observe::RecordsAcknowledged>();
+                       observe::RecordsAcknowledged, observe::Heartbeat>();
 
 /// Of a connection: unlike its descriptor, no other one ever has it. See SO_COOKIE in the kernel's
 /// include/uapi/asm-generic/socket.h.

@@ -1,5 +1,6 @@
 #include "drivers/net/socket_teller.hpp"
 
+#include <cerrno>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,7 +19,7 @@ using observe::SocketEvent;
 using observe::SocketRole;
 
 /// What the value of an event is.
-enum class Value : std::uint8_t { None, Descriptor, Error, Interval, ProtocolError, ZapStatus };
+enum class Value : std::uint8_t { None, Descriptor, Error, LastError, ProtocolError, ZapStatus };
 
 struct Kind {
   int event;
@@ -29,7 +30,6 @@ struct Kind {
 constexpr Kind kKinds[] = {
     {ZMQ_EVENT_CONNECTED, "connected", Value::Descriptor},
     {ZMQ_EVENT_CONNECT_DELAYED, "connect_delayed", Value::None},
-    {ZMQ_EVENT_CONNECT_RETRIED, "connect_retried", Value::Interval},
     {ZMQ_EVENT_LISTENING, "listening", Value::Descriptor},
     {ZMQ_EVENT_BIND_FAILED, "bind_failed", Value::Error},
     {ZMQ_EVENT_ACCEPTED, "accepted", Value::Descriptor},
@@ -37,9 +37,8 @@ constexpr Kind kKinds[] = {
     {ZMQ_EVENT_CLOSED, "closed", Value::Descriptor},
     {ZMQ_EVENT_CLOSE_FAILED, "close_failed", Value::Error},
     {ZMQ_EVENT_DISCONNECTED, "disconnected", Value::Descriptor},
-    {ZMQ_EVENT_MONITOR_STOPPED, "monitor_stopped", Value::None},
     {ZMQ_EVENT_HANDSHAKE_SUCCEEDED, "handshake_succeeded", Value::None},
-    {ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL, "handshake_failed_no_detail", Value::Error},
+    {ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL, "handshake_failed_no_detail", Value::LastError},
     {ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL, "handshake_failed_protocol", Value::ProtocolError},
     {ZMQ_EVENT_HANDSHAKE_FAILED_AUTH, "handshake_failed_auth", Value::ZapStatus},
 };
@@ -50,9 +49,9 @@ std::string protocol_error(std::uint32_t code) {
     case ZMQ_PROTOCOL_ERROR_ZMTP_UNEXPECTED_COMMAND:
       return "unexpected command";
     case ZMQ_PROTOCOL_ERROR_ZMTP_INVALID_SEQUENCE:
-      return "command at the wrong time";
+      return "a message with a nonce that is not new";
     case ZMQ_PROTOCOL_ERROR_ZMTP_KEY_EXCHANGE:
-      return "key exchange";
+      return "key exchange failed";
     case ZMQ_PROTOCOL_ERROR_ZMTP_MALFORMED_COMMAND_UNSPECIFIED:
     case ZMQ_PROTOCOL_ERROR_ZMTP_MALFORMED_COMMAND_MESSAGE:
     case ZMQ_PROTOCOL_ERROR_ZMTP_MALFORMED_COMMAND_HELLO:
@@ -64,12 +63,19 @@ std::string protocol_error(std::uint32_t code) {
     case ZMQ_PROTOCOL_ERROR_ZMTP_INVALID_METADATA:
       return "invalid metadata, for example a type of socket that does not fit";
     case ZMQ_PROTOCOL_ERROR_ZMTP_CRYPTOGRAPHIC:
-      return "wrong key";
+      return "cannot decrypt, for example because of a wrong key";
     case ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH:
       return "another security mechanism";
     default:
       return fmt::format("error {:#x} of the protocol", code);
   }
+}
+
+/// libzmq reports the errno of its I/O thread, which it sets to EPIPE after an orderly close. After
+/// a timeout, errno is left over from an unrelated call.
+std::string handshake_error(std::uint32_t last_error) {
+  if (last_error == EPIPE) return "closed by the other side";
+  return last_error == ECONNRESET ? "reset by the other side" : "timed out";
 }
 
 void set_value(SocketEvent& to, Value what, std::uint32_t value) {
@@ -82,14 +88,14 @@ void set_value(SocketEvent& to, Value what, std::uint32_t value) {
     case Value::Error:
       to.error = zmq_strerror(static_cast<int>(value));
       return;
-    case Value::Interval:
-      to.interval_ms = value;
+    case Value::LastError:
+      to.error = handshake_error(value);
       return;
     case Value::ProtocolError:
       to.error = protocol_error(value);
       return;
     case Value::ZapStatus:
-      to.error = fmt::format("status {} of the authentication", value);
+      to.error = fmt::format("ZAP status {}", value);
       return;
   }
 }
@@ -99,6 +105,15 @@ void set_peer(SocketEvent& to, PeerKnownBy how, const KnownPeer& peer) {
   to.peer = peer.id;
   to.incarnation = peer.incarnation;
   to.epoch = peer.epoch;
+}
+
+/// Whether an event describes something that did not happen to this socket:
+/// - The links redial, so the retry that libzmq announces never takes place (kReconnectNever).
+/// - A monitor stops only when it is replaced, or when nobody subscribes any more.
+/// - A STREAM socket has no handshake, but libzmq reports a failed one whenever a client closes.
+bool is_spurious(SocketRole socket, const MonitorEvent& event) {
+  return event.kind == ZMQ_EVENT_CONNECT_RETRIED || event.kind == ZMQ_EVENT_MONITOR_STOPPED ||
+         (socket == SocketRole::Clients && event.kind == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL);
 }
 
 /// Without a peer.
@@ -127,20 +142,21 @@ void SocketWatch::tell() try {
   if (!listens()) return monitor_.reset();
   if (!monitor_)
     monitor_.emplace(context_, socket_, std::string(observe::text_of(role_)), ZMQ_EVENT_ALL);
-  while (const auto event = monitor_->next()) stream_.tell(socket_event_of(role_, *event));
+  while (const auto event = monitor_->next())
+    if (!is_spurious(role_, *event)) stream_.tell(socket_event_of(role_, *event));
 } catch (const zmq::error_t&) {
   // There is no descriptor left for a monitor. The next turn tries again.
 }
 
 void SocketTeller::of_dialer(base::NodeId peer, const MonitorEvent& event) {
-  if (!listens()) return;
+  if (!listens() || is_spurious(SocketRole::Peer, event)) return;
   SocketEvent told = socket_event_of(SocketRole::Peer, event);
   set_peer(told, PeerKnownBy::OwnDialer, present(peer).value_or(KnownPeer{peer}));
   stream_.tell(std::move(told));
 }
 
 void SocketTeller::of_port(const MonitorEvent& event) {
-  if (!listens()) return;
+  if (!listens() || is_spurious(SocketRole::Mesh, event)) return;
   SocketEvent told = socket_event_of(SocketRole::Mesh, event);
   const int descriptor = static_cast<int>(told.descriptor.value_or(-1));
   if (const auto peer = accepted_.find(descriptor)) set_peer(told, PeerKnownBy::Message, *peer);

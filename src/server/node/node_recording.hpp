@@ -36,7 +36,7 @@ class NodeRecording final : public observe::Sink, public node::InputReader {
   };
   /// Everything but the figures that somebody may ask for each second.
   static constexpr observe::Kinds kKinds =
-      observe::Kinds::all() -
+      observe::kRecordable -
       observe::Kinds::of<observe::LinkFigures, observe::NodeFigures, observe::GroupFigures>();
 
   /// Makes the file, or throws std::system_error. Records what the chronicle tells, which is

@@ -1,4 +1,5 @@
 """A node publishes its events: any program can listen, and none can do harm."""
+import itertools
 import json
 import os
 import re
@@ -208,6 +209,55 @@ class FeedTest(grid.SystemTest):
         self.assertRegex(line, r"^\d\d:\d\d:\d\d\.\d{6} node 0 peer 1 session_ended: down: ")
         watch.send_signal(signal.SIGINT)
         self.assertEqual(watch.communicate(timeout=PATIENCE)[1], "ovid: node 0: listening\n")
+
+    def test_watch_shows_heartbeats_and_messages_if_asked(self) -> None:
+        nodes = self.whole_grid(2)
+        watch = self.watch(nodes, "1", "--heartbeats", "--messages", "--for", f"{PATIENCE}s")
+        self.addCleanup(watch.communicate)
+        self.addCleanup(watch.kill)
+
+        def shows(text: str) -> None:
+            self.assertTrue(any(line.endswith(f" node 1 peer 0 {text}\n") for line in watch.stdout))
+
+        shows("heartbeat: sent ping")
+        shows("heartbeat: received ping")
+        nodes.broadcast(0, b"hello")
+        shows("text_of_record: received record 1: hello")
+        shows("heartbeat: sent ping, acknowledging record 1")
+        nodes.kill(0)
+        self.assertTrue(any(" session_ended: down: " in line for line in watch.stdout))
+
+    def socket_events(self, nodes: grid.Grid) -> Iterator[Dict[str, Any]]:
+        """Those of node 0 from now on."""
+        listener = self.listen(nodes, 0, b"socket_event", b"figures_of_node")
+        for _ in range(2):  # by the second, the node has replaced its monitors
+            self.until(listener, "figures_of_node")
+        end = time.monotonic() + PATIENCE
+        in_time = itertools.takewhile(lambda _: time.monotonic() < end, listener.events())
+        return (each for each in in_time if each["kind"] == "socket_event")
+
+    def test_a_client_that_closes_has_failed_no_handshake(self) -> None:
+        nodes = self.whole_grid(1)
+        events = (each["what"] for each in self.socket_events(nodes) if each["socket"] == "clients")
+        nodes.connect(0).close()
+        self.assertEqual([next(events), next(events)], ["accepted", "disconnected"])
+
+    def test_no_retry_is_announced_that_will_not_happen(self) -> None:
+        nodes = self.whole_grid(2)
+        events = (each["what"] for each in self.socket_events(nodes) if each["socket"] == "peer")
+        nodes.kill(1)
+        self.assertEqual({next(events) for _ in range(7)} - {"disconnected"},
+                         {"connect_delayed", "closed"})
+
+    def test_a_failed_handshake_has_its_real_cause(self) -> None:
+        nodes = self.whole_grid(1)
+        errors = (each["error"] for each in self.socket_events(nodes)
+                  if each["what"] == "handshake_failed_no_detail")
+        with socket.create_connection((HOST, nodes.ports.base)) as closing:
+            closing.shutdown(socket.SHUT_WR)
+            self.assertEqual(next(errors), "closed by the other side")
+        with socket.create_connection((HOST, nodes.ports.base)):
+            self.assertEqual(next(errors), "timed out")
 
     def test_watch_without_nodes_says_so(self) -> None:
         nodes = self.grid(1, start=[])

@@ -96,7 +96,7 @@ class Collection {
 std::vector<std::string> subscriptions() {
   std::vector<std::string> all;
   for (const std::string_view each : feed::topics())
-    if (!each.starts_with("figures_")) all.emplace_back(each);
+    if (!each.starts_with("figures_") && each != observe::Heartbeat::kName) all.emplace_back(each);
   return all;
 }
 

@@ -30,9 +30,10 @@ const Choices<Colors> kColors{
 /// How long to wait for an event before looking at what became of the nodes.
 constexpr milliseconds kListenAtMost{100};
 
-/// Only for those who ask for them: one event a record, and many numbers every second.
+/// Only for those who ask for them: one event a record or ping, and many numbers every second.
 bool is_special(std::string_view kind) {
-  return kind == observe::RecordText::kName || kind.starts_with("figures_");
+  return kind == observe::RecordText::kName || kind == observe::Heartbeat::kName ||
+         kind.starts_with("figures_");
 }
 
 Take take_kinds(std::vector<std::string>& kinds) {
@@ -130,8 +131,15 @@ bool wants_colors(const WatchOptions& options) {
 }
 
 std::vector<std::string> subscriptions_of(const WatchOptions& options) {
-  if (!options.kinds.empty()) return options.kinds;
-  std::vector<std::string> all;
+  std::vector<std::string> all = options.kinds;
+  if (options.messages) all.emplace_back(observe::RecordText::kName);
+  if (options.sockets) all.emplace_back(observe::SocketEvent::kName);
+  if (options.heartbeats) {
+    all.emplace_back(observe::Heartbeat::kName);
+    all.emplace_back(observe::SessionBegan::kName);
+    all.emplace_back(observe::SessionEnded::kName);
+  }
+  if (!all.empty()) return all;
   for (const std::string_view each : feed::topics())
     if (!is_special(each)) all.emplace_back(each);
   return all;
@@ -141,9 +149,13 @@ std::vector<std::string> subscriptions_of(const WatchOptions& options) {
 
 void declare_watch(CLI::App& watch, WatchOptions& options) {
   declare_feeds(watch, options.feeds);
+  add_flag(watch, "--messages", options.messages, "show what peers send and receive");
+  add_flag(watch, "--heartbeats", options.heartbeats,
+           "show heartbeats, and peers that go up or down");
+  add_flag(watch, "--sockets", options.sockets, "show the events of ZeroMQ's socket monitors");
   add(watch, "--kind", "NAME", take_kinds(options.kinds),
-      "only event kinds with this prefix; repeatable (default: all but text_of_record and "
-      "figures_*)");
+      "show event kinds with this prefix; repeatable (default: all but heartbeat, text_of_record "
+      "and figures_*)");
   add_text(watch, "--peer", "ID|BOX", options.peer, "only events about this peer");
   add_text(watch, "--text", "TEXT", options.text, "only lines containing TEXT");
   add_flag(watch, "--json", options.json, "print one JSON object per line");

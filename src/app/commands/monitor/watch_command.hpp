@@ -16,9 +16,13 @@ enum class Colors : std::uint8_t { Auto, Always, Never };
 
 struct WatchOptions {
   FeedChoice feeds;
-  std::vector<std::string> kinds;  ///< beginnings of names; empty: all but texts and figures
-  std::string peer{};              ///< a node id or a box name; empty: any
-  std::string text{};              ///< only lines that contain it
+  /// Prefixes of kinds, to which the three flags add. With none: all but the frequent kinds.
+  std::vector<std::string> kinds;
+  bool messages = false;
+  bool heartbeats = false;
+  bool sockets = false;
+  std::string peer{};  ///< a node id or a box name; empty: any
+  std::string text{};  ///< only lines that contain it
   bool json = false;
   Colors colors = Colors::Auto;
   std::chrono::milliseconds longest = std::chrono::milliseconds::max();

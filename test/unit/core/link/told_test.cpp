@@ -86,6 +86,19 @@ TEST_F(ToldRecords, TheTextOfARecordIsToldOnBothSidesUpToItsLimit) {
             (std::vector<RecordText>{{id(0), 1, true, "short"}, {id(0), 2, true, text}}));
 }
 
+TEST_F(ToldRecords, EveryPingIsReportedByItsSenderAndItsReceiver) {
+  using observe::Heartbeat;
+  grid_.run(10ms);
+  for (const int node : {0, 1}) grid_[node].happened.events.clear();
+  grid_.links(0).send(id(1), "a record is no heartbeat");
+  grid_.run(2ms);
+  EXPECT_EQ(std::ranges::count(told<Heartbeat>(1, 0), true, &Heartbeat::arrived), 0);
+  grid_.run(1s);
+  const auto sent = std::ranges::count(told<Heartbeat>(1, 0), Heartbeat{id(0), false, 1});
+  EXPECT_GE(sent, 3);
+  EXPECT_EQ(std::ranges::count(told<Heartbeat>(0, 1), Heartbeat{id(1), true, 1}), sent);
+}
+
 TEST_F(ToldRecords, FiguresCountOverAllSessions) {
   grid_.run(10ms);
   grid_.links(0).send(id(1), "first");

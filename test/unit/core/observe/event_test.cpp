@@ -58,6 +58,15 @@ TEST(Event, HasATextInTheSingularOrThePlural) {
             "mesh port: 10 connections without a ZMTP handshake");
 }
 
+TEST(Event, OfTrafficSaysItsDirection) {
+  EXPECT_EQ(text_of(Heartbeat{NodeId{1}, false, 0}), "sent ping");
+  EXPECT_EQ(text_of(Heartbeat{NodeId{1}, true, 3}), "received ping, acknowledging record 3");
+  EXPECT_EQ(text_of(RecordText{NodeId{1}, 2, true, "hi"}), "received record 2: hi");
+  const std::string cut(RecordText::kBytesMax, 'x');
+  EXPECT_EQ(text_of(RecordText{NodeId{1}, 2, false, cut}),
+            "queued record 2 (first 64 bytes): " + cut);
+}
+
 TEST(Event, IsComparedByAllItsFields) {
   EXPECT_EQ(Event(RecordsSent{NodeId{1}, 7, 2, 30}), Event(RecordsSent{NodeId{1}, 7, 2, 30}));
   EXPECT_NE(Event(RecordsSent{NodeId{1}, 7, 2, 30}), Event(RecordsSent{NodeId{1}, 7, 2, 31}));
