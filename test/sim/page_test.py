@@ -3,8 +3,10 @@
 
 Every command of the page is run. All texts that its row shows in back quotes must be in its output,
 in the same order. Commands that need ports run in a network namespace of their own, where the ports
-are free and no other program is disturbed. If a row with ports fails, it is run again, at most
-twice, with longer sleeps: `sleep 1` may be too short for a node to start on a busy machine.
+are free and no other program is disturbed.
+
+No row depends on a duration. Where the page sleeps before it kills a node, the test shortens the
+sleep and delays the kill until the output has the row's texts.
 
 A row that cannot run here is skipped with the reason: namespaces are not allowed, it needs root,
 or a program is missing.
@@ -12,9 +14,11 @@ or a program is missing.
 import os
 import pathlib
 import re
+import select
 import shutil
 import subprocess
 import sys
+import time
 import unittest
 import unittest.mock
 from typing import List, NamedTuple
@@ -27,10 +31,14 @@ sys.path.insert(0, str(REPOSITORY / "python"))
 # pylint: disable=wrong-import-position
 from lab import namespace
 
-OVID = "build/ovid"  # as the page has it
 PROGRAMS = ("bash", "nc", "setpriv", "unshare", "prlimit")  # that may be missing here
 FOR_ROOT = ("setpriv", "unshare")
-SLEEP_FACTORS = (1, 2, 5)
+PATIENCE = 60  # seconds for one row
+# Standard input ends when the row may kill its nodes. Other signals are part of the scenario.
+WAITS = """exec {release}<&0 </dev/null
+sleep() { command sleep 0.02; }
+kill() { case $1 in -0 | -USR1 | -STOP | -CONT) ;; *) read -r -u $release ;; esac; builtin kill "$@"; }
+"""
 ROWS_MIN = 30  # if there are fewer, the page was not read rightly
 
 
@@ -56,11 +64,13 @@ def rows() -> List[Row]:
 
 
 def uses(row: Row, program: str) -> bool:
+    if program == "nc" and (uses(row, "start") or uses(row, "ask")):
+        return True
     return re.search(rf"(?<![\w./-]){program} ", row.command) is not None
 
 
 def needs_ports(row: Row) -> bool:
-    return "&" in row.command
+    return "&" in row.command or uses(row, "start")
 
 
 def hindrance(row: Row, refusal: str) -> str:
@@ -90,15 +100,22 @@ class PageTest(unittest.TestCase):
     ovid = ""
 
     def output(self, row: Row, script: str) -> str:
-        return subprocess.run(["bash", "-c", script], cwd=REPOSITORY,
-                              stdin=subprocess.DEVNULL, encoding="utf-8",
-                              errors="backslashreplace", stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, timeout=100, check=False,
-                              preexec_fn=namespace.enter if needs_ports(row) else None).stdout
+        path = f"{os.path.dirname(self.ovid)}:{os.environ['PATH']}"
+        shell = subprocess.Popen(["bash", "-c", WAITS + script], cwd=REPOSITORY,
+                                 env={**os.environ, "PATH": path}, stdin=subprocess.PIPE,
+                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                 preexec_fn=namespace.enter if needs_ports(row) else None)
+        output, end = b"", time.monotonic() + PATIENCE
+        while (missing(row.seen, output.decode(errors="replace"))
+               and select.select([shell.stdout], [], [], max(0, end - time.monotonic()))[0]
+               and (piece := os.read(shell.stdout.fileno(), 1 << 16))):
+            output += piece
+        output += shell.communicate(timeout=PATIENCE)[0]
+        return output.decode(errors="backslashreplace")
 
     def test_each_row_shows_what_it_says(self) -> None:
-        function = re.search(r"^sim\(\) .*$", page(), re.MULTILINE)
-        self.assertIsNotNone(function)
+        functions = re.findall(r"^\w+\(\) .*$", page(), re.MULTILINE)
+        self.assertTrue(functions)
         refusal = namespace.refusal()
         self.assertGreaterEqual(len(rows()), ROWS_MIN)
         for row in rows():
@@ -107,12 +124,7 @@ class PageTest(unittest.TestCase):
                 hindered = hindrance(row, refusal)
                 if hindered:
                     self.skipTest(f"{hindered}, for: {row.what}")
-                script = f"{function[0]}\n{row.command}".replace(OVID, self.ovid)
-                for factor in SLEEP_FACTORS if needs_ports(row) else (1,):
-                    slower = f"sleep() {{ command sleep{' $1' * factor}; }}\n"  # sleep adds them
-                    output = self.output(row, slower + script.replace("-w 1 ", f"-w {factor} "))
-                    if not missing(row.seen, output):
-                        break
+                output = self.output(row, "\n".join([*functions, row.command]))
                 self.assertEqual(missing(row.seen, output), "", output)
 
     def test_what_cannot_be_shown_is_named(self) -> None:
@@ -123,11 +135,12 @@ class PageTest(unittest.TestCase):
         with unittest.mock.patch.object(shutil, "which", lambda name: name if name in here else ""):
             self.assertEqual(of("x | nc -w 1 h 1"), "no nc")
             self.assertEqual(of("(setpriv -p x)"), "no setpriv")
-            self.assertEqual(of("build/ovid sim"), "")
+            self.assertEqual(of("ovid sim"), "")
+            self.assertEqual(of("start 0 1 10000"), "no nc")
             with unittest.mock.patch.object(os, "geteuid", return_value=1000):
                 self.assertEqual(of("(unshare -p x)"), "not root")
         with unittest.mock.patch.object(shutil, "which", return_value=None):
-            self.assertEqual(of("build/ovid sim"), "no bash")
+            self.assertEqual(of("ovid sim"), "no bash")
         self.assertEqual(of("x & kill %1", "not permitted"), "no namespace: not permitted")
 
     def test_what_is_shown_has_an_order(self) -> None:
