@@ -288,7 +288,8 @@ def scripts_at(parser: arguments.Parser, path: pathlib.Path) -> List[pathlib.Pat
     """NAME.output stands for its script, so that a shell pattern such as crash* works."""
     if path.is_dir():
         return sorted(path.glob("*.input"))
-    if path.suffix not in (".input", ".output"):
+    if path.suffix not in (".input", ".output") and (path.exists() or path.suffix
+                                                     or not path.with_suffix(".input").exists()):
         parser.error(f"{path} is not named NAME.input" if path.exists()
                      else f"no such directory: {path}")
     script = path.with_suffix(".input")

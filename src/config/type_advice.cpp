@@ -59,7 +59,14 @@ std::string type_advice(std::string_view type) {
   std::string_view rest = type;
   if (take_type_prefix(rest, {"exec"}))
     return type.substr(0, type.size() - rest.size()) == "exec:" ? "" : quoted(as_exec_type(rest));
-  take_type_prefix(rest, {"python", "python3", "py"});
+  if (!take_type_prefix(rest, {"python", "python3", "py"})) {
+    // In "pyhton:mine.Node" the first word is a misspelt prefix, whereas in "mine:Node" it is a
+    // module.
+    const std::size_t end = rest.find_first_of(":./");
+    if (end != std::string_view::npos && rest[end] == ':' &&
+        rest.find('.') != std::string_view::npos)
+      rest.remove_prefix(end + 1);
+  }
   if (rest.ends_with(".py"))
     return fmt::format("{} for a subclass of ovid.Agent, or {} for a program",
                        quoted(as_python_type(rest)), quoted(as_exec_type(rest)));

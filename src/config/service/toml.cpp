@@ -8,6 +8,7 @@
 #include <toml++/toml.h>
 
 #include "core/base/shown.hpp"
+#include "core/base/words.hpp"
 
 namespace ovid::config {
 namespace {
@@ -47,6 +48,21 @@ Json tree_of(const toml::node& node, int depth) {
   return value;
 }
 
+/// Advice for a line such as `type = kvs`, whose value is a string without quotes or in curly ones.
+std::string quoting_advice(std::string_view file, std::size_t line_number) {
+  for (; line_number > 1; --line_number) file = base::halves_of(file, '\n').second;
+  std::string_view value = base::halves_of(base::halves_of(file, '\n').first, '=').second;
+  value.remove_prefix(std::min(value.find_first_not_of(" \t"), value.size()));
+  value = value.substr(0, value.find_first_of(" \t\r#"));
+  if (value.empty() || value.find_first_of("\"'[{") != std::string_view::npos) return {};
+  try {
+    static_cast<void>(toml::parse("value = " + std::string(value)));
+    return {};
+  } catch (const toml::parse_error&) {
+    return "a string in straight double quotes, as in key = \"value\"";
+  }
+}
+
 }  // namespace
 
 std::variant<Json, Mistake> read_toml(std::string_view file) {
@@ -69,7 +85,7 @@ std::variant<Json, Mistake> read_toml(std::string_view file) {
                    {},
                    fmt::format("invalid TOML in column {}: {}", at.column,
                                base::on_one_line(error.description())),
-                   {}};
+                   quoting_advice(file, at.line)};
   }
 }
 

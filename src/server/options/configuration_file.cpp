@@ -82,6 +82,13 @@ std::variant<config::Configuration, Unusable> read_either_format(
     return std::move(*configuration);
   for (const AgentKind& kind : kinds)
     if (kind.loader) kind.loader->hand_over_if_needed();
+  if (path.ends_with(".py") || path.ends_with(".cpp") || path.ends_with(".hpp")) {
+    print_error(
+        fmt::format("ovid: {} is source code; expected the service file that names its agents, "
+                    "such as {}.toml\n",
+                    path, path.substr(0, path.rfind('.'))));
+    return Unusable{1};
+  }
   for (const config::Mistake& each : std::get<std::vector<config::Mistake>>(result))
     print_error(config::text_of(each, path) + "\n");
   return Unusable{1};

@@ -46,6 +46,17 @@ class Help(Sandbox):
             self.assertIn(f"(did you mean {meant}?)", self.ovid(*line.split(), status=2))
         self.assertNotIn("did you mean", self.ovid("dance", status=2))
 
+    def test_a_wrong_file_or_an_unquoted_string_gets_advice(self):
+        store = (ROOT / "examples/store.toml").read_text()
+        for name, text, advice in (
+                ("s.toml", store.replace('"kvs"', "kvs"), "straight double quotes"),
+                ("s.toml", store.replace('"kvs"', "\u201ckvs\u201d"), "straight double quotes"),
+                ("s.toml", store.replace('"127.0.0.1:5102"', "127.0.0.1:5102"), "double quotes"),
+                ("s.toml", store.replace('"kvs"', '"pyhton:mine.Node"'), '"python:mine.Node"'),
+                ("mine.py", "import ovid\nvotes = 1\n", "such as mine.toml")):
+            (self.directory / name).write_text(text)
+            self.assertIn(advice, self.ovid("check", name, status=1))
+
     def test_the_short_help_has_the_options_of_the_readme(self):
         lines = re.findall(r"build/ovid (\w+)([^`\n]*)", (ROOT / "README.md").read_text())
         self.assertGreater(len(lines), 5)

@@ -53,6 +53,20 @@ def test_the_commands_of_a_failed_seed_can_be_pasted(shell):
     shell(printed("picture", output))
 
 
+def test_a_recording_of_a_search_leads_to_its_schedule(shell):
+    shell(f"build/ovid {SEARCH} --record bug.ovr", status=1)
+    output = shell("build/ovid explore examples/python/election.toml --replay bug.ovr", status=2)
+    for _ in range(2):
+        output = shell(re.findall(r"`(.*?)`", output)[-1], status=1)
+    assert "two leaders" in output
+
+
+def test_an_agent_in_utf_16_is_named(shell):
+    agent = shell.directory / "examples/python/election.py"
+    agent.write_text(agent.read_text(), encoding="utf-16")
+    assert "is in UTF-16" in shell("build/ovid check examples/python/election.toml", status=1)
+
+
 def test_a_program_in_path_is_called_by_its_name(shell):
     output = shell(f'PATH="$PWD/build:$PATH"; ovid {SEARCH}', status=1)
     assert printed("replay", output).startswith("ovid explore ")

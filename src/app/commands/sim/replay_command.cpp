@@ -17,8 +17,10 @@
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/words.hpp"
 #include "core/node/replay.hpp"
 #include "core/record/codec.hpp"
+#include "os/invocation.hpp"
 #include "sim/past_life.hpp"
 
 namespace ovid::app {
@@ -151,6 +153,11 @@ int run_replay(const ReplayOptions& options) {
         fmt::format("{} has no node inputs (only recordings of `ovid sim` do); inspect it with "
                     "`ovid show` or `ovid draw`",
                     options.file));
+  if (base::halves_of(run->inputs()->command, ' ').second.starts_with("explore "))
+    throw base::CannotStart(fmt::format(
+        "{0} is a recording of `ovid explore`; view it with `{1} draw {2}`, or repeat it with "
+        "`{3}`",
+        options.file, own_program(), shell_word(options.file), pasteable(run->inputs()->command)));
   const observe::WallTime beginning = beginning_of(*run);
   const base::NodeId node = node_to_replay(options, run->names());
   const std::chrono::duration<double> seconds(options.at);
