@@ -95,12 +95,12 @@ class ACampaign(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         recording = f"{folder.name}/ovid-seed-1-1.ovr"
         self.assertTrue(done.stdout.endswith(
-            f"  recording: {recording}\n  picture: ovid draw {recording} -o run.html\n"))
+            f"  recording: {recording}\n  picture: {_OVID} draw {recording} -o run.html\n"))
         lines = _ovid("show", recording)
         self.assertRegex(lines[0], r"^0\.000000 node 0 ")
         self.assertTrue(lines[-1].startswith("broken: not healthy: "))
         self.assertIn("seed 1 violates an invariant: not healthy: ", done.stdout)
-        self.assertRegex(done.stdout, "replay: ovid sim .* --path loss_percent=50 --healthy "
+        self.assertRegex(done.stdout, "replay: .*ovid sim .* --path loss_percent=50 --healthy "
                          "--seeds 1 --only-faults none --trace")
 
     def test_is_recorded_without_becoming_another_run(self):

@@ -63,10 +63,11 @@ class Commands(unittest.TestCase):
         licensed = {each.parent.name for each in files if each.match("third-party/*/*")}
         self.assertLessEqual({"libsodium", "libstdcxx", "lua-cjson", "lua5.1", "zeromq3"}, licensed)
 
-    def test_no_file_names_the_build_directory(self):
-        for file in importlib.metadata.files("ovid-agents"):
-            if ".so" in file.name:
-                self.assertNotIn(b"build-wheel/tools", file.read_binary(), file)
+    def test_openssl_looks_for_its_files_where_none_can_exist(self):
+        [library] = [each for each in importlib.metadata.files("ovid-agents")
+                     if each.match("libcrypto*")]
+        directories = re.findall(rb'(?:OPENSSL|MODULES)DIR: "(/[^"]*)"', library.read_binary())
+        self.assertEqual({each[:10] for each in directories}, {b"/dev/null/"})
 
     def test_the_examples_of_the_readme_run_outside_a_checkout(self):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -169,7 +169,7 @@ class Files(unittest.TestCase):
         self.service.configure(settings)
         objects, warnings = self.manifests()
         self.assertNotIn("Deployment", [kind for kind, _ in objects])
-        commands = re.findall("`ovid (keys .*)`", warnings)
+        commands = re.findall(r"`\S*ovid (keys .*)`", warnings)
         self.assertEqual(len(commands), 2, warnings)
         for command in commands:
             self.service.check(*command.split())

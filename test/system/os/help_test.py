@@ -70,7 +70,7 @@ class Help(Sandbox):
         self.assertEqual(self.ovid(*sim, "--seeds", 20), self.ovid(*sim, "--seed", 20) +
                          "note: --seeds 20 runs only seed 20; to run 20 seeds, use --seeds 1..20\n")
         self.assertIn("excludes", self.ovid(*sim, "--seed", 1, "--seeds", "1..2", status=2))
-        explore = ["explore", ROOT / "examples/mutex.toml", "--depth", 2, "--json"]
+        explore = ["explore", ROOT / "examples/store.toml", "--depth", 2, "--json"]
         by_range, by_count = (json.loads(self.ovid(*explore, *each.split()))
                               for each in ("--seeds 5..7", "--seed 5 --walks 3"))
         self.assertEqual((by_range["walks"], by_range["steps"]), (3, by_count["steps"]))
