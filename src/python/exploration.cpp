@@ -38,6 +38,10 @@ void PythonLanguage::watch_sometimes(const explore::Model& model) {
   const Gil gil;
   bound_->attr("watch_sometimes")(py::cpp_function(
       [&model](const std::string& name, bool holds) { model.note_sometimes(name, holds); }));
+  bound_->attr("note_warning") =
+      py::cpp_function([&model](const std::string& kind, const std::string& text) {
+        model.coverage.warnings.insert(base::warning(kind, text));
+      });
 }
 
 bool PythonLanguage::read_fields(const agent::Agent& agent, std::vector<explore::Field>& fields) {

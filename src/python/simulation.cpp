@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "config/topology.hpp"
+#include "core/agent/caveats.hpp"
 #include "explore/language.hpp"
 #include "ovid/agent/liveness.hpp"
 
@@ -17,10 +18,15 @@ namespace {
 /// Reports each logical step to an ovid._run.Run, and to the kind's own invariants.
 class PythonInvariants final : public agent::Promises,
                                public agent::Liveness,
+                               public agent::Caveats,
                                public explore::MixedChecks {
  public:
-  PythonInvariants(const py::object& run, std::unique_ptr<agent::Promises> own)
-      : run_(hold(run)), stepped_(hold(run.attr("stepped"))), own_(std::move(own)) {}
+  /// The run's checks always execute, but are only listed for a kind that `is_covered` by them.
+  PythonInvariants(const py::object& run, std::unique_ptr<agent::Promises> own, bool is_covered)
+      : run_(hold(run)),
+        stepped_(hold(run.attr("stepped"))),
+        own_(std::move(own)),
+        is_covered_(is_covered) {}
 
   void turn_of(std::uint16_t agent) override {
     agent_ = agent;
@@ -80,9 +86,15 @@ class PythonInvariants final : public agent::Promises,
     if (own_) own_->finish();
     const Gil gil;
     judge(run_->attr("finish")());
+    if (const auto* own = dynamic_cast<const agent::Caveats*>(own_.get())) warnings = own->warnings;
+    for (const py::handle each : run_->attr("warnings")) {
+      auto [kind, text] = each.cast<std::array<std::string, 2>>();
+      warnings.insert(base::warning(kind, std::move(text)));
+    }
   }
 
   std::string invariant_names() const override {
+    if (!is_covered_) return "determinism";
     const Gil gil;
     return (own_ ? own_->invariant_names() + ", " : "") + run_->attr("names").cast<std::string>();
   }
@@ -133,6 +145,7 @@ class PythonInvariants final : public agent::Promises,
   const Reference run_;
   const Reference stepped_;
   std::unique_ptr<agent::Promises> own_;  // may be null
+  const bool is_covered_;
   std::uint16_t agent_ = 0;
   Step step_;
 };
@@ -149,16 +162,23 @@ bool is_routed_to(const app::WorkloadContext& context) {
 
 void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
   const std::string& type = kind.type.name;
-  kind.promises = [runtime, type, own = kind.promises](
+  kind.promises = [runtime, type, own = kind.promises, interactive = kind.talks_to_person](
                       const config::Configuration& grid) -> std::unique_ptr<agent::Promises> {
     std::map<std::uint16_t, std::string> names;
-    for (const auto& [id, plan] : grid.agents) names[id.value] = agent_name(grid, id);
+    std::vector<std::string> of_kind;
+    for (const auto& [id, plan] : grid.agents) {
+      names[id.value] = agent_name(grid, id);
+      if (plan.type == type) of_kind.push_back(names[id.value]);
+    }
     const auto in_python = std::ranges::count_if(
         grid.agents, [](const auto& each) { return each.second.type.starts_with("python:"); });
     const Gil gil;
     if (runtime->attr("searching").cast<bool>()) return own ? own(grid) : nullptr;
-    return std::make_unique<PythonInvariants>(runtime->attr("run_for")(type, names, in_python),
-                                              own ? own(grid) : nullptr);
+    const py::object run = runtime->attr("run_for")(type, names, in_python);
+    std::unique_ptr<agent::Promises> promises = own ? own(grid) : nullptr;
+    const bool is_covered =
+        promises || interactive || runtime->attr("covers")(type, of_kind).cast<bool>();
+    return std::make_unique<PythonInvariants>(run, std::move(promises), is_covered);
   };
   kind.calls = [runtime, type, own = kind.calls, interactive = kind.talks_to_person](
                    const app::WorkloadContext& context) -> app::TerminalWorkload {

@@ -1,48 +1,89 @@
-"""Decides which checks a simulation runs, and finds those that it does not."""
+"""Decides which checks a simulation runs, and names those that it does not."""
 import contextlib
 import re
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+from ._declarations import declared_except, origins_of
+from ._kind import Kind
+from ._launch import TestCode
+from ._search import Condition
 from ._world import Invariant
 
-_DECORATED = re.compile(
-    r"^@(?:ovid\.)?(?:invariant|at_end|eventually|sometimes)(?:\(.*\))?\s+def (\w+)", re.MULTILINE)
+_MARK = r"(?:invariant|at_end|eventually|sometimes|constraint|leads_to)"
+_DECLARED = re.compile(  # at the top level, as a decorator or in an assignment
+    rf"^@(?:ovid\.)?{_MARK}\b.*(?:\s+@.*)*\s+def (\w+)|^(\w+) *(?::.*)?=.*\bovid\.{_MARK}\(",
+    re.MULTILINE)
 
 
-def _checks_in(module: object) -> Iterator[tuple[str, Invariant]]:
-    for name, value in list(getattr(module, "__dict__", {}).items()):
-        if type(value) is Invariant:  # isinstance() would wake lazy proxies
-            yield name, value
+def _variables(kind: Kind) -> Iterator[object]:
+    """Yields those of the module that the type names, and of the modules of all its classes."""
+    for module in kind.module, *(sys.modules.get(base.__module__) for base in kind.cls.__mro__):
+        yield from list(getattr(module, "__dict__", {}).values())
 
 
-def inherited_checks(cls: type) -> list[Invariant]:
-    """Returns the checks in the modules of a class and of its base classes."""
-    return [check for base in cls.__mro__
-            for _, check in _checks_in(sys.modules.get(base.__module__))]
+def _checks_of(kind: Kind) -> Iterator[Invariant | Condition]:
+    for value in _variables(kind):  # isinstance() would wake lazy proxies
+        if type(value) is Invariant or type(value) is Condition:
+            yield value
+        elif type(value) is list or type(value) is tuple:
+            yield from (each for each in value if type(each) is Condition and each.leads_to)
 
 
-def unused_checks(used: Iterable[Invariant]) -> list[str]:
-    """Names the other checks of the imported modules."""
-    known = {id(each.check) for each in used}
-    names = []
-    for module_name, module in list(sys.modules.items()):
-        for name, each in _checks_in(module):
-            if id(each.check) not in known:
-                known.add(id(each.check))
-                names.append(f"{module_name}.{name}")
-    return names
-
-
-def unimported_checks(directory: str) -> list[str]:
+def _unimported(directory: str, known_files: set[str]) -> Iterator[str]:
     """Names the checks in files that nothing has imported. Tests choose their own."""
-    names = []
     for file in sorted(Path(directory).glob("*.py")):
         if file.stem in sys.modules or re.search(r"^test_|_test$", file.stem):
             continue
         with contextlib.suppress(OSError):
-            if file.is_file():
-                names += [f"{file.stem}.{name}"
-                          for name in _DECORATED.findall(file.read_text(errors="replace"))]
-    return names
+            if file.is_file() and str(file.resolve()) not in known_files:
+                for function, variable in _DECLARED.findall(file.read_text(errors="replace")):
+                    yield f"{file.stem}.{function or variable}"
+
+
+class Checks:
+    """The checks that are variables of the agents' modules, and those that a test passes."""
+
+    def __init__(self, kinds: Iterable[Kind], test: TestCode, exploring: bool) -> None:
+        self._by_kind = {kind: list(_checks_of(kind)) for kind in kinds}
+        self._test, self._exploring = test, exploring
+        self._all = [each for checks in (*self._by_kind.values(), test.checks) for each in checks]
+        distinct = dict.fromkeys(self._all)
+        self.invariants = [each for each in distinct if isinstance(each, Invariant)]
+        conditions = [each for each in distinct if isinstance(each, Condition)]
+        self.constraints = [each for each in conditions if each.is_constraint]
+        self.properties = [each for each in conditions if not each.is_constraint]
+        self._owners = [kind for kind, checks in self._by_kind.items() if self._any_judges(checks)]
+        self._covered: dict[Kind | None, bool] = {}
+
+    def _any_judges(self, checks: Iterable[Invariant | Condition]) -> bool:
+        return any(isinstance(each, Invariant) or self._exploring and each.leads_to
+                   for each in checks)
+
+    def cover(self, kind: Kind | None) -> bool:
+        """Whether a check was written for this kind, or for a built-in one if it is None.
+
+        It was if the test passes it, or if its module is that of the kind or imports the kind.
+        """
+        if kind not in self._covered:
+            self._covered[kind] = self._any_judges(self._test.checks) or bool(kind and (
+                kind in self._owners or any(
+                    value is kind.cls or value is kind.module
+                    for owner in self._owners for value in _variables(owner))))
+        return self._covered[kind]
+
+    def skipped(self, directory: str) -> dict[str, list[str]]:
+        """Returns the names of the known checks that do not run, by the reason."""
+        used = origins_of(self._all) | self._test.origins
+        others = {each.origin: each for each in self._test.other_checks + declared_except(used)
+                  if each.origin not in used}
+        files = {origin.file for origin in (*used, *others)}
+        return {
+            "outside the agents' modules":
+            [each.label for each in others.values() if each.is_variable]
+            + list(_unimported(directory, files)),
+            "neither a variable of an agent's module nor passed in `invariants`":
+            [each.label for each in others.values() if not each.is_variable],
+            "only in `ovid explore`":
+            [] if self._exploring else [each.name for each in self.properties + self.constraints]}

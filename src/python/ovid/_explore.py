@@ -4,7 +4,6 @@ import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from ._search import Condition
 from ._simulate import listed, run_test
 from ._world import Check, Workload
 
@@ -38,6 +37,7 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
             calls: int | None = None, timers: int | None = None, restarts: int | None = None,
             disconnects: int | None = None, depth: int | None = None,
             crashes: int | None = None, ordered_timers: bool = False,
+            in_flight: int | None = None,
             invariants: Iterable[Check] = (), workloads: Mapping[str, Workload] | None = None,
             replay: str | os.PathLike[str] | None = None,
             options: Iterable[str] = ()) -> Exploration:
@@ -51,6 +51,7 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
         exhaustive: Only searches breadth-first, until all states within the bounds are visited.
         calls, timers, restarts, disconnects: The most steps of each kind in a schedule.
         depth: The most steps in a schedule of the search.
+        in_flight: The most messages in one channel during the search.
         crashes: The most agents that crash and never restart; 0 by default.
         ordered_timers: Fires each agent's timers only in an order that their durations allow.
         invariants: Checks, including `sometimes`, `leads_to` and `constraint`, in addition to
@@ -67,14 +68,11 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
     __tracebackhide__ = True  # for pytest
     given = {"network": network, "seconds": seconds, "walks": walks, "calls": calls,
              "timers": timers, "restarts": restarts, "disconnects": disconnects, "depth": depth,
-             "crashes": crashes, "replay": replay and os.path.abspath(replay)}
+             "in-flight": in_flight, "crashes": crashes, "replay": replay and os.path.abspath(replay)}
     arguments = [f"--{name}={value}" for name, value in given.items() if value is not None]
     arguments += ["--exhaustive"] * bool(exhaustive) + list(map(str, listed("options", options)))
     arguments += ["--ordered-timers"] * bool(ordered_timers)
-    checks = listed("invariants", invariants)
-    result = run_test(
-        "explore", file, arguments, [each for each in checks if not isinstance(each, Condition)],
-        workloads, [each for each in checks if isinstance(each, Condition)])
+    result = run_test("explore", file, arguments, invariants, workloads)
     search = result.get("search", {})
     return Exploration(
         result["report"] + "".join(map("warning: {}\n".format, result["warnings"])),

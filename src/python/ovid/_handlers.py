@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
 from ._agent import Agent, Message
-from ._codec import DecodeError, choices_of, decode
+from ._codec import RECORDS, DecodeError, choices_of, decode
 from ._step import Context
 from ._world import is_lazy
 
@@ -50,6 +50,18 @@ def _declared(name: str, method: Any) -> list[Handler]:
     return [Handler(name, each, len(parameters) == 2) for each in types]
 
 
+def is_default(method: object, default: object) -> bool:
+    """Whether this bound method is the empty one of `Agent`. An object may replace it too."""
+    return getattr(method, "__func__", None) is default
+
+
+def _type_of(data: bytes, noun: str) -> str:
+    """Leaves out the contents, so that a campaign has few different warnings."""
+    named = _CLASS_NAME.match(data)
+    name = named[1][1:-1].decode(errors="replace") if named else ""
+    return f"{noun} of type {name}" if name in RECORDS else noun
+
+
 class Handlers:
     """The methods of one class that are marked with `on`. Raises TypeError if one is invalid."""
 
@@ -74,7 +86,8 @@ class Handlers:
             if table.setdefault(key, each) is not each:
                 raise TypeError(f"takes the same messages as {table[key].method}")
 
-    def dispatch(self, agent: Agent, data: bytes, port: int, context: Context) -> None:
+    def dispatch(self, agent: Agent, data: bytes, port: int, context: Context) -> str | None:
+        """Returns a warning if no handler has taken the message and the step continues."""
         own = self._by_prefix.get(data[:data.find(b":")])  # as `encode` writes it
         if not own and self.by_name and (named := _CLASS_NAME.match(data)):
             own = self.by_name.get(named[1])
@@ -92,13 +105,18 @@ class Handlers:
                 getattr(agent, method)(value, context.directory.sender(port))
             else:
                 getattr(agent, method)(value)
-            return
+            return None
         message = Message(data, port, context)
         if self._has_fallback or not self.by_name:
-            return agent.on_message(message)
+            # A call without a reply has a warning of its own.
+            is_dropped = is_default(agent.on_message, Agent.on_message) and not message.is_call
+            agent.on_message(message)
+            return (f"dropped {_type_of(data, 'a message')}, which no handler takes; define "
+                    "on_message, or mark a method with @ovid.on") if is_dropped else None
         expected = " or ".join(each.type.__name__ for each in self.by_name.values())
         problem = problem or f"no handler for {message.data[:80]!r}; expected {expected}"
         if not message.is_call:
             raise DecodeError(f"message from {message.sender.name}: {problem}")
         agent.log(f"refused a call: {problem}", "warning")  # a caller must not restart the agent
         message.reply(f"error: {problem}")
+        return f"refused {_type_of(data, 'a call')}, which no handler takes; expected {expected}"

@@ -1,12 +1,14 @@
 """Steps one agent object for hosted_agent.cpp."""
+from collections.abc import Callable
 from typing import Any, Protocol
 
 from . import _describe
-from ._agent import Keys, Saved
+from ._agent import Agent, Keys, Saved
 from ._codec import Payload, encode
 from ._determinism import Step
 from ._durable import Store
 from ._errors import explain, write
+from ._handlers import is_default
 from ._kind import Kind
 from ._native import FIRST_CALL_PORT
 from ._replicas import Replicas
@@ -26,7 +28,7 @@ class Host:
     """Only C++ holds a strong reference to it, so it is gone as soon as its box crashes."""
 
     def __init__(self, kind: Kind, attributes: dict[str, Any], run: Observer | None,
-                 repeat_reads: bool, is_explored: bool) -> None:
+                 repeat_reads: bool, is_explored: bool, warn: Callable[[str, str], None]) -> None:
         self.kind = kind
         self.name: str = attributes.get("ovid.agent", attributes.get("ovid.id", ""))
         self.shard: int = attributes.get("ovid.shard", 1)
@@ -43,6 +45,7 @@ class Host:
         self.timer_names = self._context.timer_names
         self._run = run
         self._repeat_reads = repeat_reads
+        self._warn = warn
 
     def step(self, handler: str, *arguments: Any) -> list[Effect]:
         effects: list[Effect] = []
@@ -99,11 +102,16 @@ class Host:
             if self._repeat_reads and self._context.read_only:  # invisible unless it changes state
                 self.kind.handlers.dispatch(self.agent, data, port, self._context)
                 self._context.current(changes_state=False).clear()
-        self.kind.handlers.dispatch(self.agent, data, port, self._context)
+        if warning := self.kind.handlers.dispatch(self.agent, data, port, self._context):
+            self._warn("unhandled-message", f"{self.kind.cls.__name__} {warning}")
 
     def on_timer(self, number: int) -> None:
         name = self._context.timer_names.pop(number)
         del self._context.timer_ids[name]
+        if is_default(self.agent.on_timer, Agent.on_timer):
+            is_word = isinstance(name, str) and name.replace("_", "").isalpha()  # not one of many
+            self._warn("unhandled-timer", f"{self.kind.cls.__name__} dropped "
+                       f"{f'timer {name}' if is_word else 'a timer'}, because it has no on_timer")
         self.agent.on_timer(name)
 
     def on_reach(self, route: int, agents: int) -> None:

@@ -36,6 +36,10 @@ def _import(name: str, wanted: str, directory: str) -> types.ModuleType:
     beside = importlib.machinery.PathFinder.find_spec(top, [directory])
     if beside and (top == "ovid" or top in sys.stdlib_module_names):
         raise LoadError(f"{top} is also the name of a library module; rename yours")
+    if beside and beside.origin and beside.origin.endswith(".py"):
+        with open(beside.origin, "rb") as source:
+            if source.read(2) in (b"\xff\xfe", b"\xfe\xff"):
+                raise LoadError(f"{beside.origin} is in UTF-16; save it as UTF-8")
     if beside and not hasattr(sys.modules.get(name), wanted):
         sys.modules.pop(name, None)  # `ovid apply` may name a class that is newer than this process
     try:
@@ -114,7 +118,7 @@ class Kind:
             self.version = version_of(cls)
         except TypeError as error:
             raise LoadError(str(error)) from None
-        self.path = path
+        self.path, self.module = path, module
         self.cls: Any = cls
         self.attributes = [
             _attribute(each) for each in inspect.signature(cls, eval_str=True).parameters.values()
@@ -129,7 +133,6 @@ class Kind:
         self.scoped = self.shardable or self.has_reads
         takes_calls = cls.workload is not Agent.workload or b"" in self.handlers.by_name
         self.workload = cls.workload if takes_calls else None
-        self.invariants = [each for each in vars(module).values() if isinstance(each, Invariant)]
         self._directories: dict[object, tuple[dict[str, Any], Directory]] = {}  # by agent
 
     def directory(self, attributes: dict[str, Any]) -> Directory:

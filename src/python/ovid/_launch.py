@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from ._declarations import Description, Origin
 from ._world import Invariant, Workload
 
 COMMAND = [sys.executable, "-P", "-m", "ovid"]
@@ -74,10 +75,10 @@ def environment() -> dict[str, str]:
 
 @dataclasses.dataclass
 class TestCode:
-    invariants: list[Invariant]
+    checks: list[Any]  # each an Invariant or a _search.Condition
     workloads: dict[str, Workload]
-    other_checks: list[str] = dataclasses.field(default_factory=list)  # that the test has imported
-    conditions: list[Any] = dataclasses.field(default_factory=list)  # each a _search.Condition
+    origins: set[Origin] = dataclasses.field(default_factory=set)  # of the checks
+    other_checks: list[Description] = dataclasses.field(default_factory=list)  # not passed
 
     def save(self, path: str) -> None:
         if in_command:

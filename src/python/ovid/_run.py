@@ -8,6 +8,7 @@ from ._errors import explain
 from ._host import Host
 from ._native import MESSAGE_BYTES_MAX
 from ._replicas import Replicas
+from ._results import require_condition
 from ._step import encode_at_most
 from ._world import Call, Caller, Invariant, Workload, World
 
@@ -25,6 +26,7 @@ class Run:
         self.types: set[str] = set()
         self.is_starting = False  # the step that starts all agents is in progress
         self.traceback = ""
+        self.warnings: set[tuple[str, str]] = set()  # the kind and the text of each finding
         self._is_traceback_unmet = False
         self._agents, self._invariants = agents, invariants
         self._each_step = [each for each in invariants if not each.at_end] + list(watchers)
@@ -114,7 +116,11 @@ class Run:
         for each in invariants:
             try:
                 result = None if self._failure else each.check(self._world)
-                if result is not None and not result:
+                if result is None or result is True:
+                    continue
+                if result:
+                    require_condition(each, result, none_passes=True)
+                else:
                     self._failure = f"{each.name} returned {result!r:.80}"
             except BaseException as error:
                 self._fail(each.name, error)

@@ -7,8 +7,9 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from ._checks import inherited_checks, unimported_checks, unused_checks
+from ._checks import Checks
 from ._codec import remember_decoded
+from ._declarations import redirect_declarations
 from ._determinism import Clocks, Step, first_difference
 from ._errors import exit_now, explain, give_up, handler_stack, write
 from ._hidden_state import Entropy, HiddenState
@@ -16,7 +17,7 @@ from ._host import Host
 from ._kind import Kind, LoadError
 from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode
 from ._run import Run
-from ._search import Condition, ExploredRun, Search, conditions_of, unused_conditions, watchers
+from ._search import ExploredRun, Search, watchers
 from ._world import Invariant
 
 _RERUN_EVERY = 32
@@ -45,14 +46,15 @@ class Runtime:
             remember_decoded()
         self._test_file = os.environ.get(TEST_VARIABLE) if simulating else None
         self._test = TestCode.load(self._test_file) if self._test_file else TestCode([], {})
-        self.has_test_code = bool(self._test.invariants or self._test.workloads
-                                  or self._test.conditions)
+        self.has_test_code = bool(self._test.checks or self._test.workloads)
         self._directory = "."
         self._kinds: dict[str, Kind] = {}
         self._logged: set[str] = set()
         self._steps: list[Step] | None = None
         self._rerun = False
-        self._explored: tuple[list[Invariant], list[Condition]] | None = None
+        self._checks = Checks([], self._test, self._exploring)
+        self._unchecked: dict[str, list[str]] = {}  # by type, the agents without invariants
+        self.note_warning: Callable[[str, str], None] | None = None  # set by an exploration
         self.searching = False  # `run` is a Search
         self._sometimes: list[Invariant] = []  # watch those that have not held yet
 
@@ -64,8 +66,11 @@ class Runtime:
         name = raw_type.decode(errors="replace")
         if self._directory not in sys.path:
             sys.path.insert(0, self._directory)
+        redirect_declarations(None)
         try:
             self._kinds[name] = Kind(name.removeprefix("python:"), self._directory)
+            if self.simulating:
+                self._checks = Checks(self._kinds.values(), self._test, self._exploring)
             return self._kinds[name]
         except LoadError as error:
             # A running box loads the types that `ovid apply` adds, and shows no reason itself.
@@ -73,13 +78,36 @@ class Runtime:
             details = f"ovid: {name}: {summary}\n" if sys.argv[1:2] == ["run"] else ""
         except BaseException as error:
             summary, details = explain(error)
-        if details not in self._logged:
-            self._logged.add(details)
-            write(2, details)
+        self._log_once(details)
         return f"cannot load {name}: {summary}"
 
+    def _log_once(self, text: str) -> None:
+        if text not in self._logged:
+            self._logged.add(text)
+            write(2, text)
+
+    def _warn(self, kind: str, text: str) -> None:
+        if self.note_warning:
+            self.note_warning(kind, text)
+        elif self.run:
+            self.run.warnings.add((kind, text))
+        elif not self.simulating:
+            self._log_once(f"ovid: warning: {text}\n")
+
+    def _declared_late(self, label: str) -> None:
+        if self.simulating:
+            self._warn("late-check", f"not checked: {label} is declared while the agents run")
+
     def make(self, kind: Kind, attributes: dict[str, Any]) -> Host:
-        return Host(kind, attributes, self.run, self._rerun, self._exploring)
+        redirect_declarations(self._declared_late)
+        return Host(kind, attributes, self.run, self._rerun, self._exploring, self._warn)
+
+    def covers(self, type_name: str, agents: list[str]) -> bool:
+        """Whether a check was written for this type. If not, the summary names these agents."""
+        if self._checks.cover(self._kinds.get(type_name)):
+            return True
+        self._unchecked[type_name] = agents
+        return False
 
     def run_for(self, type_name: str, agents: dict[int, str], in_python: int) -> Run:
         """The simulator asks once for each type and run, so a repeated type begins a new run."""
@@ -90,49 +118,30 @@ class Runtime:
                 write(2, f"ovid: workload for unknown agent {min(unknown)}; "
                          f"expected one of {', '.join(agents.values())}\n")
                 exit_now(2)
-            if self._exploring:  # its runs are short, so finding the checks would dominate them
-                self._explored = self._explored or (
-                    self._checks(), self._conditions(True) + self._conditions(False))
-                self.run = ExploredRun(agents, self._explored[0], None, self._sometimes)
-                self.run.conditions = self._explored[1]
+            if self._exploring:
+                self.run = ExploredRun(agents, self._checks.invariants, None, self._sometimes)
+                self.run.conditions = self._checks.constraints + self._checks.properties
                 self.run.await_starts(in_python)
             else:
-                self.run = Run(agents, self._checks(), self._steps)
+                self.run = Run(agents, self._checks.invariants, self._steps)
         self.run.types.add(type_name)
         return self.run
 
-    def _checks(self) -> list[Invariant]:
-        found = [each for kind in self._kinds.values()
-                 for each in kind.invariants + inherited_checks(kind.cls)]
-        return list(dict.fromkeys(found + self._test.invariants))
-
-    def _conditions(self, constraints: bool) -> list[Condition]:
-        found = conditions_of(kind.cls for kind in self._kinds.values()) + self._test.conditions
-        return [each for each in dict.fromkeys(found) if each.is_constraint == constraints]
-
     def watch_sometimes(self, note: Callable[[str, bool], None]) -> None:
-        self._sometimes = watchers(self._conditions(constraints=False), note)
+        self._sometimes = watchers(self._checks.properties, note)
 
     def new_search(self, agents: list[str]) -> Search:
         assert self._clocks and self._entropy
         classes = [kind.cls for kind in self._kinds.values()]
-        return Search(agents, self._checks(), self._conditions(constraints=True), self._sometimes,
-                      self._conditions(constraints=False),
-                      HiddenState(classes, self._clocks, self._entropy))
+        return Search(agents, self._checks.invariants, self._checks.constraints, self._sometimes,
+                      self._checks.properties, HiddenState(classes, self._clocks, self._entropy))
 
     def skipped_checks(self) -> str:
-        """Returns a line for the summary, unless all known checks run."""
+        """Returns lines for the summary, unless all known checks run and cover all agents."""
         if not self._kinds and not self._test_file:
             return ""
-        checks = self._checks()
-        running = {each.name for each in checks}
-        names = unused_checks(checks) + unimported_checks(self._directory) + [
-            each for each in self._test.other_checks if each.rpartition(".")[2] not in running]
-        sometimes = self._conditions(constraints=False)
-        names += unused_conditions(sometimes)
-        skipped = {"outside the agents' modules": names,
-                   "only in `ovid explore`":
-                   [] if self._exploring else [each.name for each in sometimes]}
+        agents = [name for names in self._unchecked.values() for name in names]
+        skipped = {"agents without invariants": agents, **self._checks.skipped(self._directory)}
         return "".join(f"not checked: {why} ({', '.join(dict.fromkeys(which))})\n"
                        for why, which in skipped.items() if which)
 

@@ -2,14 +2,15 @@
 import contextlib
 import copy
 import dataclasses
-import sys
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from ._declarations import Origin, declare
 from ._errors import explain, give_up
 from ._fingerprint import MutableParts, NotComparable, fingerprint
 from ._hidden_state import HiddenState
 from ._host import Host
+from ._results import is_true
 from ._run import ByPort, Run
 from ._world import Call, Caller, Check, Invariant, Workload, World
 
@@ -21,6 +22,7 @@ class Condition:
     predicate: Invariant
     is_constraint: bool
     leads_to: Invariant | None = None
+    origin: Origin | None = dataclasses.field(default=None, compare=False, repr=False)
 
     @property
     def name(self) -> str:
@@ -32,31 +34,20 @@ class Condition:
 
 def sometimes(predicate: Check) -> Condition:
     """Marks a function that must return a true value in some state that `explore` reaches."""
-    return Condition(Invariant(predicate, at_end=False), is_constraint=False)
+    return declare(Condition(Invariant(predicate, at_end=False), is_constraint=False))
 
 
 def constraint(predicate: Check) -> Condition:
     """Marks a function that bounds an exhaustive search, which stops where it is false."""
-    return Condition(Invariant(predicate, at_end=False), is_constraint=True)
+    return declare(Condition(Invariant(predicate, at_end=False), is_constraint=True))
 
 
 def leads_to(p: Check, q: Check) -> Condition:
     """Returns the check that whenever `p` is true, `q` is true then or later, in every fair run.
 
-    Assign it to a variable of an agent's module, or pass it to `explore`, whose search must finish.
+    Assign it to a variable of an agent's module, or pass it to `explore`.
     """
-    return Condition(Invariant(p, at_end=False), False, Invariant(q, at_end=False))
-
-
-def conditions_of(classes: Iterable[type]) -> list[Condition]:
-    """Returns those in the modules of these classes and of their base classes.
-
-    A `leads_to` check may also be in a list.
-    """
-    return [each for cls in classes for base in cls.__mro__
-            for value in getattr(sys.modules.get(base.__module__), "__dict__", {}).values()
-            for each in (value if type(value) in (list, tuple) else [value])
-            if type(each) is Condition and (each is value or each.leads_to)]
+    return declare(Condition(Invariant(p, at_end=False), False, Invariant(q, at_end=False)))
 
 
 class _Watcher:
@@ -69,7 +60,7 @@ class _Watcher:
 
     def __call__(self, world: World) -> None:
         if self._condition.is_constraint or not self._holds:
-            if bool(self._condition.predicate.check(world)) != self._holds:
+            if is_true(self._condition.predicate, world) != self._holds:
                 self._holds = not self._holds
                 self._note(self.__name__, self._holds)
 
@@ -84,15 +75,6 @@ def _by_name(conditions: Iterable[Condition]) -> dict[str, Condition]:
 def watchers(conditions: Iterable[Condition], note: Callable[[str, bool], None]) -> list[Invariant]:
     return [Invariant(_Watcher(each, name, note), at_end=False)
             for name, each in _by_name(conditions).items() if not each.leads_to]
-
-
-def unused_conditions(used: Iterable[Condition]) -> list[str]:
-    """Names the other `sometimes` and `leads_to` checks of the imported modules."""
-    known = {each.name for each in used}
-    return [f"{module_name}.{name}" for module_name, module in list(sys.modules.items())
-            for name, each in list(getattr(module, "__dict__", {}).items())
-            if type(each) is Condition and not each.is_constraint
-            and each.name not in known]
 
 
 class ExploredRun(Run):
@@ -123,8 +105,8 @@ class ExploredRun(Run):
             self._failure = None
             return not self._check([check])
 
-        def is_true(predicate: Invariant) -> bool:
-            return passes(Invariant(lambda world: bool(predicate(world)), at_end=False))
+        def is_met(predicate: Invariant) -> bool:
+            return passes(Invariant(lambda world: is_true(predicate, world), at_end=False))
 
         found = []
         for check in self._invariants:
@@ -137,11 +119,11 @@ class ExploredRun(Run):
                 status = "holds" if not failure or passes(check) else "violated"
             found.append((kind, check.name, status))
         for each in self.conditions:
-            holds = is_true(each.predicate)
+            holds = is_met(each.predicate)
             if each.is_constraint:
                 found.append(("constraint", each.name, "holds" if holds else "exceeded"))
             elif each.leads_to:
-                found.append(("leads-to", each.name, "Q holds" if is_true(each.leads_to)
+                found.append(("leads-to", each.name, "Q holds" if is_met(each.leads_to)
                               else "only P holds" if holds else "neither holds"))
         return found
 
@@ -230,6 +212,9 @@ class Search(ExploredRun):
         if 0 in states:  # some agents have yet to start
             return number, True, False
         memory, history = self._states[number]
+        if step and not step[1] and all(
+                (step[0], port) not in self._histories[history].open for port, _ in step[2]):
+            step = None  # A reply to a call that is not open must not advance the history's time.
         if step or number != self._loaded:
             self._load(number, copies_history=bool(step))
         self._show(states)
@@ -265,7 +250,7 @@ class Search(ExploredRun):
         found = []
         for name, p, q in self._properties:
             try:
-                found.append((name, bool(p(self._world)), bool(q(self._world))))
+                found.append((name, is_true(p, self._world), is_true(q, self._world)))
             except BaseException as error:
                 give_up("{}: {}\n{}".format(name, *explain(error)))
         return found

@@ -11,10 +11,11 @@ from pathlib import Path
 from typing import Any
 
 from . import _coverage
-from ._checks import unused_checks
 from ._cluster import Cluster, file_in
+from ._declarations import declared_except, forget_local_declarations, origins_of
 from ._launch import COMMAND, TEST_VARIABLE, TestCode, environment, program
-from ._world import Check, T, Workload, invariant
+from ._search import Condition
+from ._world import Check, Invariant, T, Workload
 
 _NO_REPLIES = """no call was answered in any run, so the simulation may have tested nothing
   Answer with message.reply(value); the return value of a handler is ignored.
@@ -48,6 +49,7 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         seeds: A count (from seed 1), a range, or text such as "7" or "1..500".
         faults: "all", "none", or names such as ["crash", "partition"].
         invariants: Functions of a `World`, in addition to those in the agents' modules.
+            The summary names those that only `explore` runs.
         workloads: By agent name, functions that yield the requests of a `Caller`.
         seconds: The virtual duration of each run; 30 by default.
         options: Further arguments of ``ovid sim``, such as ["--apply", "new.toml"].
@@ -86,16 +88,17 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
 
 def run_test(command: str, file: str | os.PathLike[str], arguments: list[str],
              invariants: Iterable[Check], workloads: Mapping[str, Workload] | None,
-             conditions: Iterable[object] = (),
              ignored_kinds: tuple[str, ...] = ()) -> dict[str, Any]:
     """Runs ``ovid sim`` or ``ovid explore`` with a test's code. Returns its JSON object."""
     __tracebackhide__ = True
     if workloads and not (isinstance(workloads, Mapping)
                           and all(map(callable, workloads.values()))):
         raise TypeError("workloads must map agent names to functions that yield requests")
-    test = TestCode([invariant(each) for each in listed("invariants", invariants)],
-                    dict(workloads or {}), conditions=list(conditions))
-    test.other_checks = unused_checks(test.invariants)
+    checks = [each if isinstance(each, (Invariant, Condition)) else Invariant(each, at_end=False)
+              for each in listed("invariants", invariants)]
+    origins = origins_of(checks)
+    test = TestCode(checks, dict(workloads or {}), origins, declared_except(origins))
+    forget_local_declarations(checks)
     directory = tempfile.mkdtemp(prefix="ovid-sim-")
     test_file = os.path.join(directory, "test.pickle")
     result: dict[str, Any] = {}

@@ -8,6 +8,7 @@ from typing import Any, Literal, NamedTuple, TypeVar, overload
 
 from . import _native
 from ._codec import Payload
+from ._declarations import Origin, declare
 
 T = TypeVar("T")
 
@@ -65,6 +66,7 @@ class Invariant:
     at_end: bool
     eventually: bool = False
     further_calls: bool | None = None
+    origin: Origin | None = dataclasses.field(default=None, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         if not callable(self.check):
@@ -76,7 +78,8 @@ class Invariant:
 
     @property
     def name(self) -> str:
-        return getattr(self.check, "__name__", "invariant")
+        function = getattr(self.check, "func", self.check)  # of a functools.partial
+        return str(getattr(function, "__name__", getattr(function, "name", "invariant")))
 
     def __call__(self, world: World) -> object:
         return self.check(world)
@@ -88,7 +91,11 @@ def invariant(check: Check) -> Invariant:
     It fails by raising, or by returning a false value other than None.
     The simulator uses all such functions in the modules of the agents' classes and base classes.
     """
-    return check if isinstance(check, Invariant) else Invariant(check, at_end=False)
+    if not isinstance(check, Invariant):
+        return declare(Invariant(check, at_end=False))
+    if check.at_end:  # It keeps its kind, so the summary names this declaration as not checked.
+        declare(Invariant(check, at_end=False))
+    return check
 
 
 @overload
@@ -102,8 +109,9 @@ def at_end(check: Any = ..., *, further_calls: bool | None = None) -> Any:
 
     `further_calls` is as for `eventually`.
     """
-    mark = functools.partial(Invariant, at_end=True, further_calls=further_calls)
-    return mark if check is ... else mark(check)
+    if check is ...:
+        return functools.partial(at_end, further_calls=further_calls)
+    return declare(Invariant(check, at_end=True, further_calls=further_calls))
 
 
 @overload
@@ -121,8 +129,9 @@ def eventually(check: Any = ..., *, further_calls: bool | None = None) -> Any:
     `further_calls` says whether `explore` may make more calls for it to pass. If it is not given
     they are made, but a search that needs them is not exhaustive.
     """
-    mark = functools.partial(Invariant, at_end=True, eventually=True, further_calls=further_calls)
-    return mark if check is ... else mark(check)
+    if check is ...:
+        return functools.partial(eventually, further_calls=further_calls)
+    return declare(Invariant(check, at_end=True, eventually=True, further_calls=further_calls))
 
 
 class Caller:

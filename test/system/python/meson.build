@@ -5,7 +5,7 @@ if python_package.length() > 0
     'PYTHONPATH': meson.project_build_root() / 'src/python',
   }
   package_runner = ['-B', files('run.py')]
-  foreach name : ['boxes', 'codec', 'durable', 'examples', 'handover', 'loading', 'mistakes',
+  foreach name : ['boxes', 'checks', 'codec', 'durable', 'examples', 'handover', 'loading', 'mistakes',
       'network', 'peers', 'readme', 'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial',
       'versions'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])

@@ -125,6 +125,27 @@ std::string early_timer_note(const std::string& early_timer) {
       early_timer);
 }
 
+/// Returns the lines of a replay's summary that name what a single schedule has not checked.
+std::string skipped_in_replay(const explore::Model& model, const explore::Schedule& schedule,
+                              const explore::Execution& execution) {
+  std::vector<std::string> checks, agents;
+  for (const auto& [kind, name, status] : execution.statuses()) {
+    const bool was_checked = kind == "invariant" ||
+                             (kind == "sometimes" && model.coverage.sometimes[name]) ||
+                             (kind == "leads-to" && schedule.cycle) ||
+                             ((kind == "eventually" || kind == "at end") && schedule.settles);
+    if (!was_checked && !name.empty()) checks.push_back(fmt::format("{} {}", kind, name));
+  }
+  for (const explore::Actor& each : model.agents)
+    if (!each.kind->promises) agents.push_back(each.name);
+  std::string lines;
+  for (const auto& [why, names] :
+       {std::pair("in a replay", checks), std::pair("agents without invariants", agents)})
+    if (!names.empty()) lines += fmt::format("not checked: {} ({})\n", why, fmt::join(names, ", "));
+  const auto* const runner = dynamic_cast<const Interpreter*>(model.language);
+  return runner ? lines + runner->skipped_checks() : lines;
+}
+
 }  // namespace
 
 void report_violation(const ExploreOptions& options, const explore::Model& model,
@@ -206,6 +227,8 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
                              base::counted(schedule.steps.size(), "step")));
   if (violation || !options.record.empty())
     print_result(base::printable_lines(save_files(options, execution, {}, report)));
+  if (!violation)
+    print_result(base::printable_lines(skipped_in_replay(model, schedule, execution)));
   if (skipped + execution.substitutions() > 0)
     print_result(fmt::format("the replay is not exact: {} skipped, {} substituted\n",
                              base::counted(skipped, "step"), execution.substitutions()));
