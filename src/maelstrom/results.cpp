@@ -5,13 +5,17 @@
 
 #include <fmt/format.h>
 
-#include "analysis/view/sequence.hpp"
+#include "analysis/view/sequence_figure.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/svg.hpp"
 #include "core/base/words.hpp"
 
 namespace ovid::maelstrom {
 namespace {
+
+/// In pixels. The browser scales a diagram down if even its narrowest layout is wider than the
+/// window.
+constexpr int kDiagramWidth = 1230;
 
 struct Tally {
   std::array<std::uint64_t, 3> by_status{};
@@ -29,20 +33,18 @@ struct Tally {
 /// Counts the operations by type. The empty name holds the totals.
 std::map<std::string, Tally> tallies_of(const History& history) {
   std::map<std::string, Tally> tallies{{"", {}}};
-  for (const Operation& each : history)
-    for (const std::string& name : {std::string(), each.type()}) {
-      if (each.role == Operation::Role::FollowUp) continue;
+  for (const auto& [first, last] : counted_operations(history))
+    for (const std::string& name : {std::string(), first->type()}) {
       ++tallies[name].count;
-      ++tallies[name].by_status.at(static_cast<std::size_t>(each.status));
+      ++tallies[name].by_status.at(static_cast<std::size_t>(last->status));
     }
   return tallies;
 }
 
 int status_of(const TestOptions& options, const Findings& findings) {
-  using Severity = base::Finding::Severity;
-  if (findings.has(Severity::Error) || (options.is_strict && findings.has(Severity::Warning)))
-    return 1;
-  return findings.has(Severity::Unknown) ? 2 : 0;
+  using enum base::Finding::Severity;
+  if (findings.has(Error) || (options.is_strict && findings.has(Warning))) return 1;
+  return findings.has(Unknown) ? 2 : 0;
 }
 
 const char* validity_of(int status) {
@@ -117,6 +119,7 @@ std::string history_edn(const TestOptions& options, const TestResult& result) {
   const auto workload = make_workload(options);
   std::multimap<base::Duration, std::string> events;
   for (const Operation& each : result.history) {
+    if (each.role == Operation::Role::Probe) continue;
     const auto event = [&](const char* type, bool has_succeeded) {
       return fmt::format(":type :{}, :process {}, :f :{}, :value {}, :node {}{}", type,
                          each.process, each.type(),
@@ -189,6 +192,16 @@ std::string results_edn(const TestOptions& options, const TestResult& result, st
                      validity_of(exit_status(options, result)));
 }
 
+std::string stale_reply_note(std::span<const observe::AgentEvent> events) {
+  const auto is_stale = [](const observe::AgentEvent& each) {
+    return each.kind == observe::AgentEvent::Kind::Note && each.agent == kSequentialStore;
+  };
+  if (std::ranges::none_of(events, is_stale)) return {};
+  return "A reply marked (stale) comes from an old state of seq-kv. Sequential consistency allows "
+         "that: a node sees its own writes, but may miss those of others for any length of time. "
+         "To read the newest state, first write a new value to any key, or use lin-kv.";
+}
+
 std::string report_html(const std::string& text, const TestResult& result,
                         const std::string& diagram_title,
                         std::span<const observe::AgentEvent> events) {
@@ -204,16 +217,21 @@ std::string report_html(const std::string& text, const TestResult& result,
 body {{ margin: 24px; color: #1f2933; font: 14px system-ui, sans-serif; }}
 h1 {{ color: {1}; font-size: 20px; }}
 pre {{ padding: 12px; background: #f3f5f8; white-space: pre-wrap; overflow-wrap: anywhere; }}
-div {{ max-height: 90vh; overflow: auto; }}
+div {{ overflow-x: auto; }}
+svg {{ max-width: 100%; height: auto; }}
+:checked ~ div {{ max-height: 90vh; }}
+:checked ~ div svg {{ max-width: none; }}
 </style></head><body>
 <h1>{0}</h1><pre>{2}</pre>
 <h2>Latency of the whole run</h2><div>{3}</div>
-<h2>{4}</h2><div>{5}</div>
+<h2>{4}</h2><p>{6}</p>
+<input type="checkbox" id="size"> <label for="size">Actual size</label><div>{5}</div>
 </body></html>
 )",
                      base::svg::escape(title), result.verdict.violation ? "#c62828" : "#1b7a3d",
                      lines, latency_plot(result), diagram_title,
-                     view::figure_of(view::Sequence(events)));
+                     view::draw_sequence(view::Sequence(events), kDiagramWidth),
+                     base::svg::escape(stale_reply_note(events)));
 }
 
 }  // namespace ovid::maelstrom

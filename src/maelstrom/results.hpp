@@ -16,6 +16,8 @@ std::string summary_of(const TestResult& result);
 
 std::string history_edn(const TestOptions& options, const TestResult& result);
 std::string results_edn(const TestOptions& options, const TestResult& result, std::uint64_t seed);
+/// Returns an explanation if the events include a stale reply of seq-kv, and otherwise nothing.
+std::string stale_reply_note(std::span<const observe::AgentEvent> events);
 /// Returns an HTML page without scripts. `text` may contain any bytes.
 std::string report_html(const std::string& text, const TestResult& result,
                         const std::string& diagram_title,

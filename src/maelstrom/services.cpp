@@ -28,23 +28,23 @@ Json execute(const Json& request, std::optional<Json>& cell, bool may_create = t
 
 }  // namespace
 
-Json Services::answer(const Message& request) {
+Services::Answer Services::answer(const Message& request) {
   const std::string key = json_text(member(request.body, "key"));
-  Json reply;
+  Answer reply;
   if (request.destination == "lin-kv")
-    reply = execute(request.body, linearizable_[key]);
-  else if (request.destination == "seq-kv")
+    reply.body = execute(request.body, linearizable_[key]);
+  else if (request.destination == kSequentialStore)
     reply = answer_sequentially(key, request);
   else if (request.destination == "lww-kv")
-    reply = execute(request.body, replicas_[random_.below(replicas_.size())][key], false);
+    reply.body = execute(request.body, replicas_[random_.below(replicas_.size())][key], false);
   else if (member(request.body, "type") == "ts")
-    reply = {{"type", "ts_ok"}, {"ts", timestamp_++}};
-  if (!reply.is_null()) reply["in_reply_to"] = member(request.body, "msg_id");
+    reply.body = {{"type", "ts_ok"}, {"ts", timestamp_++}};
+  if (!reply.body.is_null()) reply.body["in_reply_to"] = member(request.body, "msg_id");
   return reply;
 }
 
 /// A request that changes nothing may see any version since its sender's last one.
-Json Services::answer_sequentially(const std::string& key, const Message& request) {
+Services::Answer Services::answer_sequentially(const std::string& key, const Message& request) {
   const std::uint64_t oldest = newest_ - std::min(newest_, kKeptVersions - 1);
   std::uint64_t& position = positions_[request.source];
   position = std::max(position, oldest);
@@ -54,9 +54,11 @@ Json Services::answer_sequentially(const std::string& key, const Message& reques
   versions.erase(versions.begin(), std::prev(versions.upper_bound(oldest)));
   const Cell& seen = std::prev(versions.upper_bound(position))->second;
   Cell tried = seen;
-  if (Json reply = execute(request.body, tried); tried == seen) return reply;
+  const Cell& newest = versions.rbegin()->second;
+  if (Json reply = execute(request.body, tried); tried == seen)
+    return {std::move(reply), seen == newest ? Cell() : newest};
   position = ++newest_;
-  return execute(request.body, versions.emplace(newest_, versions.rbegin()->second).first->second);
+  return {execute(request.body, versions.emplace(newest_, newest).first->second)};
 }
 
 }  // namespace ovid::maelstrom

@@ -13,21 +13,26 @@
 
 namespace ovid::maelstrom {
 
-inline constexpr std::array kServiceNames{"lin-kv", "seq-kv", "lww-kv", "lin-tso"};
+inline constexpr const char* kSequentialStore = "seq-kv";
+inline constexpr std::array kServiceNames{"lin-kv", kSequentialStore, "lww-kv", "lin-tso"};
 
 class Services {
  public:
   explicit Services(std::uint64_t seed) : random_(seed) {}
 
-  /// Returns the body of the reply, or null if the request has an unknown type.
-  Json answer(const Message& request);
+  struct Answer {
+    Json body{};  ///< null if the request has an unknown type
+    /// The key's newest value, if seq-kv has answered from a version in which it had another.
+    std::optional<Json> missed_value{};
+  };
+  Answer answer(const Message& request);
 
  private:
   using Cell = std::optional<Json>;
   /// Maps the JSON text of each key to its value.
   using Store = std::map<std::string, Cell>;
 
-  Json answer_sequentially(const std::string& key, const Message& request);
+  Answer answer_sequentially(const std::string& key, const Message& request);
 
   sim::SeededRandom random_;
   Store linearizable_;

@@ -33,6 +33,7 @@ constexpr int kGapMin = 170;       // between lifelines
 constexpr int kSlant = 64;         // the room of an arrow beside its label
 constexpr int kHeads = 56;         // the height of the names
 constexpr std::size_t kWrap = 44;  // columns of a label
+constexpr std::size_t kWrapMin = 16;
 constexpr std::size_t kLinesMax = 12;
 constexpr std::size_t kFieldsMax = 12;  // in one box
 
@@ -54,7 +55,7 @@ struct Label {
     std::string_view rest = printable;
     for (std::size_t count = 1; count == 1 || !rest.empty(); ++count) {
       std::size_t end = 0;
-      const std::size_t indent = count > 1 && wrap == kWrap ? 2 : 0;
+      const std::size_t indent = count > 1 && wrap <= kWrap ? 2 : 0;
       std::size_t columns = indent;
       for (; end < rest.size() && columns < wrap; end += base::printable_bytes(rest.substr(end)))
         columns += base::printable_bytes(rest.substr(end)) > 2 ? 2U : 1U;  // these may be wide
@@ -154,11 +155,13 @@ std::string cause_text(const Row& row) {
 
 class Drawing {
  public:
-  explicit Drawing(const Sequence& sequence)
-      : sequence_(sequence), down_since_(sequence.lifelines.size()) {
+  Drawing(const Sequence& sequence, std::size_t wrap)
+      : sequence_(sequence), wrap_(wrap), down_since_(sequence.lifelines.size()) {
     for (std::size_t row = 0; row < sequence.rows.size(); ++row) add_labels(row);
     place_lifelines();
   }
+
+  int width() const { return width_; }
 
   std::string draw() {
     y_ = kHeads;
@@ -186,7 +189,7 @@ class Drawing {
     const Row& row = sequence_.rows[number];
     Labels& labels = labels_.emplace_back();
     if (row.event->kind >= Kind::Fault) return;
-    labels.cause = Label(cause_text(row));
+    labels.cause = Label(cause_text(row), wrap_);
     if (row.event->kind == Kind::Deliver && row.sender >= row.lifeline) labels.side = 1;
     if (row.event->kind == Kind::Call) open_calls_[{row.lifeline, row.event->id}].push_back(number);
     if (row.event->kind == Kind::Start)
@@ -196,9 +199,9 @@ class Drawing {
     for (const Event& each : row.consequences) {
       const bool is_initial = row.event->kind == Kind::Start && !row.is_repeated;
       if (each.kind == Kind::Change && !is_initial && ++lines <= kFieldsMax)
-        labels.changes.add(each.peer + " = " + each.text);
+        labels.changes.add(each.peer + " = " + each.text, wrap_);
       if (each.kind == Kind::Note && ++lines <= kFieldsMax)
-        labels.changes.add((each.peer.empty() ? "#" : each.peer) + " " + each.text);
+        labels.changes.add((each.peer.empty() ? "#" : each.peer) + " " + each.text, wrap_);
       if (each.kind != Kind::Reply) continue;
       Labels::Reply& reply = labels.replies.emplace_back();
       std::deque<std::size_t>& calls = open_calls_[{row.lifeline, each.id}];
@@ -209,7 +212,8 @@ class Drawing {
       const bool is_later = reply.call && *reply.call != number;
       reply.label = Label(is_later ? base::truncated(sequence_.rows[*reply.call].event->text, 28) +
                                          " → " + each.text
-                                   : each.text);
+                                   : each.text,
+                          wrap_);
     }
     if (lines > kFieldsMax) labels.changes.add(fmt::format("and {} more", lines - kFieldsMax));
   }
@@ -240,7 +244,8 @@ class Drawing {
       for (const Labels::Reply& reply : labels.replies)
         need(row.lifeline, -1, reply.label.width + 44);
       for (const Sequence::Undelivered& each : row.undelivered)
-        need(row.lifeline, each.to < row.lifeline ? -1 : 1, Label(each.send->text).width + 80);
+        need(row.lifeline, each.to < row.lifeline ? -1 : 1,
+             Label(each.send->text, wrap_).width + 80);
     }
     width_ = kGutter;
     for (std::size_t i = 0; i < count; ++i) x_.push_back(width_ += gaps[i]);
@@ -400,7 +405,7 @@ class Drawing {
     const Event* previous = nullptr;
     std::array<bool, 2> has_label{};  // on the left and on the right
     for (const Sequence::Undelivered& each : row.undelivered) {
-      const Label label(each.send->text);
+      const Label label(each.send->text, wrap_);
       if (!previous || previous->text != each.send->text) {
         y_ += label.height() + 10;
         has_label = {};
@@ -421,6 +426,7 @@ class Drawing {
   }
 
   const Sequence& sequence_;
+  const std::size_t wrap_;      // the columns of the labels of steps
   std::vector<Labels> labels_;  // by row
   std::map<std::pair<std::size_t, std::uint64_t>, std::deque<std::size_t>> open_calls_;
   std::map<std::string, std::size_t> colours_;
@@ -438,8 +444,11 @@ class Drawing {
 }  // namespace
 }  // namespace sequence_figure
 
-std::string draw_sequence(const Sequence& sequence) {
-  return sequence_figure::Drawing(sequence).draw();
+std::string draw_sequence(const Sequence& sequence, int width_max) {
+  for (std::size_t wrap = sequence_figure::kWrap;; wrap -= 4) {
+    sequence_figure::Drawing drawing(sequence, wrap);
+    if (drawing.width() <= width_max || wrap <= sequence_figure::kWrapMin) return drawing.draw();
+  }
 }
 
 }  // namespace ovid::view

@@ -60,10 +60,17 @@ class ReportedTest {
                                   : "a node has failed"));
     if (const auto& arguments = test_.program.arguments; !arguments.empty())
       say(fmt::format("arguments of the program: {}\n", fmt::join(arguments, " ")));
+    for (const base::Finding& each : options_.warnings) {
+      say("warning: " + each.text + "\n");
+      report_.add(each);
+    }
     say_findings(result);
     add_to_report(result);
     if (has_failed && status == 0) say("This seed failed a moment ago, so it does not repeat.\n");
     if (status != 0 && !test_.is_real_time) investigate(result);
+    if (const std::string note = maelstrom::stale_reply_note(excerpt_.events());
+        status != 0 && !note.empty())
+      print_result("note: " + note + "\n");
     store_.write("report.html", report_html(text_, result, diagram_title_, excerpt_.events()));
     print_result("Report with latencies and a diagram: store/latest/report.html\n");
     return has_failed ? std::max(status, 1) : status;
