@@ -32,7 +32,7 @@ std::string_view without_dashes(std::string_view word) {
 
 std::string suggestion_for(const std::string& typed, const std::vector<std::string>& names) {
   const std::string_view word = without_dashes(typed);
-  if (word.size() > kMisspeltBytesMax) return {};
+  if (word.size() > kMisspeltBytesMax || word.find_first_of("./") != word.npos) return {};
   std::string closest;
   std::size_t limit = std::min<std::size_t>(word.size() / 3, 2) + 1;
   for (const std::string& each : names) {
@@ -47,6 +47,19 @@ std::string suggestion_for(const std::string& typed, const std::vector<std::stri
     closest = each;
   }
   return closest.empty() ? "" : " (did you mean " + closest + "?)";
+}
+
+std::string dash_mistake(const std::string& word) {
+  std::string plain = word;
+  for (const std::string_view dash :
+       {"\u2010", "\u2011", "\u2012", "\u2013", "\u2014", "\u2015", "\u2212", "\uff0d"})
+    for (std::size_t at = 0; (at = plain.find(dash, at)) != std::string::npos;)
+      plain.replace(at, dash.size(), "-");
+  if (plain == word) return {};
+  // A word processor turns two hyphens into one dash.
+  if (plain.size() > 2 && word[0] != '-' && plain[0] == '-' && plain[1] != '-')
+    plain.insert(0, "-");
+  return "the argument " + word + " has a typographic dash (did you mean " + plain + "?)";
 }
 
 }  // namespace ovid::app

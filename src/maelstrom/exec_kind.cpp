@@ -83,6 +83,7 @@ class WorkloadChecks final : public agent::Promises, public agent::Liveness, pub
                         .process = history.size(),
                         .node = current_->name,
                         .invoked = time_,
+                        .may_meet_fault = true,
                         .counts_steps = true};
     if (operation.request.is_object() && operation.request.erase(kFinalMember) > 0)
       operation.role = Operation::Role::Final;

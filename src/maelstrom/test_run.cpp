@@ -29,9 +29,13 @@ class TestRun {
       set_up();
       run_workload();
       run_final_reads();
+      run_probes();
       workload_->check(result_.history, result_.workload_findings);
       result_.findings = result_.workload_findings;
       check_progress(options_, *workload_, result_.history, result_.findings);
+      if (usage().calls.empty() && reduction_ == sim::Reduction())
+        result_.findings.add(Problem::NoOperations,
+                             "--rate and --time-limit allowed none, so nothing was tested");
     } catch (const NodeFailure& failure) {
       result_.failure = failure;
       result_.findings.add(
@@ -45,7 +49,7 @@ class TestRun {
     result_.traffic = cluster_.traffic();
     if (result_.hint.empty()) result_.hint = cluster_.refusals();
     result_.verdict.trace_hash = result_.traffic.hash;
-    result_.verdict.coverage.operations = result_.history.size();
+    result_.verdict.coverage.operations = counted_operations(result_.history).size();
     for (const base::Finding& each : result_.findings.problems)
       if (each.severity == base::Finding::Severity::Warning)
         result_.verdict.coverage.warnings[base::warning(each.kind, each.text)] = 1;
@@ -150,9 +154,11 @@ class TestRun {
     cluster_.at(fault.at, [this, number, fault] {
       result_.faults.push_back(fault);
       usage().message_faults.push_back({number, fault.at - began_, fault.end - began_});
+      ++active_faults_;
       cluster_.set_fault(fault, true);
     });
     cluster_.at(fault.end, [this, fault] {
+      --active_faults_;
       cluster_.set_fault(fault, false);
       if (fault.kind != Nemesis::Kill) return;
       for (const std::size_t node : fault.nodes) {
@@ -170,6 +176,19 @@ class TestRun {
     for (std::size_t i = 0; i < options_.workers; ++i)
       invoke((first + i) % options_.workers, workload_->final_request, Role::Final);
     await_clients();
+  }
+
+  /// The probes take turns, so that they cannot conflict.
+  void run_probes() {
+    std::vector<std::pair<std::size_t, Json>> probes;
+    for (std::size_t i = 0; i < std::min(options_.workers, options_.nodes.size()); ++i)
+      for (Json& request : workload_->probes(result_.history, options_.nodes[i]))
+        probes.emplace_back(i, std::move(request));
+    if (!probes.empty()) run_until(cluster_.now() + kConvergenceDelay);
+    for (auto& [worker, request] : probes) {
+      invoke(worker, std::move(request), Role::Probe);
+      await_clients();
+    }
   }
 
   void assign_new_name(std::size_t client) {
@@ -200,6 +219,7 @@ class TestRun {
         own.open.emplace(Operation{std::move(request), role, client, own.process,
                                    options_.nodes[own.node], cluster_.now(), cluster_.now()});
     if (role != Role::Setup) {
+      operation.may_meet_fault = active_faults_ > 0;
       workload_->assign(operation);
       own.position = result_.history.size();
       result_.history.push_back(operation);
@@ -263,6 +283,7 @@ class TestRun {
   Cluster cluster_;
   std::vector<Client> clients_;
   base::Duration began_{};
+  int active_faults_ = 0;
   std::string stray_reply_;
   TestResult result_;
 };

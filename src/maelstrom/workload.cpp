@@ -16,6 +16,7 @@ namespace ovid::maelstrom {
 namespace {
 
 constexpr std::array kDefiniteErrors{1, 10, 11, 12, 14, 20, 21, 22, 30};
+constexpr std::size_t kRefusalsPerAnswerMax = 20;
 
 struct NamedWorkload {
   const char* name;
@@ -32,7 +33,56 @@ constexpr std::array<NamedWorkload, 10> kWorkloads{{{"echo", make_echo},
                                                     {"txn-rw-register", make_txn},
                                                     {"txn-list-append", make_txn}}};
 
+/// How the operations of one type have ended.
+struct Outcomes {
+  void add(const Operation& operation, const Workload& workload) {
+    if (!first) first = &operation;
+    const bool is_ok = operation.status == Operation::Status::Ok;
+    const std::vector<int>& codes = workload.answer_codes;
+    has_succeeded |= is_ok;
+    if (is_ok || std::count(codes.begin(), codes.end(), member(operation.reply, "code")) > 0)
+      ++answers;
+    else if (!operation.may_meet_fault)
+      refusals.push_back(&operation);
+  }
+
+  const Operation* first = nullptr;
+  bool has_succeeded = false;
+  std::size_t answers = 0;
+  std::vector<const Operation*> refusals;  // the errors and timeouts that no fault excuses
+};
+
+void check_availability(const TestOptions& options, const History& history, Findings& findings) {
+  const Operation* first_failure = nullptr;
+  double count = 0, successes = 0;
+  for (const auto& [first, last] : counted_operations(history)) {
+    ++count;
+    if (last->status == Operation::Status::Ok)
+      ++successes;
+    else if (!first_failure)
+      first_failure = last;
+  }
+  if (successes < options.availability * count)
+    findings.add(Problem::Unavailable,
+                 fmt::format("only {} of {} operations succeeded", successes, count),
+                 {first_failure});
+}
+
 }  // namespace
+
+std::vector<CountedOperation> counted_operations(const History& history) {
+  std::vector<CountedOperation> all;
+  std::map<std::size_t, std::size_t> latest;  // the position in `all`, by worker
+  for (const Operation& each : history) {
+    if (each.role == Operation::Role::FollowUp) {
+      all[latest.at(each.worker)].last = &each;
+    } else if (each.role != Operation::Role::Probe) {
+      latest[each.worker] = all.size();
+      all.push_back({&each, &each});
+    }
+  }
+  return all;
+}
 
 std::string Operation::time_text(base::Duration time) const {
   return counts_steps ? fmt::format("step {:.0f}", base::in_ms(time))
@@ -89,29 +139,27 @@ Json Workload::value_of(const Operation& operation, bool is_completion) const {
 
 void check_progress(const TestOptions& options, const Workload& workload, const History& history,
                     Findings& findings) {
-  std::map<std::string, const Operation*> examples;  // by type; a successful one if possible
-  const Operation* first_failure = nullptr;
-  double count = 0, successes = 0;
+  std::map<std::string, Outcomes> by_type;
   for (const Operation& each : history) {
-    if (const Operation*& example = examples[each.type()];
-        !example || each.status == Operation::Status::Ok)
-      example = &each;
+    if (each.role == Operation::Role::Probe) continue;
+    by_type[each.type()].add(each, workload);
     if (each.is_malformed)
       findings.add(Problem::MalformedReply, workload.expected_reply(each.type()), {&each});
     if (each.role == Operation::Role::Final && each.status != Operation::Status::Ok)
       findings.add(Problem::FailedFinalRead, "there was no fault at that time", {&each});
-    if (each.role == Operation::Role::FollowUp) continue;
-    ++count;
-    successes += each.status == Operation::Status::Ok ? 1 : 0;
-    if (each.status != Operation::Status::Ok && !first_failure) first_failure = &each;
   }
-  for (const auto& [type, example] : examples)
-    if (example->status != Operation::Status::Ok)
-      findings.add(Problem::NoProgress, fmt::format("no {} succeeded", type), {example});
-  if (successes < options.availability * count)
-    findings.add(Problem::Unavailable,
-                 fmt::format("only {} of {} operations succeeded", successes, count),
-                 {first_failure});
+  // Under optimistic concurrency control, each success may abort every other worker.
+  const std::size_t refusals_per_answer = std::max(kRefusalsPerAnswerMax, 2 * options.workers);
+  for (const auto& [type, each] : by_type) {
+    if (!each.has_succeeded)
+      findings.add(Problem::NoProgress, fmt::format("no {} succeeded", type), {each.first});
+    else if (each.refusals.size() > refusals_per_answer * each.answers)
+      findings.add(Problem::RareSuccess,
+                   fmt::format("only {} {} succeeded, and {} did not although there was no fault",
+                               each.answers, type, each.refusals.size()),
+                   {each.refusals.front()});
+  }
+  check_availability(options, history, findings);
 }
 
 std::vector<std::string> workload_names() {

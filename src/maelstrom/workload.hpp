@@ -26,7 +26,8 @@ struct Operation {
   enum class Role : std::uint8_t {
     Planned,
     Final,     ///< after the faults have healed
-    FollowUp,  ///< part of the operation before it, so statistics leave it out
+    FollowUp,  ///< part of its worker's previous operation
+    Probe,     ///< Maelstrom would not make it, so it is not counted, and can only cause a warning
     Setup,     ///< init or topology; in no history
   };
 
@@ -40,7 +41,8 @@ struct Operation {
   Status status = Status::Info;
   Json reply{};  ///< null after a timeout
   bool is_malformed = false;
-  bool counts_steps = false;  ///< Its times count steps, one per millisecond.
+  bool may_meet_fault = false;  ///< A fault may have been active when it was invoked.
+  bool counts_steps = false;    ///< Its times count steps, one per millisecond.
 
   std::string type() const { return request.at("type").get<std::string>(); }
   std::string time_text(base::Duration time) const;
@@ -50,6 +52,14 @@ struct Operation {
 };
 /// A history lists its operations in the order of invocation.
 using History = std::vector<Operation>;
+
+/// An operation as Maelstrom counts it. A poll and its commit are one, which has the type of the
+/// first part and the status of the last.
+struct CountedOperation {
+  const Operation* first;
+  const Operation* last;
+};
+std::vector<CountedOperation> counted_operations(const History& history);
 
 /// "t=1.250 n0 read() -> read_ok(value=3)"
 std::string text_of(const Operation& operation);
@@ -71,6 +81,11 @@ class Workload {
   /// Adapts a request to the worker that is about to make it.
   virtual void assign(Operation& /*operation*/) {}
   virtual std::optional<FollowUp> completed(const Operation& /*operation*/) { return std::nullopt; }
+  /// Returns further requests for a node if the history leaves open whether the nodes do any work.
+  /// They are made after the nodes have had time to converge.
+  virtual std::vector<Json> probes(const History& /*history*/, const std::string& /*node*/) const {
+    return {};
+  }
   virtual void check(const History& history, Findings& findings) const = 0;
   /// Returns the :value in history.edn of the operation's invocation or successful completion.
   virtual Json value_of(const Operation& operation, bool is_completion) const;
@@ -83,6 +98,7 @@ class Workload {
   Json final_request;  ///< of each worker; may be null
   base::Duration timeout = std::chrono::seconds(5);
   bool keeps_client_names = false;  ///< If false, each process is a new client.
+  std::vector<int> answer_codes;  ///< the errors that report the state, instead of refusing service
   /// Values that must be unique count up from here, so that several plans can share a history.
   std::int64_t first_value = 0;
 

@@ -21,6 +21,7 @@ class LinKvWorkload final : public Workload {
     reply_members_["read"] = {"value"};
     timeout = from_seconds(std::max(1.0, options.latency.mean_ms / 100));
     keeps_client_names = true;
+    answer_codes = {kKeyDoesNotExist, kPreconditionFailed};
   }
 
   Json plan(sim::SeededRandom& random) override {

@@ -15,13 +15,13 @@ class LogChecker {
     for (const Operation& each : history) {
       if (each.is_ok("poll")) add_poll(each);
       if (each.type() != "commit_offsets") continue;
-      for (const auto& [key, offset] : each.request.at("offsets").items()) {
-        logs_[key].committed.insert(offset.get<std::int64_t>());
-        if (each.status == Operation::Status::Ok && offset > 0 && !logs_[key].first_commit)
-          logs_[key].first_commit = &each;
-      }
+      for (const auto& [key, offset] : each.request.at("offsets").items())
+        logs_[key].commits.push_back({offset.get<std::int64_t>(), &each});
     }
-    for (const auto& [key, log] : logs_) check_losses(key, log);
+    for (const auto& [key, log] : logs_) {
+      check_losses(key, log);
+      check_final_polls(key, log);
+    }
     for (const Operation& each : history) {
       if (each.is_ok("poll")) check_order(each);
       if (each.type() == "list_committed_offsets") positions_.erase({each.process, each.role});
@@ -34,6 +34,7 @@ class LogChecker {
     std::string message;
     const Operation* witness;
     const Operation* poll = nullptr;
+    std::set<std::string> final_readers{};  // nodes
   };
   struct Sighting {
     std::int64_t offset;
@@ -44,8 +45,7 @@ class LogChecker {
     std::map<std::string, Sighting> offsets;        // by message
     std::map<std::string, const Operation*> sends;  // by message
     std::map<std::size_t, Sighting> last_sent;      // by process
-    std::set<std::int64_t> committed{0};
-    const Operation* first_commit = nullptr;
+    std::vector<Sighting> commits;
   };
 
   Entry& add_entry(const std::string& key, std::int64_t offset, const std::string& message,
@@ -80,10 +80,13 @@ class LogChecker {
   }
 
   void add_poll(const Operation& poll) {
+    if (poll.role == Operation::Role::Final) final_readers_.insert(poll.node);
     for (const auto& [key, entries] : poll.reply.at("msgs").items())
       for (const Json& entry : entries) {
         const std::string message = json_text(entry[1]);
-        add_entry(key, entry[0].get<std::int64_t>(), message, poll).poll = &poll;
+        Entry& polled = add_entry(key, entry[0].get<std::int64_t>(), message, poll);
+        polled.poll = &poll;
+        if (poll.role == Operation::Role::Final) polled.final_readers.insert(poll.node);
         const Operation* const send = logs_[key].sends[message];
         if (!send)
           findings_.add(Problem::InventedMessage,
@@ -114,6 +117,17 @@ class LogChecker {
     }
   }
 
+  /// Maelstrom is content if any node returns a message.
+  void check_final_polls(const std::string& key, const Log& log) {
+    for (const auto& [offset, entry] : log.entries)
+      for (const std::string& node : final_readers_)
+        if (entry.poll && entry.witness->is_ok("send") && !entry.final_readers.contains(node))
+          return findings_.add(
+              Problem::IncompleteNode,
+              fmt::format("the final polls of {} lack offset {} of key {}", node, offset, key),
+              {entry.witness});
+  }
+
   void check_order(const Operation& poll) {
     for (const auto& [key, entries] : poll.reply.at("msgs").items()) {
       const auto& known = logs_[key].entries;
@@ -142,23 +156,46 @@ class LogChecker {
     }
   }
 
+  /// Returns a commit that must have replaced the listed offset, whether a commit overwrites the
+  /// offset or only raises it. Other nodes may learn of a commit late, so theirs prove nothing.
+  static const Operation* forgotten_commit(const Log& log, std::optional<std::int64_t> listed,
+                                           const Operation& listing) {
+    const auto is_local_and_ok = [&](const Operation& commit) {
+      return commit.node == listing.node && commit.status == Operation::Status::Ok;
+    };
+    auto last_set = base::Duration::min();  // when the listed offset may last have been stored
+    for (const auto& [offset, commit] : log.commits)
+      if (offset == listed && commit->invoked <= listing.completed)
+        last_set = std::max(last_set,
+                            is_local_and_ok(*commit) ? commit->completed : base::Duration::max());
+    for (const auto& [offset, commit] : log.commits)
+      if (offset > std::max<std::int64_t>(0, listed.value_or(0)) && is_local_and_ok(*commit) &&
+          last_set < commit->invoked && commit->completed < listing.invoked)
+        return commit;
+    return nullptr;
+  }
+
   void check_commits(const Operation& listing) {
     for (const Json& name : listing.request.at("keys")) {
       const auto key = name.get<std::string>();
       const Log& log = logs_[key];
-      const Json& offset = member(listing.reply.at("offsets"), key);
-      if (offset.is_null() && log.first_commit && log.first_commit->completed < listing.invoked &&
-          log.first_commit->node == listing.node)
-        findings_.add(Problem::ForgottenCommit, "no offset is listed for key " + key,
-                      {log.first_commit, &listing});
-      if (offset > 0 && !log.committed.contains(offset.get<std::int64_t>()))
+      const Json& given = member(listing.reply.at("offsets"), key);
+      const auto listed = given.is_null() ? std::nullopt : std::optional(given.get<std::int64_t>());
+      if (listed > 0 && std::ranges::count(log.commits, *listed, &Sighting::offset) == 0)
         findings_.add(Problem::InventedCommit, "nobody has committed this offset of key " + key,
                       {&listing});
+      else if (const Operation* commit = forgotten_commit(log, listed, listing))
+        findings_.add(
+            Problem::ForgottenCommit,
+            (listed ? "an outdated offset is listed for key " : "no offset is listed for key ") +
+                key,
+            {commit, &listing});
     }
   }
 
   Findings& findings_;
   std::map<std::string, Log> logs_;
+  std::set<std::string> final_readers_;  // the nodes that have answered a final poll
   // What each process has last polled, by key. The final polls begin afresh.
   std::map<std::pair<std::size_t, Operation::Role>, std::map<std::string, Sighting>> positions_;
 };

@@ -12,7 +12,10 @@ namespace {
 using transactions::Access;
 
 /// After this many reads that could have seen another node's write, at least one should have.
-constexpr int kUnreplicatedReadsMax = 50;
+constexpr std::size_t kUnreplicatedReadsMax = 50;
+/// A read in a probe counts as this many, because the nodes have had time to converge.
+constexpr std::size_t kProbeWeight = 5;
+constexpr std::size_t kProbedKeysMax = 16;
 
 template <bool kHasLists>
 bool is_transaction(const Json& txn) {
@@ -51,10 +54,30 @@ class TxnWorkload final : public Workload {
     return txn;
   }
 
+  /// Reads the keys whose last write was made elsewhere, unless the history is conclusive.
+  std::vector<Json> probes(const History& history, const std::string& node) const override {
+    const std::optional<std::size_t> missed = missed_writes(history);
+    if (!missed || *missed > kUnreplicatedReadsMax) return {};
+    std::vector<Json> requests;
+    std::set<Json> keys;
+    std::size_t reads = 0;
+    for (auto each = history.rbegin(); each != history.rend(); ++each)
+      for (const Json& access : each->request.at("txn")) {
+        if (!each->is_ok("txn") || access[0] == "r" || !keys.insert(access[1]).second ||
+            !is_elsewhere(*each, node) || reads == kProbedKeysMax)
+          continue;
+        if (reads++ % static_cast<std::size_t>(options_.transaction_length_max) == 0)
+          requests.push_back({{"type", "txn"}, {"txn", Json::array()}});
+        requests.back()["txn"].push_back({"r", access[1], nullptr});
+      }
+    return requests;
+  }
+
   void check(const History& history, Findings& findings) const override try {
     std::vector<transactions::Transaction> all;
     all.reserve(history.size());
-    for (const Operation& each : history) all.push_back(transaction_of(each, findings));
+    for (const Operation& each : history)
+      if (each.role != Operation::Role::Probe) all.push_back(transaction_of(each, findings));
     Json types = Json::array();
     const auto is_forbidden = [this](const transactions::Anomaly& each) {
       return each.forbidden_from <= options_.model && (has_lists_ || each.name != "garbage-read");
@@ -68,7 +91,10 @@ class TxnWorkload final : public Workload {
       }
     }
     findings.statistics["anomaly-types"] = edn_text(types);
-    check_replication(history, all, findings);
+    if (missed_writes(history) > kUnreplicatedReadsMax)
+      findings.add(Problem::InvisibleWrites,
+                   options_.nodes.size() > 1 ? "no node ever read what another had written"
+                                             : "no transaction ever read what another had written");
   } catch (const std::length_error& error) {
     findings.add(Problem::Undecided, error.what());
   }
@@ -103,30 +129,39 @@ class TxnWorkload final : public Workload {
     return made;
   }
 
-  /// The weak models allow nodes that never talk to each other, or store nothing at all.
-  void check_replication(const History& history, const std::vector<transactions::Transaction>& all,
-                         Findings& findings) const {
+  /// With a single node, any other transaction stands in for another node.
+  bool is_elsewhere(const Operation& writer, const std::string& node) const {
+    return writer.node != node || options_.nodes.size() == 1;
+  }
+
+  /// The weak models allow nodes that never talk to each other, or store nothing at all. This
+  /// counts the reads that should have seen a write from elsewhere, or returns nullopt if any read
+  /// has. Under a nemesis, only the probes should have.
+  std::optional<std::size_t> missed_writes(const History& history) const {
     std::map<std::string, std::map<std::string, const Operation*>> writers;  // by key and value
-    int chances = 0;
-    for (std::size_t i = 0; i < all.size(); ++i)
-      for (const Access& access : all[i].accesses) {
-        if (!history[i].is_ok("txn")) break;
-        if (access.kind != Access::Kind::Read) writers[access.key][access.values[0]] = &history[i];
-        if (access.kind != Access::Kind::Read) continue;
+    std::size_t missed = 0;
+    Findings ignored;
+    for (const Operation& each : history) {
+      if (!each.is_ok("txn")) continue;
+      const std::size_t weight = each.role == Operation::Role::Probe ? kProbeWeight
+                                 : options_.nemeses.empty()          ? 1
+                                                                     : 0;
+      const transactions::Transaction transaction = transaction_of(each, ignored);
+      for (const Access& access : transaction.accesses) {
+        if (access.kind != Access::Kind::Read) {
+          writers[access.key][access.values[0]] = &each;
+          continue;
+        }
         bool had_chance = false;
         for (const auto& [value, writer] : writers[access.key]) {
-          if (writer == &history[i] ||
-              (writer->node == history[i].node && options_.nodes.size() > 1))
-            continue;
-          if (std::ranges::count(access.values, value) > 0) return;
-          had_chance |= writer->completed + std::chrono::seconds(1) < history[i].invoked;
+          if (writer == &each || !is_elsewhere(*writer, each.node)) continue;
+          if (std::ranges::count(access.values, value) > 0) return std::nullopt;
+          had_chance |= writer->completed + std::chrono::seconds(1) < each.invoked;
         }
-        chances += had_chance ? 1 : 0;
+        missed += had_chance ? weight : 0;
       }
-    if (chances > kUnreplicatedReadsMax && options_.nemeses.empty())
-      findings.add(Problem::InvisibleWrites,
-                   options_.nodes.size() > 1 ? "no node ever read what another had written"
-                                             : "no transaction ever read what another had written");
+    }
+    return missed;
   }
 
   const TestOptions& options_;
