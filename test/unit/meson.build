@@ -5,6 +5,7 @@ unit_analysis = []
 unit_services = []
 unit_app = []
 unit_bench = []
+unit_maelstrom = []
 unit_sim = []
 
 subdir('core/agent')
@@ -27,6 +28,7 @@ subdir('core/node')
 subdir('paxos')
 subdir('compat/json')
 subdir('harness')
+subdir('maelstrom')
 subdir('app')
 subdir('cli')
 subdir('os')
@@ -42,7 +44,7 @@ subdir('drivers/net')
 subdir('drivers/transport')
 subdir('drivers/worlds')
 
-foreach name : ['core', 'analysis', 'services', 'app', 'bench', 'sim']
+foreach name : ['core', 'analysis', 'services', 'app', 'bench', 'maelstrom', 'sim']
   program = executable('unit_' + name, get_variable('unit_' + name),
     override_options: test_options, link_args: test_linker,
     dependencies: [name == 'bench' ? bench_dep : app_dep, gtest, rapidcheck, nlohmann_json])

@@ -1,0 +1,1 @@
+unit_maelstrom += files('checkers_test.cpp')
