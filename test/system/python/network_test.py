@@ -1,4 +1,5 @@
 """Message faults, liveness, shrinking, and what a report says about its checks."""
+import json
 import pathlib
 import re
 import shutil
@@ -138,6 +139,12 @@ def test_unanswered_calls_and_unconnected_routes_warn(tmp_path):
     file = single(tmp_path, app=ECHO + "        self.on_message = lambda _: self.send(5, '')\n")
     report = ovid.simulate(file, **quick)
     assert "warning: it left calls unanswered" in report and "warning: it sent to route 5" in report
+    report = ovid.simulate(file, expect_replies=False, **quick)
+    assert report.count("warning") == 1 and report.splitlines()[-1].startswith("trace hash")
+    for option, kind in ("", "unanswered-calls"), ("--require-replies", "violation"):
+        output = sim(file, f"--seeds 1 --faults none --seconds 8 --json {option}").stdout
+        assert {each["kind"] for each in json.loads(output)["findings"]} == {
+            "unconnected-route", kind}
     failure = failure_of(file, require_replies=True, **quick)
     assert "unanswered, although there was no fault" in str(failure)
     assert "calls needed, 2:" in str(failure)
