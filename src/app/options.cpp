@@ -19,6 +19,7 @@
 #include "cli/arguments.hpp"
 #include "cli/help.hpp"
 #include "cli/suggestion.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::app {
 namespace {
@@ -154,7 +155,8 @@ std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
   return {
       command("watch",
               {"[FILE] [id...] [options]", "print the events of running nodes",
-               "--config --nodes --base-port --kind --json --for", "0 2 --kind session"},
+               "--messages --heartbeats --sockets --kind --json --for --nodes --base-port",
+               "1 --heartbeats --messages"},
               declare_watch, watch_options),
       command("top",
               {"[FILE] [id...] [options]", "show live statistics of a grid",
@@ -197,7 +199,7 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
               declare_sim, sim_options),
       command("explore",
               {"FILE [options]", "search the schedules of a service's agents",
-               "--network --seconds --exhaustive --restarts --depth --seed --replay --record "
+               "--network --seconds --exhaustive --restarts --seed --seeds --replay --record "
                "--serve",
                "examples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
@@ -339,6 +341,9 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
   if (!is_known && argc > 1 && !word.starts_with('-'))
     return usage_error("ovid", "unknown command: " + word + suggestion_for(word, names), usage);
   const auto answer = [&](Answer made) {
+    for (int i = 1; i < argc && made.exit_code != 0; ++i)
+      if (const std::string mistake = dash_mistake(argv[i]); !mistake.empty())
+        made.text += "note: " + base::on_one_line(mistake) + "\n";
     if (word == "maelstrom" && made.exit_code != 0) made.exit_code = kMaelstromUsageStatus;
     return made;
   };
