@@ -117,7 +117,8 @@ def decode(data: bytes, expected: Any) -> Any:
         if len(_decoded) >= _DECODED_MAX:
             _decoded.clear()
         try:
-            _decoded[data, expected] = copier(value, always=True) or (lambda: value)
+            _decoded[data, expected] = copier(value, always=True, keeps_order=True) or (
+                lambda: value)
         except (NotPlain, RecursionError):
             pass
     return value

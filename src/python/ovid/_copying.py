@@ -27,10 +27,11 @@ def _plain_fields(cls: Any) -> tuple[str, ...]:
     return tuple(cls.__dataclass_fields__)
 
 
-def copier(value: Any, always: bool = False) -> Callable[[], Any] | None:
+def copier(value: Any, always: bool = False, keeps_order: bool = False) -> Callable[[], Any] | None:
     """Returns a function that copies the value as it is now, or None if it is immutable.
 
     With `always`, a tuple or a frozen dataclass is copied too, though not those within it.
+    With `keeps_order`, a set is not plain, because its copy may iterate in another order.
     """
     cls: Any = type(value)
     if cls in IMMUTABLE or isinstance(value, enum.Enum):
@@ -44,10 +45,13 @@ def copier(value: Any, always: bool = False) -> Callable[[], Any] | None:
         parts, make = list(map(value.__getattribute__, _plain_fields(cls))), None
         is_frozen = cls.__dataclass_params__.frozen
     mutable = [] if IMMUTABLE.issuperset(map(type, parts)) else [
-        (index, copy) for index, part in enumerate(parts) if (copy := copier(part))]
+        (index, copy) for index, part in enumerate(parts)
+        if (copy := copier(part, False, keeps_order))]
+    if not mutable and is_frozen and not always:
+        return None
+    if keeps_order and cls in (set, frozenset):
+        raise NotPlain
     if not mutable:
-        if is_frozen and not always:
-            return None
         return functools.partial(*(make, parts) if make else (cls, *parts))
 
     def copy_all() -> Any:
