@@ -14,6 +14,8 @@ constexpr std::uint32_t kRestartCost = 10;
 constexpr int kSampledEntries = 12;
 /// A table with more entries than this is cleared.
 constexpr std::size_t kEntriesMax = 100'000;
+/// A table with fewer entries than this gets a smaller share of the rollouts.
+constexpr std::size_t kEntriesForFullShare = 32;
 // These fractions of the rollouts ignore the corpus, use random steps instead of rounds, and end
 // with the final checks.
 constexpr double kFromStart = 0.02;
@@ -25,7 +27,11 @@ constexpr double kWithFinalChecks = 0.1;
 Guide::Prefix Guide::pick() {
   for (Table& table : tables_)
     if (table.entries.size() > kEntriesMax) table = {};
-  std::vector<Entry>& entries = tables_[tables_[1].entries.empty() ? 0 : random_.below(2)].entries;
+  const auto share = [this](std::size_t kind) {
+    return std::min(tables_[kind].entries.size(), kEntriesForFullShare);
+  };
+  const bool takes_second = share(1) > 0 && random_.below(share(0) + share(1)) < share(1);
+  std::vector<Entry>& entries = tables_[takes_second ? 1 : 0].entries;
   if (entries.empty() || random_.chance(kFromStart))
     return {std::make_shared<Path>(Path{random_.next() >> 40})};
   const auto score = [](const Entry* entry) {

@@ -52,10 +52,14 @@ struct Field {
   Kind kind = Kind::Symbol;
   std::int64_t value = 0;              ///< a hash, the number, or the length
   std::vector<std::uint64_t> items{};  ///< hashes of the first kFieldItemsMax
+  /// Identifies the entry of a collection to which the field belongs, such as one slot of a log,
+  /// and is 0 for all other fields. The name does not depend on the entry's key.
+  std::uint64_t entry = 0;
 };
 inline constexpr std::size_t kFieldItemsMax = 16;
-/// Hashes a short string without digits, such as "leader". All other strings count as data and
-/// share one hash.
+/// Returns whether the string is short and has no digits, such as "leader". Others count as data.
+bool is_word(std::string_view text);
+/// Hashes a word. All data shares one hash.
 std::int64_t symbol_of(std::string_view text);
 
 /// A second base class of an invariant checker that combines several checks of a language.

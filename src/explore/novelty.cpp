@@ -4,6 +4,7 @@
 #include <cctype>
 #include <charconv>
 #include <string_view>
+#include <utility>
 
 #include "core/base/text_hash.hpp"
 
@@ -49,6 +50,10 @@ void read_described_fields(const Process& process, std::vector<Field>& fields) {
   fields.push_back({2, Field::Kind::Number, static_cast<std::int64_t>(process.starts())});
 }
 
+std::pair<std::uint64_t, std::uint64_t> key_of(const Field& field) {
+  return {field.entry, field.name};
+}
+
 bool diverge(const Field& one, const Field& other) {
   const auto [left, right] = std::ranges::mismatch(one.items, other.items);
   return left != one.items.end() && right != other.items.end();
@@ -56,15 +61,19 @@ bool diverge(const Field& one, const Field& other) {
 
 }  // namespace
 
-std::int64_t symbol_of(std::string_view text) {
+bool is_word(std::string_view text) {
   const auto is_digit = [](unsigned char each) { return std::isdigit(each) != 0; };
-  const bool is_word = text.size() <= kSymbolLengthMax && std::ranges::none_of(text, is_digit);
-  return static_cast<std::int64_t>(base::text_hash(is_word ? text : "0"));
+  return text.size() <= kSymbolLengthMax && std::ranges::none_of(text, is_digit);
 }
 
-const Field* FeatureReader::Agent::find(std::uint64_t name) const {
-  const auto found = std::ranges::find(fields, name, &Field::name);
-  return found == fields.end() ? nullptr : &*found;
+std::int64_t symbol_of(std::string_view text) {
+  return static_cast<std::int64_t>(base::text_hash(is_word(text) ? text : "0"));
+}
+
+const Field* FeatureReader::Agent::find(std::uint64_t entry, std::uint64_t name) const {
+  const std::pair key(entry, name);
+  const auto found = std::ranges::lower_bound(fields, key, {}, key_of);
+  return found == fields.end() || key_of(*found) != key ? nullptr : &*found;
 }
 
 void FeatureReader::refresh(const Execution& execution, Index agent) {
@@ -76,9 +85,29 @@ void FeatureReader::refresh(const Execution& execution, Index agent) {
   Language* const language = execution.model().language;
   if (process.agent() && !(language && language->read_fields(*process.agent(), own.fields)))
     read_described_fields(process, own.fields);
-  for (const Field& before : former_)
-    if (const Field* now = own.find(before.name); !now || now->value != before.value)
+  std::ranges::sort(own.fields, {}, key_of);
+  for (const Field& before : former_) {
+    if (before.entry != 0) break;
+    if (const Field* now = own.find(0, before.name); !now || now->value != before.value)
       varying_.insert(before.name);
+  }
+}
+
+void FeatureReader::add_field(const Field& field, Summary& summary) const {
+  if (field.kind == Field::Kind::Symbol) {
+    summary.coarse += mixed(field.name, field.value);
+    return;
+  }
+  int rank = 0;
+  bool diverges = false;
+  for (const Agent& peer : agents_)
+    if (const Field* other = peer.find(field.entry, field.name);
+        other && other->kind == field.kind) {
+      rank += other->value < field.value ? 1 : 0;
+      diverges |= diverge(field, *other);
+    }
+  if (diverges) summary.coarse += mixed(field.name, 0);
+  summary.ranks += mixed(field.name, rank);
 }
 
 std::uint64_t FeatureReader::feature_of(const Message& message, const Channel& channel) const {
@@ -90,7 +119,7 @@ std::uint64_t FeatureReader::feature_of(const Message& message, const Channel& c
         leading_number(text.substr(std::min(text.size(), text.find_first_not_of("\":= "))));
     if (!number) continue;
     for (const Index agent : {channel.from, channel.to})
-      if (const Field* field = agents_[agent].find(base::text_hash(word)))
+      if (const Field* field = agents_[agent].find(0, base::text_hash(word)))
         feature = mixed(feature, (*number > field->value) - (*number < field->value));
   }
   return feature;
@@ -98,31 +127,23 @@ std::uint64_t FeatureReader::feature_of(const Message& message, const Channel& c
 
 const Features& FeatureReader::read(const Execution& execution) {
   for (Index agent = 0; agent < agents_.size(); ++agent) refresh(execution, agent);
-  std::uint64_t all_coarse = 0;  // Sums ignore the order of agents and of fields.
-  std::uint64_t all_ranked = 0;
+  summaries_.clear();
   for (const Agent& agent : agents_) {
-    std::uint64_t coarse = 0;
-    std::uint64_t ranks = 0;
+    summaries_.emplace_back();
     for (const Field& field : agent.fields) {
-      if (!varying_.contains(field.name)) continue;
-      if (field.kind == Field::Kind::Symbol) {
-        coarse += mixed(field.name, field.value);
-        continue;
-      }
-      int rank = 0;
-      bool diverges = false;
-      for (const Agent& peer : agents_)
-        if (const Field* other = peer.find(field.name); other && other->kind == field.kind) {
-          rank += other->value < field.value ? 1 : 0;
-          diverges |= diverge(field, *other);
-        }
-      if (diverges) coarse += mixed(field.name, 0);
-      ranks += mixed(field.name, rank);
+      if (field.entry != summaries_.back().entry) summaries_.push_back({field.entry});
+      if (field.entry != 0 || varying_.contains(field.name)) add_field(field, summaries_.back());
     }
-    all_coarse += mixed(coarse, 0);
-    all_ranked += mixed(coarse, ranks);
   }
-  features_[0] = {all_ranked};
+  std::ranges::sort(summaries_, {}, &Summary::entry);
+  std::uint64_t all_coarse = 0;  // Sums ignore the order of the agents.
+  features_[0] = {0};
+  std::uint64_t entry = 0;
+  for (const Summary& each : summaries_) {
+    if (std::exchange(entry, each.entry) != each.entry) features_[0].push_back(0);
+    features_[0].back() += mixed(each.coarse, each.ranks);
+    if (entry == 0) all_coarse += mixed(each.coarse, 0);
+  }
   features_[1].clear();
   for (const MessageId id : execution.state().messages)
     if (execution.is_orphan(id))

@@ -15,7 +15,8 @@ namespace ovid::explore {
 
 /// The two kinds of features are kept apart, so that the more numerous cannot crowd out the other:
 /// 0. The agents' coarse states (their symbols, and whether a list diverges from a peer's), with
-///    the rank of each number and length among the agents.
+///    the rank of each number and length among the agents. Each entry of a collection gives a
+///    separate feature of this kind, because their combinations would all be new.
 /// 1. For each message whose sender has restarted since: its type, the coarse states, and how its
 ///    numbers compare with the fields of the same name in its sender and its receiver.
 using Features = std::array<std::vector<std::uint64_t>, 2>;
@@ -29,19 +30,27 @@ class FeatureReader {
 
  private:
   struct Agent {
-    std::uint64_t steps = 0;  // when its fields were read
-    std::vector<Field> fields{};
+    std::uint64_t steps = 0;      // when its fields were read
+    std::vector<Field> fields{};  // sorted by entry and name
 
-    const Field* find(std::uint64_t name) const;
+    const Field* find(std::uint64_t entry, std::uint64_t name) const;
+  };
+  /// The hashes of one agent's fields of one entry. They are sums, which ignore the fields' order.
+  struct Summary {
+    std::uint64_t entry = 0;
+    std::uint64_t coarse = 0;
+    std::uint64_t ranks = 0;
   };
 
   void refresh(const Execution& execution, Index agent);
+  void add_field(const Field& field, Summary& summary) const;
   std::uint64_t feature_of(const Message& message, const Channel& channel) const;
 
   std::vector<Agent> agents_;
   /// Fields that have ever changed. The others, such as an id, would only break the symmetry.
   std::unordered_set<std::uint64_t> varying_;
   std::vector<Field> former_;
+  std::vector<Summary> summaries_;
   Features features_;
 };
 

@@ -1,5 +1,6 @@
 """Agents that choose, crash, depend on the order of timers, and have durable fields."""
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import ovid
 
@@ -94,3 +95,84 @@ class Consumer(ovid.Agent):
     @ovid.on
     def consume(self, m: Batch):
         assert m.items.pop() == 2
+
+
+@dataclass
+class Lock:
+    progress: str
+
+
+@dataclass(slots=True)
+class SlottedLock:
+    progress: str
+
+
+class Tumbler(NamedTuple):
+    progress: str
+
+
+CONTAINERS = {
+    "dict": lambda progress: {7: progress},
+    "dict of words": lambda progress: {"progress": progress},
+    "dict of dataclasses": lambda progress: {7: Lock(progress)},
+    "nested dicts": lambda progress: {"doors": {(1, 2): {"progress": progress}}},
+    "list of dataclasses": lambda progress: [Lock(progress)],
+    "nested dataclasses": lambda progress: Lock(Lock(progress)),
+    "slots": lambda progress: SlottedLock(progress),
+    "named tuple": lambda progress: Tumbler(progress),
+}
+
+
+class HiddenVault(ovid.Agent):
+    """Like Vault, but keeps its progress in a container, beside a cyclic one."""
+
+    def __init__(self, container: str):
+        self.container, self.ring = container, {}
+        self.ring.update(dict.fromkeys(range(3), self.ring), owner=self)
+
+    def on_start(self, saved):
+        self.state = CONTAINERS[self.container]("")
+        self.set_timer("guess", 1)
+
+    def on_timer(self, name):
+        progress = "x" * repr(self.state).count("x") + "x" if self.choose(range(6)) == 3 else ""
+        assert len(progress) < 12, "opened"
+        self.state = CONTAINERS[self.container](progress)
+        self.set_timer("guess", 1)
+
+
+@dataclass
+class Offer:
+    items: set[int]
+
+
+class Picker(ovid.Agent):
+    """Answers in the order of a set whose members collide in its hash table."""
+
+    def on_start(self, saved):
+        self.send(self.peers, Offer({7, 15}))
+
+    @ovid.on
+    def offer(self, m: Offer, sender: ovid.Peer):
+        self.send(sender, Batch(list(m.items)))
+
+    @ovid.on
+    def batch(self, m: Batch):
+        assert m.items == list(set([15, 7])), "not in the order of a freshly decoded set"
+
+
+class Echo(ovid.Agent):
+    """Answers its caller again whenever the other's acknowledgement arrives."""
+
+    @staticmethod
+    def workload(caller):
+        yield "put"
+
+    def on_message(self, message):
+        if message.is_call:
+            self.caller = message.port
+            self.send(self.peers, "copy")
+        elif message.text == "copy":
+            message.reply("copied")
+        else:
+            self.send(self.caller, "ok")

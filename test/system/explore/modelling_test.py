@@ -6,7 +6,8 @@ import sys
 import ovid
 import pytest
 from command_test import HERE, failure_of, start, written
-from modelling import Broadcaster, Coin, Consumer, Dice, Ticker, Vault
+from modelling import (CONTAINERS, Broadcaster, Coin, Consumer, Dice, Echo, HiddenVault, Picker,
+                       Ticker, Vault)
 from stepper_test import ask, serving
 
 NO_FAULTS = {"restarts": 0, "disconnects": 0}
@@ -119,6 +120,22 @@ def test_a_sometimes_check_saves_a_short_example(options):
 def test_the_guide_finds_what_walks_cannot_and_repeats_with_its_seed(tmp_path):
     found = {replays(tmp_path, ovid.cluster(Vault, n=1), [], depth=1, walks=2000) for _ in "ab"}
     assert len(found) == 1 and found.pop().count("choose 4") == 12
+
+
+@pytest.mark.parametrize("container", CONTAINERS)
+def test_the_guide_sees_inside_containers(container):
+    vault = ovid.cluster(HiddenVault, n=1, container=container)
+    assert "opened" in str(failure_of(vault, depth=1, walks=2000, **NO_FAULTS))
+
+
+def test_a_set_in_a_message_has_the_same_order_at_each_delivery():
+    assert ovid.explore(ovid.cluster(Picker, n=3), calls=0, walks=5).walks == 5
+
+
+def test_a_repeated_reply_adds_no_state():
+    found = ovid.explore(ovid.cluster(Echo, n=2), network="unreliable", exhaustive=True, calls=1,
+                         depth=50, invariants=[lambda world: len(world.replies) <= 1])
+    assert found.complete and found.depth == 4  # the start, the call and two messages
 
 
 def test_each_delivery_gets_its_own_copy_of_a_message():
