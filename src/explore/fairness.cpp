@@ -21,7 +21,10 @@ class Subgraph {
   using Edges = FairGraph::Edges;
 
   Subgraph(const FairGraph& graph, Edges edges) : graph_(graph), edges_(std::move(edges)) {
-    for (const Id edge : edges_) nodes_[graph.edges[edge].from].out.push_back(edge);
+    for (const Id edge : edges_) {
+      graph.on_visit();
+      nodes_[graph.edges[edge].from].out.push_back(edge);
+    }
   }
 
   /// Returns the internal edges of each strongly connected component that has any.
@@ -29,10 +32,12 @@ class Subgraph {
     for (const Id edge : edges_)
       if (Node& root = nodes_[graph_.edges[edge].from]; root.number == 0) label_components(root);
     std::map<Id, Edges> by_label;
-    for (const Id edge : edges_)
+    for (const Id edge : edges_) {
+      graph_.on_visit();
       if (const Id label = nodes_[graph_.edges[edge].from].component;
           label == nodes_[graph_.edges[edge].to].component)
         by_label[label].push_back(edge);
+    }
     std::vector<Edges> all;
     all.reserve(by_label.size());
     for (auto& [label, edges] : by_label) all.push_back(std::move(edges));
@@ -65,6 +70,7 @@ class Subgraph {
   void label_components(Node& root) {
     std::vector<Node*> open;
     for (std::vector path{&root}; !path.empty();) {
+      graph_.on_visit();
       Node& node = *path.back();
       if (node.number == 0) {
         node.number = node.low = ++numbered_;
@@ -99,6 +105,7 @@ class Subgraph {
     for (std::deque queue{start};; queue.pop_front()) {
       base::check(!queue.empty(), "a fair component has an edge for each obligation");
       for (const Id edge : nodes_.at(queue.front()).out) {
+        graph_.on_visit();
         if (reached_by.emplace(graph_.edges[edge].to, edge).second)
           queue.push_back(graph_.edges[edge].to);
         if (!is_wanted(graph_.edges[edge])) continue;
@@ -123,6 +130,7 @@ FairGraph::Unfairness FairGraph::unfairness(const Cycle& cycle) const {
   std::set<Id> sent;
   std::set<Id> delivered;
   for (const Id each : cycle.edges) {
+    on_visit();
     const Edge& edge = edges[each];
     std::erase_if(found.starved, [&](Id action) {
       return edge.action == action || std::ranges::count(enabled[edge.to], action) == 0;

@@ -5,6 +5,7 @@
 // infinitely often if and only if it is sent infinitely often.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <vector>
@@ -37,6 +38,8 @@ struct FairGraph {
   /// Lists the enabled fair actions of each node, including those that leave the graph.
   std::vector<std::vector<Id>> enabled{};
   std::vector<Edge> edges{};
+  /// The functions below call this for each edge that they visit. It may throw to end them.
+  std::function<void()> on_visit = [] {};
 
   /// Returns what is unfair in a behaviour that takes exactly these edges for ever, in any order.
   Unfairness unfairness(const Cycle& cycle) const;

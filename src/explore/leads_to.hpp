@@ -1,9 +1,12 @@
 #pragma once
 
-// Checks "P leads to Q" on the states of a finished search, and verifies a counterexample. One
-// exists if a fair behaviour can stay for ever among the states that follow P without Q. See
-// docs/testing/leads-to.md.
+// Checks "P leads to Q" on the states that a search has visited so far, and verifies a
+// counterexample. One exists if a fair behaviour can stay for ever among the states that follow P
+// without Q. More states cannot refute it, because a move that leaves the visited states still
+// counts as enabled. See docs/testing/leads-to.md.
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,7 +17,10 @@
 
 namespace ovid::explore {
 
-/// The view of a finished search that the leads-to check uses.
+/// Thrown to end a search, after the reason has been stored in its result.
+struct Stop {};
+
+/// The view of a search that the leads-to check uses. Any function may throw Stop at a limit.
 class StateSpace {
  public:
   virtual ~StateSpace() = default;
@@ -33,7 +39,14 @@ class StateSpace {
   /// Returns the move that advance() has just applied with its next combination of choices.
   virtual std::optional<Move> alternative(const Move& move) = 0;
   virtual bool is_expanded(StateSet::Position position) const = 0;
+  virtual bool exceeds_in_flight(const State& state) = 0;
   virtual Schedule path_to(StateSet::Position position) = 0;
+  /// Counts work towards the next poll, which may throw Stop.
+  virtual void add_work(std::uint64_t work) = 0;
+  /// Counts one more state as examined, for the display of progress.
+  virtual void count_examined() = 0;
+  /// Ignores all limits from now on, so that a counterexample that has been found is not lost.
+  virtual void lift_limits() = 0;
 };
 
 struct LeadsToResult {
@@ -42,6 +55,8 @@ struct LeadsToResult {
 };
 
 LeadsToResult check_leads_to(StateSpace& space, const StateSet& states, const std::string& name);
+/// Returns the memory that check_leads_to() needs at least.
+std::size_t leads_to_bytes(const StateSet& states);
 
 struct LassoVerdict {
   bool is_violation = false;

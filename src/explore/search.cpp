@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <new>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -10,12 +11,20 @@
 #include <fmt/ranges.h>
 
 #include "core/base/check.hpp"
+#include "core/base/counted.hpp"
 #include "explore/state_set.hpp"
 #include "explore/transitions.hpp"
 #include "explore/walk.hpp"
 
 namespace ovid::explore {
 namespace {
+
+/// The search looks for fair cycles when it has this many states, and again whenever their number
+/// has grown by the factor.
+constexpr std::uint64_t kStatesAtFirstCycleCheck = 4096;
+constexpr std::uint64_t kCycleCheckFactor = 4;
+/// A channel with fewer messages does not count as growing.
+constexpr std::uint32_t kGrowingChannelMin = 4;
 
 class Search final : Transitions, public StateSpace {
  public:
@@ -24,17 +33,18 @@ class Search final : Transitions, public StateSpace {
 
   SearchResult finish() && {
     try {
-      expand_all();
-      check_properties();
-      vary_incarnations();
+      visit_states();
+      check_properties(true);
       if (result_.states == 0)
-        result_.omissions.try_emplace("the first state is outside the constraints");
+        result_.omissions.try_emplace(result_.constrained
+                                          ? "the first state is outside the constraints"
+                                          : "the first state exceeds --in-flight");
       else if (!has_ended_ && language_ && language_->has_final_checks())
         result_.omissions.try_emplace("messages are always in flight, so no final check has run");
       else if (!has_ended_ && has_checkers_)
         result_.remarks.try_emplace("messages are always in flight, so no final check has run");
     } catch (const Stop&) {
-      if (!result_.counterexample) save_examples();  // result_ says why the search stopped.
+      // result_ says why the search stopped.
     } catch (const std::bad_alloc&) {
       visited_ = {};
       result_.omissions.try_emplace("out of memory");
@@ -55,6 +65,20 @@ class Search final : Transitions, public StateSpace {
     std::uint64_t hash = 0;
   };
 
+  /// At a limit, this looks for fair cycles among the states so far before it passes Stop on.
+  void visit_states() {
+    try {
+      expand_all();
+      result_.growing_channel = 0;
+      vary_incarnations();
+    } catch (const Stop&) {
+      if (result_.counterexample) throw;
+      save_examples();
+      if (is_at_limit_ && !result_.examined) check_properties(false);
+      throw;
+    }
+  }
+
   void expand_all() {
     State state = initial_state(options_.bounds);
     bytes_.resize(encode(state, bytes_, 0));
@@ -64,11 +88,14 @@ class Search final : Transitions, public StateSpace {
       decode(visited_.at(position_), state);
       if (depth == 1)
         for (const auto& [name, holds] : properties(state))
-          result_.leads_to[name] =
-              fmt::format("not checked: {}, because the search did not finish", name);
-      if (depth == options_.depth) first_unexpanded_ = std::min(first_unexpanded_, position_);
+          result_.leads_to[name] = unfinished_line(name);
+      watch_channels(state, depth);
       if (state.started) check_end(state, depth == options_.depth);
       if (depth < options_.depth) expand(state, depth + 1);
+      if (result_.states >= next_cycle_check_ && position_ != visited_.last()) {
+        next_cycle_check_ = result_.states * kCycleCheckFactor;
+        check_properties(false);
+      }
       if (position_ == visited_.last()) return;
       if (position_ != level_end) continue;
       level_end = visited_.last();
@@ -88,7 +115,33 @@ class Search final : Transitions, public StateSpace {
       begin = each.end;
     }
     result_.states = visited_.size() - 1;  // The state before the start does not count.
+    last_expanded_ = position_;
     if (!examples_.empty()) save_examples();
+  }
+
+  /// Returns the most messages that one channel holds.
+  std::uint32_t longest_channel(const State& state) {
+    lengths_.assign(state.links.size(), 0);
+    std::uint32_t longest = 0;
+    for (const MessageId id : state.messages)
+      longest = std::max(longest, ++lengths_[channel_of(id)]);
+    return longest;
+  }
+
+  bool exceeds_in_flight(const State& state) override {
+    return state.messages.size() > options_.in_flight &&
+           longest_channel(state) > options_.in_flight;
+  }
+
+  /// Channels count as growing if the longest so far appeared in the last quarter of the depth. An
+  /// unreliable network keeps all messages, so its channels grow in every model.
+  void watch_channels(const State& state, std::uint32_t depth) {
+    if (options_.in_flight != kUnbounded || model_.network != sim::Delivery::Ordered) return;
+    if (state.messages.size() > longest_)
+      if (const std::uint32_t length = longest_channel(state); length > longest_)
+        std::tie(longest_, depth_of_longest_) = std::pair(length, depth);
+    const bool grows = longest_ >= kGrowingChannelMin && depth - depth_of_longest_ <= depth / 4;
+    result_.growing_channel = grows ? longest_ : 0;
   }
 
   void save_examples() {
@@ -126,7 +179,7 @@ class Search final : Transitions, public StateSpace {
                 next_.messages.size() == state.messages.size() &&
                 model_.network == sim::Delivery::Unreliable;
       result_.constrained |= !in_bounds_;
-      if (is_copy || !in_bounds_) continue;
+      if (is_copy || !in_bounds_ || exceeds_in_flight(next_)) continue;
       const std::size_t begin = successors_.empty() ? 0 : successors_.back().end;
       successors_.push_back({move, encode(next_, bytes_, begin)});
       successors_.back().hash = visited_.hash(bytes_of(begin, successors_.back()));
@@ -135,7 +188,7 @@ class Search final : Transitions, public StateSpace {
   }
 
   Schedule path_to(Position position) override {
-    const bool was_tracing = std::exchange(is_tracing_, true);
+    const bool ignored_limits = std::exchange(ignores_limits_, true);
     Schedule path{seed_};
     State state = initial_state({});
     for (; position != 0; position = visited_.parent(position)) {
@@ -150,19 +203,29 @@ class Search final : Transitions, public StateSpace {
       path.steps.push_back(step_for(state, found->move));
     }
     std::ranges::reverse(path.steps);
-    is_tracing_ = was_tracing;
+    ignores_limits_ = ignored_limits;
     return path;
   }
 
-  void check_properties() {
+  static std::string unfinished_line(const std::string& name) {
+    return fmt::format("not checked: {}, because the search did not finish", name);
+  }
+
+  /// Looks for counterexamples to the leads-to properties among the states so far.
+  void check_properties(bool has_all_states) {
     for (auto& [name, line] : result_.leads_to) {
+      result_.examined = 0;
       const LeadsToResult found = check_leads_to(*this, visited_, name);
       result_.counterexample = found.counterexample;
       if (found.counterexample) throw Stop();
-      line = "checked: " + name;
-      if (!found.cut_by.empty())
+      line = has_all_states
+                 ? "checked: " + name
+                 : fmt::format("{}; no violation among its first {}", unfinished_line(name),
+                               base::counted(result_.states, "state"));
+      if (has_all_states && !found.cut_by.empty())
         line += fmt::format(", except where {} cuts a run off", fmt::join(found.cut_by, " or "));
     }
+    result_.examined.reset();
   }
 
   const Rules& rules() const override { return *this; }
@@ -172,7 +235,9 @@ class Search final : Transitions, public StateSpace {
   }
   std::optional<Move> alternative(const Move& move) override { return next_alternative(move); }
   const Properties& properties(const State& state) override { return properties_in(state); }
-  bool is_expanded(Position position) const override { return position < first_unexpanded_; }
+  bool is_expanded(Position position) const override { return position <= last_expanded_; }
+  void count_examined() override { result_.examined = result_.examined.value_or(0) + 1; }
+  void lift_limits() override { ignores_limits_ = true; }
 
   std::vector<Move> moves(const State& state) override {
     next_ = state;
@@ -194,10 +259,18 @@ class Search final : Transitions, public StateSpace {
   }
 
   void add_work(std::uint64_t work) override {
-    if ((work_ += work) < kPollWork || !options_.poll || is_tracing_) return;
+    if ((work_ += work) < kPollWork || !options_.poll) return;
     work_ = 0;
-    const std::string reason = options_.poll(result_, visited_.growth_bytes() + growth_bytes());
-    if (reason.empty()) return;
+    std::size_t growth = growth_bytes();
+    if (!result_.examined) {
+      growth += visited_.growth_bytes();
+      // A table that doubles also doubles the memory that the check for cycles needs.
+      if (!result_.leads_to.empty())
+        growth += leads_to_bytes(visited_) * (visited_.growth_bytes() > 0 ? 2 : 1);
+    }
+    const std::string reason = options_.poll(result_, growth);
+    if (reason.empty() || ignores_limits_) return;
+    is_at_limit_ = true;
     result_.omissions.try_emplace(reason);
     throw Stop();
   }
@@ -238,11 +311,15 @@ class Search final : Transitions, public StateSpace {
   const SearchOptions& options_;
 
   StateSet visited_;
-  StateSet ended_;         // states, less their messages, whose final checks have run
-  Position position_ = 0;  // of the state that is being expanded
-  Position first_unexpanded_ = ~Position{0};  // the first state at the depth bound
-  bool is_tracing_ = false;
-  bool has_ended_ = false;  // some state has had the final checks
+  StateSet ended_;              // states, less their messages, whose final checks have run
+  Position position_ = 0;       // of the state that is being expanded
+  Position last_expanded_ = 0;  // All successors of the states up to this one are in visited_.
+  std::uint64_t next_cycle_check_ = kStatesAtFirstCycleCheck;
+  std::uint32_t longest_ = 0;  // the most messages in one channel so far
+  std::uint32_t depth_of_longest_ = 0;
+  bool ignores_limits_ = false;
+  bool is_at_limit_ = false;  // A poll has stopped the search.
+  bool has_ended_ = false;    // some state has had the final checks
 
   std::optional<std::vector<MessageId>> sent_;  // only in advance()
   // Reused buffers.
@@ -250,6 +327,7 @@ class Search final : Transitions, public StateSpace {
   std::vector<Move> moves_;
   std::vector<Successor> successors_;
   std::string bytes_;
+  std::vector<std::uint32_t> lengths_;    // by channel
   std::map<std::string, Move> examples_;  // from the current state, by `sometimes` check
 };
 

@@ -22,6 +22,11 @@ struct SearchResult {
   Reasons remarks{};
   std::optional<Schedule> counterexample{};       ///< a shortest one, unless it has a cycle
   std::map<std::string, std::string> leads_to{};  ///< by name, a line for the summary
+  /// While the search looks for fair cycles, this counts the states that it has examined for them.
+  std::optional<std::uint64_t> examined{};
+  /// Without a bound on them, this is the most messages in one channel if that number keeps growing
+  /// with the depth, and otherwise 0.
+  std::uint32_t growing_channel = 0;
 };
 
 struct SearchOptions {
@@ -29,8 +34,11 @@ struct SearchOptions {
   std::uint32_t depth = kUnbounded;
   std::uint64_t seed = 1;
   /// The search calls this often, with its statistics and the bytes that it may allocate at once
-  /// before the next call. A non-empty result stops the search, and gives the reason.
+  /// before the next call. A non-empty result stops the search, and gives the reason. Unless the
+  /// search is looking for fair cycles then, it still does so, until a later call stops that too.
   std::function<std::string(const SearchResult&, std::size_t growth_bytes)> poll{};
+  /// A state with more messages in one channel is checked, but neither counted nor expanded.
+  std::uint32_t in_flight = kUnbounded;
 };
 
 SearchResult search(const Model& model, const SearchOptions& options);

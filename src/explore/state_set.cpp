@@ -96,13 +96,27 @@ std::uint64_t StateSet::hash(std::string_view state) const {
   return hash;
 }
 
+inline StateSet::Slot StateSet::probe(std::string_view state, std::uint64_t hash) const {
+  const std::uint64_t mask = slots_.size() - 1;
+  Slot slot = hash & mask;
+  for (; slots_[slot] != 0; slot = (slot + 1) & mask)
+    if ((slots_[slot] ^ hash) <= kPositionMask && at(position_in(slot)) == state) break;
+  return slot;
+}
+
+std::optional<StateSet::Slot> StateSet::find(std::string_view state) const {
+  const Slot slot = probe(state, hash(state));
+  return slots_[slot] != 0 ? std::optional(slot) : std::nullopt;
+}
+
+StateSet::Position StateSet::position_in(Slot slot) const {
+  return (slots_[slot] & kPositionMask) - 1;
+}
+
 bool StateSet::insert(std::string_view state, std::uint64_t hash, Position parent) {
   if (size_ > slots_.size() / 3 * 2) grow();
-  const std::uint64_t mask = slots_.size() - 1;
-  std::uint64_t slot = hash & mask;
-  for (; slots_[slot] != 0; slot = (slot + 1) & mask)
-    if ((slots_[slot] ^ hash) <= kPositionMask && at((slots_[slot] & kPositionMask) - 1) == state)
-      return false;
+  const Slot slot = probe(state, hash);
+  if (slots_[slot] != 0) return false;
   if (chunks_.empty() || chunks_.back().size() + kHeaderBytes + state.size() > kChunkBytes)
     chunks_.emplace_back().reserve(kChunkBytes);
   std::string& chunk = chunks_.back();

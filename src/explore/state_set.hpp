@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,8 @@ class StateSet {
  public:
   /// Later states have higher positions; the first has 0.
   using Position = std::uint64_t;
+  /// A state's index in the hash table. It is below slots(), and valid until the next insertion.
+  using Slot = std::uint64_t;
 
   std::uint64_t size() const { return size_; }
   /// Hashes a state, and prefetches the slot that insert() will read.
@@ -33,6 +36,10 @@ class StateSet {
   /// Returns how many bytes the next few insertions may allocate at once.
   std::size_t growth_bytes() const;
 
+  std::size_t slots() const { return slots_.size(); }
+  std::optional<Slot> find(std::string_view state) const;
+  Position position_in(Slot slot) const;
+
   std::string_view at(Position position) const;
   Position parent(Position position) const;
   /// Returns the position of the next state, which must exist.
@@ -40,6 +47,8 @@ class StateSet {
   Position last() const { return last_; }
 
  private:
+  /// Returns the slot that holds the state, or else the free one that it would take.
+  Slot probe(std::string_view state, std::uint64_t hash) const;
   void grow();
   const char* address(Position position) const;
 

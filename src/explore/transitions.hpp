@@ -39,8 +39,6 @@ inline constexpr std::uint64_t kPollWork = 8192;
 /// The work that one call of user code counts as.
 inline constexpr std::uint64_t kUserCodeWork = 128;
 
-/// Thrown to end a search, after the reason has been stored in its result.
-struct Stop {};
 /// Thrown to restart a search with time as a part of each state.
 struct ReadsClock {};
 

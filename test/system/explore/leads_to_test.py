@@ -5,7 +5,8 @@ import subprocess
 
 import ovid
 import pytest
-from live_protocols import Courier, RingNode, Walker, asks, detected, passes, terminated
+from live_protocols import (Counter, Courier, Heart, RingNode, Walker, asks, detected, passes,
+                            terminated)
 
 HERE = pathlib.Path(__file__).parent
 MODELS = {"doorway": (Walker, 2, asks, passes), "termination": (RingNode, 3, terminated, detected)}
@@ -69,6 +70,40 @@ def test_an_unfinished_search_and_a_broken_predicate_are_reported():
     endless = ovid.cluster(Courier, n=2, sends="timer")
     assert "not checked: bool leads to bool" in report_of(endless, bool, bool, seconds=0.3)
     assert "asks leads to passes: KeyError" in report_of(endless, asks, passes)
+
+
+@pytest.mark.parametrize("stall", [2, 12])  # before and after the first look for cycles
+def test_an_endless_search_finds_a_cycle_without_a_limit(stall):
+    assert CYCLE in report_of(ovid.cluster(Counter, n=3, stall=stall), bool,
+                              lambda world: world.agents["counter1"].count > stall)
+
+
+def test_an_unfinished_search_says_how_many_states_have_no_cycle():
+    found = report_of(ovid.cluster(Counter, n=3, stall=-1), bool, lambda world: False, seconds=2)
+    assert "did not finish; no violation among its first " in found
+
+
+def test_a_counterexample_passes_p_and_then_avoids_q(tmp_path):
+    def at(count):
+        return lambda world: world.agents["counter1"].count == count
+
+    counter, saved = ovid.cluster(Counter, n=1, stall=4), tmp_path / "saved"
+    assert CYCLE in report_of(counter, at(2), at(5), depth=9, options=["--save", saved])
+    assert saved.read_text().partition("\ncycle\n")[0].count("timer counter1") == 4
+    assert CYCLE in report_of(counter, at(2), at(5), replay=saved)
+    assert LIVE in report_of(counter, at(2), at(3), depth=9)
+
+
+def test_a_bound_on_messages_in_flight_ends_the_search_of_a_heartbeat():
+    hearts = ovid.cluster(Heart, n=2)
+    assert "bound them with --in-flight" in str(ovid.explore(hearts, exhaustive=True, calls=0,
+                                                             seconds=1))
+    found = ovid.explore(hearts, exhaustive=True, calls=0, in_flight=3)
+    assert (found.states, found.complete) == (2 * 4, True)  # heard or not, with 0 to 3 messages
+    assert "--in-flight 3" in str(found) and "growing" not in str(found)
+    assert "except where --in-flight cuts" in report_of(
+        hearts, bool, lambda world: world.agents["heart2"].has_heard, in_flight=1)
+    assert CYCLE in report_of(hearts, bool, lambda world: False, in_flight=1)
 
 
 def test_a_replay_verifies_the_cycle(tmp_path):

@@ -111,3 +111,33 @@ class Courier(ovid.Agent):
         self.cancel_timer("send")
         if self.id == 2:
             self.send(1, "answer")
+
+
+class Counter(ovid.Agent):
+    """Counts for ever, but may choose at `stall` to stay there."""
+
+    def __init__(self, stall: int):
+        self.stall, self.count = stall, 0
+
+    def on_start(self, saved):
+        self.set_timer("tick", 1)
+
+    def on_timer(self, name):
+        self.count += self.choose([0, 1]) if self.count == self.stall else 1
+        self.set_timer("tick", 1)
+
+
+class Heart(ovid.Agent):
+    """The first sends a heartbeat for ever."""
+
+    def on_start(self, saved):
+        self.has_heard = False
+        if self.id == 1:
+            self.set_timer("beat", 1)
+
+    def on_timer(self, name):
+        self.send(self.peers, "beat")
+        self.set_timer("beat", 1)
+
+    def on_message(self, message):
+        self.has_heard = True

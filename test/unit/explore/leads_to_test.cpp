@@ -75,6 +75,12 @@ TEST(FairGraph, HasAFairCycleExactlyIfSomeSubsetOfItsEdgesIsOne) {
   EXPECT_GT(std::min(verdicts[true], verdicts[false]), 100);
 }
 
+TEST(FairGraph, ReportsItsWorkSoThatItCanBeStopped) {
+  FairGraph graph = random_graph(1);
+  graph.on_visit = [] { throw Stop(); };
+  EXPECT_THROW(graph.fair_cycle(), Stop);
+}
+
 /// Timer 1 repeats for ever, and timer 2 sends one message.
 class Ticker final : public agent::Agent, public agent::Comparable {
  public:
@@ -104,7 +110,7 @@ class Arrival final : public agent::Promises,
   bool has_arrived_ = false;
 };
 
-TEST(LeadsTo, NeedsRetransmissionOnlyOnAnUnreliableNetwork) {
+Model ticker_model(sim::Delivery network) {
   const app::AgentKinds kinds{
       {.type = {.name = "ticker"},
        .make = [](const config::Attributes&) { return std::make_unique<Ticker>(); },
@@ -114,17 +120,30 @@ boxes = { x = "127.0.0.1:5401" }
 agents.a = { type = "ticker", routes = { 1 = "b:1" } }
 agents.b = { type = "ticker", routes = { 1 = "a:1" } })",
                                                                           kinds));
+  return {service, kinds, network, 1};
+}
+
+TEST(LeadsTo, NeedsRetransmissionOnlyOnAnUnreliableNetwork) {
   const SearchOptions options{{.restarts = 0, .disconnects = 0}};
-  EXPECT_EQ(
-      search({service, kinds, sim::Delivery::Ordered, 1}, options).leads_to.at("arrival (ticker)"),
-      "checked: arrival (ticker)");
-  const Model lossy(service, kinds, sim::Delivery::Unreliable, 1);
+  EXPECT_EQ(search(ticker_model(sim::Delivery::Ordered), options).leads_to.at("arrival (ticker)"),
+            "checked: arrival (ticker)");
+  const Model lossy = ticker_model(sim::Delivery::Unreliable);
   Schedule lasso = search(lossy, options).counterexample.value();
   EXPECT_TRUE(text_of(lossy, lasso).ends_with("timer b 2\ncycle\ntimer a 1\ntimer b 1\n"));
   EXPECT_TRUE(verify_lasso(lossy, lasso).is_violation);
   lasso.steps.pop_back();
   EXPECT_EQ(verify_lasso(lossy, lasso).text,
             "it is not fair: `timer b 1` is always possible, but never taken");
+}
+
+TEST(LeadsTo, IsCheckedWhenALimitStopsAnEndlessSearch) {
+  const Model lossy = ticker_model(sim::Delivery::Unreliable);
+  const auto poll = [](const SearchResult& so_far, std::size_t) {
+    return so_far.examined || so_far.states < 300 ? "" : "enough";
+  };
+  const SearchResult result = search(lossy, {.bounds = {.disconnects = 0}, .poll = poll});
+  EXPECT_EQ(result.omissions, (Reasons{{"enough", {}}}));
+  EXPECT_TRUE(verify_lasso(lossy, result.counterexample.value()).is_violation);
 }
 
 }  // namespace

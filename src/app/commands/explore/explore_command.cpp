@@ -21,10 +21,12 @@
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
+#include "core/record/format.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "maelstrom/exec_kind.hpp"
 #include "os/files.hpp"
+#include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
 
 namespace ovid::app {
@@ -42,6 +44,14 @@ std::vector<std::string> texts_of(const explore::Reasons& reasons) {
     texts.push_back(agents.empty() ? reason
                                    : fmt::format("{} ({})", reason, fmt::join(agents, ", ")));
   return texts;
+}
+
+std::string search_progress(const WorkerCounters& counters) {
+  const std::string states = base::counted(counters.states, "state");
+  if (const std::uint64_t examined = counters.examined; examined > 0)
+    return fmt::format("{}; looking for fair cycles, {} examined", states, examined);
+  return counters.growing_channel > 0 ? states + "; channels keep growing, try --in-flight 2"
+                                      : states;
 }
 
 class Exploration {
@@ -112,6 +122,7 @@ class Exploration {
     if (bounds.crashes > 0) parts.push_back(fmt::format("--crashes {}", bounds.crashes));
     if (model_.orders_timers) parts.emplace_back("--ordered-timers");
     if (options_.depth >= 0) parts.push_back(fmt::format("--depth {}", options_.depth));
+    if (options_.in_flight >= 0) parts.push_back(fmt::format("--in-flight {}", options_.in_flight));
     if (constrained) parts.emplace_back("and the constraints");
     return fmt::format("{}", fmt::join(parts, " "));
   }
@@ -127,7 +138,7 @@ class Exploration {
     Workers worker({"search", 0, 1, task, interpreter_of(options_.kinds), true});
     const std::atomic<std::uint64_t>& states = worker.first_counters().states;
     const auto result = worker.next([&] {
-      show_progress(base::counted(states, "state"));
+      show_progress(search_progress(worker.first_counters()));
       if (interruption_.happened()) worker.stop(true);
     });
     progress_.reset();
@@ -268,6 +279,7 @@ int refuse_exploration(const std::string& why) {
 
 /// Turns --seeds into --seed and --walks. Returns the usage error, if any.
 std::optional<std::string> choose_walks(ExploreOptions& options) {
+  if (options.seed.find("..") != std::string::npos) options.seeds = options.seed;
   if (options.seeds.empty()) return std::nullopt;
   SeedRange range;
   if (auto wrong = choose_seed_range({}, options.seeds, range)) return wrong;
@@ -275,7 +287,6 @@ std::optional<std::string> choose_walks(ExploreOptions& options) {
     return fmt::format("--seeds has more than {} seeds", std::numeric_limits<int>::max());
   options.seed = std::to_string(range.first);
   options.walks = static_cast<int>(range.last - range.first) + 1;
-  if (Workers::assignment().empty() && !options.json) print_error(single_seed_note(options.seeds));
   return std::nullopt;
 }
 
@@ -308,6 +319,9 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
            "the timers of one agent fire only in an order that their durations allow");
   add_integer(explore, "--depth", options.depth, 1, kMax, "most steps in a schedule of the search")
       .shown_default("any");
+  add_integer(explore, "--in-flight", options.in_flight, 1, kMax,
+              "most messages in one channel during the search")
+      .shown_default("any");
   add_integer(explore, "--callers", options.callers, 1, 100,
               "callers of each agent that takes calls");
   add_integer(explore, "--memory-mib", options.memory_mib, 1, kMax, "memory limit of the search")
@@ -322,8 +336,8 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
       .excludes("--exhaustive");
   add_integer(explore, "--jobs", options.jobs, 1, 256, "number of parallel walks");
   add_text(explore, "--replay", "FILE", options.replay,
-           "run a schedule that --save wrote, and print its trace; for a recording (*.ovr), use "
-           "ovid replay");
+           "run a schedule that --save wrote, and print its trace; a recording (*.ovr) is "
+           "for ovid draw");
   add_text(explore, "--save", "FILE", options.save, "where to save a counterexample's schedule")
       .shown_default("a temporary file");
   add_text(explore, "--record", "FILE", options.record,
@@ -362,6 +376,11 @@ int run_explore(ExploreOptions options) {
     if (const std::string error = read_file(options.replay, saved, std::size_t{64} << 20);
         !error.empty())
       return refuse_exploration("--replay " + options.replay + ": " + error);
+  if (record::is_recording(saved))
+    return refuse_exploration(fmt::format(
+        "--replay {} is a recording, not a schedule; `{} replay {}` says how to repeat it",
+        options.replay, own_program(), shell_word(options.replay)));
+  if (Workers::assignment().empty() && !options.json) print_error(single_seed_note(options.seeds));
   saved = as_utf8(saved);
   const sim::Delivery network = options.network.empty()        ? explore::network_of(saved)
                                 : options.network == "ordered" ? sim::Delivery::Ordered

@@ -25,6 +25,7 @@ struct ExploreOptions {
   int crashes = 0;
   bool ordered_timers = false;
   int depth = -1;
+  int in_flight = -1;
   int callers = 2;
   int memory_mib = -1;
   int walks = -1;

@@ -44,6 +44,46 @@ explore::Bounds bounds_or(const ExploreOptions& options, explore::Bounds bounds)
   return bounds;
 }
 
+/// Decides when a search must stop. A search with leads-to checks stops a little before each limit,
+/// so that it can still look for fair cycles among its states.
+class SearchLimits {
+ public:
+  SearchLimits(double seconds, std::uint64_t mib) : seconds_(seconds), mib_(mib) {}
+
+  /// Returns the limit that has been reached, or an empty string.
+  std::string reached(const explore::SearchResult& so_far, std::size_t growth_bytes) {
+    const double now = clock_.seconds();
+    const auto states = static_cast<double>(so_far.states);
+    if (so_far.examined)
+      check_seconds_per_state_ = (now - last_search_poll_) / std::max(states, 1.0);
+    else
+      last_search_poll_ = now;
+    const bool reserves = !so_far.examined && !so_far.leads_to.empty();
+    const double check_seconds =
+        std::max(now * kCheckShareMin, check_seconds_per_state_ * states * kCheckMargin);
+    if (now + (reserves ? check_seconds : 0) >= seconds_) return "the time limit was reached";
+    if (now < last_measured_ + kMemoryPollSeconds) return {};
+    last_measured_ = now;
+    const std::uint64_t bytes = mib_ << 20;
+    if (resident_bytes() + growth_bytes + (reserves ? bytes / 16 : 0) <= bytes) return {};
+    return fmt::format("the memory limit of {} MiB was reached", mib_);
+  }
+
+ private:
+  static constexpr double kMemoryPollSeconds = 0.005;
+  // The last check for cycles gets as long for each state as the previous one took, times this
+  // margin, and at least this share of the time so far.
+  static constexpr double kCheckMargin = 1.5;
+  static constexpr double kCheckShareMin = 0.1;
+
+  const Stopwatch clock_;
+  const double seconds_;
+  const std::uint64_t mib_;
+  double last_measured_ = -1;
+  double last_search_poll_ = 0;
+  double check_seconds_per_state_ = 0;
+};
+
 }  // namespace
 
 explore::Bounds search_bounds(const ExploreOptions& options) {
@@ -66,26 +106,26 @@ std::string ExploreTasks::encoded(ExploreFindings findings) {
 }
 
 std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCounters& counters) {
-  const Stopwatch clock;
   count_steps(counters);
-  const std::uint64_t mib = options_.memory_mib > 0
-                                ? static_cast<std::uint64_t>(options_.memory_mib)
-                                : default_memory_mib();
-  double measured = -1;
+  SearchLimits limits(seconds, options_.memory_mib > 0
+                                   ? static_cast<std::uint64_t>(options_.memory_mib)
+                                   : default_memory_mib());
   const auto poll = [&](const explore::SearchResult& so_far, std::size_t growth) -> std::string {
     counters.states = so_far.states;
+    counters.examined = so_far.examined.value_or(0);
+    counters.growing_channel = so_far.growing_channel;
     ++counters.beats;
-    const double now = clock.seconds();
-    if (now >= seconds) return "the time limit was reached";
-    if (counters.stop) return "it was interrupted";
-    if (now < measured + 0.005) return {};
-    measured = now;
-    if (resident_bytes() + growth <= mib << 20) return {};
-    return fmt::format("the memory limit of {} MiB was reached", mib);
+    return counters.stop ? "it was interrupted" : limits.reached(so_far, growth);
   };
-  explore::SearchResult result = explore::search(
-      model_, {search_bounds(options_), static_cast<std::uint32_t>(options_.depth), seed, poll});
+  explore::SearchResult result =
+      explore::search(model_, {search_bounds(options_), static_cast<std::uint32_t>(options_.depth),
+                               seed, poll, static_cast<std::uint32_t>(options_.in_flight)});
   counters.states = result.states;
+  if (result.growing_channel > 0)
+    result.remarks.try_emplace(
+        fmt::format("channels keep growing, up to {} messages; bound them with --in-flight 2 "
+                    "(Python: in_flight=2) or more",
+                    result.growing_channel));
   return encoded({result.counterexample ? text_of(model_, *result.counterexample) : "",
                   result.depth, result.constrained, std::move(result.omissions),
                   std::move(result.remarks), std::move(result.leads_to)});

@@ -19,9 +19,11 @@ namespace ovid::app {
 
 /// Each worker has one of these, in memory that it shares with the parent.
 struct alignas(64) WorkerCounters {
-  std::atomic<std::uint64_t> beats;   ///< grows while the worker makes progress
-  std::atomic<std::uint64_t> states;  ///< of a search
-  std::atomic<bool> stop;             ///< written by the parent
+  std::atomic<std::uint64_t> beats;            ///< grows while the worker makes progress
+  std::atomic<std::uint64_t> states;           ///< of a search
+  std::atomic<std::uint64_t> examined;         ///< see explore::SearchResult; 0 if it has no value
+  std::atomic<std::uint32_t> growing_channel;  ///< see explore::SearchResult
+  std::atomic<bool> stop;                      ///< written by the parent
 };
 
 struct Tasks {
