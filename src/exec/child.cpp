@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <system_error>
 #include <utility>
@@ -27,7 +28,9 @@ namespace {
 constexpr std::size_t kLineMibMax = 16;
 constexpr std::size_t kBufferedMibMax = 64;  ///< of each stream
 constexpr std::size_t kBufferedLinesMax = 100'000;
-constexpr long kMemoryMibMax = 1024;
+constexpr long kMemoryMibMax = 1024;  ///< resident, so a race detector's reservations are free
+constexpr int kRaceExitStatus = 66;
+constexpr std::string_view kElfMagic = "\177ELF";
 
 [[noreturn]] void throw_start_error() {
   throw ProgramError(fmt::format("cannot start: {}", std::strerror(errno)));
@@ -35,13 +38,18 @@ constexpr long kMemoryMibMax = 1024;
 
 /// Returns this process's environment without the variables that differ between shells. It also
 /// disables the caches of Python and Java, which would make a first run differ from later ones.
-std::vector<std::string> program_environment() {
+std::vector<std::string> program_environment(const Program& program, bool is_virtual) {
   std::map<std::string, std::string> all;
   for (char** each = environ; *each; ++each) all.emplace(base::halves_of(*each, '='));
   for (const char* name : {"_", "PWD", "OLDPWD", "SHLVL", "OVID_TEST", "OVID_PYTHON"})
     all.erase(name);
   all["PYTHONDONTWRITEBYTECODE"] = "1";
   all["JAVA_TOOL_OPTIONS"] += " -XX:-UsePerfData";
+  // .NET would leave pipes for a debugger in /tmp, and name them by the virtual process id.
+  if (is_virtual) all.try_emplace("DOTNET_EnableDiagnostics", "0");
+  // These options override the user's. Halting fails the test even if a wrapper hides the report.
+  for (const char* name : {"GORACE", "TSAN_OPTIONS"})
+    if (program.fails_on_races) all[name] += " halt_on_error=1 log_path=stderr";
   std::vector<std::string> texts;
   texts.reserve(all.size());
   for (const auto& [name, value] : all) texts.push_back(fmt::format("{}={}", name, value));
@@ -53,6 +61,17 @@ std::vector<int> open_descriptors() {
   for (const auto& each : std::filesystem::directory_iterator("/proc/self/fd"))
     all.push_back(std::stoi(each.path().filename()));
   return all;
+}
+
+/// Returns the start of a file's first line, or nothing if the file cannot be read.
+std::optional<std::string> first_line_of(const std::string& path) {
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(path, ignored)) return std::nullopt;
+  std::ifstream file(path);
+  if (!file) return std::nullopt;
+  std::array<char, 256> start{};
+  file.get(start.data(), start.size());
+  return std::string(start.data(), static_cast<std::size_t>(file.gcount()));
 }
 
 const char* scratch_root = nullptr;
@@ -72,6 +91,19 @@ void remove_scratch_root(int signal) {
 
 }  // namespace
 
+std::string resolve_program(const std::string& path) {
+  std::error_code error;
+  const std::string absolute = std::filesystem::absolute(path);
+  const std::string canonical = std::filesystem::weakly_canonical(absolute, error);
+  return error || first_line_of(absolute).value_or("").starts_with(kElfMagic) ? absolute
+                                                                              : canonical;
+}
+
+bool needs_shell(const std::string& path) {
+  const auto line = first_line_of(path);
+  return line && !line->starts_with(kElfMagic) && !line->starts_with("#!");
+}
+
 std::string obstacle_to_running(const std::string& path) {
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error))
@@ -81,16 +113,11 @@ std::string obstacle_to_running(const std::string& path) {
       if (path.ends_with(source)) return "is source code; compile it, and name the executable";
     return "is not executable; run chmod +x on it";
   }
-  std::array<char, 256> start{};
-  std::ifstream file(path);
-  if (!file) return {};
-  file.get(start.data(), start.size());
-  const std::string line(start.data());
-  if (line.starts_with("\177ELF")) return {};
-  if (line.starts_with("\xef\xbb\xbf#!"))
-    return "begins with a byte order mark; save it without one";
-  if (!line.starts_with("#!"))
-    return "is not a Linux executable, and lacks a first line such as #!/usr/bin/env python3";
+  const std::string line = first_line_of(path).value_or("");
+  if (line.starts_with(kElfMagic)) return {};
+  if (line.find('\0') != std::string::npos)
+    return "is neither a Linux executable nor a script; was it built for another system?";
+  if (!line.starts_with("#!")) return {};
   if (line.ends_with('\r'))
     return "has Windows line ends (CR LF) in its first line; save it with LF, or run dos2unix on "
            "it";
@@ -148,11 +175,12 @@ Child::Pipe::~Pipe() {
 
 Child::Child(const Program& program, const std::string& directory,
              const std::function<void()>& prepare) {
-  std::vector<std::string> words{program.path};
+  std::vector<std::string> words{"/bin/sh", program.path};
   words.insert(words.end(), program.arguments.begin(), program.arguments.end());
-  std::vector<std::string> variables = program_environment();
+  std::vector<std::string> variables = program_environment(program, prepare != nullptr);
   const std::vector<char*> arguments = app::exec_array(words);
   const std::vector<char*> environment = app::exec_array(variables);
+  const bool is_script = !first_line_of(program.path).value_or("").starts_with(kElfMagic);
   const std::vector<int> inherited = open_descriptors();
   for (const int each : {input.writer, output.reader, errors.reader})
     fcntl(each, F_SETFL, O_NONBLOCK);
@@ -175,9 +203,10 @@ Child::Child(const Program& program, const std::string& directory,
   dup2(errors.writer, STDERR_FILENO);
   if (chdir(directory.c_str()) == 0) {
     if (prepare) prepare();
-    execve(arguments[0], arguments.data(), environment.data());
+    execve(arguments[1], &arguments[1], environment.data());
+    if (errno == ENOEXEC && is_script) execve(arguments[0], arguments.data(), environment.data());
   }
-  dprintf(STDERR_FILENO, "cannot run %s: %s\n", arguments[0], std::strerror(errno));
+  dprintf(STDERR_FILENO, "cannot run %s: %s\n", arguments[1], std::strerror(errno));
   _exit(127);
 }
 
@@ -238,9 +267,11 @@ void Child::report_exit(int status) {
   signal(SIGKILL);
   is_reaped_ = true;  // The kernel may now reuse the process id.
   drain();
-  throw ProgramError(WIFSIGNALED(status)
-                         ? fmt::format("crashed: {}", strsignal(WTERMSIG(status)))
-                         : fmt::format("exited with status {}", WEXITSTATUS(status)));
+  if (WIFSIGNALED(status))
+    throw ProgramError(fmt::format("crashed: {}", strsignal(WTERMSIG(status))));
+  throw ProgramError(fmt::format(
+      "exited with status {}{}", WEXITSTATUS(status),
+      WEXITSTATUS(status) == kRaceExitStatus ? ", as a race detector does after a report" : ""));
 }
 
 }  // namespace ovid::exec

@@ -16,6 +16,7 @@ namespace ovid::exec {
 struct Program {
   std::string path;  ///< absolute
   std::vector<std::string> arguments{};
+  bool fails_on_races = true;  ///< The first report of a race detector ends the program.
 };
 
 /// The message is a predicate, such as "exited with status 1"; the caller adds the program's name.
@@ -31,6 +32,12 @@ inline ProgramError limit_error(const std::string& text) {
   return ProgramError(text, true);
 }
 
+/// Returns the absolute path by which to start a program. As in Maelstrom, symbolic links are
+/// resolved, so that a script finds the files beside it. A link to a binary keeps its name, by
+/// which Python, for example, finds its virtual environment.
+std::string resolve_program(const std::string& path);
+/// Returns whether the kernel cannot execute this file, so that /bin/sh runs it, as in Maelstrom.
+bool needs_shell(const std::string& path);
 /// Returns why the file cannot be executed, such as "is not a file", or an empty string if no
 /// reason is known.
 std::string obstacle_to_running(const std::string& path);
@@ -70,7 +77,7 @@ class Child {
     int writer = -1;
   };
 
-  /// `prepare` runs between fork and exec.
+  /// `prepare`, which sets up virtual time, runs between fork and exec.
   Child(const Program& program, const std::string& directory,
         const std::function<void()>& prepare = nullptr);
   ~Child();

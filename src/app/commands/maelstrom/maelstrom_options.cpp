@@ -1,13 +1,13 @@
 #include "app/commands/maelstrom/maelstrom_options.hpp"
 
 #include <algorithm>
-#include <filesystem>
 #include <random>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "app/commands/sim/sim_options.hpp"
+#include "cli/suggestion.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
 #include "maelstrom/services.hpp"
@@ -180,8 +180,12 @@ std::variant<MaelstromOptions, std::string> maelstrom_options_of(const RawMaelst
     return "there is nothing to serve; open store/latest/report.html";
   if (raw.words.empty() || raw.words[0] != "test") return "expected the command test";
   if (test.program.path.empty()) return "--bin is required";
-  test.program = {std::filesystem::absolute(test.program.path),
+  test.program = {exec::resolve_program(test.program.path),
                   {raw.words.begin() + 1, raw.words.end()}};
+  for (const std::string& word : raw.words)
+    if (const std::string mistake = dash_mistake(word); !mistake.empty())
+      options.warnings.push_back(base::warning(
+          "typographic-dash", mistake + ", so it is no option, and goes to the program"));
   if (const auto wrong = choose_nodes(raw, test)) return *wrong;
   if (const auto wrong = choose_seeds(raw, options)) return *wrong;
   if (test.rate * test.seconds > kMaelstromOperationsMax)
