@@ -56,7 +56,7 @@ struct Vdso {
       "\x4c\x8d\x05...."              // lea r8, [state]
       "\x49\xff\x48\x08"              // dec qword [r8 + 8]
       "\x78\x1e"                      // js slow
-      "\x49\x81\x00\xe8\x03\x00\x00"  // add qword [r8], kTick
+      "\x49\x81\x00\x14\x05\x00\x00"  // add qword [r8], kTick
       "\x49\x8b\x00"                  // mov rax, [r8]
       "\x31\xd2"                      // xor edx, edx
       "\xb9\x00\xca\x9a\x3b"          // mov ecx, 1000000000
@@ -67,7 +67,7 @@ struct Vdso {
       "\xb8\xe4\x00\x00\x00"          // slow: mov eax, SYS_clock_gettime
       "\x0f\x05\xc3";                 // syscall; ret
 };
-static_assert(SharedClock::kTick == 0x3e8);
+static_assert(SharedClock::kTick == 0x514);
 
 }  // namespace
 

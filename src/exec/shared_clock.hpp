@@ -14,8 +14,9 @@ class SharedClock {
  public:
   /// The mapping has one page for the vDSO, followed by one for the State.
   static constexpr std::size_t kBytes = 8192;
-  /// Each reading advances the clock by this much, so that a busy wait for a deadline ends.
-  static constexpr Nanoseconds kTick = 1000;
+  /// Each reading advances the clock by this much, so that a busy wait for a deadline ends. .NET
+  /// does not start until two consecutive readings differ by more than a microsecond.
+  static constexpr Nanoseconds kTick = 1300;
 
   struct State {
     Nanoseconds now;
