@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 #include <sys/personality.h>
 
+#include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #ifdef __x86_64__
@@ -18,6 +19,14 @@ constexpr std::size_t kLogEndLines = 20;
 constexpr std::size_t kLogLineBytesMax = 300;
 constexpr std::uint64_t kRunsPerMemoryCheck = 64;
 constexpr std::uint64_t kSpinningClockWaits = 500;
+constexpr std::size_t kRaceReportLines = 60;
+
+std::vector<std::string> shortened_lines(std::string_view text) {
+  std::vector<std::string> lines;
+  for (; !text.empty(); text = base::halves_of(text, '\n').second)
+    lines.emplace_back(base::truncated(base::halves_of(text, '\n').first, kLogLineBytesMax));
+  return lines;
+}
 
 }  // namespace
 
@@ -28,15 +37,18 @@ class Scheduler {
     throw ProgramError("needs an x86-64 processor");
   }
   std::optional<base::Duration> run(base::Duration /*now*/) { return std::nullopt; }
+  bool has_race_detector() const { return false; }
 
   std::shared_ptr<Child> child;
   std::vector<std::string> refused;
   std::uint64_t clock_waits = 0;
+  bool has_counted_processors = false;
 };
 #endif
 
 Process::Process(const Program& program, const std::string& directory,
-                 std::optional<std::uint64_t> seed) {
+                 std::optional<std::uint64_t> seed)
+    : program_(program) {
   if (seed) scheduler_ = std::make_shared<Scheduler>(program, directory, *seed);
   child_ = seed ? scheduler_->child : std::make_shared<Child>(program, directory);
 }
@@ -44,6 +56,7 @@ Process::Process(const Program& program, const std::string& directory,
 Process::~Process() = default;
 
 Process::Output Process::run(base::Duration now, std::string_view input) {
+  base::check(!has_failed_, "a program that has failed does not run again");
   Output output;
   try {
     child_->add_input(input);
@@ -59,11 +72,23 @@ Process::Output Process::run(base::Duration now, std::string_view input) {
     output.failure = error;
   }
   output.lines = std::exchange(child_->lines, {});
-  if (scheduler_ && !output.lines.empty()) scheduler_->clock_waits = 0;
+  if (scheduler_ && !output.lines.empty()) {
+    scheduler_->clock_waits = 0;
+    if (!has_written_) has_race_detector_ = scheduler_->has_race_detector();
+  }
+  has_written_ |= !output.lines.empty();
   output.log = std::exchange(child_->log, {});
+  examine_log(output);
+  has_failed_ = output.failure.has_value();
+  return output;
+}
+
+void Process::examine_log(Output& output) {
   if ((log_end_ += output.log).size() > 2 * kLogEndBytes)
     log_end_.erase(0, log_end_.size() - kLogEndBytes);
-  return output;
+  if (program_.fails_on_races) race_report_.scan(output.log);
+  if (race_report_.is_complete() || (race_report_.has_begun() && output.failure))
+    output.failure = ProgramError("was stopped by its race detector: " + race_report_.kind());
 }
 
 std::string Process::refusals() const {
@@ -72,12 +97,16 @@ std::string Process::refusals() const {
                      fmt::join(scheduler_->refused, " and "));
 }
 
-std::string Process::diagnosis() const {
-  std::vector<std::string> lines;
-  for (std::string_view left = log_end_; !left.empty(); left = base::halves_of(left, '\n').second)
-    lines.emplace_back(base::truncated(base::halves_of(left, '\n').first, kLogLineBytesMax));
-  if (lines.size() > kLogEndLines) lines.erase(lines.begin(), lines.end() - kLogEndLines);
+std::string Process::possible_causes() const {
   std::string text = refusals().empty() ? "" : "  It " + refusals() + ".\n";
+  if (!has_written_ && needs_shell(program_.path))
+    text +=
+        "  /bin/sh ran it, because it lacks a first line such as #!/usr/bin/env python3, or has a "
+        "byte order mark before that.\n";
+  if (scheduler_ && scheduler_->has_counted_processors && !has_failed_)
+    text +=
+        "  It sees a single processor. With one worker for each processor, a blocking call starves "
+        "all other tasks; configure more workers, or try --real-time.\n";
   if (scheduler_ && scheduler_->clock_waits > kSpinningClockWaits)
     text += "  It keeps reading the clock without waiting, and may be in an endless loop.\n";
   if (!child_->unfinished_line().empty())
@@ -86,6 +115,21 @@ std::string Process::diagnosis() const {
   if (log_end_.find("ovid-node-") != std::string::npos ||
       log_end_.find("o such file") != std::string::npos)
     text += "  A node under test starts in an empty directory, so it needs absolute paths.\n";
+  return text;
+}
+
+std::string Process::diagnosis() const {
+  if (race_report_.has_begun()) {
+    std::vector<std::string> lines = shortened_lines(race_report_.text());
+    if (lines.size() > kRaceReportLines) {
+      lines.resize(kRaceReportLines);
+      lines.emplace_back("...");
+    }
+    return fmt::format("    {}", fmt::join(lines, "\n    "));
+  }
+  std::vector<std::string> lines = shortened_lines(log_end_);
+  if (lines.size() > kLogEndLines) lines.erase(lines.begin(), lines.end() - kLogEndLines);
+  const std::string text = possible_causes();
   if (lines.empty()) return text + "  Its standard error is empty.";
   return fmt::format("{}  The end of its standard error:\n    {}", text,
                      fmt::join(lines, "\n    "));

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "exec/child.hpp"
+#include "exec/race_detector.hpp"
 #include "ovid/base/time.hpp"
 
 namespace ovid::exec {
@@ -35,17 +36,30 @@ class Process {
   /// Appends to the program's standard input. In virtual time, the program then runs until all its
   /// threads are blocked. In real time, this returns at once with its output so far.
   Output run(base::Duration now, std::string_view input);
-  /// Returns indented lines for a failure report: the end of the log, and refused system calls.
+  /// Returns indented lines for a failure report: possible causes and the end of the log, or the
+  /// report of a race detector.
   std::string diagnosis() const;
   /// Names the refused system calls that may have mattered, or returns an empty string.
   std::string refusals() const;
+  /// Returns whether the program runs in virtual time, has written a message, and was built with a
+  /// race detector.
+  bool has_race_detector() const { return has_race_detector_; }
   const Child& child() const { return *child_; }
 
  private:
+  /// Keeps what diagnosis() needs of the log, and sets the failure that the log shows, if any.
+  void examine_log(Output& output);
+  std::string possible_causes() const;
+
+  const Program program_;
   std::shared_ptr<Child> child_;
   std::shared_ptr<Scheduler> scheduler_;  // null in real time
   std::string log_end_;
+  RaceReport race_report_;
   std::uint64_t runs_ = 0;
+  bool has_written_ = false;
+  bool has_failed_ = false;
+  bool has_race_detector_ = false;
 };
 
 /// Returns why virtual time does not work on this machine, or an empty string if it does.

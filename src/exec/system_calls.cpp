@@ -14,15 +14,17 @@
 #include <linux/seccomp.h>
 #include <poll.h>
 #include <sched.h>
+#include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysinfo.h>
-#include <sys/sysmacros.h>
+#include <sys/timerfd.h>
 #include <sys/times.h>
 #include <sys/wait.h>
+
+#include "core/base/check.hpp"
 
 namespace ovid::exec {
 namespace {
@@ -32,6 +34,9 @@ constexpr Nanoseconds kMillisecond = 1'000'000;
 /// These calls fail with ENOSYS, and libraries fall back to older ones: membarrier, rseq,
 /// io_uring_setup, clone3, epoll_pwait2, futex_waitv.
 constexpr std::array<std::uint32_t, 6> kMissingCalls{SYS_membarrier, 334, 425, 435, 441, 449};
+constexpr long kCloseRange = 436;
+/// Later times mean "never".
+constexpr std::int64_t kSecondsMax = 4'000'000'000;
 
 timespec timespec_of(Nanoseconds time) {
   return {time / kSecond, time % kSecond};
@@ -46,17 +51,20 @@ class Emulation {
   Emulation(Scheduler& scheduler, Thread& thread) : scheduler_(scheduler), thread_(thread) {}
 
  private:
+  using Kind = Descriptors::Kind;
   using Resume = Thread::Resume;
   using Wait = Thread::Wait;
 
   Nanoseconds now() const { return scheduler_.clock->now; }
   int integer(std::size_t position) const { return static_cast<int>(arguments_[position]); }
+  Kind kind(std::size_t position) {
+    return scheduler_.descriptors.kind(thread_, integer(position));
+  }
   void reply(long result) { thread_.return_from_call(result); }
 
   /// Returns the deadline that the timespec at `address` sets, or the timeval if `unit` is 1000. A
   /// null address means no deadline.
   Nanoseconds deadline_at(Word address, bool is_absolute = false, Nanoseconds unit = 1) const {
-    constexpr std::int64_t kSecondsMax = 4'000'000'000;
     const auto time = address == 0 ? timespec{kSecondsMax, 0} : thread_.load<timespec>(address);
     if (time.tv_sec >= kSecondsMax) return kForever;
     return (is_absolute ? 0 : now()) + std::max(time.tv_sec, 0L) * kSecond +
@@ -88,8 +96,9 @@ class Emulation {
   /// Runs a call whose argument at `position` points to a copy of `value`. The copy borrows memory
   /// below the red zone of the thread's stack.
   long run_with(Call call, std::size_t position, const auto& value) {
-    const Word address = call.arguments[position] = thread_.registers.rsp - 160;
-    const auto before = thread_.load<std::array<Word, 2>>(address);
+    base::check(thread_.stop == Thread::Stop::CallEntry, "a call is replaced only at its entry");
+    const Word address = call.arguments[position] = thread_.registers.rsp - 128 - sizeof value;
+    const auto before = thread_.load<std::array<char, sizeof value>>(address);
     thread_.store(address, value);
     const long result = scheduler_.run_instead(thread_, call);
     thread_.store(address, before);
@@ -135,6 +144,50 @@ class Emulation {
     reply(0);
   }
 
+  void create_timer_file() {
+    if ((integer(1) & ~(TFD_NONBLOCK | TFD_CLOEXEC)) != 0) return;  // The kernel refuses that.
+    TimerFile& timer = scheduler_.descriptors.add_timer();
+    std::array<char, 32> path{};
+    timer.path().copy(path.data(), path.size() - 1);
+    const long descriptor = run_with({SYS_open, {0, O_RDONLY | arguments_[1]}}, 0, path);
+    timer.hand_over();
+    if (descriptor < 0) scheduler_.refused.insert("timerfd_create");
+    reply(descriptor);
+  }
+
+  void get_or_set_timer_file() {
+    TimerFile* const timer = scheduler_.descriptors.timer(thread_, integer(0));
+    if (!timer) return;
+    const itimerspec old{timespec_of(timer->interval()), timespec_of(timer->remaining(now()))};
+    if (number_ == SYS_timerfd_settime) {
+      itimerspec next{};
+      if (!thread_.read(arguments_[2], &next, sizeof next)) return reply(-EFAULT);
+      for (const timespec& each : {next.it_interval, next.it_value})
+        if (each.tv_sec < 0 || each.tv_nsec < 0 || each.tv_nsec >= kSecond) return reply(-EINVAL);
+      const bool is_armed = next.it_value.tv_sec != 0 || next.it_value.tv_nsec != 0;
+      timer->set(
+          is_armed ? deadline_at(arguments_[2] + offsetof(itimerspec, it_value),
+                                 (integer(1) & TFD_TIMER_ABSTIME) != 0)
+                   : kForever,
+          std::min(next.it_interval.tv_sec, kSecondsMax) * kSecond + next.it_interval.tv_nsec);
+    }
+    thread_.store(arguments_[number_ == SYS_timerfd_settime ? 3 : 1], old);
+    reply(0);
+  }
+
+  void read_timer_file() {
+    if (number_ != SYS_read && number_ != SYS_readv) return;
+    const auto [address, bytes] = number_ == SYS_read
+                                      ? std::array{arguments_[1], arguments_[2]}
+                                      : thread_.load<std::array<Word, 2>>(arguments_[1]);
+    if (bytes < sizeof(std::uint64_t)) return reply(-EINVAL);
+    const std::uint64_t count =
+        scheduler_.descriptors.timer(thread_, integer(0))->take_expirations(now());
+    if (count == 0) return may_block() ? block(Wait::Descriptors) : idle();
+    thread_.store(address, count);
+    reply(sizeof count);
+  }
+
   // Waiting.
 
   void futex() {
@@ -165,17 +218,31 @@ class Emulation {
     return thread_.will_retry();
   }
 
+  /// To ask the kernel costs a second stop, which is saved if the answer is known. That knowledge
+  /// expires, because a few calls that make a descriptor ready are not traced.
   void poll_in_milliseconds() {
     Call call = thread_.call;
     const auto timeout =
         static_cast<int>(std::exchange(call.arguments[number_ == SYS_poll ? 2 : 3], 0));
-    finish_poll(scheduler_.run_instead(thread_, call),
-                timeout < 0 ? kForever : now() + timeout * kMillisecond);
+    const bool is_plain_epoll =
+        number_ == SYS_epoll_wait || (number_ == SYS_epoll_pwait && arguments_[4] == 0);
+    auto& quiet = scheduler_.quiet_epoll;
+    long result = 0;
+    if (!is_plain_epoll || quiet.process != thread_.process || quiet.descriptor != integer(0) ||
+        quiet.trusted_until <= now()) {
+      result = scheduler_.run_instead(thread_, call);
+      if (is_plain_epoll && result == 0) quiet = {thread_.process, integer(0), now() + 2 * kSecond};
+    }
+    finish_poll(result, timeout < 0 ? kForever : now() + timeout * kMillisecond);
   }
 
   void poll_with_timespec() {
     finish_poll(run_with(thread_.call, 2, timespec()), deadline_at(arguments_[2]),
                 number_ == SYS_ppoll ? 0 : -EAGAIN);
+    if (number_ == SYS_ppoll || thread_.result <= 0) return;
+    auto signal = thread_.load<siginfo_t>(arguments_[1]);
+    scheduler_.virtualize_sender(thread_, signal);
+    thread_.store(arguments_[1], signal);
   }
 
   void await_signal() {
@@ -216,21 +283,20 @@ class Emulation {
   // Descriptors.
 
   void read() {
-    if (resumed_by_ == Resume::RetryReadable) return;
-    struct stat file {
-    }, input{};
-    if (stat(fmt::format("/proc/{}/fd/{}", thread_.id, integer(0)).c_str(), &file) != 0 ||
-        (S_ISREG(file.st_mode) && file.st_size > 0))
-      return;
-    if (number_ == SYS_read && S_ISCHR(file.st_mode) &&
-        (file.st_rdev == makedev(1, 8) || file.st_rdev == makedev(1, 9)))
+    const Kind source = kind(0);
+    if (source == Kind::Invalid || source == Kind::File) return;
+    if (source == Kind::Timer) return read_timer_file();
+    if (source == Kind::Random && number_ == SYS_read)
       return fill_randomly(arguments_[1], arguments_[2]);
-    const int own = scheduler_.child->input.reader;
-    if (fstat(own, &input) == 0 && input.st_ino == file.st_ino && input.st_dev == file.st_dev) {
+    if (source == Kind::Input) {
+      const int own = scheduler_.child->input.reader;
       if (int unread = 0; ioctl(own, FIONREAD, &unread) == 0 && unread > 0) return;
       return (fcntl(own, F_GETFL) & O_NONBLOCK) != 0 ? idle() : block(Wait::Input);
     }
-    if (!may_block()) return;
+    if (resumed_by_ == Resume::RetryReadable || !may_block()) {
+      if (source == Kind::Pipe) scheduler_.wake(Wait::Descriptors);  // A writer may wait for room.
+      return;
+    }
     thread_.resume = Resume::Retry;
     const long ready = run_with({SYS_poll, {0, 1, 0}}, 0, pollfd{integer(0), POLLIN, 0});
     if (ready > 0) thread_.resume = Resume::RetryReadable;
@@ -247,14 +313,26 @@ class Emulation {
            (std::strtol(&facts[at + 6], nullptr, 8) & O_NONBLOCK) == 0;
   }
 
-  void change_descriptor() { scheduler_.wake(Wait::Descriptors); }
+  void write() {
+    if (kind(0) != Kind::File) scheduler_.wake(Wait::Descriptors);
+  }
+
+  void transfer() { scheduler_.wake(Wait::Descriptors); }
+
+  void close() {
+    if (number_ != SYS_close || kind(0) != Kind::File) scheduler_.wake(Wait::Descriptors);
+    scheduler_.descriptors.forget();
+  }
+
+  void change_epoll() {
+    if (integer(1) == EPOLL_CTL_ADD && kind(2) == Kind::Input)
+      scheduler_.descriptors.is_input_in_epoll = true;
+    scheduler_.wake(Wait::Descriptors);
+  }
 
   /// The C library tries local sockets when it looks up a user or a host.
-  void refuse() {
-    if (number_ == SYS_timerfd_create)
-      scheduler_.refused.insert("timerfd_create");
-    else if (integer(0) == AF_INET || integer(0) == AF_INET6)
-      scheduler_.refused.insert("socket");
+  void refuse_socket() {
+    if (integer(0) == AF_INET || integer(0) == AF_INET6) scheduler_.refused.insert("socket");
     reply(-ENOSYS);
   }
 
@@ -266,7 +344,7 @@ class Emulation {
     if (number_ == SYS_vfork) call.number = SYS_fork;
     if (number_ == SYS_clone && (arguments_[0] & CLONE_VFORK) != 0)
       call.arguments[0] &= ~Word{CLONE_VFORK | CLONE_VM};
-    Scheduler::replace_call(thread_, call);
+    thread_.set_registers(call.applied_to(thread_.registers));
   }
 
   /// Blocks an exiting main thread for ever, because the kernel would not report its exit before
@@ -275,12 +353,26 @@ class Emulation {
     if (thread_.id == thread_.process) block(Wait::Sleep);
   }
 
+  /// Signals reach only the program's own processes. These all stay in one process group, so the
+  /// group of any but the first process stands for that process alone.
   void send_signal() {
-    const std::size_t first = number_ == SYS_tgkill ? 1 : 0;
-    const int target = scheduler_.real_id(integer(first));
-    if (target != 0 && !scheduler_.find(target)) return reply(-ESRCH);
-    reply(scheduler_.run_instead(thread_, {number_ == SYS_kill ? SYS_kill : SYS_tkill,
-                                           {static_cast<Word>(target), arguments_[first + 1]}}));
+    const std::size_t first = number_ == SYS_tgkill || number_ == SYS_rt_tgsigqueueinfo ? 1 : 0;
+    const int id = integer(first), signal = integer(first + 1);
+    const bool is_group = number_ == SYS_kill && id < 0 && id != INT_MIN;
+    const Thread* receiver = scheduler_.find(scheduler_.real_id(is_group ? -id : id));
+    if (id != 0 && !receiver) return reply(-ESRCH);
+    if (is_group && receiver->id == scheduler_.child->pid()) receiver = nullptr;
+    const int process = receiver ? receiver->process : 0;
+    Call call = thread_.call;
+    call.arguments[0] = static_cast<Word>(process);
+    call.arguments[first] = static_cast<Word>(receiver ? receiver->id : 0);
+    // Linux prefers the main thread for a handler, but not while ptrace has stopped that thread.
+    if (number_ == SYS_kill && receiver && receiver != &thread_ &&
+        receiver->call.number != SYS_exit && Scheduler::catches(*receiver, signal))
+      call.number = SYS_tkill;
+    reply(scheduler_.run_instead(thread_, call));
+    if (signal == SIGKILL && thread_.result == 0 && process != 0 && process != thread_.process)
+      scheduler_.reap_killed(process);
     scheduler_.wake_signalled();
     scheduler_.wake(Wait::Descriptors);  // Calls such as ppoll wait with another signal mask.
   }
@@ -306,6 +398,7 @@ class Emulation {
     if (number_ == SYS_getcpu)
       for (const Word each : {arguments_[0], arguments_[1]}) thread_.store(each, 0);
     if (number_ == SYS_sched_getaffinity) thread_.store(arguments_[2], Word{1});
+    scheduler_.has_counted_processors |= number_ == SYS_sched_getaffinity;
     reply(number_ == SYS_sched_getaffinity ? sizeof(Word) : 0);
   }
 
@@ -332,6 +425,8 @@ const std::map<long, Emulation::Handler>& Emulation::handlers() {
     add(&Emulation::sleep, {SYS_nanosleep, SYS_clock_nanosleep});
     add(&Emulation::yield, {SYS_sched_yield});
     add(&Emulation::set_timer, {SYS_alarm, SYS_setitimer, SYS_timer_settime});
+    add(&Emulation::create_timer_file, {SYS_timerfd_create});
+    add(&Emulation::get_or_set_timer_file, {SYS_timerfd_gettime, SYS_timerfd_settime});
     add(&Emulation::futex, {SYS_futex});
     add(&Emulation::poll_in_milliseconds, {SYS_poll, SYS_epoll_wait, SYS_epoll_pwait});
     add(&Emulation::poll_with_timespec, {SYS_ppoll, SYS_rt_sigtimedwait});
@@ -339,12 +434,15 @@ const std::map<long, Emulation::Handler>& Emulation::handlers() {
     add(&Emulation::select, {SYS_select, SYS_pselect6});
     add(&Emulation::await_child, {SYS_wait4, SYS_waitid});
     add(&Emulation::read, {SYS_read, SYS_readv, SYS_recvfrom, SYS_recvmsg});
-    add(&Emulation::change_descriptor,
-        {SYS_write, SYS_writev, SYS_sendto, SYS_sendmsg, SYS_close, SYS_shutdown, SYS_epoll_ctl});
-    add(&Emulation::refuse, {SYS_socket, SYS_timerfd_create});
+    add(&Emulation::write, {SYS_write, SYS_writev, SYS_sendto, SYS_sendmsg, SYS_shutdown});
+    add(&Emulation::transfer, {SYS_splice, SYS_tee, SYS_vmsplice, SYS_sendfile});
+    add(&Emulation::close, {SYS_close, kCloseRange, SYS_dup2, SYS_dup3});
+    add(&Emulation::change_epoll, {SYS_epoll_ctl});
+    add(&Emulation::refuse_socket, {SYS_socket});
     add(&Emulation::create, {SYS_clone, SYS_fork, SYS_vfork});
     add(&Emulation::exit_thread, {SYS_exit});
-    add(&Emulation::send_signal, {SYS_kill, SYS_tkill, SYS_tgkill});
+    add(&Emulation::send_signal,
+        {SYS_kill, SYS_tkill, SYS_tgkill, SYS_rt_sigqueueinfo, SYS_rt_tgsigqueueinfo});
     add(&Emulation::get_random, {SYS_getrandom});
     add(&Emulation::describe_machine,
         {SYS_sysinfo, SYS_getrusage, SYS_times, SYS_getcpu, SYS_sched_getaffinity});
@@ -375,6 +473,8 @@ std::vector<sock_filter> system_call_filter() {
 }
 
 void handle_system_call(Scheduler& scheduler, Thread& thread) {
+  base::check(thread.stop == Thread::Stop::CallEntry && thread.is_runnable(),
+              "a call is handled while its thread is stopped at the entry");
   const auto found = Emulation::handlers().find(thread.call.number);
   if (found != Emulation::handlers().end()) (Emulation(scheduler, thread).*found->second)();
 }
@@ -383,10 +483,14 @@ void interrupt_system_call(const Scheduler& scheduler, Thread& thread) {
   const Thread::Wait reason = std::exchange(thread.wait, Thread::Wait::None);
   const long number = thread.call.number;
   thread.stop = Thread::Stop::Other;  // A retry must run the program, so that it takes the signal.
-  // As with SA_RESTART, only polls, sleeps and futexes end early.
-  if (reason == Thread::Wait::Input ||
-      (!thread.has_result() && number != SYS_select && number != SYS_pselect6))
+  // Polls, sleeps and futexes always end early. Other calls do so if they are still blocked and the
+  // handler lacks SA_RESTART.
+  if (!thread.has_result() && number != SYS_select && number != SYS_pselect6) {
+    if (reason != Thread::Wait::None && thread.will_retry() && number != SYS_exit)
+      thread.resume = Thread::Resume::Interrupt;
     return;
+  }
+  if (reason == Thread::Wait::Input) return;
   if (reason == Thread::Wait::Sleep)
     thread.store(thread.call.arguments[number == SYS_nanosleep ? 1 : 3],
                  timespec_of(std::max(0L, thread.deadline - scheduler.clock->now)));

@@ -1,7 +1,7 @@
 #pragma once
 
 // The system calls through which time, randomness and waiting enter a program. All others run as
-// usual, without a stop.
+// usual, without a stop; see blocking_calls.hpp for those that may block.
 
 #include <vector>
 

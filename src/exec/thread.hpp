@@ -7,7 +7,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <utility>
+#include <vector>
 
+#include <sys/ptrace.h>
 #include <sys/uio.h>
 #include <sys/user.h>
 
@@ -18,10 +21,30 @@ using Word = unsigned long long;
 /// All clocks of the traced program show the same virtual time, in this unit.
 using Nanoseconds = std::int64_t;
 inline constexpr Nanoseconds kForever = std::numeric_limits<Nanoseconds>::max();
+/// A call that a signal has interrupted has this result (ERESTARTSYS) until the kernel restarts it
+/// or fails it with EINTR. Lower results are variants of it.
+inline constexpr long kRestartCode = -512;
+inline constexpr Word kSyscallInstructionBytes = 2;
 
 struct Call {
+  static constexpr std::array kRegisters{&user_regs_struct::rdi, &user_regs_struct::rsi,
+                                         &user_regs_struct::rdx, &user_regs_struct::r10,
+                                         &user_regs_struct::r8,  &user_regs_struct::r9};
+
   long number = -1;
   std::array<Word, 6> arguments{};
+
+  static Call in(const user_regs_struct& registers) {
+    Call call{static_cast<long>(registers.orig_rax)};
+    for (std::size_t i = 0; i < kRegisters.size(); ++i)
+      call.arguments[i] = registers.*kRegisters[i];
+    return call;
+  }
+  user_regs_struct applied_to(user_regs_struct registers) const {
+    registers.orig_rax = static_cast<Word>(number);
+    for (std::size_t i = 0; i < kRegisters.size(); ++i) registers.*kRegisters[i] = arguments[i];
+    return registers;
+  }
 };
 
 /// Three fields make up a thread's state: `stop` says where it is, `wait` what keeps it from
@@ -31,8 +54,9 @@ struct Thread {
     CallEntry,  ///< The kernel has not run anything for `call` yet.
     Other,      ///< The thread is past that point, or has stopped for a signal or a ptrace event.
   };
-  /// The event that makes a blocked thread runnable. Its deadline or a signal does so too.
-  enum class Wait : std::uint8_t { None, Sleep, Futex, Input, Descriptors, Children };
+  /// The event that makes a blocked thread runnable. Its deadline or a signal does so too. In
+  /// Kernel, the thread is not stopped, but asleep in a call of blocking_calls.hpp.
+  enum class Wait : std::uint8_t { None, Sleep, Futex, Input, Descriptors, Children, Kernel };
   /// A retry lasts until the call's handler runs again, which keeps the earlier deadline.
   enum class Resume : std::uint8_t {
     Continue,            ///< The thread runs on; at the entry of a call, the kernel executes it.
@@ -40,6 +64,7 @@ struct Thread {
     Retry,               ///< The call is handled again.
     RetryUntilDeadline,  ///< A wakeup retries the call, but at the deadline it returns `result`.
     RetryReadable,       ///< The call is a read that cannot block, so the kernel may execute it.
+    Interrupt,           ///< The thread takes a signal, whose SA_RESTART flag decides on a retry.
   };
 
   int id = 0;
@@ -52,11 +77,13 @@ struct Thread {
   Resume resume = Resume::Continue;
   Nanoseconds deadline = kForever;  ///< of the latest wait
   Word futex = 0;                   ///< the address, in Wait::Futex
-  long result = 0;                  ///< valid if has_result()
+  long result = 0;                  ///< valid if has_result(); in Wait::Kernel, the total so far
+  std::vector<Call> parts{};  ///< In Wait::Kernel, these calls complete `call`, the last one first.
 
   int signal = 0;            ///< The next resumption delivers it; 0 means none.
   int idle_polls = 0;        ///< Counts the fruitless polls since the thread last blocked.
   Word cleared_at_exit = 0;  ///< The futex of CLONE_CHILD_CLEARTID, which its exit wakes.
+  int processor = -1;        ///< The thread is pinned to this one, unless it is -1.
 
   static bool is_retry(Resume how) { return how != Resume::Continue && how != Resume::Return; }
   bool will_retry() const { return is_retry(resume); }
@@ -75,6 +102,23 @@ struct Thread {
   void time_out() {
     wait = Wait::None;
     if (resume == Resume::RetryUntilDeadline) resume = Resume::Return;
+  }
+
+  user_regs_struct current_registers() const {
+    user_regs_struct current{};
+    ptrace(PTRACE_GETREGS, id, nullptr, &current);
+    return current;
+  }
+  void set_registers(const user_regs_struct& values) const {
+    ptrace(PTRACE_SETREGS, id, nullptr, &values);
+  }
+  /// Makes the thread execute `next` when it continues, by moving it back to the instruction of its
+  /// own call, which the kernel neither runs nor restarts.
+  void rewind_to(const Call& next) const {
+    user_regs_struct values = next.applied_to(registers);
+    values.rax = std::exchange(values.orig_rax, ~Word{0});
+    values.rip -= kSyscallInstructionBytes;
+    set_registers(values);
   }
 
   using Transfer = ssize_t (*)(pid_t, const iovec*, unsigned long, const iovec*, unsigned long,

@@ -31,7 +31,8 @@ class ExecAgent final : public agent::PeerAgent, public agent::Describing {
             std::optional<std::string> directory)
       : PeerAgent(attributes), options_(options_of(attributes)), directory_(std::move(directory)) {
     options_.program = {
-        path, attributes.has("args") ? attributes.texts("args") : std::vector<std::string>()};
+        path, attributes.has("args") ? attributes.texts("args") : std::vector<std::string>(),
+        /*fails_on_races=*/!directory_};
   }
 
   std::string describe_message(std::string_view contents) const override {
