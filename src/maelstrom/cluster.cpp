@@ -25,6 +25,10 @@ constexpr base::Duration kChainLatencyMax = std::chrono::milliseconds(5);
 
 /// Messages that arrive within this time may be read together.
 constexpr base::Duration kOverlap = std::chrono::microseconds(200);
+/// A race detector takes a reply and the reading of a later request for synchronization, so it sees
+/// a race between two handlers only if their messages are read together. One message in four to
+/// such a program therefore waits this long for the next.
+constexpr base::Duration kRaceOverlap = std::chrono::milliseconds(100);
 
 constexpr base::Duration kLivenessPoll = std::chrono::milliseconds(100);
 
@@ -78,16 +82,17 @@ void Cluster::send(Message message) {
   send(std::move(message), 0);
 }
 
-void Cluster::send(Message message, std::uint32_t chain) {
+void Cluster::send(Message message, std::uint32_t chain, bool is_stale) {
   const sim::DatagramNetwork::Path path(addresses_.at(message.source),
                                         addresses_.at(message.destination));
   const bool has_client = is_client(path.first) || is_client(path.second);
   const bool has_service = !has_client && std::max(path.first, path.second) >= nodes_.size();
   Envelope envelope{std::move(message), path, traffic_.clients.sent + traffic_.servers.sent,
-                    chain + (has_service ? 1 : kPeerMessageWeight)};
+                    chain + (has_service ? 1 : kPeerMessageWeight), is_stale};
   ++(has_client ? traffic_.clients : traffic_.servers).sent;
   ++in_flight_;
   if (listeners_.message) listeners_.message(envelope.message, false);
+  if (listeners_.event) envelope.description = describe(envelope.message.body);
   if (!is_client(path.first)) trace(has_client ? Kind::Reply : Kind::Send, envelope);
   const base::Duration latency = has_client ? base::Duration() : network_.draw_latency();
   const base::Duration arrival = now() + network_.transit_time(path) + latency;
@@ -117,20 +122,32 @@ void Cluster::deliver(Envelope envelope) {
   if (is_client(to)) return clients_.at(to)(std::move(message.body));
   trace(is_client(from) ? Kind::Call : Kind::Deliver, envelope);
   if (to < nodes_.size()) return feed(to, envelope);
-  if (Json reply = services_.answer(message); !reply.is_null())
-    send({message.destination, message.source, std::move(reply)}, envelope.chain);
+  auto [reply, missed] = services_.answer(message);
+  if (reply.is_null()) return;
+  if (missed && listeners_.event)
+    listeners_.event({Kind::Note, message.destination, "answers",
+                      "from an old state; the newest value is " + describe(*missed), 0, now()});
+  send({message.destination, message.source, std::move(reply)}, envelope.chain, missed.has_value());
 }
 
 /// Passes a message to a node, sometimes batched with the next one. A node runs until it is idle,
 /// so two short handlers overlap only if it gets their inputs together.
 void Cluster::feed(std::size_t node, const Envelope& envelope) {
   Node& own = nodes_[node];
-  const bool may_wait = own.input.empty() && !options_.is_real_time && !own.arrivals.empty() &&
-                        *own.arrivals.begin() <= now() + kOverlap;
+  std::optional<base::Duration> held_until;
+  if (own.input.empty() && !options_.is_real_time) {
+    const bool is_next_near = !own.arrivals.empty() && *own.arrivals.begin() <= now() + kOverlap;
+    const std::size_t from = envelope.path.first;
+    if (is_next_near && !random_.chance(1, 2))
+      held_until = *own.arrivals.begin();
+    else if (own.process->has_race_detector() && (from < nodes_.size() || is_client(from)) &&
+             random_.chance(1, 4))
+      held_until = now() + kRaceOverlap;
+  }
   own.input += line_of(envelope.message, envelope.id);
   own.chain = std::max(own.chain, envelope.chain);
-  if (!may_wait || random_.chance(1, 2)) return run(node);
-  at(*own.arrivals.begin(), [this, node] {  // in case that message is lost
+  if (!held_until) return run(node);
+  at(*held_until, [this, node] {  // in case no other message arrives
     if (is_running(node) && !nodes_[node].input.empty()) run(node);
   });
 }
@@ -248,7 +265,9 @@ std::string Cluster::refusals() const {
 void Cluster::trace(Kind kind, const Envelope& envelope) const {
   if (!listeners_.event) return;
   const auto& [source, destination, body] = envelope.message;
-  observe::AgentEvent event{kind, destination, source, describe(body), envelope.id + 1, now()};
+  observe::AgentEvent event{kind, destination, source, envelope.description, envelope.id + 1,
+                            now()};
+  if (envelope.is_stale) event.text += " (stale)";
   if (event.is_consequence()) std::swap(event.agent, event.peer);
   if (kind == Kind::Call || kind == Kind::Reply)
     event.id = base::text_hash(

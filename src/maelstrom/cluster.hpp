@@ -86,7 +86,9 @@ class Cluster {
     Message message;
     sim::DatagramNetwork::Path path;
     std::uint64_t id;
-    std::uint32_t chain;  // the total weight of its causal chain; see kChainMax
+    std::uint32_t chain;        // the total weight of its causal chain; see kChainMax
+    bool is_stale;              // It is a reply from an old version of seq-kv.
+    std::string description{};  // for the trace, if there is one
   };
   struct Node {
     exec::ScratchDirectory directory;  // survives a kill
@@ -103,7 +105,7 @@ class Cluster {
   bool is_client(std::size_t address) const {
     return address >= nodes_.size() + kServiceNames.size();
   }
-  void send(Message message, std::uint32_t chain);
+  void send(Message message, std::uint32_t chain, bool is_stale = false);
   void arrive(Envelope envelope);
   void deliver(Envelope envelope);
   void release_waiting(std::size_t node);
