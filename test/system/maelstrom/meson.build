@@ -1,7 +1,8 @@
-# None is quick: they start many interpreters, and some need Go or Node.js.
+# Only one is quick: the others start many interpreters, and some need Go or Node.js.
 if python_package.length() > 0
-  foreach name : ['agents', 'programs', 'workloads']
+  foreach name : ['agents', 'programs', 'runtimes', 'strict', 'virtual_time', 'workloads']
     test('maelstrom ' + name, package_python, args: [package_runner, files(name + '_test.py')],
-      env: system_env, depends: ovid, suite: 'system', timeout: 600)
+      env: system_env, depends: ovid, timeout: 600,
+      suite: name == 'virtual_time' ? quick_system : 'system')
   endforeach
 endif
