@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "analysis/transactions/dependency_graph.hpp"
+#include "analysis/transactions/register_order.hpp"
 
 namespace ovid::transactions {
 namespace {
@@ -29,14 +30,22 @@ class Analysis {
 
   std::vector<Anomaly> run(const IsForbidden& is_forbidden) && {
     for (std::size_t i = 0; i < history_.size(); ++i) collect(i);
+    bool is_serializable = false;  // No cycle is left but those of real time.
     try {
       for (auto& [name, key] : keys_) check_reads(name, key);
       for (const auto& [name, key] : keys_)
         key.is_list ? order_list(name, key) : order_register(name, key);
       order_by_time();
-      find_cycle();
+      if (std::ranges::none_of(model_names(),
+                               [this](const auto& each) { return find_cycle(each.second); })) {
+        is_serializable = true;
+        find_cycle_by_register_order();
+      }
     } catch (const std::length_error&) {
-      if (!is_forbidden || std::ranges::none_of(found_, is_forbidden)) throw;
+      if (!is_forbidden) throw;
+      const bool is_irrelevant =
+          is_serializable && !is_forbidden({"", Model::StrictSerializable, ""});
+      if (!is_irrelevant && std::ranges::none_of(found_, is_forbidden)) throw;
     }
     std::ranges::stable_sort(found_, {}, &Anomaly::forbidden_from);
     return std::move(found_);
@@ -60,6 +69,7 @@ class Analysis {
     std::vector<Read> reads;
     std::vector<Read> rereads;  // of a register that has changed; they imply no order of versions
     Read longest;
+    RegisterOrder order_by_time;  // empty until order_register_by_time() runs
   };
   /// What a transaction knows of a key.
   struct View {
@@ -73,8 +83,11 @@ class Analysis {
               const std::vector<std::size_t>& involved, const std::string& reasons = {}) {
     if (std::ranges::count(found_, name, &Anomaly::name) > 0) return;
     for (std::size_t i = 0; i < involved.size(); ++i)
-      text += fmt::format("\n  T{} = {}  ({})", i + 1, text_of(history_[involved[i]]),
-                          history_[involved[i]].origin);
+      text += fmt::format(
+          "\n  T{} = {}  ({})", i + 1, text_of(history_[involved[i]]),
+          history_[involved[i]].origin + (history_[involved[i]].outcome == Outcome::Unknown
+                                              ? "; outcome unknown, but a write of it was read"
+                                              : ""));
     found_.push_back({name, from, text + reasons});
   }
 
@@ -188,11 +201,15 @@ class Analysis {
     }
   }
 
+  bool has_committed(std::size_t by) const { return history_[by].outcome == Outcome::Committed; }
+
   void add_overwrite(Edge kind, std::size_t from, std::string_view name, const Key& key,
                      std::string_view earlier, std::string_view later) {
-    if (const auto write = key.writes.find(later);
-        write != key.writes.end() && took_effect_[from] && took_effect_[write->second.by])
-      graph_.add({kind, from, write->second.by, name, earlier, later});
+    const auto write = key.writes.find(later);
+    if (write == key.writes.end() || !took_effect_[from] || !took_effect_[write->second.by]) return;
+    if (kind == Edge::WriteWrite && !(has_committed(from) && has_committed(write->second.by)))
+      kind = Edge::UncertainWriteWrite;
+    graph_.add({kind, from, write->second.by, name, earlier, later});
   }
 
   /// Appends that nobody has read follow the longest list, in an unknown order.
@@ -201,8 +218,8 @@ class Analysis {
     std::set<std::string_view> unread;
     for (const auto& [by, value] : key.final_writes) unread.insert(value);
     for (const std::string& value : order) unread.erase(value);
-    const auto add_next = [&](Edge kind, std::size_t from, std::size_t length) {
-      const std::string_view earlier = last_of(order.first(length));
+    const auto add_next = [&](Edge kind, std::size_t from, std::string_view earlier,
+                              std::size_t length) {
       if (length < order.size())
         return add_overwrite(kind, from, name, key, earlier, order[length]);
       for (const std::string_view later : unread)
@@ -211,11 +228,20 @@ class Analysis {
     // If lists diverge, an unread append may belong to another branch.
     if (!std::ranges::all_of(key.reads, [&](const Read& each) { return is_prefix(each, key); }))
       unread.clear();
-    for (std::size_t i = 0; i < order.size(); ++i)
-      if (key.writes.contains(order[i]))
-        add_next(Edge::WriteWrite, key.writes.at(order[i]).by, i + 1);
+    // Committed appends keep their order, whatever becomes of the appends between them.
+    auto committed = key.writes.end();
+    for (std::size_t i = 0; i < order.size(); ++i) {
+      const auto write = key.writes.find(order[i]);
+      if (write == key.writes.end()) continue;
+      add_next(Edge::WriteWrite, write->second.by, write->first, i + 1);
+      if (has_committed(write->second.by))
+        committed = write;
+      else if (committed != key.writes.end())
+        add_next(Edge::WriteWrite, committed->second.by, committed->first, i + 1);
+    }
     for (const Read& read : key.reads)
-      if (is_prefix(read, key)) add_next(Edge::ReadWrite, read.by, read.values.size());
+      if (is_prefix(read, key))
+        add_next(Edge::ReadWrite, read.by, last_of(read.values), read.values.size());
   }
 
   /// Nil comes first, and a transaction's write follows what it has read.
@@ -231,6 +257,49 @@ class Analysis {
     for (const Read& read : key.reads)
       for (const std::string_view later : successors[last_of(read.values)])
         add_overwrite(Edge::ReadWrite, read.by, name, key, last_of(read.values), later);
+  }
+
+  /// Only strict serializability justifies the edges that this adds, so it has to come last.
+  /// A stale read closes several cycles. The first search has only the edges of the clearest one.
+  void find_cycle_by_register_order() {
+    for (const bool for_stale_reads : {true, false}) {
+      const std::size_t known = graph_.edge_count();
+      for (auto& [name, key] : keys_)
+        if (!key.is_list) order_register_by_time(name, key, for_stale_reads);
+      if (graph_.edge_count() > known && find_cycle(Model::StrictSerializable)) return;
+    }
+  }
+
+  /// The writer and the readers of a version precede the writer of each newer version. With
+  /// `for_stale_reads` it adds the edges of the readers, unless the writers ran in the opposite
+  /// order, and otherwise all other edges.
+  void order_register_by_time(std::string_view name, Key& key, bool for_stale_reads) {
+    std::map<std::string_view, std::vector<std::size_t>> readers;  // of the installed versions
+    for (const auto& [by, value] : key.final_writes)
+      if (took_effect_[by]) {
+        key.order_by_time.observe(value, history_[by]);
+        readers.try_emplace(value);
+      }
+    for (const Read& read : key.reads)
+      if (const auto version = readers.find(last_of(read.values)); version != readers.end()) {
+        key.order_by_time.observe(version->first, history_[read.by]);
+        version->second.push_back(read.by);
+      }
+    for (const auto& versions : key.order_by_time.pairs()) {
+      const std::size_t older = key.writes.at(versions.first).by;
+      const std::size_t newer = key.writes.at(versions.second).by;
+      const auto add = [&](Edge kind, std::size_t from) {
+        if (!precedes(from, newer))  // Otherwise they have a real-time edge.
+          add_overwrite(kind, from, name, key, versions.first, versions.second);
+      };
+      if (!for_stale_reads) add(Edge::WriteWrite, older);
+      if (for_stale_reads != precedes(newer, older))
+        for (const std::size_t reader : readers.at(versions.first)) add(Edge::ReadWrite, reader);
+    }
+  }
+
+  bool precedes(std::size_t first, std::size_t second) const {
+    return has_committed(first) && history_[first].completed < history_[second].invoked;
   }
 
   /// Adds the real-time edges. They pass through a chain of commit times, which keeps their number
@@ -249,43 +318,57 @@ class Analysis {
         graph_.add({Edge::RealTime, std::prev(later)->second, i});
   }
 
-  static std::string reason_for(const Dependency& edge, std::size_t from, std::size_t to) {
-    constexpr std::array kFormats{"T{0} -ww-> T{1}: T{1} wrote {4} to key {2} after T{0} wrote {3}",
+  std::string reason_for(const Dependency& edge, std::size_t from, std::size_t to) const {
+    constexpr auto kWriteWrite = "T{0} -ww-> T{1}: T{1} wrote {4} to key {2} after T{0} wrote {3}";
+    constexpr std::array kFormats{kWriteWrite, kWriteWrite,
                                   "T{0} -wr-> T{1}: T{1} read {3} from key {2}, which T{0} wrote",
                                   "T{0} -rw-> T{1}: T{0} read key {2} before T{1} wrote {4}",
                                   "T{0} -rt-> T{1}: T{0} completed before T{1} began"};
-    return fmt::format(fmt::runtime(kFormats.at(static_cast<std::size_t>(edge.kind))), from, to,
-                       edge.key, edge.earlier, edge.later);
+    std::string reason = fmt::format(fmt::runtime(kFormats.at(static_cast<std::size_t>(edge.kind))),
+                                     from, to, edge.key, edge.earlier, edge.later);
+    if (edge.kind == Edge::RealTime) return reason;
+    if (const auto [older, newer] =
+            keys_.at(edge.key).order_by_time.evidence(edge.earlier, edge.later);
+        older)
+      reason += fmt::format(
+          "\n    {0} is older than {1}: a transaction with {0} ({2}) completed before one with {1} "
+          "({3}) began",
+          edge.earlier, edge.later, older->origin, newer->origin);
+    return reason;
   }
 
-  void find_cycle() {
+  static std::string name_of(const std::vector<Dependency>& cycle, Model model) {
+    const auto count = [&](Edge kind) {
+      return std::ranges::count(cycle, kind, &Dependency::kind);
+    };
+    std::string name = count(Edge::WriteRead) > 0 ? "G1c" : "G0";
+    // This cycle is G0 if all its writers have committed, and otherwise somebody's read is G1a.
+    if (count(Edge::WriteRead) == 0 && count(Edge::UncertainWriteWrite) > 0) name = "G1";
+    if (count(Edge::ReadWrite) == 1) name = "G-single";
+    if (count(Edge::ReadWrite) > 1)
+      name = model == Model::SnapshotIsolation ? "G-nonadjacent" : "G2-item";
+    return model == Model::StrictSerializable ? name + "-realtime" : name;
+  }
+
+  /// Reports a cycle that the model forbids, if there is one. No weaker model may have one.
+  bool find_cycle(Model model) {
     constexpr std::array<DependencyGraph::Query, 5> kForbidden{{{Edge::WriteWrite},
                                                                 {Edge::WriteRead},
                                                                 {Edge::ReadWrite, false},
                                                                 {Edge::ReadWrite},
                                                                 {Edge::RealTime}}};
-    for (const auto& [model_name, model] : model_names()) {
-      const std::vector<Dependency> cycle =
-          graph_.find_cycle(kForbidden.at(static_cast<std::size_t>(model)));
-      if (cycle.empty()) continue;
-      const auto count = [&](Edge kind) {
-        return std::ranges::count(cycle, kind, &Dependency::kind);
-      };
-      std::string name = count(Edge::WriteRead) > 0 ? "G1c" : "G0";
-      if (count(Edge::ReadWrite) == 1) name = "G-single";
-      if (count(Edge::ReadWrite) > 1)
-        name = model == Model::SnapshotIsolation ? "G-nonadjacent" : "G2-item";
-      if (count(Edge::RealTime) > 0) name += "-realtime";
-      std::vector<std::size_t> involved;
-      std::string reasons;
-      for (const Dependency& edge : cycle) {
-        involved.push_back(edge.from);
-        reasons += "\n  " + reason_for(edge, involved.size(), involved.size() % cycle.size() + 1);
-      }
-      return report(name.c_str(), model,
-                    "each of these transactions must precede the next, in a cycle", involved,
-                    reasons);
+    const std::vector<Dependency> cycle =
+        graph_.find_cycle(kForbidden.at(static_cast<std::size_t>(model)));
+    if (cycle.empty()) return false;
+    std::vector<std::size_t> involved;
+    std::string reasons;
+    for (const Dependency& edge : cycle) {
+      involved.push_back(edge.from);
+      reasons += "\n  " + reason_for(edge, involved.size(), involved.size() % cycle.size() + 1);
     }
+    report(name_of(cycle, model).c_str(), model,
+           "each of these transactions must precede the next, in a cycle", involved, reasons);
+    return true;
   }
 
   const std::vector<Transaction>& history_;

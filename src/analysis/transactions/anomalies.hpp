@@ -2,7 +2,7 @@
 
 // Finds isolation anomalies by Elle's method (K. Kingsbury, P. Alvaro, "Elle: Inferring Isolation
 // Anomalies from Experimental Observations", VLDB 2020). Every anomaly that it reports is real. A
-// list reveals the order of its versions, but a register hardly does, so many anomalies on
+// list reveals the order of its versions, but a register does only in part, so some anomalies on
 // registers go undetected.
 
 #include <cstdint>
@@ -36,7 +36,7 @@ using IsForbidden = std::function<bool(const Anomaly&)>;
 
 /// Returns one example of each kind of anomaly, most serious first, but at most one cycle.
 /// If the history has too many dependencies to search for cycles, it throws std::length_error,
-/// unless another anomaly is forbidden and so decides the verdict.
+/// unless the verdict does not depend on the rest of that search.
 std::vector<Anomaly> find_anomalies(const std::vector<Transaction>& history,
                                     const IsForbidden& is_forbidden = nullptr);
 

@@ -11,7 +11,13 @@
 namespace ovid::transactions {
 
 struct Dependency {
-  enum class Kind : std::uint8_t { WriteWrite, WriteRead, ReadWrite, RealTime };
+  enum class Kind : std::uint8_t {
+    WriteWrite,
+    UncertainWriteWrite,  ///< One of the two writers has an unknown outcome.
+    WriteRead,
+    ReadWrite,
+    RealTime
+  };
   Kind kind = Kind::WriteWrite;
   std::size_t from = 0;
   std::size_t to = 0;
@@ -29,6 +35,7 @@ class DependencyGraph {
 
   /// Adds an edge, unless it is a self-loop. Throws std::length_error if there are too many edges.
   void add(const Dependency& edge);
+  std::size_t edge_count() const { return edge_count_; }
 
   struct Query {
     Dependency::Kind last_kind;  ///< it may use this kind and those before it
