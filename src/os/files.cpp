@@ -43,6 +43,7 @@ std::string from_wide(std::string_view bytes, std::size_t width, bool big_endian
     }
     append_code_point(text, code);
   }
+  if (bytes.size() % width != 0) append_code_point(text, 0xfffd);  // The file is cut short.
   return text;
 }
 
@@ -66,10 +67,13 @@ std::string read_file(const std::string& path, std::string& bytes, std::size_t b
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rb"),
                                                              std::fclose);
   if (!file) return std::strerror(errno);
+  const auto too_large = [&] { return fmt::format("larger than {} MiB", bytes_max >> 20); };
+  std::error_code no_size;  // A pipe has none.
+  if (std::filesystem::file_size(path, no_size) > bytes_max && !no_size) return too_large();
   char chunk[1 << 16];
   while (const std::size_t size = std::fread(chunk, 1, sizeof chunk, file.get())) {
     bytes.append(chunk, size);
-    if (bytes.size() > bytes_max) return fmt::format("larger than {} MiB", bytes_max >> 20);
+    if (bytes.size() > bytes_max) return too_large();
   }
   return std::ferror(file.get()) ? std::strerror(errno) : "";
 }

@@ -1,10 +1,10 @@
 # suite system: real processes, driven as users drive them.
 foreach name : ['boxes', 'chat', 'configuration', 'data', 'doctor', 'feed', 'hostile_clients',
     'hostile_mesh', 'limits', 'linearizable', 'log', 'metrics', 'options', 'paxos', 'promises', 'recording',
-    'resources', 'signals', 'start_and_end']
+    'resources', 'signals', 'start_and_end', 'verdicts']
   test('system ' + name.replace('_', ' '), python, args: ['-B', files(name + '_test.py'), '-v'],
     env: system_env, depends: ovid, timeout: 300,
-    suite: name in ['chat', 'options'] ? quick_system : 'system')
+    suite: name in ['chat', 'options', 'verdicts'] ? quick_system : 'system')
 endforeach
 
 # The long forms use the default failure timeout, so they run alone.

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <new>
 #include <set>
@@ -39,6 +41,12 @@ enum Status : int { Linearizable = 0, NotLinearizable = 1, Unreadable = 2, Undec
 int fail(const std::string& what) {
   print_error(fmt::format("ovid: {}\n", base::on_one_line(what)));
   return Unreadable;
+}
+
+/// Status 1 would be a verdict.
+[[noreturn]] void exit_out_of_memory() {
+  std::fputs("ovid: undecided: out of memory\n", stderr);
+  std::_Exit(Undecided);
 }
 
 /// Tells when the time or the memory is used up.
@@ -202,13 +210,13 @@ void declare_linearizable(CLI::App& linearizable, LinearizableOptions& options) 
 }
 
 int run_linearizable(const LinearizableOptions& options) {
+  std::set_new_handler(exit_out_of_memory);  // Destroying a JSON value allocates, and cannot throw.
   try {
     const history::History history = read(options);
     if (!options.history.empty()) write(history, options.history);
     return check(options, history);
-  } catch (const std::bad_alloc&) {  // status 1 would be a verdict
-    print_error("ovid: undecided: out of memory\n");
-    return Undecided;
+  } catch (const std::bad_alloc&) {
+    exit_out_of_memory();
   } catch (const std::runtime_error& error) {  // base::CannotStart, std::system_error
     return fail(error.what());
   }

@@ -1,6 +1,9 @@
 #include "app/commands/maelstrom/transactions_command.hpp"
 
 #include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <new>
 #include <stdexcept>
 
 #include <fmt/format.h>
@@ -23,6 +26,11 @@ void declare_transactions(CLI::App& command, TransactionsOptions& options) {
 }
 
 int run_transactions(const TransactionsOptions& options) try {
+  // Status 1 would be a verdict. No catch clause would do, since destroying a JSON value allocates.
+  std::set_new_handler([] {
+    std::fputs("ovid: out of memory\n", stderr);
+    std::_Exit(2);
+  });
   std::string text;
   if (const std::string error = read_file(options.path, text, std::size_t{1} << 30);
       !error.empty()) {

@@ -3,4 +3,5 @@ unit_analysis += files(
   'drawing_test.cpp',
   'jepsen_test.cpp',
   'reading_test.cpp',
+  'verdicts_test.cpp',
 )
