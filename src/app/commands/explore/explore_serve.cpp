@@ -19,6 +19,7 @@
 #include "app/commands/explore/interruption.hpp"
 #include "cli/results.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "explore/stepper/server.hpp"
@@ -203,9 +204,10 @@ int serve_exploration(const ExploreOptions& options, const explore::Model& model
                       const explore::Schedule& initial) {
   Interruption interruption;  // before the server's threads, which inherit the signal mask
   ServedModel served(options, model, initial.seed, interruption);
-  const auto announce = [](const std::string& address) {
+  const auto announce = [checks = describe_checks(model)](const std::string& address) {
     print_result(fmt::format("open {} in a browser; Ctrl-C stops the server\n", address));
     std::fflush(stdout);
+    print_error(base::printable_lines(checks));
   };
   stepper::serve(served,
                  {static_cast<std::uint16_t>(options.port),
