@@ -178,7 +178,7 @@ class ReportedTest {
       if (each.kind == kind && !shrunk.failure) say(each.full_text() + "\n");
     print_result("Its messages:\n" + listed_lines(observe::trace_of(excerpt_.events())));
     const std::string word = text_of(reduction);
-    say(fmt::format("To repeat this shorter run, use --seed {} --case {}\n", seed_,
+    say(fmt::format("To repeat this run, use --seed {} --case {}\n", seed_,
                     word.size() <= kInlineCaseBytesMax ? word : store_.write("case", word + "\n")));
   }
 
