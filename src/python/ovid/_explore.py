@@ -68,7 +68,8 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
     __tracebackhide__ = True  # for pytest
     given = {"network": network, "seconds": seconds, "walks": walks, "calls": calls,
              "timers": timers, "restarts": restarts, "disconnects": disconnects, "depth": depth,
-             "in-flight": in_flight, "crashes": crashes, "replay": replay and os.path.abspath(replay)}
+             "in-flight": in_flight, "crashes": crashes,
+             "replay": replay and os.path.abspath(replay)}
     arguments = [f"--{name}={value}" for name, value in given.items() if value is not None]
     arguments += ["--exhaustive"] * bool(exhaustive) + list(map(str, listed("options", options)))
     arguments += ["--ordered-timers"] * bool(ordered_timers)
