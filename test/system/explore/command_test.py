@@ -198,7 +198,7 @@ def test_a_timer_that_fires_early_is_pointed_out():
     ("count", {"seconds": 0.3}, "time limit"),
     ("count", {"options": ["--memory-mib", "1"]}, "memory limit"),
     ("", {"workloads": {"racer": lambda caller: [caller.random.random()]}}, "workload"),
-    ("", {"invariants": [lambda world: world.memory.setdefault(1, (n for n in ""))]}, "memory")])
+    ("", {"invariants": [lambda world: world.memory.update(a=(n for n in ""))]}, "memory")])
 def test_a_search_that_misses_states_is_not_complete(does, options, reason):
     found = ovid.explore(racer(does), exhaustive=True, **options)
     assert not found.complete and reason in str(found).partition("not exhaustive")[2]
