@@ -326,6 +326,7 @@ void Scheduler::reap(int id, int status) {
   threads_.remove_if([id](const Thread& each) { return each.id == id; });
   wake_futex(dead.process, dead.cleared_at_exit, std::ssize(threads_));
   early_stops_.erase(id);
+  wake_other_processes(dead.process);  // Its last act may have been a write to their pipe.
   if (id != dead.process) return;
   descriptors.forget();
   wake(Wait::Children);

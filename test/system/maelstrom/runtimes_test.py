@@ -171,6 +171,18 @@ def test_system_calls_behave_as_in_real_time(scenarios, name):
     run(0, [scenarios, name, *echo("pass")], "echo", SHORT)
 
 
+def test_a_pipe_is_read_when_its_writer_ends_right_after_the_write(tmp_path):
+    relay = build(tmp_path, PRELUDE + r"""
+        void* pass(void* line) { return (void*)write(1, line, strlen((char*)line)); }
+        int main() {
+          pthread_t thread;
+          for (char line[9999]; fgets(line, sizeof line, stdin); pthread_detach(thread))
+            pthread_create(&thread, nullptr, pass, strdup(line));
+        }""")
+    wrapper = script(f"#!/bin/sh\n{echo('pass')[0]} | {relay} | cat\n", "wrapper")
+    run(0, wrapper, "echo", SHORT)
+
+
 def test_a_node_writes_more_than_a_pipe_holds_through_tee_and_its_seed_repeats():
     inner = echo("if 'text' in body: print(time.time_ns(), file=sys.stderr); continue\n"
                  "        for size in 200_000, *[5000] * 24: send('n0', type='x', text='x' * size)")
