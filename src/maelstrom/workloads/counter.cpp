@@ -7,6 +7,9 @@
 namespace ovid::maelstrom {
 namespace {
 
+/// Fewer failures than this may all be due to a fault.
+constexpr std::size_t kFailedChangesMin = 10;
+
 /// The sums of all acknowledged additions and any of the uncertain ones.
 class PossibleSums {
  public:
@@ -55,14 +58,20 @@ class CounterWorkload final : public Workload {
     PossibleSums sums;
     std::map<base::Duration, std::pair<std::int64_t, std::int64_t>> ranges{
         {base::Duration::min(), {}}};  // the bounds of a valid read from each time on
+    std::size_t failed_changes = 0;
+    bool has_changed = false, has_added_zero = false;
     for (const Operation& each : history) {
       if (each.type() != "add") continue;
       const auto delta = each.request.at("delta").get<std::int64_t>();
+      (delta == 0 ? has_added_zero : has_changed) |= each.is_ok("add");
+      failed_changes += delta != 0 && !each.is_ok("add") ? 1 : 0;
       sums.add(delta, each.is_ok("add"));
       auto range = ranges.rbegin()->second;
       (delta < 0 ? range.first : range.second) += delta;
       ranges[each.invoked] = range;
     }
+    if (has_added_zero && !has_changed && failed_changes >= kFailedChangesMin)
+      findings.add(Problem::NoProgress, "only additions of 0 succeeded");
     std::vector<std::int64_t> final_values;
     const Operation* previous = nullptr;
     for (const Operation& each : history) {

@@ -6,6 +6,7 @@ zero       answers 0 wherever a value is expected
 error      refuses every request
 silent     answers nothing
 once       serves the first few requests of each type, and refuses the rest
+idle       acknowledges only the additions of 0
 sleeper    n0 is local; the others refuse sends, and have nothing to poll
 no-commits, zero-commits   are local, but list no committed offset, or 0
 """
@@ -57,6 +58,7 @@ def transact(txn):
 def answer(node, kind, body):
     served[kind] += 1
     if (VARIANT == "error" or (VARIANT == "once" and served[kind] > 2 and kind != "read")
+            or (VARIANT == "idle" and body.get("delta"))
             or (VARIANT == "sleeper" and node != "n0" and kind == "send")):
         return error(11)
     if VARIANT == "forgetful":

@@ -41,7 +41,7 @@ FINDINGS = {
     "3c": {"local": "lost-message", "forgetful": "lost-message"},
     "3d": {"local": "lost-message"},
     "4": {"local": "wrong-count", "forgetful": "wrong-count", "zero": "wrong-count",
-          "error": "no-progress"},
+          "error": "no-progress", "idle": "no-progress"},
     "5a": {"forgetful": "inconsistent-offsets", "zero": "inconsistent-offsets",
            "error": "no-progress", "no-commits": "forgotten-commit",
            "zero-commits": "forgotten-commit"},
