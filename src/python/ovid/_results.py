@@ -3,7 +3,7 @@ import ast
 import functools
 import linecache
 import types
-from collections.abc import Awaitable, Iterator
+from collections.abc import Awaitable, Iterator, ValuesView
 from typing import Any
 
 from ._errors import give_up
@@ -16,6 +16,9 @@ _DISPLAYS = (ast.Tuple, ast.List, ast.Set)
 def is_true(predicate: Invariant, world: World) -> bool:
     """Evaluates a predicate of `sometimes`, `constraint` or `leads_to`, for which None is false."""
     result = predicate.check(world)
+    if result is None and _lacks_return(code := _code_of(predicate)):
+        give_up(f"predicate {predicate.name} has no return statement, so it is never true"
+                + _place_of(code))
     if result is not True and result:
         require_condition(predicate, result, none_passes=False)
     return bool(result)
@@ -24,14 +27,18 @@ def is_true(predicate: Invariant, world: World) -> bool:
 def require_condition(check: Invariant, result: Any, none_passes: bool) -> None:
     """Ends the process if this true result is a mistake. No counterexample would explain that."""
     if mistake := _mistake(check, result, none_passes):
-        code = _code_of(check)
-        place = f"\n  It is defined in {code.co_filename}:{code.co_firstlineno}." if code else ""
         give_up(f"check {check.name} returned {mistake[0]}, which is never false; {mistake[1]}"
-                + place)
+                + _place_of(_code_of(check)))
+
+
+def _place_of(code: types.CodeType | None) -> str:
+    return f"\n  It is defined in {code.co_filename}:{code.co_firstlineno}." if code else ""
 
 
 def _mistake(check: Invariant, result: Any, none_passes: bool) -> tuple[str, str] | None:
     """Returns what the result is, and what to write instead."""
+    if isinstance(result, ValuesView):
+        result = list(result)
     cls = type(result)
     if cls in (int, float):
         return None
@@ -44,7 +51,9 @@ def _mistake(check: Invariant, result: Any, none_passes: bool) -> tuple[str, str
         if callable(result):
             return "a function", "call it"
         # A predicate may return an object or None, and any check `agents and agents[0]`.
-        if none_passes and False not in _truths(_code_of(check), none_passes):
+        code = _code_of(check)
+        mentions_false = code and any(each is False for each in code.co_consts)
+        if none_passes and not mentions_false and False not in _truths(code, none_passes):
             return f"an object of type {cls.__name__}", "return a bool, since None passes too"
         return None
     is_always_true = _truths(_code_of(check), none_passes) == {True}
@@ -58,6 +67,8 @@ def _mistake(check: Invariant, result: Any, none_passes: bool) -> tuple[str, str
         items = result.values() if isinstance(result, dict) else result
         if all(map(_is_flag, items)) and not all(items):
             return f"a non-empty {cls.__name__}", "use all() or any()"
+        if is_always_true and any(map(_is_flag, items)):
+            return f"a non-empty {cls.__name__}", 'write `assert condition, "message"`'
     elif isinstance(result, str) and is_always_true:
         return "a message", 'write `assert condition, "message"`'
     return None
@@ -74,24 +85,33 @@ def _code_of(check: Invariant) -> types.CodeType | None:
     return getattr(function, "__code__", None)
 
 
+def _definitions(code: types.CodeType | None) -> list[ast.FunctionDef | ast.Lambda]:
+    """Returns the functions in the source that may be this one; a line can have several."""
+    if not code:
+        return []
+    try:
+        tree = ast.parse("".join(linecache.getlines(code.co_filename)))
+    except (SyntaxError, ValueError):  # The file has changed.
+        return []
+    return [node for node in ast.walk(tree) if isinstance(node, _FUNCTIONS)
+            and getattr(node, "name", "<lambda>") == code.co_name and code.co_firstlineno == min(
+                each.lineno for each in [node, *getattr(node, "decorator_list", ())])]
+
+
+@functools.cache
+def _lacks_return(code: types.CodeType | None) -> bool:
+    return any(isinstance(node, ast.FunctionDef) and ast.Return not in map(type, ast.walk(node))
+               for node in _definitions(code))
+
+
 @functools.cache
 def _truths(code: types.CodeType | None, none_passes: bool) -> set[bool | None]:
     """Returns the truth values that a function's source can return. None stands for unknown ones.
 
     A value alone cannot tell `return leaders, "why"` from `return tuple(leaders)`.
     """
-    try:
-        tree = ast.parse("".join(linecache.getlines(code.co_filename)) if code else "")
-    except (SyntaxError, ValueError):  # The file has changed.
-        return {None}
-    found: set[bool | None] = set()
-    for node in ast.walk(tree):
-        if code and isinstance(node, _FUNCTIONS) and getattr(node, "name", "<lambda>") == (
-                code.co_name) and code.co_firstlineno == min(
-                    each.lineno for each in [node, *getattr(node, "decorator_list", ())]):
-            for value in _returned(node):
-                found |= _truths_of(value, none_passes)
-    return found or {None}
+    return {truth for node in _definitions(code) for value in _returned(node)
+            for truth in _truths_of(value, none_passes)} or {None}
 
 
 def _returned(function: ast.FunctionDef | ast.Lambda) -> Iterator[ast.expr]:
@@ -113,6 +133,8 @@ def _truths_of(value: ast.expr, none_passes: bool) -> set[bool | None]:
         return {none_passes if value.value is None else bool(value.value)}
     if isinstance(value, _DISPLAYS) and not any(type(each) is ast.Starred for each in value.elts):
         return {bool(value.elts)}
+    if isinstance(value, ast.Dict) and any(value.keys):
+        return {True}
     if isinstance(value, ast.JoinedStr) and ast.Constant in map(type, value.values):
         return {True}
     if isinstance(value, ast.IfExp):

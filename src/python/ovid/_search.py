@@ -60,8 +60,13 @@ class _Watcher:
 
     def __call__(self, world: World) -> None:
         if self._condition.is_constraint or not self._holds:
-            if is_true(self._condition.predicate, world) != self._holds:
-                self._holds = not self._holds
+            try:
+                holds = is_true(self._condition.predicate, world)
+            except Exception as error:
+                give_up("{} must return a truth value: {}\n{}".format(self.__name__,
+                                                                      *explain(error)))
+            if holds != self._holds:
+                self._holds = holds
                 self._note(self.__name__, self._holds)
 
 

@@ -174,6 +174,14 @@ def test_a_check_that_cannot_fail_is_an_error(tmp_path, tool, mark):
     assert "app.py:6" in output
 
 
+@pytest.mark.parametrize("body, mark, error", [
+    ("bool(world)", "ovid.leads_to(slip, bool)", "slip has no return statement"),
+    ("assert not world", "ovid.sometimes(slip)", "slip must return a truth value")])
+def test_a_predicate_that_returns_nothing_is_an_error(tmp_path, body, mark, error):
+    status, output = run(tmp_path, EXPLORE, app=AGENT + f"def slip(world): {body}\ncheck = {mark}\n")
+    assert status == 1 and error in output, output
+
+
 async def later():
     return False
 
@@ -203,6 +211,9 @@ RESULTS = [  # A check, and whether it is a mistake as an invariant and as a pre
     (lambda world: [each == "w" for each in world], True, True),
     (lambda world: {each: each == "w" for each in world}, True, True),
     (lambda world: not world or "why", True, True),
+    (lambda world: {"ok": not world, "why": "x"}, True, True),
+    (lambda world: {each: each == "w" for each in world}.values(), True, True),
+    (lambda world: next((object() for each in world), False), False, False),
     (complains, True, False),
     (lambda world: re.match("w", world), True, False),
     (lambda world: AssertionError("why"), True, False),
