@@ -178,7 +178,8 @@ def test_a_check_that_cannot_fail_is_an_error(tmp_path, tool, mark):
     ("bool(world)", "ovid.leads_to(slip, bool)", "slip has no return statement"),
     ("assert not world", "ovid.sometimes(slip)", "slip must return a truth value")])
 def test_a_predicate_that_returns_nothing_is_an_error(tmp_path, body, mark, error):
-    status, output = run(tmp_path, EXPLORE, app=AGENT + f"def slip(world): {body}\ncheck = {mark}\n")
+    status, output = run(tmp_path, EXPLORE,
+                         app=AGENT + f"def slip(world): {body}\ncheck = {mark}\n")
     assert status == 1 and error in output, output
 
 
