@@ -11,7 +11,7 @@ if python_package.length() > 0
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], timeout: 300,
-      suite: name in ['aliases', 'codec', 'handover', 'readme'] ? quick_system : 'system')
+      suite: name in ['aliases', 'codec', 'handover'] ? quick_system : 'system')
   endforeach
   foreach name : ['examples', 'pip']
     test('package ' + name + ' long', package_python,

@@ -29,4 +29,4 @@ test('upgrade previous release', python, args: ['-B', files('previous_release_te
 formats = executable('formats', 'formats.cpp', override_options: test_options,
   implicit_include_directories: false,
   link_args: test_linker, link_with: [cluster, kvs, paxos], dependencies: core_dep)
-test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: ['unit', 'quick'])
+test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: 'unit')

@@ -18,4 +18,4 @@ net_tests = executable('net_tests',
   'tcp.cpp',
   'unread_replies_test.cpp',
   override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest])
-test('net', net_tests, protocol: 'gtest', suite: ['net', 'quick'], timeout: 120)
+test('net', net_tests, protocol: 'gtest', suite: 'net', timeout: 120)

@@ -5,4 +5,4 @@ test('transport',
     'sequences_test.cpp', 'simulated_stage.cpp',
     '../net/ports.cpp', '../net/tcp.cpp',
     override_options: test_options, link_args: test_linker, dependencies: [net_dep, sim_dep, gtest]),
-  protocol: 'gtest', suite: ['net', 'quick'], timeout: 300)
+  protocol: 'gtest', suite: 'net', timeout: 300)
