@@ -285,12 +285,14 @@ def show_election(page: Page, scratch: pathlib.Path) -> None:
               "tries every order of their messages and timers, with one restart:")
     page.told(f"build/ovid {' '.join(election.SEARCH)} \\")
     page.told(f"    {' '.join(election.BOUNDS)}")
-    violation = election.find_bug(scratch)
+    violation = election.find_bug(scratch / "bug.ovr")
     if violation is None:
         page.result("Skipped: this build has no Python agents; see `build/ovid features`.")
         return
     page.result(violation)
-    page.tell(f"A node forgets its vote when it restarts. {election.PICTURE} shows how.")
+    page.tell("A node forgets its vote when it restarts.")
+    if election.draw(scratch / "bug.ovr"):
+        page.tell(f"The sequence diagram is in {election.PICTURE}.")
 
 
 def taken_ports(base_port: int) -> List[int]:

@@ -32,13 +32,20 @@ def _ovid(status: int, *arguments: str) -> str:
     return done.stdout
 
 
-def find_bug(scratch: pathlib.Path) -> Optional[str]:
-    """Returns the violated invariant and draws PICTURE, or None if the build has no Python."""
+def find_bug(recording: pathlib.Path) -> Optional[str]:
+    """Returns the violated invariant, or None if the build has no Python."""
     if ["python", "yes"] not in (line.split()[:2] for line in _ovid(0, "features").splitlines()):
         return None
-    recording = str(scratch / "bug.ovr")
-    result = json.loads(_ovid(1, *SEARCH, *BOUNDS, "--record", recording, "--json"))
+    result = json.loads(_ovid(1, *SEARCH, *BOUNDS, "--record", str(recording), "--json"))
     if "recording" not in result:
         raise Failed(result["report"])
-    _ovid(0, "draw", recording, "--svg", "-o", PICTURE)
     return str(result["violation"])
+
+
+def draw(recording: pathlib.Path) -> bool:
+    """Returns whether it has written PICTURE."""
+    try:
+        _ovid(0, "draw", str(recording), "--svg", "-o", PICTURE)
+    except Failed:
+        return False
+    return True

@@ -21,6 +21,7 @@ class PicturesTest(LabCase):
         self.ovid = self.folder / "build" / "ovid"
         self.ovid.parent.mkdir()
         self.ovid.symlink_to(OVID)
+        (self.folder / "examples").symlink_to(support.ROOT / "examples")
 
     def run_program(self, name: str, *options: object, status: int = 0) -> str:
         done = subprocess.run(
