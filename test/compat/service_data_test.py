@@ -10,15 +10,11 @@ import unittest
 from fixtures import frozen
 from interface import features
 from services import V0_2, V0_3, V0_4, contents, secure_redis, status_fields, unpacked
-from support import TIMEOUT, configurations, isolate, require_scripts, wait_until
+from support import TIMEOUT, configurations, isolate, optional_import, require_scripts, wait_until
 from support.resp import ReplyError
 from support.service import Service
 
-try:
-    import zmq
-    import zmq.auth
-except ImportError:
-    zmq = None
+zmq = optional_import("zmq.auth")
 
 
 def stop_once_caught_up(service):
