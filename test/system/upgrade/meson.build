@@ -22,7 +22,7 @@ test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next
 
 # Its first run builds the previous release.
 test('upgrade previous release', python, args: ['-B', files('previous_release_test.py')],
-  env: upgrade_env, depends: [ovid, ovid_next], suite: ['long', 'upgrade'], is_parallel: false,
+  env: {'OVID': ovid.full_path()}, depends: ovid, suite: ['long', 'upgrade'], is_parallel: false,
   timeout: 1800)
 
 # The build directory holds the headers of the next release, which this program must not see.
