@@ -180,6 +180,9 @@ struct Import {
   static auto added(auto& self) {
     return std::tie(self.first, self.last, self.ports, self.time, self.position);
   }
+
+  /// The position of the entry that continues this one, or 0.
+  std::uint64_t next_position() const { return position == 0 ? 0 : position + pieces.size(); }
 };
 
 using Entry = std::variant<Requests, Packet, Fire, TerminalInput, Expire, Restart, Import,

@@ -52,6 +52,26 @@ void add_indirect_anchors(Timestamp& next, const ClockRound& round, const Voters
 
 }  // namespace
 
+void Timestamp::advance(const Timestamp& next) {
+  const agent::StepTime before = time;
+  if (next.is_fresh)
+    *this = next;
+  else if (!anchors.empty())
+    time.elapsed = std::max(before.elapsed, next.time.elapsed);
+  is_fresh = next.is_fresh;
+  time.unix_time = std::max(before.unix_time, next.time.unix_time);
+  base::check(time.elapsed >= before.elapsed, "elapsed time never decreases");
+}
+
+void Timestamp::record_use() {
+  // The step may have set a deadline, from which the time before it must not be deducted.
+  if (!is_fresh) anchors.clear();
+}
+
+void Timestamp::follow_exporter(const agent::StepTime& exporter) {
+  time.unix_time = std::max(time.unix_time, exporter.unix_time);
+}
+
 agent::StepTime majority_time(const Timestamp& last, const ClockReadings& readings,
                               const Voters& voters) {
   std::vector<base::Duration> walls;

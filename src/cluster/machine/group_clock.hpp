@@ -44,6 +44,13 @@ struct Timestamp {
   static auto fields(auto& self) {
     return std::tie(self.time, self.anchors, self.is_fresh, self.leader);
   }
+
+  // How the log changes the timestamp that a group has applied.
+  void advance(const Timestamp& next);
+  /// A step has asked for the time.
+  void record_use();
+  /// What has expired in the shard that exports slots must stay expired.
+  void follow_exporter(const agent::StepTime& exporter);
 };
 
 /// What a majority of the voters' clocks have reached, and at least `last.time`.

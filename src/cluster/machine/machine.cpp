@@ -46,15 +46,6 @@ Rules rules_of(Level level) {
           .first_start_ends_sessions = false};
 }
 
-/// Only added routes leave a running agent's view of the world valid.
-bool needs_restart(const AgentSpec& before, const AgentSpec& after) {
-  return before.attributes != after.attributes ||
-         std::ranges::any_of(before.routes, [&](const auto& route) {
-           return !after.routes.contains(route.first) ||
-                  after.routes.at(route.first) != route.second;
-         });
-}
-
 /// Operators type these names, so every release must compute them alike.
 std::uint64_t hash_of(std::initializer_list<std::uint64_t> numbers) {
   std::uint64_t hash = 0;
@@ -122,8 +113,7 @@ bool Machine::is_costly() const {
 }
 
 std::optional<Result> Machine::refusal(const Request& call) const {
-  if (call.routed < wiring_->plan.resharded || wiring_->has_lost(call.slots, call.routed))
-    return Result{Outcome::Redirected};
+  if (wiring_->redirects(call.slots, call.routed)) return Result{Outcome::Redirected};
   if (state_.phase == Phase::Stopped)
     return Result{Outcome::NotExecuted, wiring_->plan.agent + " " + state_.problem};
   return std::nullopt;
@@ -190,9 +180,7 @@ void Machine::on(const Packet& packet) {
 }
 
 void Machine::on(const Datagram& datagram) {
-  const GroupPlan& plan = wiring_->plan;
-  if (plan.fenced || !covers(plan.slots, datagram.slots) || wiring_->has_lost(datagram.slots, 0))
-    return;
+  if (!wiring_->accepts_datagram(datagram.slots)) return;
   ++state_.deliveries;
   if (tracer_)
     tracer_->from_peer(*this, {.from = datagram.from, .sender = {datagram.life}},
@@ -227,16 +215,15 @@ void Machine::on(const Restart& restart) {
 
 void Machine::on(const Import& import) {
   const std::optional<SlotMove>& move = wiring_->layout.move;
-  const bool is_wanted = move && move->id == import.move && state_.imported != import.move;
+  const bool is_wanted = wiring_->awaits_import(import.move, state_.imported);
   if (is_wanted && import.first) abandon_import();  // that of an earlier leader
   if (import.first) drop_obsolete();
   if (!is_wanted || (!import.first && state_.importing != move)) return;
   if (std::exchange(state_.inherited, move->id) != move->id)
     state_.calls.inherit_ports(import.ports, move->slots, results());
   state_.importing = move;
-  // What has expired in the other shard must stay expired.
-  base::Duration& unix_time = state_.timestamp.time.unix_time;
-  if (import.time) unix_time = std::max(unix_time, import.time->unix_time);
+  state_.import_position = import.next_position();
+  if (import.time) state_.timestamp.follow_exporter(*import.time);
   if (!state_.obsolete.empty() || !step(&import)) return abandon_import();
   state_.deliveries += import.pieces.size();
   if (!import.last) return;
@@ -281,9 +268,7 @@ void Machine::on(const Configure& configure) {
 /// Drops what the group neither owns nor is about to.
 void Machine::follow_slots() {
   if (state_.importing != wiring_->layout.move) abandon_import();
-  SlotSet needed = wiring_->plan.slots;
-  if (const auto& move = wiring_->layout.move; move && move->id == state_.imported)
-    needed = with(needed, move->slots);
+  SlotSet needed = wiring_->held_slots(state_.imported);
   for (const agent::SlotRange slots : without(state_.held, needed))
     state_.obsolete = with(state_.obsolete, slots);
   state_.held = std::move(needed);
@@ -309,21 +294,12 @@ void Machine::on(const SwitchVersion& next) {
 }
 
 void Machine::on(const Timestamp& timestamp) {
-  Timestamp& current = state_.timestamp;
-  const agent::StepTime before = current.time;
-  if (timestamp.is_fresh)
-    current = timestamp;
-  else if (!current.anchors.empty())
-    current.time.elapsed = std::max(before.elapsed, timestamp.time.elapsed);
-  current.is_fresh = timestamp.is_fresh;
-  current.time.unix_time = std::max(before.unix_time, timestamp.time.unix_time);
-  base::check(current.time.elapsed >= before.elapsed, "elapsed time never decreases");
+  state_.timestamp.advance(timestamp);
 }
 
 void Machine::record_use_of_time(const Input& input) {
   state_.uses_time = true;
-  // The step may have set a deadline, from which the time before it must not be deducted.
-  if (!state_.timestamp.is_fresh) state_.timestamp.anchors.clear();
+  state_.timestamp.record_use();
   if (out_ && !std::holds_alternative<Boot>(input) &&
       !std::get_if<agent::Timer>(std::get_if<agent::Event>(&input)))
     out_->asked_time = true;

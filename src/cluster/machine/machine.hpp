@@ -62,6 +62,7 @@ struct MachineState {
   AgentVersion version = kFirstAgentVersion;  ///< the only one that may step; never decreases
   Cause cause = Cause::None;                  ///< of `problem`
   FailureStreaks failures{};                  ///< of this version, with these attributes
+  std::uint64_t import_position = 0;  ///< of the next piece, while `importing`; 0 if it is unknown
 
   static auto fields(auto& self) {
     return std::tie(self.life, self.phase, self.incarnation, self.problem, self.calls,
@@ -70,7 +71,7 @@ struct MachineState {
   }
   static auto added(auto& self) {
     return std::tie(self.level, self.importing, self.inherited, self.notices, self.timestamp,
-                    self.uses_time, self.version, self.cause, self.failures);
+                    self.uses_time, self.version, self.cause, self.failures, self.import_position);
   }
   void decoded() { cause = decoded_cause(cause, problem); }
 };

@@ -1,5 +1,6 @@
 #include "cluster/machine/wiring.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ovid::cluster {
@@ -43,6 +44,23 @@ bool Wiring::has_lost(agent::SlotRange slots, Version routed) const {
   return !covers(plan.slots, slots) || (move && move->from == group && overlap(move->slots, slots));
 }
 
+bool Wiring::redirects(agent::SlotRange slots, Version routed) const {
+  return routed < plan.resharded || has_lost(slots, routed);
+}
+
+bool Wiring::accepts_datagram(agent::SlotRange slots) const {
+  return !plan.fenced && covers(plan.slots, slots) && !has_lost(slots, 0);
+}
+
+bool Wiring::awaits_import(Version move, Version imported) const {
+  return layout.move && layout.move->id == move && imported != move;
+}
+
+SlotSet Wiring::held_slots(Version imported) const {
+  const std::optional<SlotMove>& move = layout.move;
+  return move && move->id == imported ? with(plan.slots, move->slots) : plan.slots;
+}
+
 Layout layout_for(const Layout& layout, GroupId group) {
   const std::string& name = layout.groups.at(group).agent;
   if (name == kController) return layout;
@@ -71,6 +89,14 @@ Layout layout_for(const Layout& layout, GroupId group) {
 bool differ(const Layout& one, Layout other) {
   other.version = one.version;
   return one != other;
+}
+
+bool needs_restart(const AgentSpec& before, const AgentSpec& after) {
+  return before.attributes != after.attributes ||
+         std::ranges::any_of(before.routes, [&](const auto& route) {
+           return !after.routes.contains(route.first) ||
+                  after.routes.at(route.first) != route.second;
+         });
 }
 
 agent::Scope scope_of(const Kind* kind, std::string_view message) try {

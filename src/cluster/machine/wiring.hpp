@@ -21,6 +21,13 @@ struct Wiring {
   /// Whether these slots have left the group, or begun to, since layout `routed` sent something
   /// here.
   bool has_lost(agent::SlotRange slots, Version routed) const;
+  /// Whether a call that layout `routed` sent here must be routed again.
+  bool redirects(agent::SlotRange slots, Version routed) const;
+  bool accepts_datagram(agent::SlotRange slots) const;
+  /// Whether the group takes the pieces of this move, if `imported` is the last that it completed.
+  bool awaits_import(Version move, Version imported) const;
+  /// The slots that the group owns, and those that it has imported and is about to own.
+  SlotSet held_slots(Version imported) const;
 
   const Layout layout;
   const GroupId group;
@@ -37,6 +44,9 @@ struct Wiring {
 Layout layout_for(const Layout& layout, GroupId group);
 /// Whether two such parts differ in more than their versions.
 bool differ(const Layout& one, Layout other);
+
+/// Only added routes leave a running agent's view of the world valid.
+bool needs_restart(const AgentSpec& before, const AgentSpec& after);
 
 /// All slots if the kind is null, does not say, or fails to.
 agent::Scope scope_of(const Kind* kind, std::string_view message);
