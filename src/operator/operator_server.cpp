@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -24,6 +25,23 @@ bool permits(OperatorServer::Role role, const rpc::Command& command) {
   if (std::holds_alternative<rpc::Status>(command)) return role != OperatorServer::Role::Box;
   return role == OperatorServer::Role::Operator || std::holds_alternative<rpc::Join>(command) ||
          std::holds_alternative<rpc::Probe>(command);
+}
+
+/// Assigns the uploaded images to the agents. Nullopt unless those of each cover every slot once.
+std::optional<cluster::AgentImages> images_by_agent(const rpc::Restore& restore,
+                                                    std::vector<cluster::Image> images) {
+  cluster::AgentImages data;
+  for (auto each = restore.further.rbegin(); each != restore.further.rend(); ++each) {
+    if (each->images > images.size()) return std::nullopt;
+    const auto first = images.end() - static_cast<std::ptrdiff_t>(each->images);
+    data[each->agent].assign(first, images.end());
+    images.erase(first, images.end());
+  }
+  data[restore.agent] = std::move(images);
+  const auto is_complete = [](const auto& each) { return partition_all_slots(each.second); };
+  if (data.size() != restore.further.size() + 1 || !std::ranges::all_of(data, is_complete))
+    return std::nullopt;
+  return data;
 }
 
 }  // namespace
@@ -167,14 +185,14 @@ std::string OperatorServer::execute(const rpc::Restore& restore, const Sender&) 
   if (!transfer) return rpc::rejection(kTransferExpired);
   if (!is_coordinator() || supervisor_.layout().version != restore.seen)
     return rpc::success<rpc::Restore>({});
-  const std::vector<cluster::Image>& images = transfer->upload.images();
+  const auto data = images_by_agent(restore, transfer->upload.images());
   rpc::Errors refusal;
-  if (!partition_all_slots(images))
+  if (!data)
     refusal = {"the data does not cover every hash slot exactly once"};
   else if (const std::string objection = health().restore_objection(restore); !objection.empty())
     refusal = {objection};
   else
-    refusal = supervisor_.restore(restore.agent, images, restore.delete_data, token);
+    refusal = supervisor_.restore(*data, restore.delete_data, token);
   if (!refusal.empty()) transfer->expires = {};
   return rpc::success<rpc::Restore>(refusal);
 }

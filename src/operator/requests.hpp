@@ -124,14 +124,23 @@ struct Upload {
 struct Restore {
   static constexpr std::string_view kName = "restore";
   using Reply = Errors;
+  struct Further {
+    std::string agent{};
+    std::string type{};
+    std::uint64_t images = 0;
+    static auto fields(auto& self) { return std::tie(self.agent, self.type, self.images); }
+  };
   TransferId transfer{};  ///< its command is the token of the change
   std::string agent{};
   std::string type{};
   bool delete_data = false;
   cluster::Version seen = 0;
+  /// The other agents of the restore. Their images follow those of `agent`, in this order.
+  std::vector<Further> further{};
   static auto fields(auto& self) {
     return std::tie(self.transfer, self.agent, self.type, self.delete_data, self.seen);
   }
+  static auto added(auto& self) { return std::tie(self.further); }
 };
 
 struct Apply {

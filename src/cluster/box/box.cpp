@@ -433,7 +433,7 @@ void Box::feed_terminal() {
     const auto spec = latest.spec.agents.find(latest.groups.at(group).agent);
     if (spec == latest.spec.agents.end() || !settings.find_kind(spec->second.type)->interactive)
       continue;
-    if (latest.groups.at(group).fenced) return;
+    if (latest.groups.at(group).fenced || latest.groups.at(group).paused) return;
     for (; replica.term() && !typed_.empty(); typed_.pop_front())
       replica.term()->propose(std::move(typed_.front()));
     return;

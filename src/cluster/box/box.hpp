@@ -41,8 +41,7 @@ class Box final : public Supervisor, private Context {
   Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) override;
   Refusal abort() override;
   Refusal upgrade(Level level, std::uint64_t token) override;
-  Refusal restore(const std::string& agent, const std::vector<Image>& shards, bool delete_data,
-                  std::uint64_t token) override;
+  Refusal restore(const AgentImages& data, bool delete_data, std::uint64_t token) override;
 
  private:
   struct Held {

@@ -46,7 +46,8 @@ void Replicas::update(Version before, std::uint64_t store) {
       create(group, store).found({{box_.self, store}}, {});
     else if (founds && (!plan.restored || token == layout.token))
       create(group, store)
-          .found(plan.founders, plan.restored ? images.at(plan.shard - 1U) : Image());
+          .found(plan.founders,
+                 plan.restored ? images.at(plan.agent).at(plan.shard - 1U) : Image());
     else
       create(group, box_.next_nonzero());
   }

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <utility>
-#include <vector>
 
 #include "cluster/replica/replica.hpp"
 
@@ -19,10 +18,8 @@ class Replicas {
   void recover();
   /// Follows the latest layout. `before` is the version that this store had until now.
   void update(Version before, std::uint64_t store);
-  /// The data for the restored groups of the change with this token, by shard.
-  void stage(std::uint64_t token, std::vector<Image> shards) {
-    staged_ = {token, std::move(shards)};
-  }
+  /// The data for the restored groups of the change with this token.
+  void stage(std::uint64_t token, AgentImages data) { staged_ = {token, std::move(data)}; }
 
   /// Applies slots that had to wait, until the turn has used its budget. The replica that exhausts
   /// it goes last in the next turn. False if no replica had any.
@@ -39,7 +36,7 @@ class Replicas {
 
   Context& box_;
   std::map<GroupId, Replica> replicas_;
-  std::pair<std::uint64_t, std::vector<Image>> staged_;
+  std::pair<std::uint64_t, AgentImages> staged_;
   GroupId last_to_apply_ = 0;
 };
 

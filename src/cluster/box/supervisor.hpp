@@ -67,10 +67,14 @@ class Supervisor : public agent::Agent {
   virtual Refusal abort() = 0;
   /// Raises the level of the grid.
   virtual Refusal upgrade(Level level, std::uint64_t token) = 0;
-  /// Replaces the agent's data. The images must cover each slot once. Without `delete_data`, the
-  /// change aborts if the agent has been used by the time that it stops.
-  virtual Refusal restore(const std::string& agent, const std::vector<Image>& shards,
-                          bool delete_data, std::uint64_t token) = 0;
+  /// Replaces the data of all these agents, or of none. The images of each must cover each slot
+  /// once. Without `delete_data`, the change aborts if an agent has been used by the time that it
+  /// stops.
+  virtual Refusal restore(const AgentImages& data, bool delete_data, std::uint64_t token) = 0;
+  Refusal restore(const std::string& agent, const std::vector<Image>& shards, bool delete_data,
+                  std::uint64_t token) {
+    return restore(AgentImages{{agent, shards}}, delete_data, token);
+  }
 };
 
 std::unique_ptr<Supervisor> make_supervisor(Settings settings);

@@ -67,6 +67,18 @@ std::string awaited_replicas(const Layout& layout, const Reports& reports) {
   return {};
 }
 
+/// An agent that ran before its sessions have begun would lose the messages of its first timers.
+std::string awaited_sessions(const Layout& layout, const Reports& reports) {
+  for (const auto& [id, plan] : layout.groups) {
+    if (!layout.change->resumes.contains(plan.agent) || is_lost(layout, reports, id)) continue;
+    const ReplicaStatus* status = settled_status(layout, reports, id);
+    if (status && status->connected) continue;
+    return "waiting for " + layout.group_name(id) + " to connect to its routes" +
+           (has_majority(layout, reports, id) ? "" : "; " + majority_remedy(reports, id));
+  }
+  return {};
+}
+
 /// Whether the agent has a route to one whose emptied shard is about to be deleted.
 bool sends_to_emptied_shard(const Layout& layout, const std::string& agent) {
   if (agent == kController) return false;
@@ -180,6 +192,8 @@ std::string awaited(const Layout& layout, const Reports& reports) {
       return awaited_messages(layout, reports);
     case Stage::MoveReplicas:
       return awaited_replicas(layout, reports);
+    case Stage::Resume:
+      return awaited_sessions(layout, reports);
     case Stage::MoveSlots:
       return awaited_slots(layout, reports);
     case Stage::Retire:
@@ -266,6 +280,12 @@ void finish_placing(Layout& layout) {
   }
 }
 
+void resume_agents(Layout& layout) {
+  for (auto& [id, plan] : layout.groups)
+    if (layout.change->resumes.contains(plan.agent)) plan.paused = false;
+  layout.change->resumes.clear();
+}
+
 /// Switches the owner of the slots that have been copied, and fences the next ones.
 void move_slots(Layout& layout, const Reports& reports, std::size_t move_bytes) {
   layout.handover.reset();
@@ -308,6 +328,7 @@ void fence_departing(Layout& layout) {
 
 void complete_change(Layout& layout) {
   base::check(!layout.move && !layout.handover, "a change ends with no slots in transit");
+  base::check(layout.change->resumes.empty(), "a change has resumed its agents before it ends");
   std::erase_if(layout.groups,
                 [&](const auto& group) { return !layout.change->goals.contains(group.first); });
   layout.spec = layout.change->target;
@@ -372,6 +393,7 @@ Layout abort_change(Layout layout) {
   if (layout.is_upgrading()) return abort_upgrade(std::move(layout));
   ++layout.version;
   layout.aborted = true;
+  resume_agents(layout);
   if (const auto move = std::exchange(layout.move, std::nullopt))
     layout.groups.at(move->from).resharded = layout.version;
   // A shard that has been emptied is deleted last, because it may still have messages to deliver.
@@ -397,38 +419,57 @@ Layout abort_change(Layout layout) {
   return layout;
 }
 
-Layout begin_restore(Layout layout, const std::string& agent, const std::vector<SlotSet>& shards,
-                     const Voters& founder, bool delete_data, std::uint64_t token) {
+Layout begin_restore(Layout layout, const AgentImages& data, const Voters& founder,
+                     bool delete_data, std::uint64_t token) {
+  const bool pauses = data.size() > 1;
+  base::check(!pauses || layout.level >= kPauseLevel, "every box knows how to pause a group");
+  const auto is_replaced = [&](const auto& group) { return data.contains(group.second.agent); };
   GroupPlans restored;
-  std::uint16_t shard = 0;
-  for (const SlotSet& slots : shards)
-    restored[++layout.last_group] = {.agent = agent,
-                                     .shard = ++shard,
-                                     .logging = layout.spec.agents.at(agent).logging,
-                                     .leaving = {founder.begin()->first},
-                                     .slots = slots,
-                                     .created = layout.version + 1,
-                                     .founders = founder,
-                                     .restored = true};
+  for (const auto& [agent, images] : data) {
+    std::uint16_t shard = 0;
+    for (const Image& image : images)
+      restored[++layout.last_group] = {.agent = agent,
+                                       .shard = ++shard,
+                                       .logging = layout.spec.agents.at(agent).logging,
+                                       .leaving = {founder.begin()->first},
+                                       .slots = image.slots,
+                                       .created = layout.version + 1,
+                                       .founders = founder,
+                                       .restored = true,
+                                       .paused = pauses};
+  }
   Layout replaced = layout;
-  std::erase_if(replaced.groups, [&](const auto& group) { return group.second.agent == agent; });
+  std::erase_if(replaced.groups, is_replaced);
   replaced.groups.insert(restored.begin(), restored.end());
   Change change = plan_change(replaced, layout.spec);
   // Other agents stay as they are: they may be waiting for a restore themselves.
-  std::erase_if(change.goals, [&](const auto& goal) { return goal.second.agent != agent; });
+  std::erase_if(change.goals, [&](const auto& goal) { return !is_replaced(goal); });
   std::erase_if(change.placing, [&](GroupId id) { return !change.goals.contains(id); });
   change.has_file = false;
   change.delete_data = delete_data;
-  fence_agent(layout, agent, layout.version + 1);
-  for (const auto& [id, plan] : layout.groups)
-    if (plan.agent != agent) change.goals[id] = plan;
+  for (const auto& [agent, images] : data) {
+    fence_agent(layout, agent, layout.version + 1);
+    if (pauses) change.resumes.insert(agent);
+  }
+  for (const auto& group : layout.groups)
+    if (!is_replaced(group)) change.goals.insert(group);
   for (auto& [id, plan] : restored) {
     // A shard that is to be merged is replicated too, because it serves until then.
-    plan.boxes = change.goals.at(change.goals.contains(id) ? id : restored.begin()->first).boxes;
+    const GroupId first_shard = id - (plan.shard - 1U);
+    plan.boxes = change.goals.at(change.goals.contains(id) ? id : first_shard).boxes;
     change.placing.insert(id);
   }
   layout.groups.merge(restored);
   return begin_change(std::move(layout), std::move(change), token);
+}
+
+std::vector<std::string> rebuild_objections(const Layout& layout, const Reports& reports) {
+  std::vector<std::string> found;
+  for (const auto& [name, number] : layout.spec.boxes)
+    if (!reports.contains(number))
+      found.push_back("the controller has lost its data, and rebuilding it needs box " + name +
+                      "; start it, with an empty directory if need be");
+  return found;
 }
 
 Layout replace_controller(Layout layout, const Reports& reports) {
@@ -465,6 +506,11 @@ std::optional<Layout> advance(const Layout& layout, const Reports& reports,
       break;
     case Stage::MoveReplicas:
       finish_placing(next);
+      next.change->stage = Stage::Resume;
+      if (!next.change->resumes.empty()) break;
+      [[fallthrough]];
+    case Stage::Resume:
+      resume_agents(next);
       [[fallthrough]];
     case Stage::MoveSlots:
       move_slots(next, reports, move_bytes);

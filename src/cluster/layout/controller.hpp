@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cluster/layout/report.hpp"
+#include "cluster/layout/settings.hpp"
 
 namespace ovid::cluster {
 
@@ -21,10 +22,13 @@ Layout begin_change(Layout layout, Change change, std::uint64_t token);
 /// Stops the running change. Replicas and slots that have moved stay where they are.
 Layout abort_change(Layout layout);
 
-/// Replaces the groups of an agent by new ones with these slots, whose data `founder` has.
-Layout begin_restore(Layout layout, const std::string& agent, const std::vector<SlotSet>& shards,
-                     const Voters& founder, bool delete_data, std::uint64_t token);
+/// Replaces the groups of these agents by one for each image, whose data `founder` has. One step
+/// replaces all of them. Several agents stay paused until all have connected to their routes.
+Layout begin_restore(Layout layout, const AgentImages& data, const Voters& founder,
+                     bool delete_data, std::uint64_t token);
 
+/// Why a controller group that has lost its data cannot be replaced now; empty if it can.
+std::vector<std::string> rebuild_objections(const Layout& layout, const Reports& reports);
 /// Replaces a controller group that has lost its data. All boxes must be up.
 Layout replace_controller(Layout layout, const Reports& reports);
 

@@ -79,7 +79,8 @@ std::optional<AgentVersion> Layout::max_version(const std::string& agent) const 
 
 bool Layout::is_restoring(std::string_view agent) const {
   return change && std::ranges::any_of(groups, [&](const auto& each) {
-           return each.second.restored && each.second.agent == agent;
+           const GroupPlan& plan = each.second;
+           return plan.agent == agent && (plan.restored || change->resumes.contains(plan.agent));
          });
 }
 

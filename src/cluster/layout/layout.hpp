@@ -38,6 +38,8 @@ using AgentVersion = std::uint32_t;
 inline constexpr AgentVersion kFirstAgentVersion = 1;
 /// From this level on, a service file may hold the switch to a new version.
 inline constexpr Level kMaxVersionLevel = 3;
+/// From this level on, groups can be paused, and so several agents can be restored together.
+inline constexpr Level kPauseLevel = 4;
 
 /// The agent name of the controller group. No file can use it.
 inline constexpr const char* kController = "(controller)";
@@ -119,12 +121,16 @@ struct GroupPlan {
   Version last_move = 0;
   /// It is about to be deleted. Its agent gets no more input, but what it has sent is delivered.
   bool fenced = false;
+  /// A paused group fires no timers, neither sends nor takes messages, and refuses logged calls.
+  /// It still starts its agent, serves reads and opens its sessions. When it is resumed, the agent
+  /// learns whom it reaches before any other input. Never set below kPauseLevel.
+  bool paused = false;
 
   static auto fields(auto& self) {
     return std::tie(self.agent, self.shard, self.logging, self.boxes, self.leaving, self.slots,
                     self.resharded, self.created, self.founders, self.restored);
   }
-  static auto added(auto& self) { return std::tie(self.last_move, self.fenced); }
+  static auto added(auto& self) { return std::tie(self.last_move, self.fenced, self.paused); }
   bool operator==(const GroupPlan&) const = default;
 
   /// See AgentSpec::is_durable.
@@ -149,7 +155,8 @@ struct SlotMove {
   bool operator==(const SlotMove&) const = default;
 };
 
-enum class Stage : std::uint8_t { AdmitBoxes, MoveReplicas, MoveSlots, Retire, Abort };
+/// A change with Change::resumes passes through Resume between MoveReplicas and MoveSlots.
+enum class Stage : std::uint8_t { AdmitBoxes, MoveReplicas, MoveSlots, Retire, Abort, Resume };
 
 struct Change {
   Spec target;
@@ -160,12 +167,14 @@ struct Change {
   bool has_file = true;     ///< false for a restore and an upgrade
   bool delete_data = true;  ///< false: it aborts if a fenced group turns out to hold data
   Level level = 0;          ///< if not 0, raising the grid to it is all that happens (upgrade.hpp)
+  /// The paused agents that it has yet to resume, all in one step. An abort resumes them too.
+  std::set<std::string> resumes{};
 
   static auto fields(auto& self) {
     return std::tie(self.target, self.goals, self.added_boxes, self.placing, self.stage,
                     self.has_file);
   }
-  static auto added(auto& self) { return std::tie(self.delete_data, self.level); }
+  static auto added(auto& self) { return std::tie(self.delete_data, self.level, self.resumes); }
   bool operator==(const Change&) const = default;
 };
 
@@ -207,7 +216,7 @@ struct Layout {
   GroupId controller() const;
   /// The owner of the first of these slots, and how far it owns them. Group 0: unknown agent.
   Assignment owner(std::string_view agent, agent::SlotRange slots) const;
-  /// Then it serves nothing, because its data is about to be replaced.
+  /// Then it serves nothing, because its data is about to be replaced, or it waits to be resumed.
   bool is_restoring(std::string_view agent) const;
   /// The highest version that the agent may switch to. A change lowers it from its first step on.
   std::optional<AgentVersion> max_version(const std::string& agent) const;

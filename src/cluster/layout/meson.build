@@ -6,6 +6,7 @@ cluster_layout_files = files(
   'level.cpp',
   'planner.cpp',
   'report.cpp',
+  'restore_refusal.cpp',
   'scripts.cpp',
   'upgrade.cpp',
 )

@@ -79,6 +79,7 @@ void plan_shards(const Layout& layout, const std::string& name, const AgentSpec&
   for (std::uint16_t shard = 1; shards.size() < agent.shards; ++shard)
     if (std::ranges::count(shards, shard, &GroupPlan::shard) == 0)
       shards.push_back(&(change.goals[++last_group] = {name, shard, logging}));
+  for (GroupPlan* each : shards) each->paused = shards.front()->paused;
   balance_slots(shards);
 }
 

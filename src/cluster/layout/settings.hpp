@@ -13,6 +13,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "cluster/layout/layout.hpp"
 #include "ovid/agent/agent.hpp"
@@ -97,6 +98,8 @@ struct Image {
   AgentVersion version = kFirstAgentVersion;  ///< that has saved it
   bool scripts_off = false;  ///< where it was taken; a restore keeps the setting of its target
 };
+/// The data of a restore: the images of each agent, by its name.
+using AgentImages = std::map<std::string, std::vector<Image>>;
 
 /// Of one replica, since its process started.
 struct GroupMetrics {

@@ -47,6 +47,8 @@ void Channels::rewire(const Wiring* before, const Wiring& wiring, std::uint64_t 
 
 void Channels::reset(const Wiring& wiring) {
   for (const auto& [peer, name] : wiring.peers) expire(wiring, peer);
+  // A paused group is resumed once it is connected, so its new sessions are awaited like the first.
+  for (auto& [peer, session] : sessions_) session.expected = wiring.plan.paused;
   reach_.clear();
 }
 
@@ -123,7 +125,7 @@ int Channels::route(const Wiring& wiring) {
       if (last_free_ && outlet.queue[outlet.window].number > *last_free_) break;
       const agent::SlotRange slots = outlet.queue[outlet.window].slots;
       const Assignment owner = layout.owner(name, slots);
-      if (owner.moving || !session(owner.group).up) break;
+      if (owner.moving || !session(owner.group).up || layout.groups.at(owner.group).paused) break;
       if (outlet.window > 0 &&
           (owner.slots != slots || owner.group != outlet.group || outlet.routed != layout.version))
         break;
@@ -194,6 +196,7 @@ bool Channels::acknowledge(const Wiring& wiring, const Packet& packet) {
 }
 
 bool Channels::accept(const Wiring& wiring, const Packet& packet, const Numbered& message) {
+  if (wiring.plan.paused) return false;  // the sender repeats the message
   PeerSession& from = sessions_.at(packet.from);
   if (packet.routed < oldest_accepted(wiring, packet.from) || packet.routed > wiring.layout.version)
     return false;
@@ -221,7 +224,7 @@ Packet Channels::packet_for(const Wiring& wiring, GroupId peer, std::uint64_t se
   Packet packet{peer,         wiring.group,   known.own,
                 known.peer,   known.received, oldest_accepted(wiring, peer),
                 outlet.routed};
-  if (!has_sent_to(outlet, peer)) return packet;
+  if (!has_sent_to(outlet, peer) || wiring.plan.paused) return packet;
   packet.urgent = outlet.window > 16 || outlet.bytes > kOutletFlightBytes / 4 ||
                   wiring.layout.change ||
                   count_of(wiring.layout.groups.at(peer).slots) < agent::kHashSlots;

@@ -49,7 +49,7 @@ bool Wiring::redirects(agent::SlotRange slots, Version routed) const {
 }
 
 bool Wiring::accepts_datagram(agent::SlotRange slots) const {
-  return !plan.fenced && covers(plan.slots, slots) && !has_lost(slots, 0);
+  return !plan.fenced && !plan.paused && covers(plan.slots, slots) && !has_lost(slots, 0);
 }
 
 bool Wiring::awaits_import(Version move, Version imported) const {
