@@ -77,6 +77,7 @@ struct ReplicaStatus {
   TimeStatus time{};
   Cause cause = Cause::None;  ///< of `problem`
   std::string failing{};      ///< see FailureStreaks::text
+  std::string warning{};      ///< see Executor::warning
 
   bool is_eligible() const { return ElectionPriority::from_wire(priority).is_eligible(); }
   bool is_ready() const { return ElectionPriority::from_wire(priority).is_ready(); }
@@ -87,7 +88,8 @@ struct ReplicaStatus {
                     self.problem);
   }
   static auto added(auto& self) {
-    return std::tie(self.flushed, self.connected, self.code, self.cause, self.failing, self.time);
+    return std::tie(self.flushed, self.connected, self.code, self.cause, self.failing, self.time,
+                    self.warning);
   }
   void decoded() { cause = decoded_cause(cause, problem); }
   bool operator==(const ReplicaStatus&) const = default;

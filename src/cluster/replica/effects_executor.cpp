@@ -1,6 +1,8 @@
 #include "cluster/replica/effects_executor.hpp"
 
+#include <optional>
 #include <stdexcept>
+#include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
@@ -8,6 +10,16 @@
 #include "cluster/layout/codec.hpp"
 
 namespace ovid::cluster {
+namespace {
+
+/// A step has at most one checkpoint.
+std::optional<std::string_view> checkpoint_of(const Step& step) {
+  for (const Operation& each : step.operations)
+    if (each.kind == Operation::Kind::Checkpoint) return each.text;
+  return std::nullopt;
+}
+
+}  // namespace
 
 void EffectsExecutor::begin_batch(const LoggedBatch& batch) {
   const bool has_run = is_ahead() && ahead_.front() == batch.last_part;
@@ -36,16 +48,33 @@ Step EffectsExecutor::step(const Input& input, base::FieldReader& transcript) {
   }
   if (!instance().warm() && !std::holds_alternative<Boot>(input)) return logged;
   const Step own = DirectExecutor::step(input, transcript);
-  if (is_held_back() || own.digest() == logged.digest()) return logged;
+  if (is_held_back()) return logged;
+  const bool has_same_effects = own.digest() == logged.digest();
+  const auto saved = checkpoint_of(own);
+  const auto acknowledged = checkpoint_of(logged);
+  if (has_same_effects && saved == acknowledged) return logged;
+  // Should this replica lead, its agent starts from what the log has.
   instance().discard();
-  if (divergence_.empty() && !follows_other_code_) {
-    divergence_ = fmt::format(
-        "is not deterministic: at step {} (\"{}\"), the replica on box {} {}",
-        machine().state().steps, text_of(input), box().settings.box,
+  if (follows_other_code_) return logged;
+  // A leader that has resumed an agent without volatile state may compact at other steps.
+  const bool only_compacts = !has_volatile_state() && saved.has_value() != acknowledged.has_value();
+  if (!has_same_effects)
+    report_difference(
+        divergence_, base::Severity::Error, input,
         own.failure.empty() ? "had other effects than the leader" : "alone " + own.failure);
-    note(base::Severity::Error, divergence_);
-  }
+  else if (!only_compacts)
+    report_difference(warning_, base::Severity::Warning, input,
+                      "saved a different checkpoint than the leader. The leader's counts, and a "
+                      "failover restarts the agent from it");
   return logged;
+}
+
+void EffectsExecutor::report_difference(std::string& first, base::Severity severity,
+                                        const Input& input, const std::string& how) {
+  if (!first.empty()) return;
+  first = fmt::format("is not deterministic: at step {} (\"{}\"), the replica on box {} {}",
+                      machine().state().steps, text_of(input), box().settings.box, how);
+  note(severity, first);
 }
 
 std::unique_ptr<RunAhead> EffectsExecutor::begin_term() {

@@ -23,15 +23,21 @@ class EffectsExecutor final : public DirectExecutor {
   bool is_ahead() const override { return !ahead_.empty(); }
   bool has_own_transcripts() const override { return !follows_other_code_; }
   std::string divergence() const override { return divergence_; }
+  std::string warning() const override { return warning_; }
 
   /// The agent has already taken the steps of the batch that ends with this part.
   void ran_ahead(std::uint64_t part) { ahead_.push_back(part); }
 
  private:
+  /// Records and logs how this copy has differed at the input, unless an earlier step did so too.
+  void report_difference(std::string& first, base::Severity severity, const Input& input,
+                         const std::string& how);
+
   std::deque<std::uint64_t> ahead_;  // the last parts of batches that the agent has run early
   bool runs_agent_ = false;          // in the current batch
   bool follows_other_code_ = false;  // other code has taken the steps of the current batch
   std::string divergence_;
+  std::string warning_;
 };
 
 /// A leader's machine after all the batches that it has proposed. Owned by the Term, which the

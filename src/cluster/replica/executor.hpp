@@ -98,6 +98,8 @@ class Executor {
   virtual bool has_own_transcripts() const { return false; }
   /// The first step in which this copy differed from the leader's; empty if there was none.
   virtual std::string divergence() const { return {}; }
+  /// The same for a step that differed only in its checkpoint, which the contract tolerates.
+  virtual std::string warning() const { return {}; }
 
   // Versions of the agent; see VersionGate.
   Code code() const { return code_; }

@@ -13,6 +13,7 @@ void StatusReporter::update(const Parts& parts) {
   const LogPosition& at = applier.position();
   const MachineState& state = applier.machine().state();
   if (divergence_.empty()) divergence_ = applier.divergence();
+  if (warning_.empty()) warning_ = applier.executor().warning();
   status_ = {.id = status_.id,
              .epoch = at.epoch,
              .voters = at.voters,
@@ -33,7 +34,8 @@ void StatusReporter::update(const Parts& parts) {
              .flushed = applier.machine().flushed(),
              .connected = state.channels.connected(),
              .code = parts.code,
-             .time = time_status(box_, applier)};
+             .time = time_status(box_, applier),
+             .warning = warning_};
   if (status_.problem.empty()) status_.problem = applier.move_problem();
   status_.cause = state.cause;
   if (state.cause == Cause::None && !status_.problem.empty()) status_.cause = Cause::Other;

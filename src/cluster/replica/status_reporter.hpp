@@ -71,6 +71,7 @@ class StatusReporter {
   ReplicaStatus status_;
   Urgent announced_;
   std::string divergence_;  // the first one; it outlasts a snapshot from a peer
+  std::string warning_;     // likewise
   std::optional<BoxNumber> leader_;
 };
 
