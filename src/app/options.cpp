@@ -130,12 +130,12 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
               {"FILE AGENT -o BACKUP [options]", "save the state of a running agent",
                "--output --key", "examples/store.toml kv -o kv.backup"},
               declare_backup, options),
-      command(
-          "restore",
-          {"FILE AGENT SOURCE... [options]", "restore an agent from a backup or a data directory",
-           "--from-agent --delete-data --salvage --skip-call --dry-run --key",
-           "examples/store.toml kv kv.backup"},
-          declare_restore, options),
+      command("restore",
+              {"FILE {AGENT SOURCE... | AGENT=SOURCE...} [options]",
+               "restore agents from backups or data directories",
+               "--from-agent --delete-data --salvage --skip-call --dry-run --key",
+               "examples/store.toml kv kv.backup"},
+              declare_restore, options),
   };
 }
 

@@ -172,6 +172,8 @@ rpc::Errors apply_objections(const Survey& survey, const cluster::Change& change
   rpc::Errors found = cluster::objections(survey.layout, change, survey.reports, delete_data);
   if (found.empty() && !survey.health().coordinator())
     found.push_back(survey.health().group_outage(survey.layout.controller()));
+  if (found.empty() && survey.health().has_lost_controller())
+    return cluster::rebuild_objections(survey.layout, survey.reports);
   return found;
 }
 

@@ -91,6 +91,14 @@ std::string GridHealth::agent_failure(cluster::GroupId group) const {
   return replica ? replica->failing : "";
 }
 
+std::string GridHealth::agent_pause(const std::string& agent) const {
+  if (!layout.change || !layout.change->resumes.contains(agent)) return {};
+  return fmt::format(
+      "{} is paused until {} are all restored; wait for that, or end the restore with "
+      "`ovid apply --abort`",
+      agent, fmt::join(layout.change->resumes, ", "));
+}
+
 std::string GridHealth::agent_outage(const std::string& agent) const {
   std::string outage = agent + " has not started yet";
   for (const auto& [group, plan] : layout.groups)
@@ -130,6 +138,10 @@ std::string GridHealth::restore_objection(const rpc::Restore& restore) const {
       return layout.group_name(group) +
              " has data that the restore would replace; pass --delete-data to do so";
   }
+  for (const rpc::Restore::Further& each : restore.further)
+    if (std::string why = restore_objection({{}, each.agent, each.type, restore.delete_data});
+        !why.empty())
+      return why;
   return {};
 }
 

@@ -27,6 +27,8 @@ struct GridHealth {
   std::string group_outage(cluster::GroupId group) const;
   /// How the group's agent fails, although it runs.
   std::string agent_failure(cluster::GroupId group) const;
+  /// Why the agent is paused, and what ends that.
+  std::string agent_pause(const std::string& agent) const;
   /// Empty as long as one of its shards has a leader.
   std::string agent_outage(const std::string& agent) const;
   std::string readiness_obstacle(cluster::BoxNumber box) const;

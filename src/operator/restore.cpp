@@ -2,11 +2,15 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
+#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 
-#include "cluster/layout/upgrade.hpp"
+#include "cluster/layout/controller.hpp"
+#include "cluster/layout/restore_refusal.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "kvs/salvage.hpp"
@@ -17,28 +21,46 @@
 namespace ovid::app {
 namespace {
 
+rpc::Restore request_for(const RestoreOrder& order, std::uint64_t token) {
+  const RestoredAgent& first = order.agents.front();
+  rpc::Restore request{{token}, first.agent, first.type, order.delete_data};
+  for (const RestoredAgent& each : std::span(order.agents).subspan(1))
+    request.further.push_back({each.agent, each.type, each.images.size()});
+  return request;
+}
+
+cluster::AgentImages images_of(const RestoreOrder& order) {
+  cluster::AgentImages data;
+  for (const RestoredAgent& each : order.agents) data[each.agent] = each.images;
+  return data;
+}
+
+/// What is checked before the upload. The box checks the rest.
+std::string early_refusal(const Survey& survey, const RestoreOrder& order) {
+  const GridHealth health = survey.health();
+  // Rebuilding a lost controller aborts its change.
+  if (survey.layout.change && !health.has_lost_controller()) return kChangeInProgress;
+  std::string why = health.restore_objection(request_for(order, 0));
+  // The box would refuse only after the upload, and one of an earlier release without the remedy.
+  if (why.empty()) why = cluster::restore_refusal(survey.layout, images_of(order));
+  if (why.empty() && !health.coordinator()) why = health.group_outage(survey.layout.controller());
+  return why;
+}
+
 /// Kept alive by its open request or timer, of which it has one at a time.
 class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
  public:
   RestoreRun(OperatorSession& session, RestoreOrder order, std::function<void(bool)> done)
       : session_(session),
-        images_(std::move(order.images)),
-        chunk_bytes_(order.chunk_bytes),
+        order_(std::move(order)),
         done_(std::move(done)),
-        bytes_(bytes_in(images_)),
-        request_{{session.new_token()}, order.agent, order.type, order.delete_data} {}
+        request_(request_for(order_, session.new_token())) {}
 
   void start(const Survey& survey) {
-    const GridHealth health = survey.health();
-    // Rebuilding a lost controller aborts its change.
-    if (survey.layout.change && !health.has_lost_controller()) refuse_on({kChangeInProgress});
-    if (const std::string objection = health.restore_objection(request_); !objection.empty())
-      refuse_on({objection});
-    // The box would refuse only after the upload, and one of 0.3.0 without the remedy.
-    for (const cluster::Image& each : images_)
-      if (each.level > survey.layout.level)
-        refuse_on({cluster::data_too_new(each.level, survey.layout.level)});
-    if (!health.coordinator()) refuse_on({health.group_outage(survey.layout.controller())});
+    if (const std::string why = early_refusal(survey, order_); !why.empty()) refuse_on({why});
+    for (RestoredAgent& each : order_.agents)
+      std::ranges::move(each.images, std::back_inserter(images_));
+    bytes_ = bytes_in(images_);
     before_ = survey.layout;
     const auto self = shared_from_this();
     begin_change(session_, before_, request_.transfer.command,
@@ -61,7 +83,7 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
   std::string next_chunk() {
     std::string chunk = splitter_ ? splitter_->next() : "";
     if (!chunk.empty() || next_image_ == images_.size()) return chunk;
-    return splitter_.emplace(images_[next_image_++], chunk_bytes_).next();
+    return splitter_.emplace(images_[next_image_++], order_.chunk_bytes).next();
   }
 
   void upload(const std::string& box, std::uint64_t index, const OnAttempt& done) {
@@ -106,15 +128,15 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
       throw base::CannotStart("the restore was aborted, and the previous data is kept: " +
                               objection);
     throw base::CannotStart(
-        "the restore was aborted by an operator, by the loss of a disk, or because the agent "
+        "the restore was aborted by an operator, by the loss of a disk, or because an agent "
         "cannot start from this data (see the logs of the boxes); the previous data is kept");
   }
 
   OperatorSession& session_;
-  std::vector<cluster::Image> images_;  // until the change has begun
-  const std::size_t chunk_bytes_;
+  RestoreOrder order_;                  // start() takes its images
+  std::vector<cluster::Image> images_;  // of all agents, until the change has begun
   const std::function<void(bool)> done_;
-  const std::uint64_t bytes_;
+  std::uint64_t bytes_ = 0;
   rpc::Restore request_;
   cluster::Layout before_;
   std::string uploaded_to_;  // the box that has the images of the current attempt
@@ -138,9 +160,30 @@ void prepare_for_restore(const std::string& type, cluster::Image& image) {
   agents::reset_unix_time(image.values, reached);
 }
 
+std::string foreseen_refusal(const Survey& survey, const RestoreOrder& order) {
+  const cluster::Layout& layout = survey.layout;
+  if (std::string why = early_refusal(survey, order); !why.empty()) return why;
+  if (survey.health().has_lost_controller())
+    if (const rpc::Errors found = cluster::rebuild_objections(layout, survey.reports);
+        !found.empty())
+      return found.front();
+  const auto founder = survey.health().coordinator();
+  // The layout that the abort of a change will leave is not known.
+  if (layout.change || !founder) return {};
+  // A box reports the versions of only those agents that it hosts.
+  std::map<std::string, cluster::Kind> code;
+  for (const auto& [group, plan] : layout.groups)
+    if (const auto* replica = cluster::status_of(survey.reports, *founder, group))
+      code[plan.agent].version = replica->code.version;
+  return cluster::restore_refusal(
+      layout, survey.reports, images_of(order), *founder,
+      [&](const std::string& agent) { return code.contains(agent) ? &code.at(agent) : nullptr; });
+}
+
 void restore(OperatorSession& session, RestoreOrder order,
              std::function<void(bool resharded)> done) {
-  for (cluster::Image& image : order.images) prepare_for_restore(order.type, image);
+  for (RestoredAgent& each : order.agents)
+    for (cluster::Image& image : each.images) prepare_for_restore(each.type, image);
   find_grid(session,
             [run = std::make_shared<RestoreRun>(session, std::move(order), std::move(done))](
                 const Survey& survey) { run->start(survey); });

@@ -13,10 +13,14 @@
 
 namespace ovid::app {
 
-struct RestoreOrder {
+struct RestoredAgent {
   std::string agent{};
   std::string type{};                    ///< of the agent that has written the data
   std::vector<cluster::Image> images{};  ///< cover each slot once
+};
+
+struct RestoreOrder {
+  std::vector<RestoredAgent> agents{};  ///< at least one, and none twice
   bool delete_data = false;
   std::size_t chunk_bytes = kImageChunkBytes;
 };
@@ -27,8 +31,12 @@ std::uint64_t bytes_in(const std::vector<cluster::Image>& images);
 /// store loses the keys that had expired by then, and the state of its former clients.
 void prepare_for_restore(const std::string& type, cluster::Image& image);
 
-/// `done` runs once the data has been replaced, and the agent has been resharded to match its file
-/// or that resharding has been aborted. Calls prepare_for_restore().
+/// Why the surveyed grid would refuse the restore, as far as the survey shows; empty if it would
+/// not. The survey must have a layout.
+std::string foreseen_refusal(const Survey& survey, const RestoreOrder& order);
+
+/// `done` runs once the data has been replaced, and the agents have been resharded to match the
+/// file or that resharding has been aborted. Calls prepare_for_restore().
 void restore(OperatorSession& session, RestoreOrder order,
              std::function<void(bool resharded)> done);
 

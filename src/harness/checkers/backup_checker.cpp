@@ -53,18 +53,26 @@ void BackupChecker::backed_up(const std::string& store, const Images& images, st
 
 void BackupChecker::restoring(std::uint64_t token, const std::string& store, Images images,
                               bool delete_data) {
-  restores_.try_emplace(token, Restore{store, std::move(images), delete_data, moment(),
-                                       run_.groups.layout().last_group});
+  restores_[token].try_emplace(store, Restore{store, std::move(images), delete_data, moment(),
+                                              run_.groups.layout().last_group});
 }
 
 void BackupChecker::review() {
   const cluster::Layout& layout = run_.groups.layout();
   const auto found = restores_.find(layout.token);
   if (found == restores_.end()) return;
+  const std::map<std::string, Restore>& stores = found->second;
+  std::set<std::string> waiting;
   for (const auto& [id, plan] : layout.groups)
-    if (plan.agent == found->second.store && id <= found->second.last_old_group) return;
-  replace(found->second);
-  run_.tell(&Plugin::restored, found->second.store, found->first, found->second.images);
+    if (stores.contains(plan.agent) && id <= stores.at(plan.agent).last_old_group)
+      waiting.insert(plan.agent);
+  if (waiting.size() == stores.size()) return;
+  if (!waiting.empty()) run_.fail("a restore has replaced only some of its agents");
+  if (stores.size() > 1) ++run_.coverage.states["several agents restored together"];
+  for (const auto& [store, restore] : stores) {
+    replace(restore);
+    run_.tell(&Plugin::restored, store, found->first, restore.images);
+  }
   restores_.erase(found);
 }
 
@@ -95,6 +103,8 @@ void BackupChecker::stepped(const cluster::Machine& machine, const cluster::Inpu
   if (event && group.is_replaced)
     run_.fail("a group of " + group.agent + " that a restore has replaced still executes \"" +
               cluster::text_of(input) + "\"");
+  if (event && wiring.plan.paused)
+    run_.fail("a paused group of " + group.agent + " executes \"" + cluster::text_of(input) + "\"");
   group.is_used |= event && std::holds_alternative<agent::Delivery>(*event);
 }
 

@@ -58,8 +58,9 @@ class BackupChecker {
 
   ServiceRun& run_;
   Callers& callers_;
-  std::vector<history::Operation> reads_;      // of all backups
-  std::map<std::uint64_t, Restore> restores_;  // that have not taken effect, by token
+  std::vector<history::Operation> reads_;  // of all backups
+  // Those that have not taken effect, by token and store.
+  std::map<std::uint64_t, std::map<std::string, Restore>> restores_;
   std::map<cluster::GroupId, Group> groups_;
   std::set<std::string> lost_;
 };

@@ -324,23 +324,30 @@ class Operator final : public Plugin {
   }
 
   /// From the latest backup, or else from that of an empty store.
+  app::RestoredAgent backup_of(const std::string& store) const {
+    return {store, run_.grid.agents.at(run_.id_of(store)).type,
+            backups_.contains(store) ? backups_.at(store)
+                                     : BackupChecker::Images{{cluster::SlotSet(1)}}};
+  }
+
+  /// Half of the restores include all other stores.
   void restore(const std::string& store, bool delete_data) {
     start("restore", majority_of(store), [this, store, delete_data](CommandProcess& process) {
-      BackupChecker::Images images(1);
-      images[0].slots.resize(1);
-      if (backups_.contains(store)) images = backups_.at(store);
-      process.on_send = [this, store, images, delete_data](const app::rpc::Command& command) {
+      app::RestoreOrder order{{backup_of(store)}, delete_data, std::size_t{128} << run_.random(6)};
+      if (stores_.size() > 1 && one_in(2))
+        for (const std::string& other : stores_)
+          if (other != store) order.agents.push_back(backup_of(other));
+      process.on_send = [this, order](const app::rpc::Command& command) {
         // Held clients begin when it is too late for the command to see their writes.
         if (std::holds_alternative<app::rpc::Upload>(command)) run_.holds_clients = false;
-        if (const auto* sent = std::get_if<app::rpc::Restore>(&command)) {
-          run_.tell(&Plugin::restoring, store, sent->transfer.command);
-          checker_.restoring(sent->transfer.command, store, images, delete_data);
+        const auto* sent = std::get_if<app::rpc::Restore>(&command);
+        if (!sent) return;
+        for (const app::RestoredAgent& each : order.agents) {
+          run_.tell(&Plugin::restoring, each.agent, sent->transfer.command);
+          checker_.restoring(sent->transfer.command, each.agent, each.images, order.delete_data);
         }
       };
-      app::restore(process.session,
-                   {store, run_.grid.agents.at(run_.id_of(store)).type, images, delete_data,
-                    std::size_t{128} << run_.random(6)},
-                   [&process](bool) { process.has_ended = true; });
+      app::restore(process.session, order, [&process](bool) { process.has_ended = true; });
     });
   }
 

@@ -13,6 +13,7 @@
 #include "app/commands/operate/file_differences.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
+#include "cluster/layout/controller.hpp"
 #include "cluster/layout/planner.hpp"
 #include "cluster/layout/upgrade.hpp"
 #include "config/topology.hpp"
@@ -24,6 +25,7 @@
 #include "operator/changes.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
+#include "server/service/gateway_settings.hpp"
 #include "server/service/grid_client.hpp"
 #include "server/service/service_files.hpp"
 
@@ -170,7 +172,12 @@ int run_apply(const OperatorOptions& options) {
   refuse_on(security_objections(service, options.file));
   const cluster::Spec target = spec_of(service, options.kinds);
   Survey survey = grid.await<Survey>(find_grid);
+  // The box that leads the controller asks the same of its own program.
+  if (const std::string why = file_objection(parse_applied({target.file}), survey.layout.level);
+      options.dry_run && !why.empty())
+    refuse_on({why});
   if (start_of_apply(survey, target) == ApplyStart::Rebuild) {
+    refuse_on(cluster::rebuild_objections(survey.layout, survey.reports));
     print_result("first, rebuild the controller, which aborts the running change\n");
     std::fflush(stdout);
     if (options.dry_run) return 0;
@@ -182,6 +189,8 @@ int run_apply(const OperatorOptions& options) {
   if (start_of_apply(survey, target) != ApplyStart::Plan) {
     print_result("this file is already being applied\n");
     std::fflush(stdout);
+    if (const std::string why = survey.health().impasse(); options.dry_run && !why.empty())
+      throw base::CannotStart(why);
     const auto follow = [&](OperatorSession& session, const OnSurvey& done) {
       follow_change(session, layout, done);
     };

@@ -1,5 +1,6 @@
 #include "app/commands/operate/operator_commands.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <string_view>
 
@@ -27,6 +28,29 @@ void declare_service(CLI::App& command, OperatorOptions& options,
   options.run = run;
   add_text(command, "file", "FILE", options.file, "service file").required();
   add_text(command, "--key", "PATH", options.key, kKeyOptionHelp);
+}
+
+/// Reads AGENT SOURCE..., or AGENT=SOURCE... Returns a usage error, or an empty string.
+std::string parse_restored(OperatorOptions& options) {
+  if (options.agent.find('=') == std::string::npos) {
+    options.restored = {{options.agent, options.sources}};
+    return options.sources.empty() ? "a source is required: AGENT SOURCE..., or AGENT=SOURCE..."
+                                   : "";
+  }
+  std::vector<std::string> pairs = options.sources;
+  pairs.insert(pairs.begin(), options.agent);
+  for (const std::string& pair : pairs) {
+    const auto [name, path] = base::halves_of(pair, '=');
+    if (name.empty() || path.empty()) return "`" + base::shown(pair) + "` is not AGENT=SOURCE";
+    const std::string agent(name);
+    const auto known = std::ranges::find(options.restored, agent, &AgentSources::agent);
+    if (known == options.restored.end())
+      options.restored.push_back({agent, {std::string(path)}});
+    else
+      known->paths.emplace_back(path);
+  }
+  const bool is_ambiguous = options.restored.size() > 1 && !options.from_agent.empty();
+  return is_ambiguous ? "--from-agent applies only to a restore of one agent" : "";
 }
 
 }  // namespace
@@ -74,10 +98,11 @@ void declare_backup(CLI::App& command, OperatorOptions& options) {
 
 void declare_restore(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_restore);
-  add_text(command, "agent", "AGENT", options.agent, "agent that receives the data").required();
-  add_texts(command, "source", "PATH", options.sources,
-            "directories of surviving boxes, a backup file, or both")
+  add_text(command, "agent", "AGENT", options.agent,
+           "agent that receives the data; AGENT=PATH... restores several together")
       .required();
+  add_texts(command, "source", "PATH", options.sources,
+            "directories of surviving boxes, a backup file, or both");
   add_text(command, "--from-agent", "NAME", options.from_agent,
            "the agent's name in the directories, if it differs");
   add_flag(command, "--delete-data", options.delete_data, "replace the data that the agent has");
@@ -86,7 +111,7 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
   add_text(command, "--skip-call", "NAME[,NAME...]", options.skip_call,
            "leave out a logged call that kills or hangs a kvs; `ovid status` names it");
   add_flag(command, "--dry-run", options.dry_run,
-           "verify the source and start the agent from it here; do not contact the grid");
+           "start the agent from the source here, check a running grid, and change nothing");
 }
 
 std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
@@ -103,6 +128,8 @@ std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions o
     options.skipped_calls.insert(call);
     names = rest;
   }
+  if (options.run == run_restore)
+    if (std::string error = parse_restored(options); !error.empty()) return error;
   options.kinds = kinds;
   return options;
 }

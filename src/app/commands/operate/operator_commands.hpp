@@ -15,6 +15,12 @@ namespace ovid::app {
 
 enum class ProbeKind : std::uint8_t { None, Live, Ready };
 
+/// What a restore takes the data of one agent from.
+struct AgentSources {
+  std::string agent{};
+  std::vector<std::string> paths{};
+};
+
 struct OperatorOptions {
   /// Returns the exit status, or throws base::CannotStart.
   int (*run)(const OperatorOptions&) = nullptr;
@@ -33,6 +39,7 @@ struct OperatorOptions {
   // backup and restore
   std::string output{};
   std::vector<std::string> sources{};
+  std::vector<AgentSources> restored{};  ///< `agent` and `sources`, parsed
   std::string from_agent{};
   std::string skip_call{};
   std::set<std::uint64_t> skipped_calls{};  ///< the same, parsed

@@ -1,6 +1,7 @@
 #include "app/commands/operate/restore_command.hpp"
 
 #include <algorithm>
+#include <cstdio>
 #include <utility>
 
 #include <fmt/format.h>
@@ -11,7 +12,9 @@
 #include "cluster/box/supervisor.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
 #include "kinds/service_spec.hpp"
+#include "operator/changes.hpp"
 #include "operator/restore.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/service/grid_client.hpp"
@@ -30,37 +33,84 @@ void rehearse_restore(const Backup& backup, const OperatorOptions& options) {
   if (!failure.empty()) throw base::CannotStart("cannot restore from this source: " + failure);
 }
 
+/// Reads the source of each agent, and in a dry run starts the agent from it.
+RestoreOrder read_sources(const OperatorOptions& options) {
+  RestoreOrder order{.delete_data = options.delete_data};
+  const bool has_several = options.restored.size() > 1;
+  OperatorOptions one = options;
+  for (const AgentSources& each : options.restored) {
+    one.agent = each.agent;
+    one.sources = each.paths;
+    if (has_several) print_error(fmt::format("{}:\n", base::on_one_line(each.agent)));
+    Backup backup = read_restore_source(one);
+    one.skipped_calls.clear();  // they are calls of the first agent
+    if (options.dry_run) {
+      rehearse_restore(backup, one);
+      print_result(fmt::format("{}{}: {} in {}\n", has_several ? each.agent + ": " : "",
+                               backup.is_salvaged ? "salvaged" : "the source is intact",
+                               format_size(bytes_in(backup.images)),
+                               base::counted(backup.images.size(), "shard")));
+    }
+    order.agents.push_back({each.agent, backup.header.type, std::move(backup.images)});
+  }
+  return order;
+}
+
+/// A dry run also verifies backups away from their grid, and of agents that keep their data. So it
+/// needs neither a grid nor --delete-data to succeed.
+void rehearse_with_grid(RestoreOrder order, const OperatorOptions& options) {
+  std::fflush(stdout);
+  Survey survey;
+  try {
+    GridClient grid(options.file, options.key);
+    survey = grid.survey();
+    if (survey.layout.grid == 0) throw base::CannotStart(survey.obstacle());
+    survey = grid.await<Survey>(find_grid);
+  } catch (const base::CannotStart& error) {
+    return print_error(fmt::format("the grid was not checked: {}\n", error.what()));
+  }
+  const std::string as_given = foreseen_refusal(survey, order);
+  order.delete_data = true;
+  if (const std::string why = foreseen_refusal(survey, order); !why.empty()) refuse_on({why});
+  if (!as_given.empty())
+    print_error(fmt::format("warning: the restore would be refused: {}\n", as_given));
+}
+
+bool has_run_scripts(const std::vector<cluster::Image>& images) {
+  return std::ranges::any_of(images, [](const cluster::Image& each) {
+    return each.level > cluster::kFirstLevel && !each.scripts_off;
+  });
+}
+
 }  // namespace
 
 int run_restore(const OperatorOptions& options) {
-  Backup backup = read_restore_source(options);
-  const std::string size = format_size(bytes_in(backup.images));
+  RestoreOrder order = read_sources(options);
   if (options.dry_run) {
-    rehearse_restore(backup, options);
-    print_result(fmt::format("{}: {} in {}\n",
-                             backup.is_salvaged ? "salvaged" : "the source is intact", size,
-                             base::counted(backup.images.size(), "shard")));
+    rehearse_with_grid(std::move(order), options);
     return 0;
   }
-  const bool had_scripts = std::ranges::any_of(backup.images, [](const cluster::Image& each) {
-    return each.level > cluster::kFirstLevel && !each.scripts_off;
-  });
+  std::string summary;
+  std::vector<std::string> had_scripts;
+  for (const RestoredAgent& each : order.agents) {
+    summary += fmt::format("restored {}: {}\n", each.agent, format_size(bytes_in(each.images)));
+    if (has_run_scripts(each.images)) had_scripts.push_back(each.agent);
+  }
   GridClient grid(options.file, options.key, ProgressLog());
-  const bool resharded = grid.await<bool>([&](OperatorSession& session, auto done) {
-    restore(session,
-            {options.agent, backup.header.type, std::move(backup.images), options.delete_data},
-            done);
-  });
+  const bool resharded = grid.await<bool>(
+      [&](OperatorSession& session, auto done) { restore(session, std::move(order), done); });
   if (!resharded)
     print_error(
         "warning: the data was replaced, but its resharding was aborted; `ovid apply` completes "
         "it\n");
-  if (had_scripts && grid.survey(kStatusTimeout).layout.scripts_off.contains(options.agent))
-    print_error(fmt::format(
-        "warning: the source ran scripts, but {} refuses them, because it was created on a box "
-        "that cannot run Lua\n",
-        options.agent));
-  print_result(fmt::format("restored {}: {}\n", options.agent, size));
+  const Survey survey = had_scripts.empty() ? Survey() : grid.survey(kStatusTimeout);
+  for (const std::string& agent : had_scripts)
+    if (survey.layout.scripts_off.contains(agent))
+      print_error(fmt::format(
+          "warning: the source ran scripts, but {} refuses them, because it was created on a box "
+          "that cannot run Lua\n",
+          agent));
+  print_result(summary);
   return 0;
 }
 

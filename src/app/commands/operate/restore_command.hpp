@@ -1,6 +1,6 @@
 #pragma once
 
-// `ovid restore`: replaces the state of an agent in a running service.
+// `ovid restore`: replaces the state of one or several agents in a running service.
 
 #include "app/commands/operate/operator_commands.hpp"
 

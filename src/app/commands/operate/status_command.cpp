@@ -101,11 +101,19 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group, rpc::E
           {"slots", cluster::count_of(plan.slots)},
           {"leader", leader ? StatusJson(health.layout.box_name(*leader)) : StatusJson()},
           {"lost", cluster::is_lost(health.layout, health.reports, group)},
+          {"paused", plan.paused},
           {"bytes", latest ? StatusJson(latest->bytes) : StatusJson()},
           {"version", latest ? StatusJson(latest->code.logged) : StatusJson()},
           {"max_version", max_version ? StatusJson(*max_version) : StatusJson()},
           {"failing", failure.empty() ? StatusJson() : StatusJson(failure)},
           {"replicas", replicas}};
+}
+
+void add_replica_warnings(const Survey& survey, rpc::Errors& warnings) {
+  for (const auto& [number, report] : survey.reports)
+    for (const auto& [group, replica] : report.replicas)
+      if (!replica.warning.empty() && survey.layout.groups.contains(group))
+        warnings.push_back(survey.layout.group_name(group) + " " + replica.warning);
 }
 
 StatusJson grid_status(GridClient& grid) {
@@ -126,6 +134,10 @@ StatusJson grid_status(GridClient& grid) {
   for (const std::string& each : cluster::clock_warnings(survey.reports)) warnings.push_back(each);
   for (const std::string& each : cluster::time_warnings(layout, survey.reports))
     warnings.push_back(each);
+  add_replica_warnings(survey, warnings);
+  for (const auto& [agent, spec] : layout.spec.agents)
+    if (std::string pause = survey.health().agent_pause(agent); !pause.empty())
+      problems.push_back(std::move(pause));
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));

@@ -34,6 +34,8 @@ int run_upgrade(const OperatorOptions& options) {
     print_result(
         fmt::format("the grid is already being raised to level {}\n", layout.change->level));
     std::fflush(stdout);
+    if (const std::string why = survey.health().impasse(); options.dry_run && !why.empty())
+      throw base::CannotStart(why);
     const auto follow = [&](OperatorSession& session, const OnSurvey& done) {
       follow_change(session, layout, done);
     };
