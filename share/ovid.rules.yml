@@ -66,6 +66,15 @@ groups:
             the wall clocks, so absolute deadlines pass early. If the clocks are right, wait that
             long, or run `ovid backup` and then `ovid restore`
 
+      - alert: CertificateExpires
+        expr: ovid_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            A TLS certificate on box {{ $labels.node }} expires within 21 days, or has expired; see
+            `ovid status`
+
       # Without a survivor, no node reports an outage. A frozen node keeps its last uptime.
       - alert: AllNodesDown
         expr: >-

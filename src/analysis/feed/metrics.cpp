@@ -190,6 +190,15 @@ Family Metrics::detections() const {
   return family;
 }
 
+Family Metrics::certificates() const {
+  Family family{"ovid_certificate_expiry_timestamp_seconds",
+                "When the first TLS certificate of the box's gateways expires"};
+  for (const auto& [id, node] : nodes_)
+    if (node.own && node.own->certificate_expires != 0)
+      put(family, {id, std::nullopt, {}, static_cast<double>(node.own->certificate_expires)});
+  return family;
+}
+
 void Metrics::add_groups(std::vector<Family>& families) const {
   using observe::GroupFigures;
   const auto add = [&](Family family, const auto& value) {
@@ -245,6 +254,7 @@ std::vector<Family> Metrics::families() const {
   }
   families.push_back(ended_sessions());
   families.push_back(detections());
+  if (Family family = certificates(); !family.series.empty()) families.push_back(std::move(family));
   if (!names_.empty()) add_groups(families);
   return families;
 }

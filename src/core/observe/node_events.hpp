@@ -101,11 +101,13 @@ struct NodeFigures {
   std::uint64_t clients = 0;       ///< connected
   std::uint64_t dropped = 0;       ///< messages of others, for all reasons (link_events.hpp)
   std::uint64_t unreachable = 0;   ///< messages of its agents for nodes that were not up: dropped
+  /// When the first TLS certificate of its gateways expires, in Unix seconds; 0 without TLS.
+  std::int64_t certificate_expires = 0;
   template <typename F>
   void fields(F&& f) const {
     f("incarnation", incarnation), f("nodes", nodes), f("up_ms", up_since), f("cpu_ms", cpu);
     f("memory_bytes", memory_bytes), f("clients", clients), f("dropped", dropped);
-    f("unreachable", unreachable);
+    f("unreachable", unreachable), f("certificate_expires", certificate_expires);
   }
   bool operator==(const NodeFigures&) const = default;
 };

@@ -36,7 +36,7 @@ void Figures::tell(base::Time now, const node::Node& node, std::size_t clients,
   if (stream_.wants<observe::NodeFigures>())
     stream_.tell(observe::NodeFigures{node.incarnation(), nodes_, now - began_, cpu_time(),
                                       memory_bytes(), clients, dropped + node.dropped(),
-                                      node.unreachable()});
+                                      node.unreachable(), certificate_expires_});
   node.tell_figures();
 }
 

@@ -87,6 +87,12 @@ class AlertsTest(unittest.TestCase):
                      for box in "abc"]
             self.assert_firing(grid() + ahead, *alerts)
 
+    def test_a_certificate_is_reported_from_three_weeks_before_it_expires(self):
+        for days, alerts in ((22, ()), (20, ("CertificateExpires",)), (0, ("CertificateExpires",))):
+            expiry = series("ovid_certificate_expiry_timestamp_seconds", f"{days * 86400}x10",
+                            node="a")
+            self.assert_firing(grid() + [expiry], *alerts)
+
     def test_a_frozen_grid_is_reported(self):
         self.assert_firing(grid(uptime="0+60x4 240x5"), "AllNodesDown")
 
