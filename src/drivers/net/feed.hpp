@@ -36,6 +36,11 @@ class Feed final : private observe::Sink {
 
   /// For the poll set.
   int descriptor() { return socket_.get(zmq::sockopt::fd); }
+  /// Disconnects the listeners that the limit does not admit. Poll monitor_descriptor() as well.
+  void enforce(ClientLimit limit) {
+    if (!endpoint_.empty() && !endpoint_.starts_with("inproc:")) watch_.enforce(limit);
+  }
+  int monitor_descriptor() { return watch_.descriptor(); }
   /// Whether there may be something to read that the descriptor does not report again.
   bool has_more() const { return unread_; }
   /// Once a turn, which began at `now`: publishes its events and finds out what listeners want.

@@ -61,7 +61,8 @@ Loop::Loop(zmq::context_t& context, const MeshConfig& mesh, const DoorConfig& do
     if (request.role == Role::Box) return mesh_.listener().respond(request.reply_to, {});
     respond(request.reply_to, encode(identity(links)));
   });
-  if (door.connections_max == 0) door_.limit(connections_for_clients(mesh.nodes - 1));
+  if (door.connections_max == 0)
+    door_.limit(connections_for_clients(mesh.nodes - 1), client_limit());
 } catch (const zmq::error_t& error) {
   cannot_start(error);
 }
@@ -80,6 +81,7 @@ NodeIdentity Loop::identity(const link::Config& links) {
 
 void Loop::serve(Feed& feed) {
   feed_ = &feed;
+  feed.enforce(client_limit());
   if (!relays_feed_) return;
   mesh_.listener().on_request(Topic::Feed, [this](const OperatorRequest& request) {
     if (request.role == Role::Box) return mesh_.listener().respond(request.reply_to, {});
@@ -159,6 +161,7 @@ bool Loop::wait(int call_descriptor) {
   const std::size_t door = watch(looks ? door_descriptor_ : -1);
   const std::size_t terminal = watch(reads && terminal_ ? terminal_->descriptor() : -1);
   const std::size_t feed = watch(feed_ ? feed_->descriptor() : -1);
+  const std::size_t feed_monitor = watch(feed_ ? feed_->monitor_descriptor() : -1);
   if (store_) watch(store_->descriptor());
   if (zmq_poll(poll_set_.data(), static_cast<int>(poll_set_.size()), timeout.count()) < 0)
     base::check(zmq_errno() == EINTR, "zmq_poll");
@@ -169,7 +172,7 @@ bool Loop::wait(int call_descriptor) {
   inbound_left_ |= readable(inbound);
   lines_left_ |= readable(door);
   typed_ = holds || readable(terminal);
-  feed_ready_ = readable(feed);
+  feed_ready_ = readable(feed) || readable(feed_monitor);
   return readable(call);
 }
 

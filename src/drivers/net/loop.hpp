@@ -49,6 +49,9 @@ class Loop final : private node::Outside, private node::Sources {
   void add(Source& source) { sources_.push_back({&source}); }
   void remove(Source& source);
   Authenticator& authenticator() { return mesh_.listener().authenticator(); }
+  /// Every source that accepts connections must obey it.
+  ClientLimit client_limit() { return mesh_.listener().client_limit(); }
+  Figures& figures() { return figures_; }
 
   /// The handler gets requests of Topic::Command inside a turn, also under backpressure.
   void on_request(RequestHandler handler) {

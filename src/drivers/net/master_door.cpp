@@ -26,6 +26,8 @@ constexpr std::size_t kHeldBytesMax = 2 * wire::kLineBytesMax;
 constexpr std::size_t kReadPerTurn = std::size_t{256} << 10;
 /// While no lines are wanted, at most so much is read from all connections together.
 constexpr std::size_t kHeldBytesMany = 8 * wire::kLineBytesMax;
+/// This many clients are admitted even if those of other listeners have used up the shared limit.
+constexpr std::size_t kMastersMin = 2;
 
 }  // namespace
 
@@ -72,7 +74,8 @@ bool MasterDoor::receive_some(const OnLine& on_line, int budget, bool wanted) {
 /// libzmq has already accepted the connection and may have used a descriptor that peers need. If
 /// there are too many clients, it is closed at once, which frees its descriptor.
 void MasterDoor::accept(const std::string& id, int descriptor) {
-  const bool too_many = connections_.size() >= static_cast<std::size_t>(connections_max_);
+  const bool too_many = connections_.size() >= static_cast<std::size_t>(connections_max_) ||
+                        (connections_.size() >= kMastersMin && !shared_limit_.admits(descriptor));
   const base::ClientId client{++clients_};
   if (too_many)
     stream_.tell(observe::ClientDisconnected{client, CloseReason::TooMany, connections_.size(),

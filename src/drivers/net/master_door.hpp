@@ -57,7 +57,10 @@ class MasterDoor {
   MasterDoor(zmq::context_t& context, const DoorConfig& config, observe::Stream& stream);
 
   /// Sets the maximum number of clients; further ones are disconnected.
-  void limit(int connections_max) { connections_max_ = connections_max; }
+  void limit(int connections_max, ClientLimit shared) {
+    connections_max_ = connections_max;
+    shared_limit_ = shared;
+  }
   /// For the poll set: its descriptor is readable when there is something new.
   zmq::socket_t& socket() { return socket_; }
 
@@ -129,6 +132,7 @@ class MasterDoor {
   const Answers answers_;
   const bool ignores_long_lines_;
   int connections_max_;
+  ClientLimit shared_limit_;
   observe::Stream& stream_;
   zmq::socket_t socket_;  // a STREAM
   SocketWatch watch_;

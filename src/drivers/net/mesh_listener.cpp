@@ -85,8 +85,8 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
       drops_(stream),
       authenticator_(context, config.key, stream),
       router_(context, zmq::socket_type::router),
-      monitor_(context, router_, "mesh.router",
-               teller.listens() ? ZMQ_EVENT_ALL : kHandshakeFailureEvents) {
+      monitor_(context, router_, "mesh.router", teller.listens() ? ZMQ_EVENT_ALL : kEventsNeeded),
+      client_limit_(config.nodes - 1) {
   const auto [address, warning] =
       config.resolved ? *config.resolved : resolve_listen_address(config);
   address_ = address;
@@ -150,8 +150,16 @@ std::size_t MeshListener::receive_records(link::Receiver& to, zmq::message_t& en
   } else if (!authenticator_.has_key() || is_authentic(envelope)) {
     to.frames({view_of(envelope), view_of(body)});
     if (teller_.listens()) name_sender(envelope);
+    if (!overflow_.empty()) protect_peer_connection(envelope);
   }
   return body.size();
+}
+
+void MeshListener::protect_peer_connection(zmq::message_t& envelope) {
+  const auto decoded = wire::decode_envelope(view_of(envelope));
+  const auto* valid = std::get_if<wire::Envelope>(&decoded);
+  if (valid != nullptr && membership_.members.contains(valid->from))
+    overflow_.heard(descriptor_of(envelope), valid->from);
 }
 
 bool MeshListener::is_authentic(zmq::message_t& envelope) {
@@ -181,6 +189,7 @@ std::size_t MeshListener::receive_request(ReplyTo reply_to, zmq::message_t& head
     if (!authenticator_.admits(domain_, header)) return bytes;
     request.role = role_of(membership_, sender_key(header));
   }
+  if (!overflow_.empty()) overflow_.heard(descriptor_of(header));
   const RequestHandler& handler = handlers_[request.reply_to.header.topic];
   if (handler && request.reply_to.header.version == kOperatorVersion && bytes <= kOperatorBytesMax)
     handler(std::move(request));
@@ -203,12 +212,20 @@ void MeshListener::respond(const ReplyTo& to, std::optional<std::string_view> bo
 void MeshListener::read_monitor() {
   while (const auto event = monitor_.next()) {
     teller_.of_port(*event);
+    const int descriptor = static_cast<int>(event->value);
+    if (event->kind == ZMQ_EVENT_DISCONNECTED) overflow_.closed(descriptor);
+    if (event->kind == ZMQ_EVENT_ACCEPTED && !client_limit_.admits(descriptor))
+      overflow_.accepted(descriptor, event->endpoint);
     if ((event->kind & kHandshakeFailureEvents) == 0 || authenticator_.explain(domain_, *event))
       continue;
     // A peer that checks whether this port listens (probe) closes at once; so may other programs.
     const bool closed = event->value == EPIPE || event->value == ECONNRESET;
     std::uint64_t& count = closed ? closed_early_ : bad_handshakes_;
     stream_.tell(observe::HandshakeMissing{closed, ++count});
+  }
+  while (const auto evicted = overflow_.evict(client_limit_.mesh_overflow_max())) {
+    disconnect_accepted(evicted->first, evicted->second);
+    authenticator_.warn(domain_ + ": disconnected an idle client: too many connections");
   }
 }
 

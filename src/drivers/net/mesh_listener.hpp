@@ -15,8 +15,10 @@
 #include "core/link/receiver.hpp"
 #include "core/observe/drops.hpp"
 #include "drivers/net/curve.hpp"
+#include "drivers/net/descriptors.hpp"
 #include "drivers/net/mesh_config.hpp"
 #include "drivers/net/operator_protocol.hpp"
+#include "drivers/net/overflow_connections.hpp"
 #include "drivers/net/socket_teller.hpp"
 
 namespace ovid::net {
@@ -44,13 +46,14 @@ class MeshListener {
   /// Numeric.
   const Address& address() const { return address_; }
   std::uint64_t dropped() const { return drops_.total(); }
+  ClientLimit client_limit() const { return client_limit_; }
 
   const Membership& membership() const { return membership_; }
   void set_membership(Membership membership);
 
   /// Changes with report_all().
   int monitor_descriptor() { return monitor_.descriptor(); }
-  void report_all(bool all) { monitor_.change(all ? ZMQ_EVENT_ALL : kHandshakeFailureEvents); }
+  void report_all(bool all) { monitor_.change(all ? ZMQ_EVENT_ALL : kEventsNeeded); }
   void read_monitor();
 
   struct Received {
@@ -66,10 +69,14 @@ class MeshListener {
   void respond(const ReplyTo& to, std::optional<std::string_view> body);
 
  private:
+  static constexpr int kEventsNeeded =
+      kHandshakeFailureEvents | ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED;
+
   std::size_t receive_records(link::Receiver& to, zmq::message_t& envelope);
   std::size_t receive_request(ReplyTo reply_to, zmq::message_t& header);
   bool is_authentic(zmq::message_t& envelope);
   void name_sender(zmq::message_t& envelope);
+  void protect_peer_connection(zmq::message_t& envelope);
 
   const std::string domain_ = "mesh port";
   observe::Stream& stream_;
@@ -80,6 +87,8 @@ class MeshListener {
   zmq::socket_t router_;
   Monitor monitor_;
   Membership membership_;
+  const ClientLimit client_limit_;
+  OverflowConnections overflow_;
   std::map<Topic, RequestHandler> handlers_;
   std::uint64_t bad_handshakes_ = 0;
   std::uint64_t closed_early_ = 0;

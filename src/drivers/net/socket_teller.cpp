@@ -139,11 +139,19 @@ SocketWatch::SocketWatch(zmq::context_t& context, zmq::socket_t& socket, SocketR
 }
 
 void SocketWatch::tell() try {
-  if (!listens()) return monitor_.reset();
+  if (!listens() && !limit_) return monitor_.reset();
+  const int events = listens() ? ZMQ_EVENT_ALL : ZMQ_EVENT_ACCEPTED;
   if (!monitor_)
-    monitor_.emplace(context_, socket_, std::string(observe::text_of(role_)), ZMQ_EVENT_ALL);
-  while (const auto event = monitor_->next())
-    if (!is_spurious(role_, *event)) stream_.tell(socket_event_of(role_, *event));
+    monitor_.emplace(context_, socket_, std::string(observe::text_of(role_)), events);
+  else if (events != events_)
+    monitor_->change(events);
+  events_ = events;
+  while (const auto event = monitor_->next()) {
+    const int accepted = static_cast<int>(event->value);
+    if (limit_ && event->kind == ZMQ_EVENT_ACCEPTED && !limit_->admits(accepted))
+      disconnect_accepted(accepted, event->endpoint);
+    if (listens() && !is_spurious(role_, *event)) stream_.tell(socket_event_of(role_, *event));
+  }
 } catch (const zmq::error_t&) {
   // There is no descriptor left for a monitor. The next turn tries again.
 }

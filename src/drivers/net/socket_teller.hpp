@@ -9,6 +9,7 @@
 #include "core/observe/socket_events.hpp"
 #include "core/observe/stream.hpp"
 #include "drivers/net/accepted_peers.hpp"
+#include "drivers/net/descriptors.hpp"
 #include "drivers/net/monitor.hpp"
 
 namespace ovid::net {
@@ -24,6 +25,14 @@ class SocketWatch {
   bool listens() const { return stream_.wants<observe::SocketEvent>(); }
   /// Once a turn.
   void tell();
+  /// From now on, tell() also disconnects the clients that the limit does not admit. Call tell()
+  /// whenever descriptor() is readable.
+  void enforce(ClientLimit limit) {
+    limit_ = limit;
+    tell();
+  }
+  /// -1 unless a limit is enforced.
+  int descriptor() { return limit_ && monitor_ ? monitor_->descriptor() : -1; }
 
  private:
   zmq::context_t& context_;
@@ -31,6 +40,8 @@ class SocketWatch {
   const observe::SocketRole role_;
   observe::Stream& stream_;
   std::optional<Monitor> monitor_;  // while somebody wants to know
+  std::optional<ClientLimit> limit_;
+  int events_ = 0;  // that the monitor reports
 };
 
 /// Of the mesh. Used on the loop's thread; the stream is borrowed.

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #include "drivers/net/descriptors.hpp"
+#include "drivers/net/overflow_connections.hpp"
 
 namespace ovid::net_test {
 namespace {
@@ -119,6 +120,29 @@ TEST(Descriptors, AreReservedForPeersFirst) {
   EXPECT_GE(alone, 480);
   EXPECT_LE(net::connections_for_clients(100), alone - 300);
   EXPECT_EQ(net::connections_for_clients(1000), 1);
+}
+
+TEST(Descriptors, LeaveRoomForClientsAndForPeersAtTheLowestLimitThatStarts) {
+  for (const int peers : {0, 1, 30, 127}) {
+    const int lowest = 3 + 61 + 6 * (peers + 1);
+    const Limit limit(static_cast<rlim_t>(lowest));
+    EXPECT_TRUE(net::ClientLimit(peers).admits(45 + 5 * peers));
+    EXPECT_FALSE(net::ClientLimit(peers).admits(lowest - 16 - peers));
+  }
+}
+
+TEST(OverflowConnections, KeepsOneForEachPeerAndTheMostRecentlyActiveOthers) {
+  net::OverflowConnections overflow;
+  const auto evicted = [&overflow] { return overflow.evict(1).value_or(std::pair(0, "")).first; };
+  for (const int descriptor : {10, 11, 12}) overflow.accepted(descriptor, "");
+  overflow.heard(10, base::NodeId{1});
+  overflow.heard(11);
+  EXPECT_EQ(evicted(), 12);
+  EXPECT_EQ(evicted(), 0);
+  overflow.accepted(12, "");
+  overflow.heard(12, base::NodeId{1});
+  EXPECT_EQ(evicted(), 10);
+  EXPECT_EQ(evicted(), 0);
 }
 
 TEST(Descriptors, AreReportedAsUsedUp) {
