@@ -24,6 +24,8 @@ class RespClient {
   virtual void on_registered() = 0;
   /// It may have missed a message, unless `if_confirmed` and no subscription is confirmed yet.
   virtual void drop(bool if_confirmed) = 0;
+  /// Called a few times a second while the box is isolated, and once when it no longer is.
+  virtual void review_isolation() = 0;
   /// Its line of CLIENT LIST.
   virtual std::string describe() const = 0;
 };

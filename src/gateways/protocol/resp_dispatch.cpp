@@ -33,6 +33,10 @@ void RespSession::dispatch(const resp::Arguments& args) {
   const agents::redis::Command* const row = agents::redis::find_command(args[0]);
   const GatewayCommand* const own = row ? find_gateway_command(*row) : nullptr;
   const auto is = [&](auto... verbs) { return own && ((own->verb == verbs) || ...); };
+  // Some clients try the next Sentinel only if their handshake fails.
+  if (is(Verb::Hello) && server_.is_isolated_beyond_grace()) begin_closing();
+  if (is(Verb::Sentinel) && server_.is_isolated()) begin_closing();
+  if (server_.is_isolated()) schedule_closing();
   if (!connection_.authenticated() && !is(Verb::Auth, Verb::Hello, Verb::Quit, Verb::Reset)) {
     note_refusal(args);
     return reply(resp::error("NOAUTH Authentication required."));
@@ -67,7 +71,8 @@ void RespSession::dispatch(const resp::Arguments& args) {
 void RespSession::note_refusal(const resp::Arguments& args) {
   if (args.size() < 2) return;  // it names no key and no database
   watched_.failed |= resp::is_keyword(args[0], "watch");
-  select_refused_ |= resp::is_keyword(args[0], "select") && parse_database(args[1]) != database_;
+  database_.is_refused |=
+      resp::is_keyword(args[0], "select") && parse_database(args[1]) != database_.current;
 }
 
 void RespSession::execute(const GatewayCommand& command, const resp::Arguments& args) {
@@ -98,7 +103,7 @@ void RespSession::execute(const GatewayCommand& command, const resp::Arguments& 
     case Verb::Echo:
       return reply(args.size() == 1 ? "+PONG\r\n" : resp::bulk(args[1]));
     case Verb::Quit:
-      input_ended_ = starved_ = true;
+      quit();
       unsubscribe_all();
       return reply(resp::kOk);
     case Verb::Reset:
@@ -110,7 +115,7 @@ void RespSession::execute(const GatewayCommand& command, const resp::Arguments& 
       return evaluate(command, args);
     case Verb::Multi:
       transaction_ = Transaction{std::string(resp::kMulti)};
-      queued_database_ = database_;
+      database_.queued = database_.current;
       return reply(resp::kOk);
     case Verb::Exec:
       return exec();
@@ -138,39 +143,38 @@ void RespSession::queue(const GatewayCommand& command, const resp::Arguments& ar
   if (verb == Verb::Ping || verb == Verb::Echo) return enqueue(parser_.text(), false);
   if (verb == Verb::Select) return select(args[1]);
   if (verb == Verb::Unwatch)  // it only has to reply OK
-    return enqueue(resp::command({"select", std::to_string(queued_database_)}), false);
+    return enqueue(resp::command({"select", std::to_string(database_.queued)}), false);
   reject(resp::error("ERR Command not allowed inside a transaction"));
 }
 
 void RespSession::select(std::string_view index) {
   const auto database = parse_database(index);
   if (!database) {
-    select_refused_ = true;
+    database_.is_refused = true;
     return reject(resp::parse_integer(index) ? "-ERR DB index is out of range\r\n"
                                              : resp::kNotAnInteger);
   }
   if (transaction_) {
-    queued_database_ = *database;
+    database_.queued = *database;
     transaction_->call.purpose = Purpose::Select;
     return enqueue(parser_.text(), false);
   }
-  database_ = *database;
-  select_refused_ = false;
+  database_.current = *database;
+  database_.is_refused = false;
   reply(resp::kOk);
 }
 
 bool RespSession::refuses_database() {
-  if (select_refused_)
+  if (database_.is_refused)
     reject(resp::error("ERR SELECT was refused; select a database from 0 to 15"));
-  return select_refused_;
+  return database_.is_refused;
 }
 
 void RespSession::reset() {
   connection_.reset();
   transaction_.reset();
   watched_ = {};
-  database_ = 0;
-  select_refused_ = false;
+  database_ = {};
   unsubscribe_all();
   reply("+RESET\r\n");
 }
@@ -244,7 +248,7 @@ void RespSession::exec() {
   auto ended = std::exchange(transaction_, std::nullopt);
   if (!ended) return reply(resp::error("ERR EXEC without MULTI"));
   const Watched watched = std::exchange(watched_, {});
-  select_refused_ |= ended->aborted && queued_database_ != database_;
+  database_.is_refused |= ended->aborted && database_.queued != database_.current;
   if (ended->aborted)
     reply(resp::error("EXECABORT Transaction discarded because of previous errors."));
   else if (watched.failed)
@@ -256,7 +260,7 @@ void RespSession::exec() {
 void RespSession::watch(const resp::Arguments& args) {
   const bool fits =
       watched_.bytes + parser_.text().size() + args.size() * kNameOverheadBytes <= kWatchedBytesMax;
-  watched_.failed |= !fits || select_refused_;
+  watched_.failed |= !fits || database_.is_refused;
   if (!fits)
     reply(resp::error(
         fmt::format("ERR watched keys exceed the limit of {} bytes", kWatchedBytesMax)));
@@ -275,7 +279,7 @@ std::string RespSession::record_tokens(std::string reply) {
   for (std::size_t i = 1; i < args.size(); ++i) {
     const auto token = resp::take_header(rest, ':');
     const auto [first, is_new] =
-        watched_.tokens.try_emplace({database_, std::string(args[i])}, token.value_or(0));
+        watched_.tokens.try_emplace({database_.current, std::string(args[i])}, token.value_or(0));
     // So a logged transaction depends only on the client's latest WATCH of each key.
     watched_.failed |= token != first->second;
     if (is_new) watched_.bytes += args[i].size() + kNameOverheadBytes;
@@ -291,27 +295,27 @@ bool RespSession::run_alone() {
 void RespSession::begin_pop(const agents::redis::Command& command, const resp::Arguments& args) {
   if (!run_alone()) return;
   if (withheld_) release(false);
-  pop_.emplace(server_.waiters, connection_.id(), command, args, database_, server_.now());
+  pop_.emplace(server_.waiters, connection_.id(), command, args, database_.current, server_.now());
   continue_pop();
 }
 
 void RespSession::continue_pop() {
   std::string last_reply;
-  if (hung_up_ && pop_->is_attempting()) {
+  if (has_hung_up() && pop_->is_attempting()) {
     caller_.abandon();  // which withdraws the attempt, unless it has left the box
     const OpenCall attempt = open_.pop_front();
     held_bytes_ = 0;
     last_reply =
         resp::error(fmt::format("TIMEOUT outcome unknown: {}", kClientGone)) + attempt.followed_by;
-  } else if (hung_up_ && !pop_->wants_attempt() && pop_->failure().empty()) {
+  } else if (has_hung_up() && !pop_->wants_attempt() && pop_->failure().empty()) {
     last_reply =
         connection_.null_array();  // ioredis disconnects this way, and would report an error
-  } else if (hung_up_) {
+  } else if (has_hung_up()) {
     last_reply = resp::error(fmt::format("NOTEXECUTED {}", kClientGone));
   } else if (pop_->has_timed_out()) {
     last_reply = pop_->failure().empty() ? connection_.null_array() : pop_->failure();
-  } else if (stopping_) {
-    last_reply = resp::error("CLUSTERDOWN not executed: the box is shutting down");
+  } else if (const auto* const draining = std::get_if<Draining>(&lifecycle_)) {
+    last_reply = resp::error(fmt::format("CLUSTERDOWN not executed: {}", draining->reason));
   } else {
     pop_->begin_attempt();
     return call(pop_->request(), {Purpose::Pop, pop_->writes()});
@@ -340,7 +344,7 @@ void RespSession::change_subscriptions(const GatewayCommand& command, const resp
         resp::error(fmt::format("ERR name exceeds the limit of {} bytes", kTopicNameBytesMax)));
   if (!run_alone()) return;
   const Topic topic = command.name.starts_with('p') ? Topic::Pattern : Topic::Channel;
-  std::set<std::string>& own = topics_[static_cast<std::size_t>(topic)];
+  std::set<std::string>& own = subscribed_.names[static_cast<std::size_t>(topic)];
   const auto confirm = [&](std::string_view encoded_name) {
     reply(fmt::format("{}{}{}:{}\r\n", connection_.push_header(3), resp::bulk(command.name),
                       encoded_name, subscription_count()));
@@ -358,10 +362,10 @@ void RespSession::change_subscriptions(const GatewayCommand& command, const resp
   for (const std::string& name : names) {
     if (command.verb == Verb::Subscribe && own.insert(name).second) {
       server_.subscriptions.add(topic, name, connection_.id());
-      topic_bytes_ += 3 * (name.size() + kNameOverheadBytes);
+      subscribed_.bytes += 3 * (name.size() + kNameOverheadBytes);
     } else if (command.verb == Verb::Unsubscribe && own.erase(name) > 0) {
       server_.subscriptions.remove(topic, name, connection_.id(), !is_local);
-      topic_bytes_ -= 3 * (name.size() + kNameOverheadBytes);
+      subscribed_.bytes -= 3 * (name.size() + kNameOverheadBytes);
     }
     confirm(resp::bulk(name));
   }
@@ -369,10 +373,10 @@ void RespSession::change_subscriptions(const GatewayCommand& command, const resp
 
 void RespSession::unsubscribe_all() {
   for (const Topic topic : {Topic::Channel, Topic::Pattern})
-    for (const std::string& name : std::exchange(topics_[static_cast<std::size_t>(topic)], {}))
+    for (const std::string& name :
+         std::exchange(subscribed_.names[static_cast<std::size_t>(topic)], {}))
       server_.subscriptions.remove(topic, name, connection_.id());
-  topic_bytes_ = 0;
-  is_confirmed_ = false;
+  subscribed_ = {};
 }
 
 }  // namespace ovid::gateways

@@ -18,19 +18,27 @@ void RespServer::begin_turn(base::Time now) {
   now_ = now;
   if (!listener_) {
     started_ = now;
+    if (isolated_at_) isolated_at_ = now;  // the first view can precede the first turn
     listener_ =
         calls.listen(settings.agent, [this](const cluster::Notice& notice) { receive(notice); });
   }
   waiters.run_timers(now);
+  if (now < review_at_) return;
+  review_at_ = is_isolated() ? now + base::Duration(kIsolationGrace) / 4 : base::kNever;
+  for (const auto& [id, client] : clients) client->review_isolation();
 }
 
 void RespServer::show_members(Sentinel::View view) {
-  if (const auto message = sentinel.update(std::move(view)))
-    subscriptions.deliver(resp::command({Sentinel::kSwitchChannel, *message}), "+");
+  if (view.is_connected == is_isolated()) {
+    isolated_at_ = view.is_connected ? std::nullopt : std::optional(now_);
+    review_at_ = now_;
+  }
+  for (const Sentinel::Event& event : sentinel.update(std::move(view)))
+    subscriptions.deliver(resp::command({event.channel, event.message}));
 }
 
 base::Time RespServer::deadline() const {
-  return std::min(waiters.deadline(), subscriptions.deadline());
+  return std::min({waiters.deadline(), subscriptions.deadline(), review_at_});
 }
 
 void RespServer::receive(const cluster::Notice& notice) {

@@ -2,6 +2,7 @@
 
 // What the connections of one Redis gateway share.
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -36,6 +37,9 @@ class RespServer {
     std::uint64_t output_bytes = 0;
   };
 
+  /// An isolated box waits this long before it closes a connection on which nothing has failed.
+  static constexpr std::chrono::seconds kIsolationGrace{1};
+
   /// Borrows `to_store`.
   RespServer(cluster::Calls& to_store, Settings given);
   RespServer(const RespServer&) = delete;
@@ -48,6 +52,12 @@ class RespServer {
   void show_members(Sentinel::View view);
   /// When the next turn is needed.
   base::Time deadline() const;
+  /// Whether the box reaches neither a leader of the store nor a majority. Its sessions then close,
+  /// because nothing else makes Sentinel clients look for another box.
+  bool is_isolated() const { return isolated_at_.has_value(); }
+  bool is_isolated_beyond_grace() const {
+    return isolated_at_ && now_ >= *isolated_at_ + kIsolationGrace;
+  }
   base::Time now() const { return now_; }
   base::Duration uptime() const { return now_ - started_; }
 
@@ -64,6 +74,8 @@ class RespServer {
   void receive(const cluster::Notice& notice);
 
   std::optional<base::ClientId> listener_;  // from the first turn on
+  std::optional<base::Time> isolated_at_;
+  base::Time review_at_ = base::kNever;  // of the isolation, by all clients
   base::Time started_{};
   base::Time now_{};
 };

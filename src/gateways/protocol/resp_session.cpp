@@ -17,6 +17,9 @@ constexpr std::size_t kUnauthenticatedBytesMax = std::size_t{16} << 10;
 constexpr std::size_t kUnreadBytesMax = std::size_t{1} << 20;
 /// Many clients write a whole pipeline before they read, so input is still accepted during a pause.
 constexpr std::size_t kPausedInputBytesMax = std::size_t{32} << 20;
+/// Of input that is read only to notice that the client has closed its side.
+constexpr std::size_t kReadAheadBytes = std::size_t{16} << 10;
+constexpr std::size_t kBlockedReadAheadBytes = std::size_t{1} << 20;
 constexpr std::size_t kSubscriberBacklogBytesMax = std::size_t{32} << 20;
 constexpr std::size_t kRetainedBufferBytes = std::size_t{8} << 10;
 constexpr int kCommandsPerTurn = 512;
@@ -74,34 +77,96 @@ RespSession::~RespSession() {
   server_.clients.erase(connection_.id());
 }
 
+void RespSession::begin_closing() {
+  if (is_in<Open>()) lifecycle_ = Closing{};
+}
+
+void RespSession::hang_up() {
+  if (takes_input())
+    lifecycle_ = HalfClosed{};
+  else if (is_in<Draining>())
+    lifecycle_ = ClientGone{};
+}
+
+void RespSession::end_input(std::string_view reason) {
+  if (is_in<Open, Closing>())
+    lifecycle_ = Draining{reason};
+  else if (is_in<HalfClosed>())
+    lifecycle_ = ClientGone{};
+}
+
+void RespSession::drop(bool if_confirmed) {
+  if (if_confirmed && !subscribed_.is_confirmed) return;
+  lifecycle_ = Dropped{};
+  on_output_();
+}
+
+void RespSession::quit() {
+  base::check(!pop_, "no command is parsed behind a blocking one");
+  end_input({});
+  input_.is_starved = true;
+}
+
+void RespSession::schedule_closing() {
+  if (Open* const open = std::get_if<Open>(&lifecycle_))
+    open->close_at = std::min(open->close_at, server_.now() + RespServer::kIsolationGrace);
+}
+
+/// An open call decides by its result: the session closes if it fails.
+void RespSession::review_isolation() {
+  Open* const open = std::get_if<Open>(&lifecycle_);
+  if (!open) return;
+  if (!server_.is_isolated()) {
+    open->close_at = base::kNever;
+  } else if (open->close_at <= server_.now() && open_.empty()) {
+    begin_closing();
+    on_output_();
+  } else if (pop_ || subscription_count() > 0) {
+    schedule_closing();
+  }
+}
+
+bool RespSession::is_inside_pipeline() const {
+  return !input_.view().empty() || parser_.is_inside_command() || transaction_;
+}
+
+bool RespSession::can_end_input() const {
+  return is_in<Closing>() && (pop_ || (input_.is_starved && !is_inside_pipeline()));
+}
+
+bool RespSession::can_read_ahead() const {
+  return takes_input() && input_.view().size() < (pop_ ? kBlockedReadAheadBytes : kReadAheadBytes);
+}
+
 bool RespSession::wants_input() const {
   const bool paused = connection_.authenticated() && output().size() >= kUnreadBytesMax;
-  const bool has_room = unblocked_ || input_.view().size() < kPausedInputBytesMax;
-  return !input_ended_ && (starved_ || (paused && has_room));
+  const bool has_room = input_.is_unlimited || input_.view().size() < kPausedInputBytesMax;
+  return takes_input() && (input_.is_starved || (paused && has_room));
 }
 
 bool RespSession::is_blocked() const {
-  return !input_ended_ && !wants_input() && output().size() >= unread_limit();
+  return takes_input() && !wants_input() && output().size() >= unread_limit();
 }
 
 bool RespSession::unblock() {
-  unblocked_ = connection_.authenticated();
-  return unblocked_;
+  input_.is_unlimited = connection_.authenticated();
+  return input_.is_unlimited;
 }
 
 void RespSession::sent(std::size_t bytes) {
   output_.consume(bytes);
   server_.counters.output_bytes += bytes;
-  unblocked_ &= bytes == 0;
+  input_.is_unlimited &= bytes == 0;
 }
 
 void RespSession::receive(std::string_view bytes) {
+  if (bytes.empty()) hang_up();
+  if (!takes_input()) return;
+  if (bytes.empty()) end_input({});
   input_.bytes += bytes;
   active_at_ = server_.now();
   server_.counters.input_bytes += bytes.size();
-  input_ended_ = bytes.empty();
-  hung_up_ |= input_ended_;
-  starved_ = false;
+  input_.is_starved = false;
 }
 
 std::size_t RespSession::unread_limit() const {
@@ -113,28 +178,30 @@ std::size_t RespSession::unread_bytes() const {
 }
 
 bool RespSession::can_parse() const {
-  return pace_ == Pace::Free && !starved_ && caller_.has_room() && unread_bytes() < unread_limit();
+  return pace_ == Pace::Free && !input_.is_starved && caller_.has_room() &&
+         unread_bytes() < unread_limit();
 }
 
 /// A pop does not wait for the client to read, because other clients wait for its wake-up.
 bool RespSession::can_resume() const {
-  if (pop_ && stopping_ && !pop_->is_attempting()) return true;
-  if (pop_) return hung_up_ || pop_->has_timed_out() || pop_->wants_attempt();
+  if (pop_ && is_in<Draining>() && !pop_->is_attempting()) return true;
+  if (pop_) return has_hung_up() || pop_->has_timed_out() || pop_->wants_attempt();
   return pace_ == Pace::Deferred && open_.empty();
 }
 
 bool RespSession::can_run() const {
-  return !dropped_ && (can_parse() || can_resume() || can_end_pipeline());
+  return !is_in<Dropped>() &&
+         (can_parse() || can_resume() || can_end_pipeline() || can_end_input());
 }
 
 bool RespSession::finished() const {
-  return dropped_ || (input_ended_ && starved_ && open_.empty() && pace_ == Pace::Free &&
-                      !withheld_ && output().empty());
+  return is_in<Dropped>() || (!takes_input() && input_.is_starved && open_.empty() &&
+                              pace_ == Pace::Free && !withheld_ && output().empty());
 }
 
 std::size_t RespSession::buffered_bytes() const {
   return input_.bytes.size() + parser_.buffered_bytes() + output_.consumed + unread_bytes() +
-         (transaction_ ? transaction_->commands.size() : 0) + watched_.bytes + topic_bytes_ +
+         (transaction_ ? transaction_->commands.size() : 0) + watched_.bytes + subscribed_.bytes +
          (pop_ ? pop_->bytes() : 0);
 }
 
@@ -143,13 +210,13 @@ std::size_t RespSession::request_limit() const {
 }
 
 bool RespSession::can_end_pipeline() const {
-  return withheld_ && withheld_->calls_left == 0 && (starved_ || unread_bytes() >= unread_limit());
+  return withheld_ && withheld_->calls_left == 0 &&
+         (input_.is_starved || unread_bytes() >= unread_limit());
 }
 
 /// A pipeline ends where the input runs out between two commands.
 void RespSession::end_pipeline() {
-  const bool is_midway = !input_.view().empty() || parser_.is_inside_command() || transaction_;
-  if (!starved_ || (is_midway && !input_ended_)) return release(false);
+  if (!input_.is_starved || (is_inside_pipeline() && takes_input())) return release(false);
   for (std::size_t i = 0; i < open_.size(); ++i)
     if (open_[i].writes) withheld_->calls_left = i + 1;
   if (withheld_->calls_left == 0) release(true);
@@ -163,8 +230,10 @@ void RespSession::release(bool safe_to_resend) {
   withheld_.reset();
 }
 
-void RespSession::run() {
-  if (dropped_) return;
+void RespSession::run(bool has_more_input) {
+  if (is_in<Dropped>()) return;
+  if (can_end_input() && (pop_ || !has_more_input))
+    end_input("this box reaches neither a leader nor a majority");
   if (can_end_pipeline()) end_pipeline();
   if (pop_ && can_resume()) {
     continue_pop();
@@ -176,7 +245,7 @@ void RespSession::run() {
   for (int left = kCommandsPerTurn; left > 0 && can_parse(); --left) {
     switch (parser_.parse(input, request_limit())) {
       case RespParser::Status::Incomplete:
-        starved_ = true;
+        input_.is_starved = true;
         break;
       case RespParser::Status::Command:
         ++server_.counters.commands;
@@ -190,7 +259,7 @@ void RespSession::run() {
         break;
       case RespParser::Status::Invalid:
         reply(resp::error("ERR Protocol error: " + parser_.text()));
-        input_ended_ = starved_ = true;
+        quit();
         break;
     }
   }
@@ -198,7 +267,7 @@ void RespSession::run() {
 }
 
 void RespSession::call(std::string_view commands, OpenCall open, const Watched* watched) {
-  agents::Envelope envelope{database_, connection_.uses_resp3()};
+  agents::Envelope envelope{database_.current, connection_.uses_resp3()};
   // A store that has streams knows attempts, even if this box has yet to learn its level.
   if (open.purpose == Purpose::Pop &&
       (!open.writes || server_.calls.level() >= agent::kStreamsLevel))
@@ -222,6 +291,7 @@ void RespSession::complete(cluster::Result result) {
   const OpenCall completed = open_.pop_front();
   const bool executed = result.outcome == Outcome::Replied || result.outcome == Outcome::Unknown;
   if (withheld_ && completed.writes && executed) release(false);
+  if (result.outcome != Outcome::Replied && server_.is_isolated()) begin_closing();
   const bool replied = result.outcome == Outcome::Replied && result.text.ends_with("\r\n");
   std::string text = replied ? std::move(result.text) : failure_reply(result);
   switch (completed.purpose) {
@@ -242,13 +312,13 @@ void RespSession::complete(cluster::Result result) {
       break;
     case Purpose::Select:
       if (text.starts_with('-'))
-        select_refused_ |= queued_database_ != database_;
+        database_.is_refused |= database_.queued != database_.current;
       else if (text != connection_.null_array())
-        database_ = queued_database_;
+        database_.current = database_.queued;
       break;
     case Purpose::Registration:
     case Purpose::Departure:
-      is_confirmed_ = subscription_count() > 0;
+      subscribed_.is_confirmed = subscription_count() > 0;
       text.clear();
       break;
   }
@@ -289,7 +359,7 @@ void RespSession::on_timer() {
 }
 
 void RespSession::push(std::size_t count, std::string_view elements) {
-  if (dropped_ || unread_bytes() > kSubscriberBacklogBytesMax) return drop(false);
+  if (is_in<Dropped>() || unread_bytes() > kSubscriberBacklogBytesMax) return drop(false);
   const bool is_leaving = !open_.empty() && open_.front().purpose == Purpose::Departure;
   const std::string header = connection_.push_header(count);
   for (const std::string_view part : {std::string_view(header), elements})
@@ -304,12 +374,6 @@ void RespSession::on_registered() {
   complete({cluster::Outcome::Replied, std::string(resp::kOk)});
 }
 
-void RespSession::drop(bool if_confirmed) {
-  if (if_confirmed && !is_confirmed_) return;
-  dropped_ = true;
-  on_output_();
-}
-
 std::string RespSession::describe() const {
   const char flag = pop_ ? 'b' : transaction_ ? 'x' : subscription_count() > 0 ? 'P' : 'N';
   const auto seconds_since = [this](base::Time time) {
@@ -320,7 +384,8 @@ std::string RespSession::describe() const {
       "qbuf-free={} argv-mem={} multi-mem={} obl=0 oll=0 omem={} tot-mem={} user=default redir=-1 "
       "resp={}\n",
       connection_.id(), address_, connection_.name(), seconds_since(connected_at_),
-      seconds_since(active_at_), flag, int{database_}, topics_[0].size(), topics_[1].size(),
+      seconds_since(active_at_), flag, int{database_.current}, subscribed_.names[0].size(),
+      subscribed_.names[1].size(),
       transaction_ ? static_cast<std::int64_t>(transaction_->call.queued) : -1,
       input_.view().size(), input_.bytes.capacity() - input_.bytes.size(), parser_.buffered_bytes(),
       transaction_ ? transaction_->commands.size() : 0, unread_bytes(), buffered_bytes(),

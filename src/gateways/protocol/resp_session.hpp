@@ -3,6 +3,13 @@
 // One Redis client, without its socket: turns received bytes into calls, and results into replies
 // in the order of the commands. resp_session.cpp has the flow of both, and resp_dispatch.cpp what
 // each command does.
+//
+// A session moves only forwards through the states of Lifecycle, and may skip any:
+//
+//   Open -> Closing -> HalfClosed or Draining -> ClientGone -> Dropped
+//
+// Only begin_closing(), hang_up(), end_input() and drop() change the state. Whether the next
+// command may start is independent of it; see Pace.
 
 #include <array>
 #include <cstddef>
@@ -14,6 +21,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "gateways/protocol/caller.hpp"
@@ -35,12 +43,14 @@ class RespSession final : private RespClient {
   ~RespSession() override;
 
   bool wants_input() const;
+  /// Whether receive() can take input that is not wanted yet, in search of its end.
+  bool can_read_ahead() const;
   /// Empty: the client has closed its side. Its complete commands are still answered.
   void receive(std::string_view bytes);
   /// The client has closed its side, though input may be left. Blocking commands pop nothing more.
-  void hang_up() { hung_up_ = true; }
+  void hang_up();
   /// Takes no more input. Complete commands are still answered, and blocking ones stop waiting.
-  void shut_down() { input_ended_ = stopping_ = true; }
+  void shut_down() { end_input("the box is shutting down"); }
 
   /// Whether the session takes no more input until the client reads its replies.
   bool is_blocked() const;
@@ -50,8 +60,9 @@ class RespSession final : private RespClient {
 
   bool can_run() const;
   /// Starts a bounded number of commands, and may add to output(). Call it inside a turn, after
-  /// receive() has got the input that is available and wanted.
-  void run();
+  /// receive() has got the input that is available and wanted. A session that is closing waits
+  /// for the rest of a pipeline if `has_more_input`.
+  void run(bool has_more_input = false);
 
   std::string_view output() const { return output_.view(); }
   void sent(std::size_t bytes);
@@ -63,12 +74,34 @@ class RespSession final : private RespClient {
   /// Leaves room for the slot range that a shard's part begins with, and a plain envelope.
   static constexpr std::size_t kRequestBytesMax = agent::kContentsBytesMax - 64;
 
+  /// Takes input and executes it.
+  struct Open {
+    base::Time close_at = base::kNever;  // set while the box is isolated
+  };
+  /// The box is isolated. The session takes input until the end of the present pipeline.
+  struct Closing {};
+  /// The client has closed its side, but input is left to read. Blocking commands pop nothing more.
+  struct HalfClosed {};
+  /// Takes no more input, and answers the commands that it has.
+  struct Draining {
+    std::string_view reason;  // for blocking commands, which stop waiting
+  };
+  /// As Draining, for a client that has closed its side.
+  struct ClientGone {};
+  /// Finished at once, whatever is unanswered.
+  struct Dropped {};
+  using Lifecycle = std::variant<Open, Closing, HalfClosed, Draining, ClientGone, Dropped>;
+
   struct Buffer {
     std::string_view view() const { return std::string_view(bytes).substr(consumed); }
     void consume(std::size_t count);
 
     std::string bytes;
     std::size_t consumed = 0;
+  };
+  struct Input : Buffer {
+    bool is_starved = true;     // it has no complete command
+    bool is_unlimited = false;  // see unblock()
   };
   /// What the result of a call is for.
   enum class Purpose : std::uint8_t {
@@ -105,6 +138,17 @@ class RespSession final : private RespClient {
     std::size_t bytes = 0;
     bool failed = false;  // clients carry on after an error, so the transaction must fail too
   };
+  struct Selection {
+    agents::Database current = 0;
+    agents::Database queued = 0;  // after the commands of the transaction
+    /// Clients carry on after a refused SELECT, so commands on keys fail until one succeeds.
+    bool is_refused = false;
+  };
+  struct Subscribed {
+    std::array<std::set<std::string>, 2> names{};  // by Topic
+    std::size_t bytes = 0;
+    bool is_confirmed = false;  // the client has been told of one of them
+  };
   /// While it is not Free, no input is parsed, so the parser keeps the current command.
   enum class Pace : std::uint8_t {
     Free,
@@ -117,7 +161,23 @@ class RespSession final : private RespClient {
   void push(std::size_t count, std::string_view elements) override;
   void on_registered() override;
   void drop(bool if_confirmed) override;
+  void review_isolation() override;
   std::string describe() const override;
+
+  template <typename... States>
+  bool is_in() const {
+    return (std::holds_alternative<States>(lifecycle_) || ...);
+  }
+  bool takes_input() const { return is_in<Open, Closing, HalfClosed>(); }
+  bool has_hung_up() const { return is_in<HalfClosed, ClientGone>(); }
+  void begin_closing();
+  /// Closes later, if the box is still isolated then.
+  void schedule_closing();
+  void end_input(std::string_view reason);
+  /// Also ignores the input that has arrived.
+  void quit();
+  bool can_end_input() const;
+  bool is_inside_pipeline() const;
 
   std::size_t request_limit() const;
   std::size_t unread_limit() const;
@@ -162,7 +222,9 @@ class RespSession final : private RespClient {
   /// Whether the command goes on.
   bool keeps_waiting(const std::string& reply);
 
-  std::size_t subscription_count() const { return topics_[0].size() + topics_[1].size(); }
+  std::size_t subscription_count() const {
+    return subscribed_.names[0].size() + subscribed_.names[1].size();
+  }
   void change_subscriptions(const GatewayCommand& command, const resp::Arguments& args);
   void unsubscribe_all();
 
@@ -171,7 +233,8 @@ class RespSession final : private RespClient {
   const std::string address_;
   ConnectionCommands connection_;
   RespParser parser_;
-  Buffer input_;
+  Lifecycle lifecycle_{Open{}};
+  Input input_;
   Buffer output_;
   Pace pace_ = Pace::Free;
   base::Fifo<OpenCall> open_;
@@ -180,22 +243,11 @@ class RespSession final : private RespClient {
   std::optional<Transaction> transaction_;
   std::optional<Withheld> withheld_;
   Watched watched_;
-  agents::Database database_ = 0;
-  agents::Database queued_database_ = 0;  // after the commands of the transaction
-  /// Clients carry on after a refused SELECT, so commands on keys fail until one succeeds.
-  bool select_refused_ = false;
+  Selection database_;
   std::optional<BlockedPop> pop_;
-  std::array<std::set<std::string>, 2> topics_;  // by Topic
-  std::size_t topic_bytes_ = 0;
-  bool is_confirmed_ = false;  // it has been told of one of its present subscriptions
+  Subscribed subscribed_;
   const base::Time connected_at_ = server_.now();
   base::Time active_at_ = connected_at_;
-  bool unblocked_ = false;
-  bool starved_ = true;  // the input has no complete command
-  bool input_ended_ = false;
-  bool hung_up_ = false;
-  bool stopping_ = false;
-  bool dropped_ = false;
   Caller caller_;
 };
 

@@ -11,23 +11,56 @@
 namespace ovid::gateways {
 
 bool Sentinel::is_event(std::string_view channel) {
-  return channel == kSwitchChannel ||
-         resp::is_one_of(channel,
-                         "+slave-reconf-done +replica-reconf-done +sentinel +slave +sdown -sdown "
-                         "+odown -odown +reboot");
+  return resp::is_one_of(channel,
+                         "+switch-master +slave-reconf-done +replica-reconf-done +sentinel +slave "
+                         "+sdown -sdown +odown -odown +reboot");
+}
+
+std::vector<Sentinel::Event> Sentinel::update(View view) {
+  const View before = std::exchange(view_, std::move(view));
+  std::vector<Event> events;
+  if (view_.members.empty()) return events;
+  // An isolated box has no quorum, so the master is only subjectively down.
+  if (!master_.box.empty() && before.is_connected && !view_.is_connected)
+    events.push_back({"+sdown", master_details()});
+  if (!master_.box.empty() && !before.is_connected && view_.is_connected)
+    events.push_back({"-sdown", master_details()});
+  if (view_.is_connected || master_.box.empty()) choose_master(events);
+  report_sentinels(before, events);
+  return events;
 }
 
 /// During an election it keeps the master if that is up, because clients reconnect at each switch.
-std::optional<std::string> Sentinel::update(View view) {
-  view_ = std::move(view);
-  if (view_.members.empty() || (!view_.is_connected && !master_.box.empty())) return std::nullopt;
-  const Member before =
-      std::exchange(master_, std::ranges::max(view_.members, {}, [this](const Member& each) {
-                      return std::tuple(each.leads, each.is_up, each.box == master_.box);
-                    }));
-  if (before.box.empty() || (before.host == master_.host && before.port == master_.port))
-    return std::nullopt;
-  return fmt::format("{} {} {} {} {}", name_, before.host, before.port, master_.host, master_.port);
+void Sentinel::choose_master(std::vector<Event>& events) {
+  const Member next = std::ranges::max(view_.members, {}, [this](const Member& each) {
+    return std::tuple(each.leads, each.is_up, each.box == master_.box);
+  });
+  if (!master_.box.empty() && (next.host != master_.host || next.port != master_.port)) {
+    const auto old = std::ranges::find(view_.members, master_.box, &Member::box);
+    if (old != view_.members.end() && !old->is_up) {
+      events.push_back({"+sdown", master_details()});
+      events.push_back(
+          {"+odown", fmt::format("{} #quorum {}/{}", master_details(), quorum(), quorum())});
+    }
+    events.push_back({"+switch-master", fmt::format("{} {} {} {} {}", name_, master_.host,
+                                                    master_.port, next.host, next.port)});
+  }
+  master_ = next;
+}
+
+void Sentinel::report_sentinels(const View& before, std::vector<Event>& events) {
+  for (const Member& each : view_.members) {
+    const auto known = std::ranges::find(before.members, each.box, &Member::box);
+    const bool was_up = known != before.members.end() && known->is_up;
+    if (each.is_up ? down_.erase(each.box) > 0 : was_up && down_.insert(each.box).second)
+      events.push_back({each.is_up ? "-sdown" : "+sdown",
+                        fmt::format("sentinel {} {} {} @ {} {} {}", agents::sha1_hex(each.box),
+                                    each.host, each.port, name_, master_.host, master_.port)});
+  }
+}
+
+std::string Sentinel::master_details() const {
+  return fmt::format("master {} {} {}", name_, master_.host, master_.port);
 }
 
 std::string Sentinel::describe(const Member& member, bool is_master, bool resp3) const {
@@ -36,13 +69,13 @@ std::string Sentinel::describe(const Member& member, bool is_master, bool resp3)
       std::string(is_master ? "master" : "sentinel") +
       ((is_master ? view_.is_connected : member.is_up) ? "" : ",s_down,disconnected");
   const std::string others = std::to_string(view_.members.size() - 1),
-                    quorum = std::to_string(view_.members.size() / 2 + 1);
+                    needed = std::to_string(quorum());
   resp::Arguments fields{
       "name", is_master ? name_ : id, "ip", member.host, "port", member.port, "runid", id, "flags",
       flags};
   if (is_master)
     fields.insert(fields.end(), {"role-reported", "master", "num-slaves", "0",
-                                 "num-other-sentinels", others, "quorum", quorum});
+                                 "num-other-sentinels", others, "quorum", needed});
   std::string reply =
       resp3 ? resp::header('%', fields.size() / 2) : resp::header('*', fields.size());
   for (const std::string_view each : fields) resp::append_bulk(reply, each);

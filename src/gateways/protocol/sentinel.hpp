@@ -3,7 +3,7 @@
 // A gateway also answers as a Redis Sentinel, for one master with the name of its agent. Every
 // gateway takes writes, so the sentinels need not agree, and a wrong answer loses nothing.
 
-#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,7 +14,6 @@ namespace ovid::gateways {
 
 class Sentinel {
  public:
-  static constexpr std::string_view kSwitchChannel = "+switch-master";
   /// The same gateway on one box, at the address that clients use.
   struct Member {
     std::string box;
@@ -25,25 +24,35 @@ class Sentinel {
   };
   struct View {
     std::vector<Member> members{};
-    bool is_connected = false;  ///< this box reaches the store's leader, or a majority of its boxes
+    bool is_connected = false;  ///< this box reaches the leader or a majority of some shard
+  };
+  /// A Pub/Sub message, in the format of Redis Sentinel.
+  struct Event {
+    std::string_view channel;
+    std::string message;
   };
 
   Sentinel(std::string box, std::string name) : box_(std::move(box)), name_(std::move(name)) {}
 
-  /// Returns the message for kSwitchChannel if the master has changed.
-  std::optional<std::string> update(View view);
+  /// Returns what has changed since the previous view.
+  std::vector<Event> update(View view);
   std::string answer(const resp::Arguments& args, bool resp3) const;
 
   /// Whether clients subscribe to it at a Sentinel, which must work without the store.
   static bool is_event(std::string_view channel);
 
  private:
+  void choose_master(std::vector<Event>& events);
+  void report_sentinels(const View& before, std::vector<Event>& events);
+  std::string master_details() const;
+  std::size_t quorum() const { return view_.members.size() / 2 + 1; }
   std::string describe(const Member& member, bool is_master, bool resp3) const;
 
   const std::string box_;
   const std::string name_;
   View view_;
   Member master_;
+  std::set<std::string> down_;  // the boxes whose last event was +sdown
 };
 
 }  // namespace ovid::gateways

@@ -40,7 +40,7 @@ void Subscriptions::remove(Topic topic, const std::string& name, std::uint64_t c
   changed_.emplace(topic, name);
 }
 
-void Subscriptions::deliver(std::string_view notice, std::string_view pattern_prefix) {
+void Subscriptions::deliver(std::string_view notice) {
   resp::Arguments message;
   if (std::string_view rest = notice; !resp::take_command(rest, message)) return;
   resp::take_header(notice, '*');
@@ -50,7 +50,7 @@ void Subscriptions::deliver(std::string_view notice, std::string_view pattern_pr
       push(found->second, 3, resp::bulk("message").append(notice));
     for (const auto& [pattern, subscribers] : patterns) {
       std::int64_t budget = kPatternBudget;
-      if (pattern.starts_with(pattern_prefix) && agents::glob_matches(pattern, message[0], budget))
+      if (agents::glob_matches(pattern, message[0], budget))
         push(subscribers, 4, (resp::bulk("pmessage") + resp::bulk(pattern)).append(notice));
       else if (budget <= 0)
         drop(subscribers, false);

@@ -36,8 +36,7 @@ class Subscriptions {
   void await_registration(std::uint64_t client) { awaiting_.push_back(client); }
   std::size_t count(Topic topic) const { return of(topic).size(); }
 
-  /// Only patterns that begin with `pattern_prefix` can match.
-  void deliver(std::string_view notice, std::string_view pattern_prefix = {});
+  void deliver(std::string_view notice);
   /// Whether the notice is the one by which the open registration marks its place among the
   /// messages.
   bool take_marker(std::string_view notice);

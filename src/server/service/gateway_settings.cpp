@@ -54,11 +54,12 @@ gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,
   std::set<std::string> up_names;
   for (const auto& [number, report] : up) up_names.insert(layout.box_name(number));
   for (const auto& [group, plan] : layout.groups) {
-    if (plan.agent != gateway.to || !cluster::covers(plan.slots, {0, 1})) continue;
-    if (const auto box = cluster::leader_of(up, group)) leader = layout.box_name(*box);
+    if (plan.agent != gateway.to || plan.slots.empty()) continue;
+    const auto box = cluster::leader_of(up, group);
+    if (box && cluster::covers(plan.slots, {0, 1})) leader = layout.box_name(*box);
     const auto reached =
         std::ranges::count_if(plan.boxes, [&](auto each) { return up.contains(each); });
-    view.is_connected |= !leader.empty() || 2 * reached > std::ssize(plan.boxes);
+    view.is_connected |= box || 2 * reached > std::ssize(plan.boxes);
   }
   for (auto [name, address] : gateway.listen) {
     if (const config::Box* box = box_named(file, name); box && config::is_wildcard(address))

@@ -165,7 +165,7 @@ class OtherGrids(unittest.TestCase):
             self.assertEqual(client.pipeline([["AUTH", "secret"], ["DBSIZE"]]), ["OK", 0])
             self.assertIn("proto", service.redis("a")("HELLO", 2, "AUTH", "default", "secret"))
 
-    def test_a_connection_outlives_the_loss_of_the_majority(self):
+    def test_a_box_without_a_majority_answers_a_whole_pipeline_and_closes(self):
         with Service(store_service()) as service:
             service.start_all()
             client = service.redis("a")
@@ -173,11 +173,11 @@ class OtherGrids(unittest.TestCase):
             service.kill("b", "c")
             client.send(*[["GET", "k"]] * 1000)
             self.assertRegex(str(client.receive()), "^CLUSTERDOWN")
-            service.start_all()
             for _ in range(999):  # they failed with the first, instead of waiting for their turn
                 self.assertRegex(str(client.receive()), "^CLUSTERDOWN")
-            # For another 0.2 s, commands count as part of the pipeline that has failed.
-            wait_until(lambda: client.pipeline([["GET", "k"]]) == ["v"], "a reply")
+            self.assertRaises(ConnectionError, client.receive)
+            service.start_all()
+            self.assertEqual(service.redis("a")("GET", "k"), "v")
 
     def test_a_dead_shard_fails_only_its_own_commands(self):
         with Service(store_service(shards=3, replicas=1)) as service:
@@ -193,6 +193,8 @@ class OtherGrids(unittest.TestCase):
             self.assertEqual(replies[1::4], list(range(1, 101)))
             self.assertEqual(replies[3::4], [str(i) for i in range(1, 101)])
             self.assertRegex(str(replies[0]), "^NOTEXECUTED")
+            for probe in probes.values():
+                self.assertEqual(probe("GET", healthy), "100")
 
     def test_shards(self):
         with Service(store_service(shards=3)) as service:

@@ -55,6 +55,68 @@ class RespSessionTest : public testing::Test {
   RespSession other_{server_, 2, [] {}};
 };
 
+class IsolatedBox : public RespSessionTest {
+ protected:
+  void SetUp() override {
+    RespSessionTest::SetUp();
+    reach_majority(true);
+  }
+  void reach_majority(bool is_connected) {
+    server_.show_members({{{"a", "host", "1", true}}, is_connected});
+    server_.begin_turn(server_.now());
+  }
+  std::string after_grace() {
+    std::string all;
+    for (int i = 0; i < 6; ++i) all += after_waiting(std::chrono::milliseconds(250));
+    return all;
+  }
+};
+
+TEST_F(IsolatedBox, ClosesAfterAFailedPipelineButNotWhileIdle) {
+  reach_majority(false);
+  after_grace();
+  EXPECT_EQ(after_sending("GET a\nGET"), "");
+  after_grace();
+  after_failure();
+  EXPECT_FALSE(session_.finished());
+  EXPECT_EQ(after_sending(" b\n") + after_failure(), "-CLUSTERDOWN -CLUSTERDOWN");
+  EXPECT_TRUE(session_.finished());
+}
+
+TEST_F(IsolatedBox, ClosesAfterASentinelRequest) {
+  reach_majority(false);
+  EXPECT_EQ(after_sending("PING\n"), "+PONG");
+  EXPECT_EQ(after_sending("SENTINEL get-master-addr-by-name kv\nPING\n"), "*-1 +PONG");
+  EXPECT_TRUE(session_.finished());
+}
+
+TEST_F(IsolatedBox, ClosesAfterOtherCommandsUnlessItRecoversInTime) {
+  reach_majority(false);
+  EXPECT_EQ(after_sending("PING\n"), "+PONG");
+  reach_majority(true);
+  after_sending("GET k\n");
+  EXPECT_EQ(after_failure(), "-CLUSTERDOWN");
+  reach_majority(false);
+  after_grace();
+  EXPECT_FALSE(session_.finished());
+  EXPECT_EQ(after_sending("PING\n") + after_grace(), "+PONG");
+  EXPECT_TRUE(session_.finished());
+}
+
+TEST_F(IsolatedBox, EndsBlockingPopsAndSubscriptions) {
+  after_sending("BLPOP k 0\n");
+  EXPECT_EQ(after_reply("*-1\r\n"), "");
+  other_.receive("SUBSCRIBE +sdown\n");
+  other_.run();
+  reach_majority(false);
+  EXPECT_EQ(after_grace(), "-CLUSTERDOWN");
+  EXPECT_TRUE(session_.finished());
+  other_.run();
+  EXPECT_TRUE(other_.output().ends_with("master kv host 1\r\n"));
+  other_.sent(other_.output().size());
+  EXPECT_TRUE(other_.finished());
+}
+
 TEST_F(RespSessionTest, AnUnsupportedCommandOrUnknownScriptAbortsTheWholeTransaction) {
   EXPECT_EQ(after_sending("MULTI\nDEL old\nSETBIT s 1 1\nEXEC\n"), "+OK +QUEUED -ERR -EXECABORT");
   EXPECT_EQ(after_sending("MULTI\nDEL old\nEVALSHA 00 0\nEXEC\n"),

@@ -1,4 +1,4 @@
-// Which gateway a sentinel names as the master, and when it announces a switch.
+// Which gateway a sentinel names as the master, and which events it publishes.
 
 #include "gateways/protocol/sentinel.hpp"
 
@@ -9,11 +9,17 @@ namespace {
 
 class SentinelTest : public testing::Test {
  protected:
-  std::optional<std::string> see(const std::string& up, const std::string& leader) {
+  /// Returns the events, one on each line, without the ids of sentinels.
+  std::string see(const std::string& up, const std::string& leader) {
     Sentinel::View view{.is_connected = up.size() > 1};
     for (const std::string box : {"a", "b", "c"})
       view.members.push_back({box, box, "1", up.find(box) != std::string::npos, box == leader});
-    return sentinel.update(view);
+    std::string lines;
+    for (auto [channel, message] : sentinel.update(view)) {
+      if (message.starts_with("sentinel ")) message.erase(9, 41);
+      lines += std::string(channel) + " " + message + "\n";
+    }
+    return lines;
   }
   std::string master() const {
     return sentinel.answer({"sentinel", "get-master-addr-by-name", "kv"}, false);
@@ -23,18 +29,23 @@ class SentinelTest : public testing::Test {
 };
 
 TEST_F(SentinelTest, FollowsTheLeaderAndKeepsALiveMasterDuringAnElection) {
-  EXPECT_FALSE(see("abc", "b"));
-  EXPECT_FALSE(see("abc", ""));
+  EXPECT_EQ(see("abc", "b"), "");
+  EXPECT_EQ(see("abc", ""), "");
   EXPECT_EQ(master(), resp::command({"b", "1"}));
-  EXPECT_EQ(see("abc", "c"), "kv b 1 c 1");
-  EXPECT_EQ(see("ab", ""), "kv c 1 a 1");
+  EXPECT_EQ(see("abc", "c"), "+switch-master kv b 1 c 1\n");
+  EXPECT_EQ(see("ab", ""),
+            "+sdown master kv c 1\n+odown master kv c 1 #quorum 2/2\n"
+            "+switch-master kv c 1 a 1\n+sdown sentinel c 1 @ kv a 1\n");
+  EXPECT_EQ(see("ab", "a"), "");
+  EXPECT_EQ(see("abc", "a"), "-sdown sentinel c 1 @ kv a 1\n");
 }
 
 TEST_F(SentinelTest, NamesNoMasterWithoutAMajority) {
   see("abc", "b");
-  EXPECT_FALSE(see("a", ""));
+  EXPECT_EQ(see("a", ""),
+            "+sdown master kv b 1\n+sdown sentinel b 1 @ kv b 1\n+sdown sentinel c 1 @ kv b 1\n");
   EXPECT_EQ(master(), "*-1\r\n");
-  EXPECT_EQ(see("ac", "c"), "kv b 1 c 1");
+  EXPECT_NE(see("ac", "c").find("+switch-master kv b 1 c 1\n"), std::string::npos);
 }
 
 }  // namespace
