@@ -5,6 +5,8 @@
 
 namespace ovid::gateways {
 
+inline constexpr const char* kTooManyClientsWarning = "refused a client: too many connections";
+
 /// The sockets of one gateway.
 class Gateway : public net::Source {
  public:

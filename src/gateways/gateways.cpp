@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
+#include "cluster/layout/layout.hpp"
 #include "gateways/resp_gateway.hpp"
 #include "gateways/zmq_gateway.hpp"
 
@@ -18,7 +19,8 @@ constexpr std::chrono::seconds kListenLookupTimeout{10};
 }  // namespace
 
 Gateways::Gateways(Settings settings)
-    : settings_(std::move(settings)), connections_left_(settings_.connections_max) {}
+    : settings_(std::move(settings)),
+      connections_max_(net::connections_for_clients(cluster::kBoxesMax)) {}
 
 Gateways::~Gateways() {
   for (const auto& [name, running] : running_) settings_.loop.remove(*running.source);
@@ -27,6 +29,23 @@ Gateways::~Gateways() {
 void Gateways::show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of) {
   for (const auto& [name, running] : running_)
     if (running.gateway.protocol == "resp") running.source->show_members(view_of(wanted_.at(name)));
+}
+
+std::vector<std::string> Gateways::certificate_warnings() const {
+  std::vector<std::string> warnings;
+  for (const auto& [name, running] : running_)
+    for (const Validity& file : running.certificates)
+      if (const std::string text = file.warning(Validity::now()); !text.empty())
+        warnings.push_back(fmt::format("gateway {}: {}", name, text));
+  return warnings;
+}
+
+std::optional<Validity::Time> Gateways::certificate_expiry() const {
+  std::optional<Validity::Time> first;
+  for (const auto& [name, running] : running_)
+    for (const Validity& file : running.certificates)
+      first = std::min(first.value_or(file.not_after), file.not_after);
+  return first;
 }
 
 void Gateways::shut_down() {
@@ -92,10 +111,24 @@ void Gateways::update(const config::Gateway& gateway) {
   if (gateway.requires_keys())
     settings_.loop.authenticator().allow("gateway " + gateway.name, gateway.keys);
   if (running_.contains(gateway.name) && is_current(running_.at(gateway.name).gateway)) return;
-  Running opened{gateway, open(gateway)};
+  const net::Address address = address_of(gateway);
+  const Secrets secrets = settings_.secrets(gateway);
+  refuse_invalid_replacement(gateway.name, secrets.tls);
+  Running opened{gateway, open(gateway, address, secrets), secrets.tls.files};
   close_if([&](const config::Gateway& old) { return old.name == gateway.name; });
   settings_.loop.add(*opened.source);
   running_.emplace(gateway.name, std::move(opened));
+}
+
+/// A gateway that works is not given up for one that clients cannot connect to. Any other opens
+/// with such a certificate, because its clients may not verify it, or the clock may be wrong.
+void Gateways::refuse_invalid_replacement(const std::string& name, const Tls& tls) const {
+  const Validity::Time now = Validity::now();
+  const auto is_valid = [now](const Validity& file) { return file.includes(now); };
+  const auto invalid = std::ranges::find_if_not(tls.files, is_valid);
+  if (invalid != tls.files.end() && running_.contains(name) &&
+      std::ranges::all_of(running_.at(name).certificates, is_valid))
+    throw base::CannotStart(invalid->warning(now));
 }
 
 net::Address Gateways::address_of(const config::Gateway& gateway) {
@@ -116,16 +149,15 @@ net::Address Gateways::address_of(const config::Gateway& gateway) {
   return {addresses.front(), port};
 }
 
-std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway) {
-  const net::Address address = address_of(gateway);
-  const Secrets secrets = settings_.secrets(gateway);
+std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway, const net::Address& address,
+                                        const Secrets& secrets) {
   RespServer::Settings server{.box = settings_.box,
                               .agent = gateway.to,
                               .gateway = gateway.name,
                               .passwords = secrets.passwords,
                               .splits_commands = gateway.splits_commands,
                               .port = gateway.listen.at(settings_.box).port,
-                              .connections_max = settings_.connections_max};
+                              .connections_max = connections_max_};
   settings_.loop.authenticator().set_server_key("gateway " + gateway.name, secrets.server_key);
   // An outdated gateway gives up its port only after everything else has been checked.
   if (!disk::Descriptor(net::listen_at({address.host, 0}, 1, 0)))
@@ -136,7 +168,7 @@ std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway) {
   net::Authenticator& authenticator = settings_.loop.authenticator();
   if (gateway.protocol == "zmq")
     return std::make_unique<ZmqGateway>(settings_.context, gateway, address, settings_.calls,
-                                        authenticator);
+                                        authenticator, settings_.loop.client_limit());
   disk::Descriptor listener(net::listen_at(address, SOMAXCONN, 0));
   if (!listener) net::cannot_bind(address, "TCP", errno);
   const auto warn = [&authenticator, name = gateway.name](const std::string& text) {
@@ -144,7 +176,7 @@ std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway) {
   };
   if (!secrets.warning.empty()) warn(secrets.warning);
   return std::make_unique<RespGateway>(std::move(listener), std::move(server), settings_.calls,
-                                       connections_left_, warn, secrets.tls);
+                                       settings_.loop.client_limit(), warn, secrets.tls.context);
 }
 
 }  // namespace ovid::gateways

@@ -22,7 +22,7 @@ struct Secrets {
   std::vector<std::string> passwords{};      ///< any of them is accepted
   std::optional<net::KeyPair> server_key{};  ///< nullopt: that of the box
   std::string warning{};                     ///< about the password, for the log
-  TlsContext tls{};
+  Tls tls{};
 };
 
 /// Used on the loop's thread, and destroyed before the loop.
@@ -35,7 +35,6 @@ class Gateways {
     std::string box;
     /// Called whenever a gateway opens. Throws base::CannotStart.
     std::function<Secrets(const config::Gateway&)> secrets;
-    int connections_max = 10'000;  ///< of Redis clients, over all gateways
   };
 
   explicit Gateways(Settings settings);
@@ -49,6 +48,10 @@ class Gateways {
   std::vector<std::string> configure(const std::vector<config::Gateway>& gateways);
   /// Tells each Redis gateway where its counterparts are. Call it inside a turn.
   void show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of);
+  /// About the certificates in use, each with the name of its gateway.
+  std::vector<std::string> certificate_warnings() const;
+  /// When the first of those certificates expires; nullopt without TLS.
+  std::optional<Validity::Time> certificate_expiry() const;
   /// Whether every gateway listens, if only with its previous settings.
   bool all_open() const { return running_.size() == wanted_.size(); }
   /// As for one Gateway. Do not call configure() afterwards.
@@ -61,16 +64,19 @@ class Gateways {
   struct Running {
     config::Gateway gateway;
     std::unique_ptr<Gateway> source;
+    std::vector<Validity> certificates;
   };
 
   bool is_current(const config::Gateway& running) const;
   void close_if(const std::function<bool(const config::Gateway&)>& condition);
   void update(const config::Gateway& gateway);
   net::Address address_of(const config::Gateway& gateway);
-  std::unique_ptr<Gateway> open(const config::Gateway& gateway);
+  void refuse_invalid_replacement(const std::string& name, const Tls& tls) const;
+  std::unique_ptr<Gateway> open(const config::Gateway& gateway, const net::Address& address,
+                                const Secrets& secrets);
 
   const Settings settings_;
-  int connections_left_;
+  const int connections_max_;  // an estimate for INFO; the loop's ClientLimit decides
   bool starting_ = true;
   net::Resolver resolver_;
   std::map<std::string, net::Resolution> resolved_;  // since the previous configure()

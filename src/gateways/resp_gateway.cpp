@@ -57,20 +57,16 @@ RespGateway::Connection::Connection(RespGateway& gateway, disk::Descriptor accep
 }
 
 RespGateway::RespGateway(disk::Descriptor listener, RespServer::Settings settings,
-                         cluster::Calls& calls, int& connections_left, Warn warn, TlsContext tls)
+                         cluster::Calls& calls, net::ClientLimit limit, Warn warn, TlsContext tls)
     : listener_(std::move(listener)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       server_(calls, std::move(settings)),
-      connections_left_(connections_left),
+      limit_(limit),
       warn_(std::move(warn)),
       tls_(std::move(tls)),
       scratch_(kReceiveBytes) {
   if (!epoll_ || !watch(listener_.number(), nullptr))
     throw base::CannotStart(std::string("epoll: ") + std::strerror(errno));
-}
-
-RespGateway::~RespGateway() {
-  connections_left_ += static_cast<int>(connections_.size() + lingering_.size());
 }
 
 bool RespGateway::watch(int descriptor, Connection* connection) {
@@ -89,7 +85,7 @@ void RespGateway::read(const Turn& turn) {
   if (turn.readable) take_events();
   server_.begin_turn(turn.now);
   close_connections(turn.now);
-  if (poll_at_ <= turn.now || (connections_left_ <= 0 && accept_at_ <= turn.now))
+  if (poll_at_ <= turn.now || (accept_at_ <= turn.now && !lingering_.empty() && !limit_.has_room()))
     poll_lingering(turn.now);
   if (accept_at_ <= turn.now) accept_clients(turn.now);
   if (unblock_at_ <= turn.now) unblock_writers(turn.now);
@@ -100,7 +96,7 @@ void RespGateway::read(const Turn& turn) {
     if (connection.handshake_by == base::kNever || ++handshakes <= kHandshakesPerTurn)
       receive(connection);
     if (connection.hung_up) connection.session.hang_up();
-    connection.session.run();
+    connection.session.run(connection.readable);
   }
   server_.end_turn();
 }
@@ -139,21 +135,19 @@ void RespGateway::close_connections(base::Time now) {
         discard_input(descriptor)) {
       lingering_.push_back({std::move(connection.socket), now + kDeliveryTimeMax});
       poll_at_ = std::min(poll_at_, now + kDeliveryPollInterval);
-    } else {
-      ++connections_left_;
     }
     connections_.erase(descriptor);
   }
 }
 
 void RespGateway::poll_lingering(base::Time now) {
-  connections_left_ += static_cast<int>(std::erase_if(lingering_, [this, now](Lingering& each) {
+  std::erase_if(lingering_, [this, now](Lingering& each) {
     const int socket = each.socket.number();
     if (!discard_input(socket)) return true;
     if (each.progress.is_delivering(socket, now) && now < each.close_at) return false;
     if (!listener_ && each.progress.has_undelivered()) warn_(kUndeliveredWarning);
     return true;
-  }));
+  });
   poll_at_ = lingering_.empty() ? base::kNever : now + kDeliveryPollInterval;
 }
 
@@ -185,11 +179,11 @@ void RespGateway::accept_clients(base::Time now) {
       accept_at_ = errno == EAGAIN ? base::kNever : now + kAcceptRetry;
       return;
     }
-    if (connections_left_ <= 0) {
+    if (!limit_.admits(descriptor)) {
       const std::string error = resp::error("ERR max number of clients reached");
       ::send(descriptor, error.data(), error.size(), MSG_NOSIGNAL);
       ++server_.counters.rejected_connections;
-      warn_("refused a client: too many connections");
+      warn_(kTooManyClientsWarning);
       continue;
     }
     const auto set = [descriptor](int level, int option, int value) {
@@ -200,11 +194,10 @@ void RespGateway::accept_clients(base::Time now) {
     set(IPPROTO_TCP, TCP_KEEPIDLE, net::kKeepAliveIdleSeconds);
     set(IPPROTO_TCP, TCP_KEEPCNT, net::kKeepAliveProbes);
     set(IPPROTO_TCP, TCP_KEEPINTVL, net::kKeepAliveProbeSeconds);
-    if (watch(descriptor,
-              &connections_.try_emplace(descriptor, *this, std::move(socket), peer_text(peer, size))
-                   .first->second))
-      --connections_left_;
-    else
+    if (!watch(
+            descriptor,
+            &connections_.try_emplace(descriptor, *this, std::move(socket), peer_text(peer, size))
+                 .first->second))
       connections_.erase(descriptor);
   }
 }
@@ -213,8 +206,14 @@ void RespGateway::activate(Connection& connection) {
   if (!std::exchange(connection.active, true)) active_.push_back(&connection);
 }
 
+/// The socket signals the end of plain input, but TLS announces it among the data.
+bool RespGateway::can_receive(const Connection& connection) {
+  return connection.readable && (connection.session.wants_input() ||
+                                 (connection.tls && connection.session.can_read_ahead()));
+}
+
 void RespGateway::receive(Connection& connection) {
-  if (!connection.readable || !connection.session.wants_input()) return;
+  if (!can_receive(connection)) return;
   const ssize_t count = recv(connection.socket.number(), scratch_.data(), scratch_.size(), 0);
   // A short read has emptied the socket, which saves the call that would fail with EAGAIN.
   connection.readable = count == std::ssize(scratch_) || (count > 0 && connection.hung_up);
@@ -286,8 +285,7 @@ void RespGateway::flush(base::Time now) {
       unblock_at_ = std::min(unblock_at_, connection->unblock_at);
     }
     connection->active =
-        connection->closing || session.can_run() ||
-        (connection->readable && session.wants_input()) ||
+        connection->closing || session.can_run() || can_receive(*connection) ||
         (connection->writable &&
          (!session.output().empty() || (connection->tls && !connection->tls->output.empty())));
     return !connection->active;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "drivers/disk/descriptor.hpp"
+#include "drivers/net/descriptors.hpp"
 #include "gateways/gateway.hpp"
 #include "gateways/protocol/resp_session.hpp"
 #include "gateways/send_progress.hpp"
@@ -23,11 +24,9 @@ class RespGateway final : public Gateway {
  public:
   using Warn = std::function<void(const std::string&)>;
 
-  /// Borrows `calls`, and the number of connections that all gateways together may still accept.
-  /// Throws CannotStart.
+  /// Borrows `calls`. Throws CannotStart.
   RespGateway(disk::Descriptor listener, RespServer::Settings settings, cluster::Calls& calls,
-              int& connections_left, Warn warn, TlsContext tls = nullptr);
-  ~RespGateway() override;
+              net::ClientLimit limit, Warn warn, TlsContext tls = nullptr);
 
   Wait wait(bool accepts_input) override;
   void read(const Turn& turn) override;
@@ -70,6 +69,7 @@ class RespGateway final : public Gateway {
   void poll_lingering(base::Time now);
   void accept_clients(base::Time now);
   void activate(Connection& connection);
+  static bool can_receive(const Connection& connection);
   void receive(Connection& connection);
   void decrypt(Connection& connection, std::string_view bytes);
   void send(Connection& connection);
@@ -82,7 +82,7 @@ class RespGateway final : public Gateway {
   disk::Descriptor listener_;     // closed by shut_down()
   const disk::Descriptor epoll_;  // edge-triggered
   RespServer server_;
-  int& connections_left_;
+  const net::ClientLimit limit_;
   const Warn warn_;
   const TlsContext tls_;  // may be null
   base::Time accept_at_ = base::kNever;

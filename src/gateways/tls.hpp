@@ -1,11 +1,13 @@
 #pragma once
 
-// TLS for the Redis gateway, by OpenSSL. It works on bytes, so it never waits for a socket.
+// TLS for gateways, by OpenSSL. It works on bytes, so it never waits for a socket.
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "ovid/config/configuration.hpp"
 
@@ -16,11 +18,30 @@ namespace ovid::gateways {
 
 bool has_tls();
 
+/// The period in which clients can connect with the certificates of one file.
+struct Validity {
+  using Time = std::chrono::sys_seconds;
+  static Time now() {
+    return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  }
+
+  bool includes(Time time) const { return not_before <= time && time <= not_after; }
+  /// Empty unless the period excludes `time`, or ends within three weeks of it.
+  std::string warning(Time time) const;
+
+  std::string path;
+  Time not_before = Time::min();
+  Time not_after = Time::max();
+};
+
 using TlsContext = std::shared_ptr<ssl_ctx_st>;
+struct Tls {
+  TlsContext context{};  ///< null without TLS
+  std::vector<Validity> files{};
+};
 using ReadPem = std::function<std::string(const std::string& path)>;
-/// Loads the gateway's files. Null if it has no certificate. Throws base::CannotStart.
-TlsContext load_tls(const config::Gateway& gateway, const std::string& directory,
-                    const ReadPem& read);
+/// Loads the gateway's files, if it has a certificate. Throws base::CannotStart.
+Tls load_tls(const config::Gateway& gateway, const std::string& directory, const ReadPem& read);
 
 /// The server's side of one connection.
 class TlsStream {

@@ -20,10 +20,11 @@ constexpr int kShutdownLingerMs = 100;  // for the replies that libzmq has not s
 
 ZmqGateway::ZmqGateway(zmq::context_t& context, const config::Gateway& gateway,
                        const net::Address& address, cluster::Calls& calls,
-                       net::Authenticator& authenticator)
+                       net::Authenticator& authenticator, net::ClientLimit limit)
     : domain_("gateway " + gateway.name),
       requires_keys_(gateway.requires_keys()),
       authenticator_(authenticator),
+      limit_(limit),
       socket_(context, zmq::socket_type::router),
       monitor_(context, socket_, fmt::format("gateway-{}", socket_.handle()),
                RoutingIds::kEvents | (requires_keys_ ? net::kHandshakeFailureEvents : 0)),
@@ -69,8 +70,14 @@ bool ZmqGateway::is_delivering(base::Time now) {
 void ZmqGateway::read_monitor(base::Time now) {
   while (const auto event = monitor_.next()) {
     routing_ids_.observe(*event, now);
-    if (event->kind == ZMQ_EVENT_ACCEPTED) connections_[static_cast<int>(event->value)] = {};
-    if (event->kind == ZMQ_EVENT_DISCONNECTED) connections_.erase(static_cast<int>(event->value));
+    const int descriptor = static_cast<int>(event->value);
+    if (event->kind == ZMQ_EVENT_ACCEPTED && limit_.admits(descriptor)) {
+      connections_[descriptor] = {};
+    } else if (event->kind == ZMQ_EVENT_ACCEPTED) {
+      net::disconnect_accepted(descriptor, event->endpoint);
+      authenticator_.warn(domain_ + ": " + kTooManyClientsWarning);
+    }
+    if (event->kind == ZMQ_EVENT_DISCONNECTED) connections_.erase(descriptor);
     if ((event->kind & net::kHandshakeFailureEvents) != 0) authenticator_.explain(domain_, *event);
   }
 }

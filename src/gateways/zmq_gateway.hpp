@@ -6,6 +6,7 @@
 #include <string>
 
 #include "drivers/net/curve.hpp"
+#include "drivers/net/descriptors.hpp"
 #include "drivers/net/epoll.hpp"
 #include "gateways/gateway.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
@@ -20,7 +21,7 @@ class ZmqGateway final : public Gateway {
   /// Borrows the context, `calls` and the authenticator, in which the caller allows the keys for
   /// the domain "gateway NAME". Throws CannotStart and zmq::error_t.
   ZmqGateway(zmq::context_t& context, const config::Gateway& gateway, const net::Address& address,
-             cluster::Calls& calls, net::Authenticator& authenticator);
+             cluster::Calls& calls, net::Authenticator& authenticator, net::ClientLimit limit);
 
   Wait wait(bool accepts_input) override;
   void read(const Turn& turn) override;
@@ -39,6 +40,7 @@ class ZmqGateway final : public Gateway {
   const std::string domain_;
   const bool requires_keys_;
   net::Authenticator& authenticator_;
+  const net::ClientLimit limit_;
   zmq::socket_t socket_;
   net::Monitor monitor_;
   net::Epoll epoll_;  // of these two

@@ -12,7 +12,6 @@
 #include <malloc.h>
 
 #include "core/base/cannot_start.hpp"
-#include "drivers/net/descriptors.hpp"
 #include "drivers/net/now.hpp"
 #include "gateways/send_progress.hpp"
 #include "kinds/service_spec.hpp"
@@ -109,8 +108,7 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .context = parts.context,
                  .calls = parts.supervisor.calls(),
                  .box = name_,
-                 .secrets = std::bind_front(read_secrets, std::cref(parts.options.box)),
-                 .connections_max = net::connections_for_clients(cluster::kBoxesMax)}),
+                 .secrets = std::bind_front(read_secrets, std::cref(parts.options.box))}),
       operators_(parts.supervisor, {local_.name, name_, net::now, [this] { return condition(); },
                                     [this](const std::string& file) {
                                       return file_objection(parse_applied({file}),
@@ -187,6 +185,8 @@ void ServiceBox::flush(base::Time now) {
   discovery_.tick();
   if (!discovery_.is_asking()) inquiries_.reset();
   if (!gateway_errors_.empty()) update_gateways();
+  for (const std::string& warning : gateways_.certificate_warnings())
+    parts_.loop.authenticator().warn(warning);
   release_memory(now);
 }
 
@@ -302,13 +302,17 @@ void ServiceBox::update_gateways() {
   if (is_member && errors != gateway_errors_)
     for (const std::string& error : errors) parts_.log.write(observe::OptionRemark{error});
   gateway_errors_ = std::move(errors);
+  const auto expiry = gateways_.certificate_expiry();
+  parts_.loop.figures().set_certificate_expiry(expiry ? expiry->time_since_epoch().count() : 0);
 }
 
 OperatorServer::Condition ServiceBox::condition() const {
   if (is_shutting_down_) return {{"the box is shutting down"}, {}, false, false};
   if (!discovery_.reason().empty())
     return {{discovery_.reason()}, {}, false, discovery_.may_serve()};
-  return {gateway_errors_, gateway_warnings_, gateways_.all_open()};
+  rpc::Errors warnings = gateways_.certificate_warnings();
+  warnings.insert(warnings.end(), gateway_warnings_.begin(), gateway_warnings_.end());
+  return {gateway_errors_, warnings, gateways_.all_open()};
 }
 
 }  // namespace ovid::app

@@ -41,8 +41,8 @@ foreach mode : ['calls', 'redis', 'locks', 'hosts', 'rolling', 'changes', 'backu
   endforeach
 endforeach
 
-foreach name : ['json_snapshots', 'redis', 'redis_applications', 'redis_differential',
-    'redis_tls', 'redis_waiting', 'zmq_gateway']
+foreach name : ['connection_limit', 'json_snapshots', 'redis', 'redis_applications',
+    'redis_differential', 'redis_tls', 'redis_waiting', 'zmq_gateway']
   test('operations ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
     suite: name == 'redis' ? quick_system : 'system')

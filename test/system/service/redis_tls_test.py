@@ -1,16 +1,31 @@
 """TLS for Redis clients, with real boxes."""
+import json
 import socket
 import ssl
 import subprocess
+import time
 import unittest
 
-from support import OVID, TIMEOUT, isolate, require_programs, skip
+from support import OVID, TIMEOUT, isolate, require_programs, skip, wait_until
 from support.configurations import store_service
 from support.resp import Redis
 from support.service import Service
 from support.service_case import ServiceCase, apply
 
 ADDRESS = "127.0.0.1", 6381
+DAY = 86400
+AUTHORITY = """[ca]
+default_ca = own
+[own]
+database = index
+new_certs_dir = .
+rand_serial = yes
+default_md = sha256
+policy = own_policy
+copy_extensions = copy
+[own_policy]
+commonName = supplied
+"""
 
 
 def with_tls(name, **gateway):
@@ -40,6 +55,71 @@ class Tls(ServiceCase):
         client.replies = client.socket.makefile("rb")
         client("PING")
         return client
+
+    def issue(self, name, issuer, days=(-1, 90), extension="subjectAltName=IP:127.0.0.1"):
+        """Makes a certificate that is valid between these days from now."""
+        (self.files / "ca.cnf").write_text(AUTHORITY)
+        (self.files / "index").write_text("")
+        start, end = (time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + day * DAY))
+                      for day in days)
+        for command in (f"req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name} "
+                        f"-addext {extension} -keyout {name}.key -out request",
+                        f"ca -batch -notext -config ca.cnf -in request -out {name}.crt "
+                        f"-cert {issuer}.crt -keyfile {issuer}.key "
+                        f"-startdate {start} -enddate {end}"):
+            subprocess.run(["openssl", *command.split()], cwd=self.files, check=True,
+                           capture_output=True)
+
+    def test_a_client_that_closes_only_tls_during_a_blocking_pop_takes_no_job(self):
+        producer = self.connect("old")
+        for behind in ([], [["ECHO", "x" * 200_000]]):
+            worker = self.connect("old")
+            worker.send(["BLPOP", "jobs", 0], *behind)
+            wait_until(lambda: "blocked_clients:1" in producer("INFO"), "a blocked client")
+            worker.socket.setblocking(False)
+            with self.assertRaises(ssl.SSLError):  # it sends close_notify, and does not wait
+                worker.socket.unwrap()
+            wait_until(lambda: "blocked_clients:0" in producer("INFO"), "no blocked client")
+            producer("RPUSH", "jobs", "one")
+            self.assertEqual(producer("LPOP", "jobs"), "one")
+
+    def test_an_intermediate_authority_admits_its_own_clients_only(self):
+        for name in "issuer", "sibling":
+            self.issue(name, "client", extension="basicConstraints=CA:true")
+            self.issue(f"of_{name}", name)
+        apply(self.service, with_tls("old", tls_client_ca_file="issuer.crt"))
+        self.assertEqual(self.connect("old", "of_issuer")("SET", "k", 1), "OK")
+        for own in "of_sibling", "client":
+            self.assertRaises(OSError, self.connect, "old", own)
+
+    def test_an_invalid_certificate_does_not_replace_a_valid_one(self):
+        client = self.connect("old")
+        self.issue("stale", "old", (-9, -2))
+        self.issue("early", "old", (2, 90))
+        for settings, warning in ((with_tls("early"), "early.crt is not valid before"),
+                                  (with_tls("old", tls_client_ca_file="stale.crt"), "expired on"),
+                                  (with_tls("stale"), "stale.crt expired on")):
+            self.service.configure(settings)
+            for command in ["check"], ["apply", "--dry-run"]:
+                self.assertIn(warning, self.service.run(*command, self.service.file).stderr)
+        self.assert_fails(self.service, "stale.crt expired on", "apply", "--yes")
+        self.assertEqual(client("PING"), "PONG")
+        self.service.kill("a")
+        self.service.start_all()
+        self.assertIn("stale.crt expired on", str(self.service.status()["warnings"]))
+
+    def test_status_and_the_feed_warn_before_a_certificate_of_the_chain_expires(self):
+        self.assertEqual(self.service.status()["warnings"], [])
+        self.issue("issuer", "old", (-1, 5), "basicConstraints=CA:true")
+        self.issue("leaf", "issuer")
+        with open(self.files / "leaf.crt", "a") as chain:
+            chain.write((self.files / "issuer.crt").read_text())
+        apply(self.service, with_tls("leaf"))
+        self.connect("old")
+        self.assertIn("leaf.crt expires on", str(self.service.status()["warnings"]))
+        figures = json.loads(self.service.check("watch", "--config", self.service.file, "--json",
+                                                "--kind", "figures_of_node", "--count", "1"))
+        self.assertAlmostEqual(figures["certificate_expires"], time.time() + 5 * DAY, delta=600)
 
     def test_large_pipelines_pass_while_a_handshake_stalls(self):
         stalled = self.enterContext(socket.create_connection(ADDRESS, TIMEOUT + 10))
