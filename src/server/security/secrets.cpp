@@ -5,6 +5,10 @@
 #include <filesystem>
 #include <stdexcept>
 
+#include <fmt/format.h>
+
+#include "drivers/net/connection.hpp"
+#include "drivers/net/resolver.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/node_keys.hpp"
 #include "server/security/password_file.hpp"
@@ -21,6 +25,31 @@ Password gateway_password(const config::Gateway& gateway, const KeyLocation& loc
   return read_password(service_directory(location) / gateway.password_file);
 }
 
+/// Collects distinct warnings, and the errors of steps that would end a real start.
+struct Rehearsal {
+  void warn(const std::string& text) {
+    if (!text.empty() && std::ranges::count(warnings, text) == 0) warnings.push_back(text);
+  }
+  void attempt(const auto& step) try { step(); } catch (const std::runtime_error& error) {
+    warn(error.what());
+  }
+
+  std::vector<std::string> warnings{};
+};
+
+/// Empty unless the box belongs on this host, and cannot listen there. No name is looked up, and a
+/// port that is taken is no obstacle, because the box may be running.
+std::string listen_obstacle(const std::string& listener, const config::Box& box,
+                            const config::Endpoint& at) {
+  if (!net::is_numeric_host(box.host) || !net::is_numeric_host(at.host)) return {};
+  if (!net::can_listen_on(box.host)) return {};
+  if (!net::can_listen_on(at.host))
+    return fmt::format("{}: {} is not an address of this host", listener, at.host);
+  if (net::is_subnet_broadcast({at.host, at.port}))
+    return fmt::format("{}: {} is not a unicast address", listener, at.host);
+  return {};
+}
+
 }  // namespace
 
 gateways::Secrets gateway_secrets(const config::Configuration& service,
@@ -30,33 +59,40 @@ gateways::Secrets gateway_secrets(const config::Configuration& service,
           gateways::load_tls(gateway, service_directory(location), read_key_text)};
 }
 
-std::vector<std::string> secret_warnings(const config::Configuration& grid,
-                                         const KeyLocation& location) {
-  std::vector<std::string> warnings = security_objections(grid, location.file);
-  const auto warn = [&warnings](const std::string& text) {
-    if (!text.empty() && std::ranges::count(warnings, text) == 0) warnings.push_back(text);
-  };
-  const auto attempt = [&warn](const auto& read) {
-    try {
-      read();
-    } catch (const std::runtime_error& error) {
-      warn(error.what());
-    }
-  };
-  NodeOptions node;
-  node.box = {.grid = grid, .file = location.file, .key = location.key};
-  if (const char* key = std::getenv("OVID_KEY"); key && location.key.empty()) node.box.key = key;
-  for (; node.box.box < grid.boxes.size(); ++node.box.box) attempt([&] { with_node_keys(node); });
+std::vector<std::string> gateway_warnings(const config::Configuration& grid,
+                                          const KeyLocation& location) {
+  Rehearsal start;
   const std::filesystem::path directory = service_directory(location);
   for (const config::Gateway& gateway : grid.gateways) {
     // Unlike a box, this continues after the first file that cannot be used.
-    attempt([&] { warn(gateway_password(gateway, location).warning); });
-    attempt([&] { gateway_key(grid, gateway, location); });
-    attempt([&] { gateways::load_tls(gateway, directory, read_key_text); });
+    start.attempt([&] { start.warn(gateway_password(gateway, location).warning); });
+    start.attempt([&] { gateway_key(grid, gateway, location); });
+    start.attempt([&] {
+      for (const auto& file : gateways::load_tls(gateway, directory, read_key_text).files)
+        start.warn(file.warning(gateways::Validity::now()));
+    });
     for (const std::string& file : {gateway.tls_key_file, gateway.tls_client_ca_file})
-      if (!file.empty()) attempt([&] { read_key_text(directory / file); });
+      if (!file.empty()) start.attempt([&] { read_key_text(directory / file); });
+    for (const config::Box& box : grid.boxes)
+      if (gateway.listen.contains(box.name))
+        start.warn(listen_obstacle("gateway " + gateway.name, box, gateway.listen.at(box.name)));
   }
-  return warnings;
+  return start.warnings;
+}
+
+std::vector<std::string> start_warnings(const config::Configuration& grid,
+                                        const KeyLocation& location) {
+  Rehearsal start{security_objections(grid, location.file)};
+  NodeOptions node;
+  node.box = {.grid = grid, .file = location.file, .key = location.key};
+  if (const char* key = std::getenv("OVID_KEY"); key && location.key.empty()) node.box.key = key;
+  for (; node.box.box < grid.boxes.size(); ++node.box.box)
+    start.attempt([&] { with_node_keys(node); });
+  for (const config::Box& box : grid.boxes)
+    start.warn(listen_obstacle("box " + box.name, box,
+                               box.bind.value_or(config::Endpoint{box.host, box.port})));
+  for (const std::string& warning : gateway_warnings(grid, location)) start.warn(warning);
+  return start.warnings;
 }
 
 }  // namespace ovid::app

@@ -1,6 +1,6 @@
 #pragma once
 
-// The secrets that a box reads at its start, and the same reads for `ovid check`.
+// The secrets that a box reads at its start, and a rehearsal of that start for `ovid check`.
 
 #include <string>
 #include <vector>
@@ -14,8 +14,13 @@ namespace ovid::app {
 gateways::Secrets gateway_secrets(const config::Configuration& service,
                                   const config::Gateway& gateway, const KeyLocation& location);
 
-/// What would keep any box of the grid from starting on this host, and warnings about passwords.
-std::vector<std::string> secret_warnings(const config::Configuration& grid,
-                                         const KeyLocation& location);
+/// What would keep a gateway from opening with the files of this host, and warnings about its
+/// password and certificates.
+std::vector<std::string> gateway_warnings(const config::Configuration& grid,
+                                          const KeyLocation& location);
+
+/// What would keep any box of the grid from starting on this host, and gateway_warnings().
+std::vector<std::string> start_warnings(const config::Configuration& grid,
+                                        const KeyLocation& location);
 
 }  // namespace ovid::app

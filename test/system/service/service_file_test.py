@@ -137,6 +137,14 @@ class ServiceFileTest(unittest.TestCase):
         self.assertRegex(self.ovid("check", remote).stderr, "warning: .*ovid keys")
         self.assertEqual(self.ovid("check", 'security = "none"\n' + remote).stderr, "")
 
+    def test_an_address_that_a_box_of_this_host_cannot_listen_on_is_a_warning(self):
+        for old, new, warning in (
+                (A, 'a = "127.255.255.255:5101"', "box a: 127.255.255.255 is not a unicast"),
+                (A, 'a = { address = "127.0.0.1:5101", bind = "192.0.2.1" }', "box a: 192.0.2.1"),
+                ("127.0.0.1:6381", "192.0.2.1:6381", "gateway redis: 192.0.2.1 is not an address")):
+            text = 'security = "none"\n' + STORE.replace(old, new)
+            self.assertIn("warning: " + warning, self.ovid("check", text).stderr)
+
     def test_a_scenario_names_boxes(self):
         (self.service.directory / "faults").write_text("t=1 partition a,1 | c for_ms=1500\n")
         trace = self.service.check("sim", ROOT / "examples/store.toml", "--script",

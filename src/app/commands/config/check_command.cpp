@@ -8,6 +8,7 @@
 #include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "kinds/service_spec.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/secrets.hpp"
 
@@ -24,8 +25,10 @@ int run_check(const CheckOptions& options) {
   const auto result = read_configuration(options.file, options.kinds, options.master_ports);
   if (const auto* unusable = std::get_if<Unusable>(&result)) return unusable->exit_status;
   const auto& configuration = std::get<config::Configuration>(result);
-  // These are not errors, because a secret may exist only on the host that needs it.
-  for (const std::string& each : secret_warnings(configuration, {options.file, options.key}))
+  // As a box and `ovid apply` do, this creates each agent, whose constructor may throw.
+  if (configuration.is_service()) spec_of(configuration, options.kinds);
+  // These are not errors, because a secret or an address may exist only on the host that needs it.
+  for (const std::string& each : start_warnings(configuration, {options.file, options.key}))
     print_error(base::on_one_line(fmt::format("{}: warning: {}", options.file, each)) + "\n");
   print_result(fmt::format("{}: no errors; {}, {}\n", base::on_one_line(options.file),
                            base::counted(configuration.agents.size(), "agent"),

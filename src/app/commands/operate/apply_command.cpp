@@ -25,6 +25,7 @@
 #include "operator/changes.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
+#include "server/security/secrets.hpp"
 #include "server/service/gateway_settings.hpp"
 #include "server/service/grid_client.hpp"
 #include "server/service/service_files.hpp"
@@ -170,6 +171,10 @@ int run_apply(const OperatorOptions& options) {
   const auto& service = std::get<config::Configuration>(file);
   GridClient grid(options.file, options.key, ProgressLog());
   refuse_on(security_objections(service, options.file));
+  // The boxes read their own copies of the secrets, so those of this host prove nothing.
+  if (options.dry_run)
+    for (const std::string& warning : gateway_warnings(service, {options.file, options.key}))
+      print_error(fmt::format("warning: {}\n", base::on_one_line(warning)));
   const cluster::Spec target = spec_of(service, options.kinds);
   Survey survey = grid.await<Survey>(find_grid);
   // The box that leads the controller asks the same of its own program.
