@@ -63,6 +63,10 @@ std::uint64_t name_of(const Packet& packet, const Numbered& message) {
   return hash_of({packet.group, packet.from, packet.sender.life, 0, message.number});
 }
 
+bool exhausts_budget(base::Duration cost, Level level) {
+  return cost >= kStepsCostMax && rules_of(level).limits_cost;
+}
+
 base::Incarnation successor_of(base::Incarnation incarnation) {
   return {base::text_hash("restart", incarnation.value) | 1};
 }
@@ -75,17 +79,24 @@ Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image
   state_.channels.rewire(nullptr, *wiring_, state_.life);
 }
 
-bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer) {
+bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer,
+                    std::uint64_t batch) {
   const Version configured = wiring_->layout.version;
   const bool is_new = state_.phase == Phase::New;
   run_ = &run;
   out_ = out;
   tracer_ = tracer;
   effect_bytes_ = 0;
-  cost_ = {};
+  // A leader that logs effects knows the cost before it proposes, and ends the batch itself.
+  const auto* requests = std::get_if<Requests>(&entry);
+  base::Duration* const spent = requests && wiring_->plan.logging != Logging::Effects
+                                    ? &batch_costs_.spent_by(requests->box, batch, state_.level)
+                                    : nullptr;
+  cost_ = spent ? *spent : base::Duration();
   is_complete_ = true;
   const base::Incarnation before = state_.incarnation;
   std::visit([this](const auto& each) { this->on(each); }, entry);
+  if (spent) *spent = cost_;
   delivering_ = 0;
   tell_reach();
   if (state_.channels.route(*wiring_) > 0)
@@ -109,7 +120,7 @@ bool Machine::has_room() {
 }
 
 bool Machine::is_costly() const {
-  return cost_ >= kStepsCostMax && rules_of(state_.level).limits_cost;
+  return exhausts_budget(cost_, state_.level);
 }
 
 std::optional<Result> Machine::refusal(const Request& call) const {
@@ -140,6 +151,10 @@ void Machine::deliver_call(BoxNumber box, const Request& call) {
   CallTable& calls = state_.calls;
   if (auto result = refusal(call))
     return calls.finish(box, call.number, *std::move(result), results());
+  if (wiring_->plan.paused)
+    return calls.finish(
+        box, call.number,
+        {Outcome::NotExecuted, wiring_->plan.agent + " is paused; see `ovid status`"}, results());
   if (const auto port = calls.borrow(box, call, wiring_->reserved_ports)) {
     base::check(state_.phase == Phase::Running, "only a running agent gets calls");
     ++state_.deliveries;
@@ -310,7 +325,8 @@ void Machine::drop_obsolete() {
 }
 
 void Machine::tell_reach() {
-  if (wiring_->plan.fenced) return;  // it is told if the fence is lifted
+  // The agent is told once the fence is lifted, or the group is resumed.
+  if (wiring_->plan.fenced || wiring_->plan.paused) return;
   while (const auto reach = state_.channels.next_reach(*wiring_)) step(*reach);
 }
 

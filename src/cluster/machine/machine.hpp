@@ -15,6 +15,7 @@
 #include <tuple>
 #include <vector>
 
+#include "cluster/machine/batch_costs.hpp"
 #include "cluster/machine/call_table.hpp"
 #include "cluster/machine/channels.hpp"
 #include "cluster/machine/failure_streaks.hpp"
@@ -89,6 +90,9 @@ struct Outputs {
 std::uint64_t name_of(const Requests& requests, const Request& call);
 std::uint64_t name_of(const Packet& packet, const Numbered& message);
 
+/// Whether calls of this cost leave the next ones of their box to a later entry.
+bool exhausts_budget(base::Duration cost, Level level);
+
 /// Of an agent that restarts.
 base::Incarnation successor_of(base::Incarnation incarnation);
 
@@ -99,8 +103,10 @@ class Machine {
   Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image disk);
 
   /// `out` may be null. False if effects or cost reached their limit before all calls or messages
-  /// of the entry were delivered; applying it again delivers the next ones.
-  bool apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer = nullptr);
+  /// of the entry were delivered; applying it again delivers the next ones. For `batch`, see
+  /// BatchCosts.
+  bool apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer = nullptr,
+             std::uint64_t batch = 0);
 
   const Wiring& wiring() const { return *wiring_; }
   const MachineState& state() const { return state_; }
@@ -156,6 +162,7 @@ class Machine {
   MachineState state_;
   Image disk_;
   std::size_t disk_bytes_;
+  BatchCosts batch_costs_;
   // During apply():
   const RunStep* run_ = nullptr;
   Outputs* out_ = nullptr;

@@ -35,7 +35,7 @@ void Executor::execute(const LoggedEntry& logged, const Machine::RunStep& run, O
 }
 
 void Executor::apply(const LoggedEntry& logged, const Machine::RunStep& run, Outputs* out) {
-  machine_.apply(logged.entry, run, out, tracer());
+  machine_.apply(logged.entry, run, out, tracer(), logged.slot);
   has_executed_ = true;
   if (box_.settings.observer) box_.settings.observer->applied(machine_);
   if (std::holds_alternative<SwitchVersion>(logged.entry) && !has_logged_version())

@@ -301,11 +301,17 @@ struct SlowCounter final : agent::Agent {
   int count = 0;
 };
 
-/// Each call is executed once and in order, and no turn executes more than a few.
+/// Each call is executed once and in order, and no turn executes more than a few. With a gap
+/// between them, the calls become separate entries, which wait for the disks together.
 inline void require_spread_burst(ProbeGrid& grid, const std::string& request, int calls,
-                                 const std::function<std::string(int)>& reply) {
+                                 const std::function<std::string(int)>& reply, int gap_ms = 0) {
   std::vector<TestGrid::Pending> pending(static_cast<std::size_t>(calls));
-  for (auto& each : pending) each = grid.begin('b', request);
+  for (const char box : {'a', 'b', 'c'}) grid[box].disk_hangs = true;
+  for (auto& each : pending) {
+    each = grid.begin('b', request);
+    grid.run(gap_ms);
+  }
+  for (const char box : {'a', 'b', 'c'}) grid[box].disk_hangs = false;
   std::ptrdiff_t answered = 0;
   grid.until([&] {
     const auto before = std::exchange(
@@ -327,14 +333,25 @@ OVID_SCENARIO(slow_steps_are_spread_over_turns) {
   require_spread_burst(grid, "count", 30, [](int count) { return std::to_string(count); });
 }
 
-OVID_SCENARIO(costly_scripts_are_spread_over_turns) {
+/// Each script is charged more than the budget of a turn, but a long string makes it quick.
+inline void require_spread_scripts(int gap_ms) {
   if (const auto& obstacle = agents::script_obstacle()) throw Skipped{*obstacle};
   ProbeGrid grid(kStore);
-  const std::string script = "for i = 1, 3000000 do end return redis.call('incr', 'n')";
+  same(grid.call('b', "put n 0"), "ok");  // opens the session
+  const std::string script =
+      "local s = ('x'):rep(65536) for i = 1, 100000 do end return redis.call('incr', 'n')";
   const std::string request =
       "*3\r\n$4\r\nEVAL\r\n$" + std::to_string(script.size()) + "\r\n" + script + "\r\n$1\r\n0\r\n";
-  require_spread_burst(grid, request, 6,
-                       [](int count) { return ":" + std::to_string(count) + "\r\n"; });
+  const auto reply = [](int count) { return ":" + std::to_string(count) + "\r\n"; };
+  require_spread_burst(grid, request, 8, reply, gap_ms);
+}
+
+OVID_SCENARIO(costly_scripts_are_spread_over_turns) {
+  require_spread_scripts(0);
+}
+
+OVID_SCENARIO(costly_scripts_in_separate_entries_are_spread_over_turns) {
+  require_spread_scripts(20);
 }
 
 OVID_SCENARIO(a_call_that_waits_for_blocked_disks_names_them) {
