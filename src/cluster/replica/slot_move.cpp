@@ -17,6 +17,7 @@ void SourceTime::record(Version move, base::Duration elapsed, base::Time now) {
   if (std::exchange(move_, move) == move && elapsed <= elapsed_) return;
   elapsed_ = elapsed;
   heard_at_ = now;
+  is_outdated_ = false;
 }
 
 base::Duration SourceTime::take() {
@@ -26,9 +27,11 @@ base::Duration SourceTime::take() {
 
 bool SourceTime::confirm(base::Time now) {
   if (!taken_heard_at_) return true;
-  const base::Duration age = now - *std::exchange(taken_heard_at_, std::nullopt);
+  const base::Time heard_at = *std::exchange(taken_heard_at_, std::nullopt);
+  const base::Duration age = now - heard_at;
   const bool is_recent = age <= age_limit_;
   age_limit_ = std::max(kAgeLimitMin, 2 * std::min(age, age_limit_));
+  is_outdated_ = !is_recent && heard_at == heard_at_;
   return is_recent;
 }
 
@@ -72,42 +75,57 @@ void Importer::receive(const Chunk& chunk) {
   header_ = *std::move(header);
   values_ = *std::move(values);
   next_ = 1;
+  taken_end_.reset();
   if (header_.time) source_time_.record(move, header_.time->elapsed, box_.now());
   if (const auto order = box_.settings.find_kind(machine_.wiring().agent.type)->order_import)
     order(std::span(values_).subspan(1));
 }
 
 std::string Importer::take_entry() {
-  base::check(has_entries(), "an import has a next entry");
+  base::check(is_ready(), "an import has a next entry");
   Import entry{.move = downloaded_,
                .first = next_ == 1,
-               .ports = std::exchange(header_.ports, {}),
                .time = header_.time,
                .position = box_.labels_records() ? next_ : 0};
+  if (entry.first) entry.ports = header_.ports;
   if (entry.time) entry.time->elapsed = source_time_.take();
-  base::Rope taken;  // owns the pieces until they are encoded
-  for (std::size_t bytes = 0;
-       next_ < values_.size() && bytes < box_.settings.tuning.chunk_bytes / 2; ++next_) {
-    taken.push_back(std::exchange(values_[next_], {}));
-    bytes += taken.back().size() + kPieceOverheadBytes;
+  std::size_t end = next_;
+  for (std::size_t bytes = 0; end < values_.size() && bytes < box_.settings.tuning.chunk_bytes / 2;
+       ++end) {
+    entry.pieces.push_back(values_[end].view());
+    bytes += values_[end].size() + kPieceOverheadBytes;
   }
-  for (const base::Bytes& piece : taken) entry.pieces.push_back(piece.view());
-  entry.last = next_ == values_.size();
-  if (entry.last) values_.clear();
+  entry.last = end == values_.size();
+  taken_end_ = end;
+  waited_in_vain_ = false;
   if (entry.first && !entry.last) box_.count_state("slots imported in several entries");
   return tagged(entry);
 }
 
 bool Importer::confirm_entry() {
-  if (source_time_.confirm(box_.now())) return true;
-  box_.count_state("import repeated for a newer time");
-  values_.clear();
-  downloaded_ = 0;
-  return false;
+  const std::optional<std::size_t> end = std::exchange(taken_end_, std::nullopt);
+  if (!source_time_.confirm(box_.now())) {
+    box_.count_state("entry of an import repeated for a newer time");
+    return false;
+  }
+  if (!end || !has_entries()) return true;  // the entry belongs to no move, or to an aborted one
+  base::check(*end <= values_.size(), "a confirmed entry has pieces of the current download");
+  for (; next_ < *end; ++next_) values_[next_] = {};
+  if (next_ == values_.size()) values_.clear();
+  return true;
 }
 
 void Importer::retry() {
   if (!has_entries() && !machine_.state().importing) downloaded_ = 0;
+  // A source that is reachable should have reported a newer time by now, unless it runs 0.3.0. At
+  // the level of that release, the wait also holds up this group's timers.
+  const std::optional<SlotMove>& move = box_.latest.move;
+  const bool waits_in_vain =
+      has_entries() && !is_ready() && (!box_.labels_records() || (move && source_of(*move)));
+  if (!std::exchange(waited_in_vain_, waits_in_vain) || !waits_in_vain) return;
+  source_time_.retry();
+  values_.clear();
+  downloaded_ = 0;
 }
 
 void MoveRelay::forward(BoxNumber from, Fetch fetch) {

@@ -34,6 +34,10 @@ class SourceTime {
   /// Whether the value that was taken last is recent enough to be logged now. The limit follows
   /// the ages that occur, so that distant groups make progress.
   bool confirm(base::Time now);
+  /// Whether confirm() has rejected the latest value.
+  bool is_outdated() const { return is_outdated_; }
+  /// Lets that value be tried again, under the limit that has grown since.
+  void retry() { is_outdated_ = false; }
 
  private:
   static constexpr base::Duration kAgeLimitMin = std::chrono::milliseconds(500);
@@ -43,6 +47,7 @@ class SourceTime {
   base::Time heard_at_{};
   std::optional<base::Time> taken_heard_at_;  // from take() until confirm()
   base::Duration age_limit_ = kAgeLimitMin;
+  bool is_outdated_ = false;
 };
 
 /// The receiving leader's side: downloads the slots, and cuts them into entries of bounded size.
@@ -55,13 +60,16 @@ class Importer {
   void review();
   void receive(const Chunk& chunk);
   bool has_entries() const { return !values_.empty(); }
-  /// The next Import, encoded.
+  /// False while the next entry waits for a newer time of the source.
+  bool is_ready() const { return has_entries() && !(has_time() && source_time_.is_outdated()); }
+  /// The next Import, encoded. It stays the next one until it is confirmed.
   std::string take_entry();
   /// Whether the entries convert deadlines.
   bool has_time() const { return header_.time.has_value(); }
-  /// Just before that entry is logged. If false, it must be dropped, and the import starts over.
+  /// Just before that entry is logged. If false, it must be dropped, and taken again.
   bool confirm_entry();
-  /// Starts over if all entries were taken and the import has failed.
+  /// Called every few seconds. Starts over if all entries were confirmed and the import has failed,
+  /// or if an entry has waited in vain since the last call.
   void retry();
 
  private:
@@ -73,8 +81,10 @@ class Importer {
   Version downloaded_ = 0;
   MoveHeader header_;
   SourceTime source_time_;
-  base::Rope values_;     // of that move, until the last entry is taken
-  std::size_t next_ = 0;  // the pieces before it are taken
+  base::Rope values_;                     // of that move, until the last entry is confirmed
+  std::size_t next_ = 0;                  // the pieces before it are confirmed, and released
+  std::optional<std::size_t> taken_end_;  // of the entry that is taken but not confirmed
+  bool waited_in_vain_ = false;           // at the last retry(), and no entry was taken since
 };
 
 /// Lets a follower of the sending shard pass a transfer on, if the two leaders are not connected.

@@ -17,6 +17,8 @@ constexpr std::size_t kCaughtUpTicks = 4;
 constexpr int kRetryTicks = 25;
 /// How long calls wait for the routes of an agent that has just started.
 constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
+/// After such a wait has timed out, no call waits for this long.
+constexpr base::Duration kConnectWaitInterval = std::chrono::seconds(10);
 /// In the pending entries: stands for the timers that are due when the entry before it is added.
 constexpr std::string_view kDueTimers = "due timers";
 
@@ -88,7 +90,8 @@ bool Term::configure(const Layout& layout) {
   const bool has_new_move = part.move != configured_.move;
   configured_ = std::move(part);
   enqueue(tagged(Configure{configured_}));
-  if (has_new_move && takes_part_in_move() && applier_.next_timer() <= box_.now()) {
+  if (has_new_move && takes_part_in_move() && !configured_.groups.at(group_).paused &&
+      applier_.next_timer() <= box_.now()) {
     enqueue(std::string(kDueTimers));
     timekeeper_.expect_timer();
   }
@@ -116,7 +119,7 @@ bool Term::pauses_timers() const {
   // At earlier levels, the last page of a collection does not set the timer again.
   if (importer_.has_entries() && level_ < agent::kLabeledLevel) return true;
   return ((takes_part_in_move() || importer_.has_entries()) && !expires_by_timer()) ||
-         configured_.groups.at(group_).fenced;
+         configured_.groups.at(group_).fenced || configured_.groups.at(group_).paused;
 }
 
 void Term::receive(const Requests& requests, std::string_view message) {
@@ -178,6 +181,10 @@ void Term::commit(std::string_view command) {
 }
 
 void Term::release() {
+  if (!timekeeper_.lacks_anchors()) release_all();
+}
+
+void Term::release_all() {
   if (!std::exchange(has_outputs_, false)) return;
   send_notices();
   Outputs outputs = std::exchange(outputs_, {});
@@ -265,10 +272,14 @@ bool Term::add(Batch& batch, std::string_view entry) {
   return is_complete;
 }
 
-/// Whether calls should wait, because the messages that they cause would be dropped.
+/// Whether calls should wait, because the messages that they cause would be dropped. An agent that
+/// fails in every session never connects, so its restarts must not prolong the wait.
 bool Term::is_connecting() {
   const MachineState& state = latest().state();
-  if (std::exchange(incarnation_, state.incarnation) != state.incarnation)
+  if (!delayed_.empty() && box_.now() >= connect_deadline_)
+    next_connect_wait_ = box_.now() + kConnectWaitInterval;
+  if (std::exchange(incarnation_, state.incarnation) != state.incarnation && delayed_.empty() &&
+      box_.now() >= next_connect_wait_)
     connect_deadline_ = box_.now() + kConnectTimeout;
   return box_.now() < connect_deadline_ && state.phase == Phase::Running &&
          std::ranges::any_of(latest().wiring().peers, [&](const auto& peer) {
@@ -344,7 +355,7 @@ void Term::add_own_entries() {
   }
   // One part at a time, so that calls for the other slots never wait behind a large import.
   const auto is_import = [](const std::string& entry) { return entry.starts_with(Import::kName); };
-  if (importer_.has_entries() && std::ranges::none_of(pending_, is_import)) {
+  if (importer_.is_ready() && std::ranges::none_of(pending_, is_import)) {
     propose(importer_.take_entry());
     // After a stale time, the group would not count an outage that follows the entry.
     if (importer_.has_time()) timekeeper_.require_fresh();

@@ -122,6 +122,19 @@ OVID_SCENARIO(time_passes_across_failovers_and_restarts) {
   }
 }
 
+OVID_SCENARIO(an_outage_right_after_the_first_deadline_is_counted) {
+  for (const auto logging : {cluster::Logging::Effects, cluster::Logging::Inputs}) {
+    LeaseGrid grid(logging);
+    grid.run(3000);
+    grid.take();
+    grid.kill("abc");
+    grid.run(10'000);
+    grid.start("abc");
+    grid.run(1500);
+    grid.check_lease(500);
+  }
+}
+
 OVID_SCENARIO(equal_calls_in_one_batch_choose_independently) {
   for (const auto logging : {cluster::Logging::Effects, cluster::Logging::Inputs}) {
     LeaseGrid grid(logging);
@@ -551,6 +564,24 @@ OVID_SCENARIO(a_slow_import_extends_no_key) {
     grid.settle();
     for (const std::string& key : moving) grid.check_deadline(key);
   }
+}
+
+OVID_SCENARIO(an_import_continues_after_each_pause) {
+  SplittingStore grid;
+  const std::vector<std::string> moving = SplittingStore::keys_of_move(1, 100);
+  for (const std::string& key : moving) grid.set(key, 200'000, std::string(2048, 'v'));
+  grid.split_until_importing(moving[0]);
+  int pauses = 0;
+  for (; grid.moves(moving[0]); ++pauses) {
+    require(pauses < 20, "the import makes no progress");
+    for (const char box : {'a', 'b', 'c', 'd', 'e'}) grid[box].bytes_per_round = 1;
+    grid.run(700);
+    for (const char box : {'a', 'b', 'c', 'd', 'e'}) grid[box].bytes_per_round = 0;
+    grid.run(500);
+  }
+  require(pauses > 2, "the import has ended too soon");
+  grid.settle();
+  for (const std::string& key : moving) grid.check_deadline(key);
 }
 
 OVID_SCENARIO(a_restore_repairs_a_wrong_date) {
