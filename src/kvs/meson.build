@@ -42,7 +42,9 @@ cjson = dependency('lua5.1-cjson', include_type: 'system', required: scripts_opt
 has_scripts = lua.found() and cjson.found()
 scripting = declare_dependency()
 if has_scripts
-  scripting = declare_dependency(compile_args: '-DOVID_HAS_LUA', dependencies: [lua, cjson])
+  # A fused multiply-add would change the results of lua/portable_math.cpp.
+  scripting = declare_dependency(compile_args: ['-DOVID_HAS_LUA', '-ffp-contract=off'],
+    dependencies: [lua, cjson])
   kvs_files += files(
     'lua/arena.cpp',
     'lua/bit.cpp',
@@ -53,6 +55,8 @@ if has_scripts
     'lua/libraries.cpp',
     'lua/meter.cpp',
     'lua/pattern_cost.cpp',
+    'lua/portable_math.cpp',
+    'lua/power_operators.cpp',
     'lua/replies.cpp',
     'lua/struct.cpp',
   )

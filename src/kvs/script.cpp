@@ -72,12 +72,17 @@ class ScriptHost final : public lua::Host {
   const bool may_write_;
 };
 
+lua::Edition edition_at(agent::Level level) {
+  constexpr agent::Level kPortableMathLevel = 4;
+  if (level >= kPortableMathLevel) return lua::Edition::Portable;
+  return level >= agent::kStreamsLevel ? lua::Edition::Revised : lua::Edition::Original;
+}
+
 void run_script(const Arguments& args, bool may_write, Transaction& txn) {
   const auto count = static_cast<std::size_t>(resp::parse_integer(args[2]).value_or(0));
   const auto keys = std::span(args).subspan(3, count);
   const lua::Script script{args[1], keys, std::span(args).subspan(3 + keys.size()), txn.resp3(),
-                           txn.settings().level >= agent::kStreamsLevel ? lua::Edition::Revised
-                                                                        : lua::Edition::Original};
+                           edition_at(txn.settings().level)};
   std::optional<agent::SlotRange> slots;
   for (const std::string_view key : keys) include_key(slots, key);
   ScriptHost host(txn, slots.value_or(agent::SlotRange{0, 0}),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
+#include <cstdlib>
 #include <cstring>
 #include <optional>
 
@@ -34,6 +35,9 @@ constexpr std::ptrdiff_t kCurrentFrameOffset = 40;
 constexpr std::ptrdiff_t kHookedInstructionOffset = 48;  // of the one after it
 constexpr std::ptrdiff_t kFrameBytes = 40;  // its base, function, top, next instruction, ...
 constexpr std::ptrdiff_t kNextInstructionOffset = 24;
+constexpr std::ptrdiff_t kFrameFunctionOffset = 8;
+constexpr std::ptrdiff_t kPrototypeOffset = 32;  // in a closure
+constexpr std::ptrdiff_t kConstantsOffset = 16;  // in a prototype
 
 /// The slots are numbered in the order of next(): the array part, then the hash part.
 class TableLayout {
@@ -206,6 +210,37 @@ std::size_t hidden_work(lua_State* state, const Arena& arena) {
   for (int i = b; opcode == kConcatenate && i <= c; ++i)
     work += lua_type(state, i) == LUA_TNUMBER ? 40U : 0U;
   return work;
+}
+
+std::optional<PowerInstruction> next_power(lua_State* state, const Arena& arena) {
+  constexpr std::uint32_t kPower = 17, kFirstConstant = 256;
+  const char* const address = field_at<const char*>(state, kHookedInstructionOffset) - 4;
+  if (!arena.contains(address, 4)) return std::nullopt;
+  const auto instruction = field_at<std::uint32_t>(address, 0);
+  if (instruction % 64 != kPower) return std::nullopt;
+  // has_known_layout() does not reach prototypes, so these pointers are checked.
+  const auto follow = [&](const char* object, std::ptrdiff_t offset) {
+    return arena.contains(object, kFrameBytes) ? field_at<const char*>(object, offset) : nullptr;
+  };
+  const auto* const frame = field_at<const char*>(state, kCurrentFrameOffset);
+  const char* const closure = follow(follow(frame, kFrameFunctionOffset), 0);
+  const char* const constants = follow(follow(closure, kPrototypeOffset), kConstantsOffset);
+  PowerInstruction power{.result_index = static_cast<int>((instruction >> 6) % 256) + 1};
+  const auto read = [&](std::uint32_t operand, double& number) {
+    const char* const values = operand < kFirstConstant ? follow(frame, 0) : constants;
+    if (!arena.contains(values, kValueBytes)) return false;
+    const char* const value = values + operand % kFirstConstant * kValueBytes;
+    const int type = field_at<int>(value, kTypeOffset);
+    number = field_at<double>(value, 0);
+    if (type != LUA_TSTRING) return type == LUA_TNUMBER;
+    const auto* const string = field_at<const char*>(value, 0);
+    power.text_bytes += field_at<std::size_t>(string, kStringLengthOffset);
+    number = std::strtod(string + kStringHeaderBytes, nullptr);
+    return true;
+  };
+  if (!read(instruction >> 23, power.base) || !read((instruction >> 14) % 512, power.exponent))
+    return std::nullopt;
+  return power;
 }
 
 bool has_known_layout() {

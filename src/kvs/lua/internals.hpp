@@ -1,9 +1,10 @@
 #pragma once
 
-// Measures of work that Lua's interface does not reveal. Only this module knows how Lua 5.1 lays
-// out its objects on a 64-bit machine. It never changes them.
+// What Lua's interface does not reveal: measures of work, and the operands of `^`. Only this module
+// knows how Lua 5.1 lays out its objects on a 64-bit machine. It never changes them.
 
 #include <cstddef>
+#include <optional>
 #include <string_view>
 
 #include <lua.hpp>
@@ -29,6 +30,16 @@ std::size_t rehashed_slots(lua_State* state, std::size_t block_size);
 std::size_t lookup_work(lua_State* state, int table, int key);
 /// In a count hook: the work of the next instruction, as far as it is well above the usual.
 std::size_t hidden_work(lua_State* state, const Arena& arena);
+
+struct PowerInstruction {
+  int result_index = 0;
+  double base = 0;
+  double exponent = 0;
+  std::size_t text_bytes = 0;  ///< of the operands that are strings
+};
+/// In a count hook: the next instruction, if it is a `^` of numbers or strings. The value of a
+/// string that is no numeral is meaningless, and Lua then computes no power.
+std::optional<PowerInstruction> next_power(lua_State* state, const Arena& arena);
 
 inline constexpr std::size_t kStringHeaderBytes = 24;
 /// For a block whose header was zero before Lua got it.

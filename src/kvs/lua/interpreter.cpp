@@ -1,11 +1,13 @@
 #include "kvs/lua/interpreter.hpp"
 
+#include <array>
 #include <cfenv>
 #include <clocale>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "core/base/words.hpp"
 #include "kvs/lua/internals.hpp"
 #include "kvs/lua/libraries.hpp"
 #include "kvs/lua/meter.hpp"
@@ -189,10 +191,11 @@ class Interpreter {
     luaL_register(state_, "redis", kRedisFunctions);
     load_source(state_, kPrelude, kPreludeName);
     lua_call(state_, 0, 0);
-    if (edition == Edition::Revised) {
+    if (meter_.is_revised()) {
       luaL_register(state_, nullptr, kRevisedRedisFunctions);
       revise_libraries(state_);
     }
+    if (meter_.is_portable()) make_math_portable(state_);
     lua_settop(state_, 0);
     lua_gc(state_, LUA_GCCOLLECT, 0);
     Meter::count_instructions(state_);
@@ -212,7 +215,7 @@ class Interpreter {
       }
     } const restore{*this};
     std::optional<StandardEnvironment> environment;
-    if (edition_ == Edition::Revised) environment.emplace();
+    if (meter_.is_revised()) environment.emplace();
     meter_ = Meter(arena_, edition_, &host);
     try {
       std::string reply = work(state_);
@@ -230,11 +233,11 @@ class Interpreter {
   lua_State* const state_ = lua_newstate(Meter::allocate, &meter_);
 };
 
-/// A cache: it is in the same state before every script. Nullopt accepts either edition.
+/// A cache: it is in the same state before every script. Nullopt accepts any edition.
 Interpreter& interpreter(std::optional<Edition> edition) {
   thread_local std::optional<Interpreter> instance;
   if (!instance || (edition && instance->edition() != edition))
-    instance.emplace(edition.value_or(Edition::Revised));
+    instance.emplace(edition.value_or(Edition::Portable));
   return *instance;
 }
 
@@ -336,6 +339,28 @@ for i = 1, 500 do list[i] = digits + 1 end
 for i = 1, 20 do list[-i], list[1 - i] = true, nil end
 )lua";
 constexpr std::size_t kConformingHiddenWork = 76760;
+/// Names the first result that is wrong. It checks that the Meter replaces powers, and then the
+/// operations that level 4 leaves to Lua and the C library, because standards fix their results.
+constexpr std::string_view kArithmeticScript = R"lua(
+local tenth, halfway = 0.1, "1.00000000000000011102230246251565404236316680908203125"
+if (tenth * 100) ^ 23 ~= 1e23 or tenth ^ 0.3 ~= math.pow(tenth, 0.3) then return "a power" end
+if tonumber(halfway) ~= 1 or tonumber(halfway .. "1") ~= 1 + 2 ^ -52 or
+    tonumber("2.4703282292062328e-324") ~= math.ldexp(1, -1074) or tonumber("0x1.8p1") ~= 3 then
+  return "a parsed number"
+end
+if ("%.0f %.2f %.20f %g"):format(2.5, 0.125, tenth, 1 / 0) .. " " .. 1e23 ~=
+    "2 0.12 0.10000000000000000555 inf 1e+23" then
+  return "a formatted number"
+end
+if math.ldexp(3, -1075) ~= 1e-323 then return "a subnormal number" end
+if ARGV[1] and 1 % tenth ~= 0 then return "a remainder" end
+)lua";
+/// The usual builds of Lua for other architectures fuse the multiplication and subtraction of `%`.
+#ifdef __x86_64__
+constexpr std::array<std::string_view, 1> kArithmeticArguments{"rounds twice"};
+#else
+constexpr std::array<std::string_view, 0> kArithmeticArguments{};
+#endif
 
 }  // namespace
 
@@ -344,8 +369,8 @@ std::optional<std::string> nonconformity() try {
   const StandardEnvironment environment;
   std::optional<Interpreter> sample(Edition::Original);
   NoStore host;
-  const auto run_sample = [&](std::string_view body) {
-    return sample->use(host, [&](lua_State* state) { return execute(state, {body}); });
+  const auto run_sample = [&](std::string_view body, std::span<const std::string_view> args = {}) {
+    return sample->use(host, [&](lua_State* state) { return execute(state, {body, {}, args}); });
   };
   if (run_sample(kConformanceScript).reply != kConformingReply)
     return "a test script has a different result";
@@ -358,6 +383,12 @@ std::optional<std::string> nonconformity() try {
   if (run_sample(kHiddenWorkScript); host.spent != kConformingHiddenWork)
     return fmt::format("a test script takes {} units of work instead of {}", host.spent,
                        kConformingHiddenWork);
+  sample.emplace(Edition::Portable);
+  const std::string reply = run_sample(kArithmeticScript, kArithmeticArguments).reply;
+  if (reply != resp::kNull) {
+    const std::string_view lines = base::halves_of(reply, '\n').second;
+    return fmt::format("a test script rounds {} differently", base::halves_of(lines, '\r').first);
+  }
   return std::nullopt;
 } catch (const Abort&) {
   return "its libraries cannot be loaded";

@@ -29,6 +29,7 @@ class Host {
 enum class Edition : std::uint8_t {
   Original,  ///< level 2
   Revised,   ///< level 3
+  Portable,  ///< level 4: like Revised, but no result comes from the approximations of libm
 };
 
 struct Script {
@@ -36,7 +37,7 @@ struct Script {
   std::span<const std::string_view> keys{};
   std::span<const std::string_view> arguments{};
   bool resp3 = false;  ///< the protocol of the reply
-  Edition edition = Edition::Revised;
+  Edition edition = Edition::Portable;
 };
 
 struct Outcome {

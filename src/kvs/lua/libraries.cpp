@@ -12,6 +12,8 @@
 #include "kvs/lua/json_size.hpp"
 #include "kvs/lua/meter.hpp"
 #include "kvs/lua/pattern_cost.hpp"
+#include "kvs/lua/portable_math.hpp"
+#include "kvs/lua/power_operators.hpp"
 #include "kvs/lua/struct.hpp"
 
 extern "C" int luaopen_cjson(lua_State* state);
@@ -277,6 +279,30 @@ int seed_random(lua_State* state) {
   return 0;
 }
 
+template <double (*kFunction)(double)>
+int call_unary(lua_State* state) {
+  charge_numeral(state);
+  lua_pushnumber(state, kFunction(luaL_checknumber(state, 1)));
+  return 1;
+}
+
+template <double (*kFunction)(double, double), void (*kCharge)(lua_State*) = charge_numeral>
+int call_binary(lua_State* state) {
+  kCharge(state);
+  const double first = luaL_checknumber(state, 1);
+  lua_pushnumber(state, kFunction(first, luaL_checknumber(state, 2)));
+  return 1;
+}
+
+/// C leaves the exponent of an infinity or a NaN unspecified.
+int split_number(lua_State* state) {
+  charge_numeral(state);
+  int ignored = 0;
+  lua_pushnumber(state, std::frexp(luaL_checknumber(state, 1), &ignored));
+  lua_pushinteger(state, exponent_at(state, 1));
+  return 2;
+}
+
 /// Stands for what Redis has and Ovid lacks, which a script cannot expect to fail halfway.
 int refuse_unsupported(lua_State* state) {
   if (Meter::of(state).is_revised()) throw Abort{string_at(state, lua_upvalueindex(1))};
@@ -353,6 +379,27 @@ constexpr Replacement kRevisedReplacements[] = {
     {"_G", "select", call_charged<charge_numeral>},
     {"string", "char", call_charged<charge_numeral>},
 };
+/// IEEE 754 determines the results of the other functions of `math`.
+constexpr Replacement kPortableReplacements[] = {
+    {"math", "acos", call_unary<portable::acos>},
+    {"math", "asin", call_unary<portable::asin>},
+    {"math", "atan", call_unary<portable::atan>},
+    {"math", "atan2", call_binary<portable::atan2>},
+    {"math", "cos", call_unary<portable::cos>},
+    {"math", "cosh", call_unary<portable::cosh>},
+    {"math", "exp", call_unary<portable::exp>},
+    {"math", "fmod", call_binary<portable::fmod, charge_remainder>},
+    {"math", "frexp", split_number},
+    {"math", "log", call_unary<portable::log>},
+    {"math", "log10", call_unary<portable::log10>},
+    {"math", "mod", call_binary<portable::fmod, charge_remainder>},
+    {"math", "pow", call_binary<portable::pow>},
+    {"math", "sin", call_unary<portable::sin>},
+    {"math", "sinh", call_unary<portable::sinh>},
+    {"math", "sqrt", call_unary<portable::sqrt>},
+    {"math", "tan", call_unary<portable::tan>},
+    {"math", "tanh", call_unary<portable::tanh>},
+};
 
 void replace_function(lua_State* state, const Replacement& each) {
   lua_getglobal(state, each.library);
@@ -418,6 +465,11 @@ void revise_libraries(lua_State* state) {
   lua_setmetatable(state, LUA_GLOBALSINDEX);
 }
 
+void make_math_portable(lua_State* state) {
+  lua_settop(state, 0);
+  for (const Replacement& each : kPortableReplacements) replace_function(state, each);
+}
+
 void charge_slots(lua_State* state, int index) {
   charge(state, slot_count(state, index));
 }
@@ -429,6 +481,11 @@ int load_source(lua_State* state, std::string_view source, const char* name) {
   }
   const std::size_t jumps = count_chained_jumps(source);
   charge(state, 32 * source.size() + jumps * jumps);
+  if (Meter& meter = Meter::of(state);
+      meter.is_portable() && unfold_powers(source, meter.buffer())) {
+    meter.watch_powers();
+    source = meter.buffer();
+  }
   // The parser of Lua 5.1 does not protect the chunk's name from the collector.
   lua_pushstring(state, name);
   const int status = luaL_loadbuffer(state, source.data(), source.size(), name);

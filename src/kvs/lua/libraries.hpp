@@ -12,6 +12,8 @@ namespace ovid::lua {
 void open_libraries(lua_State* state);
 /// Adds what Edition::Revised has, after the prelude.
 void revise_libraries(lua_State* state);
+/// Replaces what Edition::Portable takes from portable_math.hpp, after revise_libraries().
+void make_math_portable(lua_State* state);
 
 /// For a traversal of the table at `index`, which also skips the slots of removed keys.
 void charge_slots(lua_State* state, int index);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kvs/lua/internals.hpp"
+#include "kvs/lua/portable_math.hpp"
 
 namespace ovid::lua {
 namespace {
@@ -13,6 +14,7 @@ constexpr int kHookInterval = 100;
 /// A prime, so that the samples visit every instruction of almost any loop.
 constexpr int kSamplingInterval = 101;
 constexpr std::size_t kInstructionWork = 8;
+constexpr std::size_t kPowerWork = 24;
 constexpr std::size_t kAllocationWork = 50;
 constexpr std::size_t kCallEventWork = 16;
 constexpr std::size_t kPassedValueWork = 2;
@@ -57,9 +59,31 @@ void Meter::inspect_last_block() {
   if (others > 4) pending_ += others * (16 + block.size() / 32);
 }
 
+// Lua calls libm for `^`, and has no hook for a single opcode. So the script runs one instruction
+// at a time, and the hook after a power overwrites its result.
+bool Meter::replace_powers(lua_State* thread, int event) {
+  const std::optional<Power> previous = std::exchange(power_, std::nullopt);
+  if (event != LUA_HOOKCOUNT) {  // if a power was due, it has ended in a metamethod or an error
+    lua_sethook(thread, lua_gethook(thread), lua_gethookmask(thread), 1);
+    return true;
+  }
+  if (previous) {
+    lua_pushnumber(thread, previous->value);
+    lua_replace(thread, previous->index);
+  }
+  if (const auto next = next_power(thread, *arena_)) {
+    power_ = {next->result_index, portable::pow(next->base, next->exponent)};
+    charge(kPowerWork + next->text_bytes / 2);
+  }
+  if (++instructions_ < kSamplingInterval) return false;
+  instructions_ = 0;
+  return true;
+}
+
 void Meter::count_instructions(lua_State* state) {
   const auto hook = [](lua_State* thread, lua_Debug* debug) {
     Meter& self = of(thread);
+    if (self.watches_powers_ && !self.replace_powers(thread, debug->event)) return;
     if (self.is_revised()) self.running_ = thread;
     if (debug->event == LUA_HOOKCOUNT) {
       self.inspect_last_block();

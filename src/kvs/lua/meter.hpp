@@ -51,7 +51,10 @@ class Meter {
   std::uint64_t random();
   void seed(std::uint64_t value) { random_ = value; }
 
-  bool is_revised() const { return edition_ == Edition::Revised; }
+  bool is_revised() const { return edition_ >= Edition::Revised; }
+  bool is_portable() const { return edition_ >= Edition::Portable; }
+  /// From the next call on, every `^` of the script gets the result of portable::pow.
+  void watch_powers() { watches_powers_ = true; }
   /// For a library function that builds a string, and may leave by longjmp.
   std::string& buffer() { return buffer_; }
   Host& host() const { return *host_; }
@@ -59,7 +62,14 @@ class Meter {
 
  private:
   static constexpr std::size_t kBatch = 10'000;
+  struct Power {
+    int index;  // of its register
+    double value;
+  };
+
   void inspect_last_block();
+  /// In every hook of a script that has a `^`. False for an instruction that is not a sample.
+  bool replace_powers(lua_State* thread, int event);
 
   Arena* arena_;
   Edition edition_;
@@ -71,6 +81,9 @@ class Meter {
   std::optional<std::uint64_t> random_;
   std::size_t longest_string_ = 0;
   std::string_view last_block_;  // a block that Lua has not yet initialized
+  bool watches_powers_ = false;
+  int instructions_ = 0;        // since the last sample, while it watches powers
+  std::optional<Power> power_;  // replaces the result of the current instruction
 };
 
 }  // namespace ovid::lua
