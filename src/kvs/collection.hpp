@@ -94,6 +94,15 @@ void run(const resp::Arguments& args, Transaction& txn) {
   }
 }
 
+/// Marks a command with which a worker takes a job. It must succeed in a full store, although it
+/// records who has the job.
+template <void (*kCommand)(Call&)>
+void consuming(Call& call) {
+  const std::size_t bytes_before = call.txn.keyspace().bytes();
+  kCommand(call);
+  call.txn.exempt_growth(bytes_before);
+}
+
 /// A copy of a key's value, which charges every access to the call. A missing key is empty.
 class Collection {
  public:

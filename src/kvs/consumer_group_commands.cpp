@@ -348,8 +348,8 @@ Commands consumer_group_commands() {
       std::to_array<Subcommand>({{"stream", -3}, {"groups", 3}, {"consumers", 4}});
   static constexpr auto kRows = std::to_array<Command>({
       {"xack", -4, kOneKey, kWrite, run<xack>, kSince},
-      {"xautoclaim", -6, kOneKey, kWrite, run<xautoclaim>, kSince},
-      {"xclaim", -6, kOneKey, kWrite, run<xclaim>, kSince},
+      {"xautoclaim", -6, kOneKey, kWrite, run<consuming<xautoclaim>>, kSince},
+      {"xclaim", -6, kOneKey, kWrite, run<consuming<xclaim>>, kSince},
       {"xgroup", -2, {2, 2}, kWrite, run<xgroup>, kSince, kGroupForms},
       {"xinfo", -2, {2, 2}, kLogged, run<xinfo>, kSince, kInfoForms},
       {"xpending", -3, kOneKey, kLogged, run<xpending>, kSince},

@@ -181,12 +181,24 @@ void Stream::advance(Group& group, StreamId id) const {
   group.last = id;
 }
 
+bool Stream::corrects_counters() const {
+  return call_->txn.settings().level >= kDrainingLevel &&
+         entries_added > static_cast<std::int64_t>(length());
+}
+
+void Stream::count_skipped(Group& group) const {
+  if (corrects_counters() && group.entries_read != kUnknown && !has_deletions_from(group.last))
+    group.entries_read = entries_added - static_cast<std::int64_t>(after(group.last).size());
+}
+
 std::optional<std::int64_t> Stream::lag_of(const Group& group) const {
   const std::int64_t read =
       entries_added == 0 || group.entries_read == kUnknown || has_deletions_from(group.last)
           ? entries_up_to(group.last)
           : group.entries_read;
-  return read == kUnknown ? std::nullopt : std::optional(entries_added - read);
+  if (read == kUnknown) return std::nullopt;
+  return corrects_counters() ? static_cast<std::int64_t>(after(group.last).size())
+                             : entries_added - read;
 }
 
 Ranks Stream::consumers(const Group& group) const {

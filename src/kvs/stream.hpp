@@ -88,6 +88,8 @@ class Stream {
   void remove(const Group& group);
   /// Moves it past this entry.
   void advance(Group& group, StreamId id) const;
+  /// After advance(): counts the removed entries that the group has skipped as read.
+  void count_skipped(Group& group) const;
   /// How many entries it has yet to read; unknown after deletions among those.
   std::optional<std::int64_t> lag_of(const Group& group) const;
 
@@ -115,6 +117,8 @@ class Stream {
   /// Empty, at the place where it belongs, if the key is absent.
   Ranks locate(const std::string& key) const;
   void set(const std::string& key, std::string_view value);
+  /// Whether entries have been trimmed or deleted, and the level corrects counters for that.
+  bool corrects_counters() const;
   bool has_deletions_from(StreamId id) const;
   std::int64_t entries_up_to(StreamId id) const;
 

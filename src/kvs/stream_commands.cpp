@@ -14,6 +14,9 @@ namespace {
 
 /// Redis trims approximately by dropping whole nodes of this size.
 constexpr std::size_t kNodeEntries = 100;
+/// What XREADGROUP returns without COUNT. One XACK can name so many entries.
+constexpr std::size_t kDefaultGroupEntries = 30'000;
+constexpr std::size_t kDefaultGroupReplyBytes = std::size_t{16} << 20;
 
 /// The options of XADD and XTRIM.
 struct Trimming {
@@ -253,7 +256,37 @@ class StreamRead {
     ++found_;
     if (!txn_.resp3()) txn_.reply_array(2);
     txn_.reply_value(key);
-    txn_.reply_array(ranks.size());
+    if (txn_.settings().level >= kDrainingLevel) {
+      deliver_page(stream, group, ranks, repeats);
+    } else {
+      txn_.reply_array(ranks.size());
+      deliver(stream, group, ranks, repeats);
+    }
+    if (!group) return;
+    if (!repeats) stream.count_skipped(*group);
+    stream.put(*group);
+    stream.touch_consumer(*group, consumer_);
+    stream.save();
+  }
+
+  /// Replies with an array of as many entries as the limits allow. Each stream gets at least one,
+  /// so that none is starved, or seems to have no more.
+  void deliver_page(Stream& stream, std::optional<Stream::Group>& group, Ranks ranks,
+                    bool repeats) {
+    const std::size_t start = txn_.reply_size();
+    std::size_t count = 0;
+    const auto is_full = [&] {
+      return txn_.is_near_limits() ||
+             (group && count_ == 0 &&
+              (count >= kDefaultGroupEntries || txn_.reply_size() >= kDefaultGroupReplyBytes));
+    };
+    for (; count < ranks.size() && (count == 0 || !is_full()); ++count)
+      deliver(stream, group, {ranks.first + count, ranks.first + count + 1}, repeats);
+    txn_.reply(resp::header('*', count) + txn_.take_reply(start));
+  }
+
+  /// With `repeats`, the ranks are those of pending entries.
+  void deliver(Stream& stream, std::optional<Stream::Group>& group, Ranks ranks, bool repeats) {
     if (!repeats) stream.reply_entries(ranks);
     if (!group) return;
     for (std::size_t rank = ranks.first; rank < ranks.end; ++rank) {
@@ -262,9 +295,6 @@ class StreamRead {
       if (!repeats && needs_acks_)
         stream.put(*group, {id, std::string(consumer_), txn_.now().unix_ms});
     }
-    stream.put(*group);
-    stream.touch_consumer(*group, consumer_);
-    stream.save();
   }
 
   void repeat(Stream& stream, const Stream::Group& group, StreamId id) {
@@ -308,7 +338,12 @@ Commands stream_commands() {
       {"xlen", 2, kOneKey, kRead, run<xlen>, kSince},
       {"xrange", -4, kOneKey, kRead, run<xrange<false>>, kSince},
       {"xread", -4, {.follow_streams = true}, kBlocking, run<xread<false>>, kSince},
-      {"xreadgroup", -7, {.follow_streams = true}, kWrite | kBlocking, run<xread<true>>, kSince},
+      {"xreadgroup",
+       -7,
+       {.follow_streams = true},
+       kWrite | kBlocking,
+       run<consuming<xread<true>>>,
+       kSince},
       {"xrevrange", -4, kOneKey, kRead, run<xrange<true>>, kSince},
       {"xsetid", -3, kOneKey, kWrite, run<xsetid>, kSince},
       {"xtrim", -4, kOneKey, kWrite, run<xtrim>, kSince},

@@ -14,6 +14,8 @@ namespace {
 
 /// By how much a request may exceed the capacity before it ends.
 constexpr std::size_t kOverdraftBytes = std::size_t{64} << 20;
+/// By how much workers may exceed the capacity to take jobs; see exempt_growth().
+constexpr std::size_t kWorkersReserveBytes = std::size_t{64} << 20;
 constexpr std::size_t kNoticeBytesMax = std::size_t{8} << 20;
 constexpr std::size_t kGrowingReplyBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kSweepKeysMax = 4096;
@@ -308,8 +310,15 @@ bool Transaction::check_size(std::size_t bytes) {
   return false;
 }
 
+void Transaction::exempt_growth(std::size_t bytes_before) {
+  if (settings_.level >= kDrainingLevel && keyspace_.bytes() > bytes_before)
+    exempt_bytes_ += keyspace_.bytes() - bytes_before;
+}
+
 void Transaction::check_capacity(std::size_t bytes) {
-  if (bytes > std::max(settings_.capacity, bytes_before_))
+  const std::size_t limit = std::max(settings_.capacity, bytes_before_);
+  if (bytes > limit &&
+      (bytes - limit > exempt_bytes_ || bytes - settings_.capacity > kWorkersReserveBytes))
     fail(resp::error(
         fmt::format("OOM the store is full: its capacity is {} bytes", settings_.capacity)));
 }

@@ -24,6 +24,10 @@ namespace ovid::agents {
 /// The longest string, and the longest element of a collection, in a store of a service file.
 inline constexpr std::size_t kStoredValueBytesMax = std::size_t{1} << 20;
 
+/// From this level on, workers can take jobs from a full store and from a backlog of any size, and
+/// the counters of consumer groups allow for removed entries.
+inline constexpr agent::Level kDrainingLevel = 4;
+
 std::string reply_too_long_error(std::size_t limit);
 std::string value_too_long_error(std::size_t limit);
 
@@ -140,11 +144,17 @@ class Transaction {
   void charge_walk(agent::SlotRange slots);
   std::int64_t work_left() const { return budget_; }
   std::int64_t work_done() const { return kWorkMax - std::max<std::int64_t>(budget_, 0); }
+  /// Whether less than an eighth of the limit on work, or of that on the reply, is left.
+  bool is_near_limits() const {
+    return budget_ < kWorkMax / 8 || reply_.size() > settings_.reply_bytes_max / 8 * 7;
+  }
   bool matches(std::string_view pattern, std::string_view text);
   /// Fails the request, and returns false, if a string or an element is too long.
   bool check_size(std::size_t bytes);
   /// Fails the request unless this much capacity is free.
   void reserve(std::size_t bytes) { check_capacity(keyspace_.bytes() + bytes); }
+  /// Lets what has been added since the store had this size exceed the capacity, within a reserve.
+  void exempt_growth(std::size_t bytes_before);
   /// The whole request has no effect, and `encoded` is its only reply.
   void fail(std::string encoded);
   bool failed() const { return !error_.empty(); }
@@ -185,6 +195,7 @@ class Transaction {
   Keyspace& keyspace_;
   const Settings settings_;
   const std::size_t bytes_before_ = keyspace_.bytes();
+  std::size_t exempt_bytes_ = 0;
   Database database_ = 0;
   Attempt attempt_ = Attempt::None;
   bool resp3_ = false;

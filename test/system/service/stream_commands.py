@@ -32,11 +32,17 @@ def random_command(rng):
     return command
 
 
+def is_counter(name):
+    return isinstance(name, bytes) and (b"lag" in name or b"entries-read" in name)
+
+
 def comparable(command, reply):
-    """Removes times, and the shape of Redis' radix tree."""
+    """Removes times, and the shape of Redis' radix tree. Of a group's counters it keeps whether
+    they are known, because Redis 7.0 miscounts removed entries; keyspace_test.cpp checks them."""
     if not isinstance(reply, list):
         return "time" if reply[:1] == b":" and len(reply) == 16 else reply
     if command[0] == "xpending" and len(command) > 3:
         return [each[:3] + each[4:] for each in reply[1:]]
-    return [comparable(command, each) for before, each in zip([b"", *reply], reply)
+    return [each[:1] if is_counter(before) else comparable(command, each)
+            for before, each in zip([b"", *reply], reply)
             if b"radix" not in before and b"idle" not in before]

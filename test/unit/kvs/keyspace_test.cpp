@@ -397,6 +397,124 @@ TEST(PubSub, WithShardsOnlyRequestsForSlot0MayPublish) {
   EXPECT_EQ(shard.notices.size(), 4U);
 }
 
+/// A store with the stream s and its group g.
+struct Jobs {
+  explicit Jobs(agent::Level level, std::size_t capacity = 1 << 30) : shard({}, 1, capacity) {
+    shard.store.set_level(level);
+    shard("xgroup create s g 0 mkstream");
+  }
+  /// The entries in the reply to XREAD or XREADGROUP, or -1 for an error.
+  int read(const std::string& command) {
+    const std::string reply = shard(command);
+    if (reply.starts_with('-')) return -1;
+    return reply == "*-1" ? 0 : std::stoi(reply.substr(reply.find(" s *") + 4));
+  }
+  int take(const std::string& options = "") {
+    return read("xreadgroup group g ann " + options + "streams s >");
+  }
+  /// A field of XINFO GROUPS, in RESP.
+  std::string info(const std::string& name) {
+    const std::string reply = shard("xinfo groups s");
+    return std::string(base::first_word(&reply[reply.find(name) + name.size() + 1]).first);
+  }
+
+  Shard shard;
+};
+
+TEST(Workers, DrainAFullStoreFromLevel4) {
+  for (const char* take :
+       {"xreadgroup group g ann streams s >", "xreadgroup group g new noack streams s >",
+        "xautoclaim s g another 0 0", "xclaim s g another 0 1-1", "lmove l taken left right",
+        "brpoplpush l taken 0", "xreadgroup group g ann count 1 streams s >,xack s g 1-1"})
+    for (const agent::Level level : {agent::Level{3}, agent::Level{4}}) {
+      Jobs jobs(level, 2000);
+      jobs.shard(
+          "xadd s 1-1 a b,xadd s 1-2 a b,rpush l a b,xreadgroup group g x count 1 streams s >");
+      while (jobs.shard("append filler x").starts_with(':')) continue;
+      EXPECT_EQ(jobs.shard(take).starts_with("-OOM"), level == 3) << take;
+      EXPECT_TRUE(jobs.shard("append filler x").starts_with("-OOM")) << take;
+      EXPECT_TRUE(jobs.shard(take + std::string(",xadd s * a b")).starts_with("-OOM")) << take;
+    }
+}
+
+TEST(Workers, TheirReserveIsBounded) {
+  Jobs jobs(4, 10'000);
+  for (int i = 0; i < 100; ++i) jobs.shard("xadd s * a b");
+  const std::string take =
+      "xreadgroup group g " + std::string(1 << 19, 'c') + " count 1 streams s >";
+  while (jobs.read(take) == 1) continue;
+  EXPECT_TRUE(jobs.shard(take).starts_with("-OOM"));
+  EXPECT_NEAR(static_cast<double>(jobs.shard.store.state_bytes()), 63 << 20, 2 << 20);
+}
+
+TEST(Workers, GetABacklogInPagesFromLevel4) {
+  const std::string name(20'000, 'c');  // it makes each delivery costly
+  for (const agent::Level level : {agent::Level{3}, agent::Level{4}}) {
+    Jobs jobs(level);
+    for (int i = 0; i < 3000; ++i) jobs.shard("xadd s * a b");
+    jobs.shard("xgroup create s " + name + " 0");
+    const std::string take = "xreadgroup group " + name + " ann streams s ";
+    const int first = jobs.read(take + ">");
+    ASSERT_EQ(first < 0, level == 3);
+    if (level == 3) continue;
+    int taken = first;
+    for (int page = 0; (page = jobs.read(take + ">")) > 0;) taken += page;
+    EXPECT_LT(first, 3000);
+    EXPECT_EQ(taken, 3000);
+    EXPECT_GT(jobs.read(take + "0"), 0);
+  }
+}
+
+TEST(Workers, GetLargeEntriesInPages) {
+  Jobs jobs(4);
+  for (int i = 0; i < 70; ++i) jobs.shard("xadd s * a " + std::string(1'000'000, 'v'));
+  const auto begins = [&](const char* command, const std::string& count) {
+    return jobs.shard.call(encode(command)).starts_with("*1\r\n*2\r\n$1\r\ns\r\n*" + count + "\r");
+  };
+  EXPECT_TRUE(begins("xreadgroup group g ann streams s >", "17"));
+  EXPECT_TRUE(begins("xread streams s 0", "59"));
+  EXPECT_EQ(jobs.info("lag"), ":53");
+}
+
+TEST(ConsumerGroups, TheLagIsWhatAReadReturnsOrNull) {
+  std::mt19937 random(1);
+  Jobs jobs(4);
+  int last = 0, known = 0;
+  for (int step = 0; step < 600; ++step) {
+    const auto choice = random() % 8;
+    if (choice < 4) jobs.shard(fmt::format("xadd s {} a b", ++last));
+    if (choice == 4) jobs.shard(fmt::format("xtrim s maxlen {}", random() % 6));
+    if (choice == 5 && last > 5) jobs.shard(fmt::format("xdel s {}", last - step % 5));
+    if (choice == 6) jobs.take("count 1 ");
+    if (choice != 7) continue;
+    const std::string lag = jobs.info("lag");
+    const int unread = jobs.take();
+    EXPECT_TRUE(lag == "$-1" || lag == fmt::format(":{}", unread)) << lag << " at step " << step;
+    known += lag != "$-1" ? 1 : 0;
+  }
+  EXPECT_GT(known, 40);
+}
+
+TEST(ConsumerGroups, Level4CorrectsTheCountersThatLevel3HasLeft) {
+  Jobs jobs(3);
+  for (const int added : {2, 10}) {
+    for (int i = 0; i < added; ++i) jobs.shard("xadd s maxlen 3 * a b");
+    jobs.take();
+  }
+  EXPECT_EQ(jobs.info("lag"), ":7");
+  jobs.shard.store.set_level(4);
+  EXPECT_EQ(jobs.info("lag"), ":0");
+  jobs.shard("xadd s * a b");
+  jobs.take();
+  EXPECT_EQ(jobs.info("entries-read"), ":13");
+}
+
+TEST(ConsumerGroups, WithoutRemovalsTheLagFollowsEntriesreadAsInRedis) {
+  Jobs jobs(4);
+  jobs.shard("xadd s * a b,xadd s * a b,xadd s * a b,xgroup setid s g $ entriesread 1");
+  EXPECT_EQ(jobs.info("lag"), ":2");
+}
+
 TEST(Levels, RequestsThatLevel1RefusedStayRefused) {
   Shard shard;
   shard.store.set_level(agent::kFirstLevel);
