@@ -17,6 +17,7 @@
 #include "harness/clients/operator.hpp"
 #include "harness/clients/redis_clients.hpp"
 #include "harness/clients/redis_waiters.hpp"
+#include "harness/clients/redis_workers.hpp"
 #include "harness/faults/agent_network.hpp"
 #include "harness/faults/agent_releases.hpp"
 #include "harness/faults/change_stress.hpp"
@@ -63,6 +64,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
   plugins_.push_back(make_redis_waiters(*this));
+  plugins_.push_back(make_redis_workers(*this));
   plugins_.push_back(make_expiry_checker(*this));
   plugins_.push_back(make_salvage_checker(*this));
   plugins_.push_back(std::make_unique<AgentNetwork>(*this));

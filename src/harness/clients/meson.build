@@ -5,6 +5,7 @@ harness_clients_files = files(
   'operator_network.cpp',
   'redis_clients.cpp',
   'redis_waiters.cpp',
+  'redis_workers.cpp',
   'redis_workload.cpp',
   'scripted.cpp',
 )
