@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "kvs/keyspace.hpp"
+#include "kvs/redis_commands.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -170,6 +171,33 @@ base::Rope shift_deadlines(const base::Rope& pieces, agent::SlotRange slots, std
   base::Rope shifted = keys.share(slots);
   keys.share_progress(shifted);
   return shifted;
+}
+
+std::vector<std::string> stream_keys(const base::Rope& pieces) {
+  std::vector<std::string> keys;
+  for (const base::Bytes& piece : pieces) {
+    const PieceHeader header(piece.view());
+    if (header.kind != PieceKind::Keys || header.table >= kDatabases) continue;
+    KeyTable::scan_page(piece.view(),
+                        [&](KeyTable::Position, std::string_view key, const Value& value) {
+                          if (value.type == ValueType::Stream) keys.emplace_back(key);
+                          return true;
+                        });
+  }
+  return keys;
+}
+
+bool misses_consumer_state(std::string_view message, std::string_view reply) {
+  constexpr std::size_t kWordsBeforeIds = 3;
+  take_envelope(message);
+  resp::Arguments args;
+  if (!resp::take_command(message, args)) return false;
+  if (reply.starts_with("-NOGROUP ")) return true;
+  if (resp::is_keyword(args[0], "multi"))
+    return reply.find("\r\n-NOGROUP ") != std::string_view::npos;
+  const auto acknowledged = resp::take_header(reply, ':');
+  return resp::is_keyword(args[0], "xack") && acknowledged &&
+         kWordsBeforeIds + *acknowledged < args.size();
 }
 
 void remove_client_state(base::Rope& pieces) {

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "ovid/agent/state.hpp"
@@ -29,6 +31,13 @@ MendedPieces mend_pieces(std::span<const base::Rope> runs, std::span<const base:
 /// The keys of these slots with their relative deadlines moved, and then the collection that is
 /// being imported, if the pieces end with one.
 base::Rope shift_deadlines(const base::Rope& pieces, agent::SlotRange slots, std::int64_t ms);
+
+/// The clients' keys that hold streams, in all databases.
+std::vector<std::string> stream_keys(const base::Rope& pieces);
+
+/// Whether the reply shows that the message needed a consumer group or a pending entry which the
+/// store lacks. An XACK within a transaction or a script is not recognized.
+bool misses_consumer_state(std::string_view message, std::string_view reply);
 
 /// Removes watches and the registrations of subscribers, which describe connections and not data.
 void remove_client_state(base::Rope& pieces);

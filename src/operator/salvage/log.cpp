@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "cluster/layout/codec.hpp"
+#include "core/base/check.hpp"
 #include "paxos/fields.hpp"
 
 namespace ovid::salvage {
@@ -42,12 +43,13 @@ std::vector<JournalRecord> journal_records(std::string_view records) {
 }
 
 /// Ends at an entry that continues in the next part.
-std::vector<cluster::Entry> entries_of(std::string_view batch) {
-  std::vector<cluster::Entry> entries;
-  for (base::FieldReader from(batch); from.more(); from.string())
-    if (const std::string_view text = from.string(); from.ok())
-      entries.push_back(cluster::decode_stored<cluster::Entry>(text));
-  return entries;
+void read_entries(std::string_view bytes, Batch& batch) {
+  for (base::FieldReader from(bytes); from.more();) {
+    const std::string_view text = from.string();
+    if (!from.ok()) return;
+    batch.entries.push_back(cluster::decode_stored<cluster::Entry>(text));
+    batch.transcripts.push_back(from.string());
+  }
 }
 
 }  // namespace
@@ -222,7 +224,15 @@ std::vector<Link> SalvagedLog::links_from(const cluster::LogPosition& position) 
     }
     if (best) linker.add(slot, best->command, std::get<1>(rank(*best)));
   }
-  return linker.links(decided_end_);
+  std::vector<Link> links = linker.links(decided_end_);
+  paxos::Slot next = position.next;
+  for (const Link& link : links) {
+    base::check(link.slot >= next, "the links of a log ascend from its position");
+    base::check(!link.command.empty() || (link.lost > 0 && &link == &links.back()),
+                "only the losses at the end of a log have a link without a command");
+    next = link.slot + 1;
+  }
+  return links;
 }
 
 bool has_commands(std::string_view records) {
@@ -239,7 +249,9 @@ LogOwner owner_of(std::string_view records, OpenBatches& open) {
     if (!part.first && !open.contains(part.parent)) continue;
     std::string batch = part.first ? std::string() : std::move(open.extract(part.parent).mapped());
     batch += part.bytes;
-    for (const cluster::Entry& entry : entries_of(batch)) {
+    Batch read;
+    read_entries(batch, read);
+    for (const cluster::Entry& entry : read.entries) {
       if (const auto* calls = std::get_if<cluster::Requests>(&entry)) owner.group = calls->group;
       if (const auto* packet = std::get_if<cluster::Packet>(&entry)) owner.group = packet->group;
     }
@@ -254,7 +266,7 @@ std::vector<Batch> batches_of(std::span<const Link> links, std::string partial) 
   const auto finish = [&](bool is_cut) {
     next.is_cut = is_cut;
     next.bytes = base::Bytes::of(std::exchange(partial, {}));
-    next.entries = entries_of(next.bytes.view());
+    read_entries(next.bytes.view(), next);
     batches.push_back(std::exchange(next, {}));
   };
   for (std::size_t i = 0; i < links.size(); ++i) {

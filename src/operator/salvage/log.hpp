@@ -74,6 +74,8 @@ struct Batch {
   cluster::Level level = cluster::kFirstLevel;  ///< that the log had reached at least
   base::Bytes bytes{};
   std::vector<cluster::Entry> entries{};  ///< borrow the bytes
+  std::vector<std::string_view>
+      transcripts{};  ///< of those entries; see cluster/replica/applier.hpp
 };
 /// `partial` is what precedes the first link.
 std::vector<Batch> batches_of(std::span<const Link> links, std::string partial);

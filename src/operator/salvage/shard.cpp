@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <span>
@@ -12,9 +13,12 @@
 #include <fmt/format.h>
 
 #include "cluster/layout/codec.hpp"
+#include "core/base/check.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
 #include "kvs/salvage.hpp"
 #include "operator/salvage/call_replay.hpp"
+#include "operator/salvage/checkpoints.hpp"
 
 namespace ovid::salvage {
 namespace {
@@ -38,6 +42,11 @@ void end_before(paxos::Slot end, std::vector<Link>& links) {
     links.push_back({end, {}, std::min(first.lost, end - first.first_lost), first.first_lost});
 }
 
+bool has_other_checkpoint(const cluster::Image& one, const cluster::Image& other) {
+  return one.has_checkpoint &&
+         (!other.has_checkpoint || one.values.at(0).view() != other.values.at(0).view());
+}
+
 class ShardBuilder {
  public:
   explicit ShardBuilder(const Rebuilding& task)
@@ -55,15 +64,18 @@ class ShardBuilder {
     // In intact directories, a snapshot with gaps is merely unfinished or obsolete.
     if (is_store_ && task_.grid.is_damaged && !latest.is_whole() && !is_reached(latest))
       return from_mended(latest);
-    if (auto shard = from_whole()) return shard;
-    if (!task_.grid.is_damaged || plan.logging != cluster::Logging::Effects) return std::nullopt;
-    return from_prefix();
+    resumes_ = task_.grid.is_damaged && plan.logging == cluster::Logging::Effects;
+    std::optional<Shard> whole = from_whole();
+    std::optional<Shard> later = resumes_ ? from_prefix() : std::nullopt;
+    if (later && (!whole || has_other_checkpoint(later->image, whole->image))) return later;
+    return whole;
   }
 
  private:
   struct Replayed {
     std::unique_ptr<cluster::Applier> applier;
     Shard shard{};
+    bool has_resumed = false;  ///< at a checkpoint in the log
   };
 
   /// A group that no restore has created begins empty. That is of use while most of its log is
@@ -121,16 +133,21 @@ class ShardBuilder {
     return std::move(latest->shard);
   }
 
-  /// What the agent had stored before the first gap.
+  /// From a damaged snapshot that is later than all intact ones: a checkpoint in the log after it,
+  /// or else what the agent had stored before the damage.
   std::optional<Shard> from_prefix() {
-    const auto usable = std::ranges::find_if(
-        snapshots_, [](const Snapshot& each) { return !each.runs[0].empty(); });
-    if (usable == snapshots_.end()) return std::nullopt;
-    Shard shard = replay(usable->header, owned(usable->runs[0]), false, 0).shard;
-    shard.report.drop_keys(
-        task_.name + ": no replica has an intact snapshot; all writes after the damage are missing",
-        0, false);
-    return shard;
+    for (const Snapshot& each : snapshots_) {
+      if (each.is_whole()) break;
+      Replayed done = replay(each.header, owned(each.runs[0]), true, kEndOfLog);
+      if (!done.has_resumed && each.runs[0].empty()) continue;
+      if (!done.has_resumed)
+        done.shard.report.drop_keys(task_.name +
+                                        ": no replica has an intact snapshot of the latest state; "
+                                        "all writes after the damage are missing",
+                                    0, false);
+      return std::move(done.shard);
+    }
+    return std::nullopt;
   }
 
   /// The other snapshots are brought as close to this one as the log allows, and give it the keys
@@ -192,59 +209,117 @@ class ShardBuilder {
     return replay(header, owned(mended.pieces), true, end).shard;
   }
 
+  std::unique_ptr<cluster::Applier> start(const cluster::SnapshotHeader& header,
+                                          base::Rope values) const {
+    values.insert(values.begin(), base::Bytes::of(cluster::encode(header)));
+    auto applier = std::make_unique<cluster::Applier>(task_.box, task_.group, std::move(values));
+    if (const std::string_view why = applier->executor().start_failure(); !why.empty())
+      throw std::runtime_error(
+          fmt::format("{} cannot start from its snapshot: {}", task_.name, why));
+    return applier;
+  }
+
   /// Executes the slots before `end`: as a replica does for as long as nothing is missing.
   Replayed replay(const cluster::SnapshotHeader& header, base::Rope values, bool is_mended,
                   paxos::Slot end) {
-    values.insert(values.begin(), base::Bytes::of(cluster::encode(header)));
-    Replayed done{std::make_unique<cluster::Applier>(task_.box, task_.group, std::move(values))};
+    const auto twin =
+        task_.cross_checks && is_store_ && !is_mended ? start(header, values) : nullptr;
+    Replayed done{start(header, std::move(values))};
     cluster::Applier& applier = *done.applier;
-    if (const std::string_view why = applier.executor().start_failure(); !why.empty())
-      throw std::runtime_error(
-          fmt::format("{} cannot start from its snapshot: {}", task_.name, why));
     std::vector<Link> links = records_.log.links_from(header.position);
     end_before(end, links);
     const auto gap = std::ranges::find_if(links, [](const Link& link) { return link.lost > 0; });
     std::size_t exact = is_mended ? 0 : static_cast<std::size_t>(gap - links.begin());
     std::vector<Batch> batches;
-    if (exact < links.size() || !task_.skips.empty())
+    if (exact < links.size() || !task_.skips.empty() || twin)
       batches = batches_of(links, header.position.partial);
     for (const Batch& batch : batches)
-      for (const std::uint64_t name : names_in({&batch, 1}))
-        if (batch.is_cut || task_.skips.contains(name)) exact = std::min(exact, batch.first_link);
+      if (batch.is_cut || has_skipped_call(batch)) exact = std::min(exact, batch.first_link);
     for (const Link& link : std::span(links).first(exact)) {
       while (applier.position().next < link.slot) applier.apply({}, nullptr, true);
       applier.apply(link.command, nullptr, true);
+      base::check(applier.position().part == cluster::decode_stored<cluster::Part>(link.command).id,
+                  "each link before the first gap takes effect on a replica");
     }
-    std::erase_if(batches, [&](const Batch& batch) { return batch.first_link < exact; });
+    const auto applied = static_cast<std::size_t>(
+        std::ranges::lower_bound(batches, exact, {}, &Batch::first_link) - batches.begin());
+    if (twin && !applier.is_deferring())
+      check_replay(task_, *twin, std::span(batches).first(applied), applier);
 
-    // Intact directories may have entries from long after their last state.
-    const bool goes_on = is_store_ && (task_.grid.is_damaged || !task_.skips.empty());
-    done.shard =
-        goes_on && !batches.empty() ? replay_calls(task_, applier, batches) : shard_of(applier);
-    if (!goes_on) done.shard.report.unapplied_calls = names_in(batches).size();
-    if (gap != links.end()) report_gaps(links, gap->first_lost, goes_on, done.shard.report);
-    if (end == kEndOfLog && task_.grid.is_damaged &&
-        (task_.grid.is_cut || records_.has_damaged_end) &&
-        2 * records_.intact_ends <= applier.position().voters.size()) {
-      done.shard.report.is_lost_exact = false;
-      done.shard.report.warnings.push_back(task_.name +
-                                           ": the end of the log is damaged, so later writes, "
-                                           "reshardings and restores may be missing");
-    }
+    const std::string outcome = go_on({batches, applied, is_mended}, links, done);
+    if (gap != links.end()) report_gaps(links, gap->first_lost, outcome, done.shard.report);
+    if (end == kEndOfLog) report_end(applier, done.shard.report);
+    if (end == kEndOfLog && is_store_) report_streams(done.shard);
     return done;
   }
 
-  void report_gaps(std::span<const Link> links, paxos::Slot first, bool goes_on,
+  bool has_skipped_call(const Batch& batch) const {
+    return !task_.skips.empty() &&
+           std::ranges::any_of(names_in({&batch, 1}),
+                               [this](std::uint64_t name) { return task_.skips.contains(name); });
+  }
+
+  /// Makes the shard of what the applier has executed, and of the batches that it could not.
+  /// Returns what a gap has then cost, for the report.
+  std::string go_on(const ReplayedLog& log, std::span<const Link> links, Replayed& done) const {
+    cluster::Applier& applier = *done.applier;
+    const std::span<const Batch> left = log.batches.subspan(log.applied);
+    // Intact directories may have entries from long after their last state.
+    if (is_store_ && (task_.grid.is_damaged || !task_.skips.empty())) {
+      done.shard = left.empty() ? shard_of(applier) : replay_calls(task_, applier, log);
+      return "their writes are lost, and later calls may have had other results than their clients "
+             "saw";
+    }
+    auto resumed = resumes_ ? resume_at_checkpoint(task_, applier, left) : std::nullopt;
+    done.has_resumed = resumed.has_value();
+    done.shard = resumed ? std::move(resumed->shard) : shard_of(applier);
+    done.shard.report.unapplied_calls = names_in(left.subspan(resumed ? resumed->end : 0)).size();
+    if (!resumed) return "their writes are lost, and no later entry is applied";
+    const std::span<const Link> since = links.subspan(left[resumed->checkpoint].first_link);
+    const auto gap =
+        std::ranges::find_if(since.subspan(1), [](const Link& link) { return link.lost > 0; });
+    return fmt::format("the checkpoint in entry {} has the writes before it, {}", since[0].slot,
+                       gap == since.end()
+                           ? "and all later entries are applied"
+                           : fmt::format("but those from entry {} on are lost", gap->first_lost));
+  }
+
+  void report_gaps(std::span<const Link> links, paxos::Slot first, const std::string& outcome,
                    Report& report) const {
     for (const Link& link : links) report.lost_entries += link.lost;
     report.warnings.insert(
         report.warnings.begin(),
-        fmt::format("{}: {} of {} log entries are missing from all directories, starting at entry "
-                    "{}; their writes are lost, and {}",
-                    task_.name, report.lost_entries,
-                    links.back().slot - (links.back().command.empty() ? 1 : 0), first,
-                    goes_on ? "later calls may have had other results than their clients saw"
-                            : "no later entry is applied"));
+        fmt::format(
+            "{}: {} of {} log entries are missing from all directories, starting at entry {}; {}",
+            task_.name, report.lost_entries,
+            links.back().slot - (links.back().command.empty() ? 1 : 0), first, outcome));
+  }
+
+  void report_end(const cluster::Applier& applier, Report& report) const {
+    if (!task_.grid.is_damaged || !(task_.grid.is_cut || records_.has_damaged_end) ||
+        2 * records_.intact_ends > applier.position().voters.size())
+      return;
+    report.is_lost_exact = false;
+    report.warnings.push_back(task_.name +
+                              ": the end of the log is damaged, so later writes, reshardings and "
+                              "restores may be missing");
+  }
+
+  /// Reading from a consumer group is a write, and no later call needs to show that it is lost.
+  void report_streams(Shard& shard) const {
+    constexpr std::size_t kNamedMax = 5;
+    if (shard.report.lost_entries == 0 && shard.report.is_lost_exact) return;
+    const std::vector<std::string> streams = agents::stream_keys(shard.image.values);
+    if (streams.empty()) return;
+    std::string names;
+    for (std::size_t i = 0; i < std::min(streams.size(), kNamedMax); ++i)
+      names += (i == 0 ? "" : ", ") + base::shown(streams[i]);
+    shard.report.warnings.push_back(fmt::format(
+        "{}: the lost entries may have changed the consumer groups of {} ({}{}): a group may be "
+        "missing, and an acknowledged entry may be pending or delivered again; check with XINFO "
+        "GROUPS and XPENDING",
+        task_.name, base::counted(streams.size(), "stream"), names,
+        streams.size() > kNamedMax ? ", ..." : ""));
   }
 
   const Rebuilding& task_;
@@ -252,9 +327,27 @@ class ShardBuilder {
   std::span<const Snapshot> snapshots_;
   Snapshot first_{};  // if it had to be recreated
   bool is_store_ = false;
+  bool resumes_ = false;  // whether a checkpoint after a gap is used
 };
 
 }  // namespace
+
+Shard shard_of(const cluster::Applier& applier) {
+  const cluster::Machine& machine = applier.machine();
+  Shard shard{applier.image(), machine.wiring().served_slots, machine.wiring().layout.version,
+              applier.plan()};
+  shard.image.slots = machine.state().held;
+  // A late founder has a later layout than its log.
+  if (machine.state().phase == cluster::Phase::New && shard.image.values.empty()) shard.version = 0;
+  return shard;
+}
+
+std::optional<cluster::Layout> stored_layout(const Rebuilding& task, cluster::Version version) {
+  const auto later = task.grid.layouts.upper_bound(version);
+  if (later == task.grid.layouts.begin() || !std::prev(later)->second.groups.contains(task.group))
+    return std::nullopt;
+  return cluster::layout_for(std::prev(later)->second, task.group);
+}
 
 std::optional<Shard> rebuild_shard(const Rebuilding& task) {
   return ShardBuilder(task).build();

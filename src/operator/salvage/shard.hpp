@@ -2,7 +2,7 @@
 
 // Rebuilds one group from the records of all its replicas: the latest intact snapshot, and each
 // later log entry from whichever replica has it. The built-in store also gets what follows a loss.
-// Any other agent gets a state that it once had.
+// Any other agent gets the latest state that it is known to have had.
 
 #include <cstdint>
 #include <optional>
@@ -29,7 +29,15 @@ struct Rebuilding {
   cluster::GroupId group;
   const std::string& name;               ///< of the group, for warnings
   const std::set<std::uint64_t>& skips;  ///< calls to leave out; see cluster::name_of
+  bool cross_checks = false;             ///< see Request
 };
+
+/// As far as the applier has come.
+Shard shard_of(const cluster::Applier& applier);
+
+/// Stands in for the layout of this version, if the group's log has lost it: the group's part of
+/// the latest one up to there that a box has stored.
+std::optional<cluster::Layout> stored_layout(const Rebuilding& task, cluster::Version version);
 
 /// Nullopt without a usable snapshot. Throws std::runtime_error if this program cannot run the
 /// agent.

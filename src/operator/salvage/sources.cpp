@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "cluster/box/offline_box.hpp"
+#include "core/base/check.hpp"
 #include "operator/salvage/shard.hpp"
 
 namespace ovid::salvage {
@@ -80,7 +81,8 @@ class AgentGroups {
     std::vector<Shard> shards;
     cluster::Version replaced_before = 0;
     for (const auto& [id, name] : names_) {
-      std::optional<Shard> shard = rebuild_shard({box, grid_, id, name, request_.skips});
+      std::optional<Shard> shard =
+          rebuild_shard({box, grid_, id, name, request_.skips, request_.cross_checks});
       if (!shard) {
         result_.report.warnings.push_back(name + ": no replica has a usable snapshot");
         continue;
@@ -159,6 +161,9 @@ SalvagedAgent salvage_agent(std::span<const Directory> directories, const Reques
     throw std::runtime_error(fmt::format(
         "call {:016x} cannot be left out: a snapshot has its effects, or its grid is not used",
         *unskipped.begin()));
+  std::size_t slots = cluster::count_of(missing_slots(result.images));
+  for (const cluster::Image& image : result.images) slots += cluster::count_of(image.slots);
+  base::check(slots == agent::kHashSlots, "salvaged images have no slot in common");
   return result;
 }
 

@@ -20,6 +20,9 @@ struct Request {
   std::set<std::uint64_t> skips{};  ///< calls to leave out; see cluster::name_of
   /// Shows the call that is being executed. May be null.
   std::shared_ptr<cluster::DeathRecord> progress{};
+  /// Also executes an intact log of a store by the rules for a damaged one, and asserts that the
+  /// result is that of a replica. For tests, because it doubles the work.
+  bool cross_checks = false;
 };
 
 struct SalvagedAgent {

@@ -1,0 +1,113 @@
+#include "operator/salvage/checkpoints.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "cluster/layout/codec.hpp"
+#include "core/base/check.hpp"
+
+namespace ovid::salvage {
+namespace {
+
+using OperationKind = cluster::Operation::Kind;
+
+std::vector<cluster::Step> steps_in(const Batch& batch) {
+  std::vector<cluster::Step> steps;
+  for (const std::string_view transcript : batch.transcripts) {
+    base::FieldReader from(transcript);
+    while (from.more()) cluster::codec::take(from, steps.emplace_back());
+    if (!from.ok()) throw std::runtime_error("malformed step in a log");
+  }
+  return steps;
+}
+
+/// A batch whose end is lost may never have taken effect.
+bool has_usable_checkpoint(const Batch& batch) {
+  return !batch.is_cut && std::ranges::any_of(steps_in(batch), [](const cluster::Step& step) {
+    return std::ranges::count(step.operations, OperationKind::Checkpoint,
+                              &cluster::Operation::kind) > 0;
+  });
+}
+
+/// Follows what an image says besides its values: the slots, the level, the version and the time.
+class ImageContext {
+ public:
+  ImageContext(const Rebuilding& task, const cluster::Applier& applier)
+      : task_(task), shard_(shard_of(applier)), imported_(applier.machine().state().imported) {}
+
+  void follow(const Batch& batch) {
+    raise_level(batch.level);
+    if (batch.label && batch.follows_gap) {
+      if (const auto layout = stored_layout(task_, batch.label->configured)) configure(*layout);
+      if (batch.label->time) raise_time(*batch.label->time);
+    }
+    for (const cluster::Entry& entry : batch.entries) {
+      if (const auto* next = std::get_if<cluster::Configure>(&entry)) configure(next->layout);
+      if (const auto* raise = std::get_if<cluster::RaiseLevel>(&entry)) raise_level(raise->level);
+      if (const auto* stamp = std::get_if<cluster::Timestamp>(&entry)) raise_time(stamp->time);
+      if (const auto* next = std::get_if<cluster::SwitchVersion>(&entry))
+        shard_.image.version = std::max(shard_.image.version, next->version);
+    }
+    for (const cluster::Step& step : steps_in(batch)) shard_.image.uses_time |= step.asked_time;
+  }
+
+  Shard take() { return std::move(shard_); }
+
+ private:
+  /// An import counts once the layout gives its slots to the group. Until then, their former owner
+  /// has them too.
+  void configure(const cluster::Layout& layout) {
+    if (layout.version <= shard_.version) return;
+    const cluster::Wiring wiring(layout, task_.group, task_.box.settings.find_kind);
+    shard_.image.slots = wiring.held_slots(imported_);
+    shard_.served = wiring.served_slots;
+    shard_.version = layout.version;
+    shard_.plan = wiring.plan;
+  }
+
+  void raise_level(cluster::Level level) {
+    cluster::require_level("the log of " + task_.name, level);
+    shard_.image.level = std::max(shard_.image.level, level);
+  }
+
+  void raise_time(const agent::StepTime& time) {
+    agent::StepTime& reached = shard_.image.time;
+    reached = {std::max(reached.unix_time, time.unix_time),
+               std::max(reached.elapsed, time.elapsed)};
+  }
+
+  const Rebuilding& task_;
+  Shard shard_;
+  const cluster::Version imported_;
+};
+
+}  // namespace
+
+std::optional<Resumed> resume_at_checkpoint(const Rebuilding& task, const cluster::Applier& applier,
+                                            std::span<const Batch> batches) {
+  base::check(applier.plan().logging == cluster::Logging::Effects, "the log has the agent's steps");
+  const auto last = std::find_if(batches.rbegin(), batches.rend(), has_usable_checkpoint);
+  if (last == batches.rend()) return std::nullopt;
+  const auto first = static_cast<std::size_t>(batches.rend() - last) - 1;
+  std::size_t end = first + 1;
+  while (end < batches.size() && !batches[end].follows_gap && !batches[end].is_cut) ++end;
+
+  ImageContext context(task, applier);
+  for (const Batch& batch : batches.first(end)) context.follow(batch);
+  Resumed resumed{context.take(), first, end};
+  cluster::Image& image = resumed.shard.image;
+  image.has_checkpoint = true;
+  for (const Batch& batch : batches.subspan(first, end - first))
+    for (cluster::Step& step : steps_in(batch))
+      for (cluster::Operation& each : step.operations) {
+        if (each.kind == OperationKind::Checkpoint) image.values.clear();
+        if (each.kind == OperationKind::Checkpoint || each.kind == OperationKind::Append)
+          image.values.push_back(base::Bytes::of(std::move(each.text)));
+      }
+  return resumed;
+}
+
+}  // namespace ovid::salvage
