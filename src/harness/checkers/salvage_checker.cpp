@@ -16,6 +16,7 @@
 #include <fmt/ranges.h>
 
 #include "core/base/fields.hpp"
+#include "core/base/words.hpp"
 #include "harness/checkers/disk_copy.hpp"
 #include "harness/checkers/store_copy.hpp"
 #include "harness/clients/checked_calls.hpp"
@@ -30,8 +31,11 @@ namespace {
 constexpr const char* kSalvagedInMove = "directories salvaged during a resharding";
 constexpr const char* kRetiredShardSalvaged = "retired shard among salvaged directories";
 constexpr const char* kEntrySalvaged = "log salvaged without an entry";
+constexpr const char* kImportEntryLost = "log salvaged without an entry of an import";
+constexpr const char* kLostWithinImport = "log salvaged without an entry between two of an import";
 constexpr const char* kKeysSalvaged = "keys dropped by a salvage";
 
+constexpr std::string_view kImportTag = "import { ";
 constexpr std::uint64_t kSalvagedLists = 256;
 constexpr std::size_t kDiskCopiesMax = 8;
 
@@ -145,7 +149,7 @@ class SalvageChecker final : public Plugin {
       latest.emplace_back(name, run_.world().files_of({number}));
     try {
       check_backup(check_intact());
-      check_lost_entry(latest);
+      check_lost_entries(latest);
       check_any_damage(latest);
     } catch (const std::runtime_error& error) {
       run_.fail(fmt::format("a restore of {} from {}: {}", agent_, sources_, error.what()));
@@ -160,15 +164,19 @@ class SalvageChecker final : public Plugin {
   struct Logged {
     std::vector<std::string_view> parts{};
     std::string bytes{};
+    bool is_in_import = false;  ///< it has an entry of an import, or lies between two
   };
 
-  salvage::SalvagedAgent salvage_of(const std::vector<const DiskCopy*>& copies) {
+  salvage::SalvagedAgent salvage_of(const std::vector<const DiskCopy*>& copies,
+                                    bool cross_checks = false) {
     std::vector<salvage::Directory> directories;
     for (const DiskCopy* each : copies)
       directories.insert(
           directories.begin() + static_cast<std::ptrdiff_t>(random_(directories.size() + 1)),
           each->read());
-    return salvage::salvage_agent(directories, {agent_, app::kind_finder(*run_.scenario.kinds)});
+    return salvage::salvage_agent(directories, {.agent = agent_,
+                                                .find_kind = app::kind_finder(*run_.scenario.kinds),
+                                                .cross_checks = cross_checks});
   }
 
   static std::vector<const DiskCopy*> all_of(const Copies& copies) {
@@ -204,7 +212,7 @@ class SalvageChecker final : public Plugin {
       const Copies& older = copies_[random_(copies_.size())];
       copies.push_back(&older[random_(older.size())]);
     }
-    salvage::SalvagedAgent found = salvage_of(copies);
+    salvage::SalvagedAgent found = salvage_of(copies, true);
     if (!found.retired.empty()) ++run_.coverage.states[kRetiredShardSalvaged];
     if (!salvage::missing_slots(found.images).empty())
       throw std::runtime_error("slots are missing");
@@ -252,20 +260,47 @@ class SalvageChecker final : public Plugin {
         batches.back().bytes += part.string();
       }
     }
+    mark_imports(batches);
     return batches;
   }
 
-  /// Only the calls in the lost entries may be missing, and the report must say so.
-  void check_lost_entry(Copies copies) {
+  static void mark_imports(std::vector<Logged>& batches) {
+    std::map<std::string_view, std::size_t> latest;  // batch, by move
+    for (std::size_t i = 0; i < batches.size(); ++i) {
+      const std::string_view bytes = batches[i].bytes;
+      const std::size_t at = bytes.find(kImportTag);
+      if (at == std::string_view::npos) continue;
+      const std::string_view move = base::first_word(bytes.substr(at + kImportTag.size())).first;
+      if (move == "0") continue;  // it only repeats a drop
+      std::size_t& since = latest.try_emplace(move, i).first->second;
+      for (; since <= i; ++since) batches[since].is_in_import = true;
+    }
+  }
+
+  /// Layouts and imports are rare, and later entries depend on them.
+  void check_lost_entries(const Copies& copies) {
     const std::vector<Logged> batches = logged_batches();
-    if (batches.empty()) return;
-    // Layouts are rare, and later entries depend on them.
-    const Logged* victim = &batches[random_(batches.size())];
-    for (std::size_t left = random_(2) * 50; left > 0 && !has(victim->bytes, "configure {"); --left)
-      victim = &batches[random_(batches.size())];
-    const std::string_view command = victim->parts[random_(victim->parts.size())];
-    sources_ =
-        fmt::format("directories that all lack the entry \"{}\"", base::shown(victim->bytes));
+    const auto lose_one = [&](const auto& is_eligible) {
+      std::vector<const Logged*> eligible;
+      for (const Logged& each : batches)
+        if (is_eligible(each)) eligible.push_back(&each);
+      if (eligible.empty()) return false;
+      check_lost_entry(copies, batches, *eligible[random_(eligible.size())]);
+      return true;
+    };
+    const bool prefers_layout = random_(2) == 0;
+    lose_one([&](const Logged& each) { return !prefers_layout || has(each.bytes, "configure {"); });
+    if (random_(2) != 0 || !lose_one([](const Logged& each) {
+          return each.is_in_import && !has(each.bytes, kImportTag);
+        }))
+      lose_one([](const Logged& each) { return each.is_in_import; });
+  }
+
+  /// Only the calls and the moved keys in the lost entries may be missing, and the report must
+  /// count them.
+  void check_lost_entry(Copies copies, std::span<const Logged> batches, const Logged& victim) {
+    const std::string_view command = victim.parts[random_(victim.parts.size())];
+    sources_ = fmt::format("directories that all lack the entry \"{}\"", base::shown(victim.bytes));
     std::string destroyed;
     for (DiskCopy& each : copies)
       for (const std::string& record :
@@ -277,14 +312,27 @@ class SalvageChecker final : public Plugin {
         lost += each.bytes;
     const salvage::SalvagedAgent found = salvage_of(all_of(copies));
     if (found.report.lost_entries > 0) ++run_.coverage.states[kEntrySalvaged];
+    if (found.report.lost_entries > 0 && victim.is_in_import)
+      ++run_.coverage.states[has(lost, kImportTag) ? kImportEntryLost : kLostWithinImport];
+    check_losses(found, lost);
+  }
+
+  /// `lost` has the bytes of the lost batches.
+  void check_losses(const salvage::SalvagedAgent& found, std::string_view lost) const {
+    const salvage::Report& report = found.report;
     const Lists lists = lists_in(found.images);
-    // An import has whole keys. Without labels, a gap in one may be anywhere.
-    const bool loses_keys = has(lost, "import {") || has_unlabeled_;
-    if (loses_keys && (found.report.dropped_keys > 0 || !found.report.is_dropped_exact)) return;
-    for (const auto& [element, at] : appends_.elements)
-      if (std::ranges::count(lists[at.list], element) == 0 &&
-          !(has(lost, element) && (found.report.lost_entries > 0 || !found.report.is_lost_exact)))
-        lacks(element, found.report);
+    std::set<std::uint64_t> dropped;
+    for (const auto& [element, at] : appends_.elements) {
+      if (std::ranges::count(lists[at.list], element) > 0) continue;
+      if (has(lost, resp::bulk(element)) && (report.lost_entries > 0 || !report.is_lost_exact))
+        continue;
+      // Without labels, any gap within an import may have been part of it.
+      const bool may_be_dropped =
+          has_unlabeled_ || (has(lost, kImportTag) && has(lost, list_name(at.list)));
+      dropped.insert(at.list);
+      if (!may_be_dropped || (report.is_dropped_exact && dropped.size() > report.dropped_keys))
+        lacks(element, report);
+    }
   }
 
   void check_any_damage(Copies copies) {

@@ -43,10 +43,12 @@ class BoxFiles {
 
 inline salvage::SalvagedAgent salvage_x(const TestGrid& grid,
                                         std::initializer_list<const BoxFiles*> boxes,
-                                        std::set<std::uint64_t> skips = {}) {
+                                        std::set<std::uint64_t> skips = {},
+                                        bool cross_checks = false) {
   std::vector<salvage::Directory> directories;
   for (const BoxFiles* each : boxes) directories.push_back(each->read());
-  return salvage::salvage_agent(directories, {"x", grid.kinds, std::move(skips)});
+  return salvage::salvage_agent(directories,
+                                {"x", grid.kinds, std::move(skips), nullptr, cross_checks});
 }
 
 }  // namespace ovid::test

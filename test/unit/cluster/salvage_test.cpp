@@ -6,9 +6,11 @@
 #include "box_files.hpp"
 #include "probe.hpp"
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include "cluster/box/box_store.hpp"
+#include "cluster/box/offline_box.hpp"
 #include "kvs/redis_commands.hpp"
 #include "kvs/script.hpp"
 #include "operator/salvage/backup_images.hpp"
@@ -241,7 +243,7 @@ class Salvage : public testing::TestWithParam<std::tuple<cluster::Level, bool>> 
 };
 
 TEST_P(Salvage, AnIntactDirectoryHasEverything) {
-  const salvage::SalvagedAgent found = salvage_x(*store_, {&*files_});
+  const salvage::SalvagedAgent found = salvage_x(*store_, {&*files_}, {}, true);
   expect_contents(found, store_->model(snapshot(), ""));
   EXPECT_EQ(contents_of(keyspace_of(found.images[0]))["0/count"], "string 510111");
   EXPECT_EQ(contents_of(snapshot()).size(), std::get<1>(GetParam()) ? 61U : 0U);
@@ -352,6 +354,211 @@ TEST_P(Salvage, AnyOneCallCanBeLeftOut) {
 
 INSTANTIATE_TEST_SUITE_P(Levels, Salvage,
                          testing::Combine(testing::Values<cluster::Level>(2, 3), testing::Bool()));
+
+/// The intact log of the group that has the last slot of "x", to be rebuilt without parts of it.
+class ShardLog {
+ public:
+  explicit ShardLog(ProbeGrid& grid)
+      : box_({}, grid.kinds),
+        files_(grid['a'].disk),
+        directory_(files_.read()),
+        group_(grid.layout().owner("x", ShardedProbe::kKey).group) {
+    salvage::Report report;
+    records_ = salvage::sort_records({&directory_, 1}, report).at(0);
+    records_.is_damaged = true;
+    links_ = records_.groups.at(group_).log.links_from(snapshot().header.position);
+    batches = batches_of(links_, "");
+  }
+
+  salvage::Snapshot& snapshot() { return records_.groups.at(group_).snapshots.at(0); }
+
+  /// Of the first batch from `first` on that has the text; the number of batches if none has.
+  std::size_t find(std::string_view text, std::size_t first = 0) const {
+    while (first < batches.size() && !has(first, text)) ++first;
+    return first;
+  }
+  bool has(std::size_t batch, std::string_view text) const {
+    return batches.at(batch).bytes.view().find(text) != std::string_view::npos;
+  }
+
+  salvage::Shard intact() { return without({}); }
+  /// These batches are lost, and so is an additional one before the batch `follows_gap`.
+  salvage::Shard without(const std::set<std::size_t>& lost, std::size_t follows_gap = SIZE_MAX) {
+    base::FieldWriter records;
+    paxos::Slot slot = links_.at(0).slot;
+    for (std::size_t i = 0, batch = 0; i < links_.size(); ++i, ++slot) {
+      auto part = cluster::decode_stored<cluster::Part>(links_[i].command);
+      if (part.first && batch == follows_gap) part.parent = ++slot;  // the id of no part
+      if (lost.contains(batch))
+        records.word("chosen").number(slot);
+      else
+        records.word("decide").number(slot).string(cluster::encode(part));
+      batch += part.last ? 1 : 0;
+    }
+    const std::string journal = records.take();
+    salvage::GridRecords damaged = records_;
+    salvage::SalvagedLog& log = damaged.groups.at(group_).log = {};
+    log.add(std::vector{store::Salvaged{.bytes = journal}});
+    const bool is_intact = lost.empty() && follows_gap == SIZE_MAX;
+    return salvage::rebuild_shard({box_, damaged, group_, "x", {}, is_intact}).value();
+  }
+
+  std::vector<salvage::Batch> batches;
+
+ private:
+  cluster::OfflineBox box_;
+  const BoxFiles files_;
+  const salvage::Directory directory_;
+  const cluster::GroupId group_;
+  salvage::GridRecords records_;
+  std::vector<salvage::Link> links_;
+};
+
+/// Agent "x" has one replica, and its log is never replaced by a snapshot.
+struct SingleReplica : ProbeGrid {
+  explicit SingleReplica(const std::string& type, cluster::Level level = cluster::kLevels.max)
+      : ProbeGrid(type, false, "") {
+    levels['a'] = {2, level};
+    place("a", 1);
+    tuning = {.chunk_bytes = 4096};
+    start("a");
+    run(1000);
+  }
+
+  void send(const resp::Arguments& command) {
+    const std::string reply = call('a', resp::command(command));
+    require(reply.find_first_of("+:*$") == 0, reply);
+  }
+};
+
+std::string warnings_of(const salvage::Shard& shard) {
+  return fmt::to_string(fmt::join(shard.report.warnings, "\n"));
+}
+
+/// A new shard has imported strings, and lists of equal sizes that span several log entries.
+class SalvagedImport : public testing::TestWithParam<cluster::Level> {
+ protected:
+  void SetUp() override {
+    if (!is_labeled() && agents::script_obstacle()) GTEST_SKIP() << "a store of level 2 needs Lua";
+    SingleReplica& grid = grid_.emplace(kStore, GetParam());
+    for (const std::string name : {"1", "2", "3"}) {
+      const std::string element = name + std::string(2500, 'e');
+      grid.send({"RPUSH", "{a}list" + name, "x" + element, "y" + element, "z" + element});
+      grid.send({"SET", "{a}string" + name, element, "EX", "5000"});
+    }
+    grid.place("a", 1, 2);
+    grid.apply();
+    grid.settle();
+    log_.emplace(grid);
+    all_ = contents_of(keyspace_of(log_->intact().image));
+    ASSERT_EQ(all_.size(), 6U);
+    first_ = log_->find("{a}");
+    for (end_ = first_; log_->find("import {", end_) == end_;) ++end_;
+    ASSERT_GE(end_ - first_, 6U);
+  }
+
+  static bool is_labeled() { return GetParam() >= agent::kLabeledLevel; }
+
+  /// Returns how many keys are missing.
+  std::size_t expect_counted(const salvage::Shard& shard) const {
+    const Contents kept = contents_of(keyspace_of(shard.image));
+    EXPECT_TRUE(std::ranges::includes(all_, kept)) << "a key has other contents";
+    const std::size_t missing = all_.size() - kept.size();
+    EXPECT_TRUE(shard.report.is_dropped_exact || !is_labeled());
+    EXPECT_LE(shard.report.dropped_keys, missing);
+    EXPECT_TRUE(!shard.report.is_dropped_exact || shard.report.dropped_keys == missing)
+        << missing << " keys are missing; " << shard.report.summary();
+    return missing;
+  }
+
+  std::optional<SingleReplica> grid_;
+  std::optional<ShardLog> log_;
+  Contents all_;
+  std::size_t first_ = 0;  // the batches of the import
+  std::size_t end_ = 0;
+};
+
+TEST_P(SalvagedImport, ALostEntryBetweenItsEntriesCostsNoKey) {
+  for (std::size_t batch = first_; batch <= end_; ++batch) {
+    SCOPED_TRACE(batch);
+    const salvage::Shard shard = log_->without({}, batch);
+    EXPECT_EQ(shard.report.lost_entries, 1U);
+    const std::size_t missing = expect_counted(shard);
+    EXPECT_TRUE(missing == 0 || !is_labeled()) << warnings_of(shard);
+    // Only a part of the keys may have had their deadlines converted before the gap.
+    const agents::Keyspace keys = keyspace_of(shard.image);
+    keys.table(0).scan({}, 0, [&](auto, auto, const agents::Value& value) {
+      const std::int64_t now = shard.image.time.elapsed / std::chrono::milliseconds(1);
+      const std::int64_t left = value.deadline ? value.deadline->ms - now : 5'000'000;
+      EXPECT_TRUE(left > 4'980'000 && left <= 5'001'000) << left;
+      return true;
+    });
+  }
+}
+
+TEST_P(SalvagedImport, ALostEntryOfItCostsOnlyWholeKeysAndCountsThem) {
+  for (std::size_t batch = first_; batch < end_; ++batch) {
+    SCOPED_TRACE(batch);
+    const std::size_t missing = expect_counted(log_->without({batch}));
+    EXPECT_TRUE(missing > 0 || !log_->has(batch, "eee"));
+    EXPECT_LE(missing, 3U);
+    std::set<std::size_t> rest;
+    for (std::size_t later = batch + 1; later < end_; ++later) rest.insert(later);
+    expect_counted(log_->without(rest));
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Levels, SalvagedImport, testing::Values(2, cluster::kLevels.max));
+
+TEST(SalvagedStream, ALostChangeOfAConsumerGroupIsReported) {
+  SingleReplica grid(kStore);
+  grid.send({"XADD", "jobs", "1-1", "job", "one"});
+  grid.send({"XGROUP", "CREATE", "jobs", "workers", "0"});
+  grid.send({"XREADGROUP", "GROUP", "workers", "w", "STREAMS", "jobs", ">"});
+  grid.send({"XACK", "jobs", "workers", "1-1"});
+  grid.send({"SET", "last", "call"});
+  grid.run(500);
+  ShardLog log(grid);
+  EXPECT_EQ(warnings_of(log.intact()), "");
+  for (const auto& [command, dependents] :
+       {std::pair("XGROUP", 2U), {"XREADGROUP", 1}, {"XACK", 0}}) {
+    const salvage::Shard shard = log.without({log.find(command)});
+    EXPECT_EQ(shard.report.unapplied_calls, dependents) << command;
+    contains(warnings_of(shard), "the consumer groups of 1 stream (jobs)");
+    if (dependents > 0) contains(warnings_of(shard), "a change of a consumer group may be lost");
+  }
+}
+
+/// The probe saves the sum of 1 to n at its nth call.
+TEST(SalvagedAgent, ContinuesFromItsLastCheckpointAfterAGap) {
+  SingleReplica grid("probe");
+  for (const std::string call : {"1", "2", "3", "4", "5"}) grid.call('a', "count #" + call);
+  grid.call('a', "idle");
+  grid.run(500);
+  ShardLog log(grid);
+  const auto saved = [](const salvage::Shard& shard) {
+    EXPECT_TRUE(shard.image.has_checkpoint && shard.image.slots == cluster::SlotSet(1));
+    return base::flatten(shard.image.values);
+  };
+  const salvage::Shard early = log.without({log.find("#2")});
+  EXPECT_EQ(saved(early), "15");
+  EXPECT_EQ(early.report.summary(), "entries lost: 1; calls not applied: 0; keys dropped: 0");
+  contains(warnings_of(early), "has the writes before it, and all later entries are applied");
+  EXPECT_EQ(saved(log.without({0})), "15");
+
+  const salvage::Shard twice = log.without({log.find("#2"), log.find("#5")});
+  EXPECT_EQ(saved(twice), "10");
+  EXPECT_EQ(twice.report.summary(), "entries lost: 2; calls not applied: 1; keys dropped: 0");
+  contains(warnings_of(twice), "has the writes before it, but those from entry");
+  const salvage::Shard late = log.without({log.find("#5")});
+  EXPECT_EQ(saved(late), "10");
+  contains(warnings_of(late), "no later entry is applied");
+
+  log.snapshot().runs.emplace_back();  // its values are lost
+  const salvage::Shard without_snapshot = log.intact();
+  EXPECT_EQ(saved(without_snapshot), "15");
+  EXPECT_FALSE(without_snapshot.report.has_losses());
+}
 
 TEST(Sources, AReplacedGroupIsNotUsedEvenIfNoOtherHasItsSlots) {
   ProbeGrid grid(kStore);
