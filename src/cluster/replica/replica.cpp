@@ -323,7 +323,7 @@ void Replica::update_term(Running& run) {
 
 void Replica::end_term() {
   if (!term()) return;
-  term()->release();
+  term()->release_all();
   term()->reads().cancel();
   running()->term.reset();
 }

@@ -48,15 +48,19 @@ class Term {
   void review();
   void tick();
   bool has_uncommitted_batches() const { return !proposed_.empty(); }
-  /// Sends the outputs of committed slots.
+  /// Sends the outputs of committed slots, except while the group's time lacks its anchors. A
+  /// caller is thus never told of a deadline that the next outage would extend.
   void release();
+  /// Sends them in any case, because the term ends.
+  void release_all();
   /// Makes the next release() send the messages that are waiting.
   void transmit() { has_outputs_ = true; }
   /// The next commands for Paxos.
   std::vector<std::string> take_proposals();
   /// Whether every input has been committed, and every read served.
   bool is_idle() const {
-    return pending_.empty() && delayed_.empty() && proposed_.empty() && reads_.empty();
+    return pending_.empty() && delayed_.empty() && proposed_.empty() && reads_.empty() &&
+           !timekeeper_.lacks_anchors();
   }
   base::Time next_timer() const;
 
@@ -109,6 +113,7 @@ class Term {
   std::vector<std::string> delayed_;  // calls that wait for the agent's routes
   base::Incarnation incarnation_;     // of the agent
   base::Time connect_deadline_{};
+  base::Time next_connect_wait_{};  // calls that have waited in vain exempt the others until then
   std::uint64_t last_part_;
   Level level_;          // applied or proposed
   Layout configured_;    // the last one proposed, or else the applied one

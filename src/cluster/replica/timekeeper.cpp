@@ -95,10 +95,11 @@ bool Timekeeper::is_stopped() const {
 void Timekeeper::poll(std::size_t pending, bool has_room, bool is_drained) {
   deadline_ = base::kNever;
   if (is_stopped()) return rounds_.clear();
-  const bool lacks_anchors =
-      state().uses_time && (renewal_.is_due || (is_drained && state().timestamp.anchors.empty()));
+  const bool are_under_way = !is_drained && chain_.state() == TimestampChain::State::Fresh;
+  const bool wants_anchors =
+      (state().uses_time && renewal_.is_due) || (lacks_anchors() && !are_under_way);
   const bool is_first_batch = !has_timestamp() && pending > 0;
-  if (rounds_.empty() && (lacks_anchors || is_first_batch)) demand_.is_wanted = true;
+  if (rounds_.empty() && (wants_anchors || is_first_batch)) demand_.is_wanted = true;
   const bool may_begin = demand_.is_wanted && rounds_.size() < kRoundsMax;
   const base::Time next_round = demand_.last_round + kRoundInterval;
   if (may_begin && (box_.now() >= next_round || (rounds_.empty() && has_room))) {

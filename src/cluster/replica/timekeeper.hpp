@@ -46,6 +46,10 @@ class Timekeeper {
   bool wants_batch() const { return !rounds_.empty(); }
   /// Whether the group's time stands still for now.
   bool is_stopped() const;
+  /// Whether the group would not count an outage that began now. The next round ends that.
+  bool lacks_anchors() const {
+    return state().uses_time && state().timestamp.anchors.empty() && !is_stopped();
+  }
   base::Time deadline() const { return deadline_; }
 
   struct Admission {
