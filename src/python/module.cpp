@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstdio>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <tuple>
@@ -11,6 +12,7 @@
 #include "python/hosted_agent.hpp"
 #include "python/loader.hpp"
 #include <sys/prctl.h>
+#include <unistd.h>
 
 #include "analysis/history/drawing.hpp"
 #include "app/commands/sim/report.hpp"
@@ -62,9 +64,16 @@ std::optional<std::string> find_conflict(const std::vector<OperationFields>& ope
   return text_drawing_of(outcome.conflict);
 }
 
+/// A forked child leaks the client. Closing it would wait for threads that only the parent has.
+std::shared_ptr<app::CallClient> owned_by_this_process(std::unique_ptr<app::CallClient> client) {
+  return {client.release(), [owner = getpid()](app::CallClient* each) {
+            if (getpid() == owner) std::default_delete<app::CallClient>()(each);
+          }};
+}
+
 /// Returns a function instead of an object, which Python could leave uninitialized.
 py::cpp_function connect(const std::string& file, const std::string& key, const std::string& box) {
-  return [client = std::make_shared<app::CallClient>(file, key, box),
+  return [client = owned_by_this_process(std::make_unique<app::CallClient>(file, key, box)),
           mutex = std::make_shared<std::mutex>()](
              const std::string& agent, const std::string& request, std::uint32_t timeout_ms) {
     cluster::Result result;

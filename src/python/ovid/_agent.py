@@ -27,6 +27,7 @@ class Message(Payload):
     def __init__(self, data: bytes, port: int, context: Context) -> None:
         self.data = data
         self.port = port
+        self._skips_fields = port < FIRST_CALL_PORT
         self._context = context
         self._effects = context.effects
 

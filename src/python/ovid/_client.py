@@ -4,7 +4,7 @@ import os
 from collections.abc import Callable
 
 from . import _native
-from ._codec import Payload
+from ._codec import Payload, received
 from ._step import encode_at_most
 
 
@@ -24,7 +24,8 @@ class Client:
     """Connections to the boxes of a service file, which needs no gateway.
 
     `key` is the file of an operator's secret key, and `box` restricts the client to one box.
-    Threads that share a client take turns. Raises ValueError if a file is invalid.
+    Threads that share a client take turns. A forked process may close or drop the client that it
+    has inherited, but needs a new one for its calls. Raises ValueError if a file is invalid.
     """
 
     def __init__(self, file: str | os.PathLike[str], *, key: str | os.PathLike[str] = "",
@@ -49,7 +50,7 @@ class Client:
             agent, encode_at_most(request, _native.MESSAGE_BYTES_MAX), math.ceil(timeout * 1000))
         if not replied:
             raise (OutcomeUnknown if unknown else NotExecuted)(data.decode(errors="replace"))
-        return Payload(data)
+        return received(data)
 
     def close(self) -> None:
         """Closes the connections."""

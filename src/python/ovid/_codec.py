@@ -10,6 +10,7 @@ import types
 import typing
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Mapping, Sequence, Set
+from contextvars import ContextVar
 from typing import Any, TypeVar, overload
 
 from ._copying import NotPlain, copier
@@ -26,6 +27,8 @@ _DECODED_MAX, _DECODED_BYTES_MAX = 20_000, 1000
 _decoded: dict[tuple[bytes, object], Callable[[], Any]] = {}  # see remember_decoded
 _remembers = False
 _record_writers: dict[type, Callable[[Any], str]] = {}
+# While decode_message skips unknown fields, this collects their names.
+_skipped: ContextVar[list[str] | None] = ContextVar("skipped", default=None)
 
 
 def _json_writer() -> Callable[[Any], str]:
@@ -65,10 +68,11 @@ class DecodeError(ValueError):
 class Payload:
     """The contents of a message, a reply or a saved value. `data` has the raw bytes."""
 
-    __slots__ = ("data",)
+    __slots__ = ("data", "_skips_fields")
 
     def __init__(self, data: bytes) -> None:
         self.data = data
+        self._skips_fields = False
 
     @property
     def text(self) -> str:
@@ -84,7 +88,10 @@ class Payload:
         """Returns a value of this type, such as ``int``, ``list[str]`` or ``Vote | Commit``.
 
         Raises `DecodeError` for anything else, and constructs no classes but the expected ones.
+        Fields that a dataclass lacks are skipped if an agent has sent the payload.
         """
+        if self._skips_fields:
+            return decode_message(self.data, expected, [])
         return decode(self.data, expected)
 
     def __eq__(self, other: object) -> bool:
@@ -95,6 +102,13 @@ class Payload:
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}({self.data!r})"
+
+
+def received(data: bytes) -> Payload:
+    """Returns a payload whose sender may run later code, with fields that this code lacks."""
+    payload = Payload(data)
+    payload._skips_fields = True
+    return payload
 
 
 def remember_decoded() -> None:
@@ -122,6 +136,23 @@ def decode(data: bytes, expected: Any) -> Any:
         except (NotPlain, RecursionError):
             pass
     return value
+
+
+def decode_message(data: bytes, expected: Any, skipped: list[str]) -> Any:
+    """Like `decode`, but skips unknown fields of dataclasses, and adds their names to `skipped`."""
+    try:
+        return decode(data, expected)
+    except DecodeError as error:
+        names: list[str] = []
+        token = _skipped.set(names)
+        try:
+            value = _payload_reader(expected)(Payload(data))
+        except (ValueError, OverflowError, RecursionError):
+            raise error from None
+        finally:
+            _skipped.reset(token)
+        skipped += names
+        return value
 
 
 def encode(value: object) -> bytes:
@@ -474,7 +505,11 @@ def _constructor(cls: Any) -> Callable[[dict[str, Any]], Any]:
                 object.__setattr__(record, name, value)  # the class may be frozen
             return record
         except KeyError as error:
-            raise ValueError(f"{cls.__name__} has no field {error}") from None
+            skipped, unknown = _skipped.get(), sorted(fields.keys() - scalars.keys())
+            if skipped is None or not unknown:
+                raise ValueError(f"{cls.__name__} has no field {error}") from None
+            skipped += [f"{cls.__name__}.{name}" for name in unknown]
+            return construct({name: fields[name] for name in fields if name in scalars})
         except TypeError as error:
             raise ValueError(str(error)) from None
 

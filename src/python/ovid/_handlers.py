@@ -8,7 +8,8 @@ from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
 from ._agent import Agent, Message
-from ._codec import RECORDS, DecodeError, choices_of, decode
+from ._codec import RECORDS, DecodeError, choices_of, decode, decode_message
+from ._native import FIRST_CALL_PORT
 from ._step import Context
 from ._world import is_lazy
 
@@ -87,17 +88,20 @@ class Handlers:
                 raise TypeError(f"takes the same messages as {table[key].method}")
 
     def dispatch(self, agent: Agent, data: bytes, port: int, context: Context) -> str | None:
-        """Returns a warning if no handler has taken the message and the step continues."""
+        """Returns a warning if the step continues, but has dropped the message or a field of it."""
         own = self._by_prefix.get(data[:data.find(b":")])  # as `encode` writes it
         if not own and self.by_name and (named := _CLASS_NAME.match(data)):
             own = self.by_name.get(named[1])
         problem = None
+        skipped: list[str] = []
         for handler in (own, self.by_name.get(b"")):
             if not handler:
                 continue
             method, expected, takes_sender = handler
             try:
-                value = decode(data, expected)
+                # A caller can be told of an unknown field, but a message would be lost.
+                value = (decode(data, expected) if port >= FIRST_CALL_PORT
+                         else decode_message(data, expected, skipped))
             except DecodeError as error:
                 problem = str(error)
                 continue
@@ -105,7 +109,7 @@ class Handlers:
                 getattr(agent, method)(value, context.directory.sender(port))
             else:
                 getattr(agent, method)(value)
-            return None
+            return f"skipped the unknown field {skipped[0]} of a message" if skipped else None
         message = Message(data, port, context)
         if self._has_fallback or not self.by_name:
             # A call without a reply has a warning of its own.

@@ -9,7 +9,7 @@ import typing
 from typing import Any
 
 from ._agent import Agent, ShardedAgent
-from ._codec import Payload, encode, resolve
+from ._codec import encode, received, resolve
 from ._durable import fields_of, set_defaults
 from ._errors import explain
 from ._handlers import Handlers
@@ -172,7 +172,7 @@ class Kind:
 
     def scope(self, data: bytes) -> tuple[bytes, bool]:
         """Returns the key of a request, and whether it is read-only."""
-        key, request = b"", Payload(data)
+        key, request = b"", received(data)
         try:
             if self.shardable:
                 key = encode(self.cls.key_of(request))

@@ -124,6 +124,30 @@ def test_apply_backup_and_restore(service):
     assert [client.call("it", f"get {name}").text for name in "abcdef"] == ["1"] * 6
 
 
+@pytest.mark.parametrize("action", ["pass", "client.close()",
+                                    "client = ovid.Client(sys.argv[1]); client.call('it', '1')"])
+def test_a_forked_worker_gets_rid_of_the_client_of_its_parent(service, action):
+    start(service, "Evaluator", box="a")
+    script = f"""import os, signal, sys, ovid
+client = ovid.Client(sys.argv[1])
+client.call("it", "1")
+if os.fork() == 0:
+    signal.alarm({TIMEOUT:.0f} // 2)
+    {action}
+    sys.exit()
+print(os.wait()[1], client.call("it", "6 * 7").text)"""
+    result = subprocess.run(["python", "-c", script, service.directory / service.file], text=True,
+                            capture_output=True, timeout=TIMEOUT)
+    assert result.stdout == "0 42\n", result
+
+
+def test_status_warns_of_a_saved_value_that_differs_between_replicas(service):
+    client = start(service, "Evaluator", replicas=3)
+    client.call("it", "self.checkpoint(str(__import__('os').getpid())) or 'saved'")
+    wait_until(lambda: "different checkpoint" in str(service.status()["warnings"]), "the warning")
+    assert service.healthy()
+
+
 def test_an_alias_keeps_the_data_of_a_renamed_class_and_module(service):
     start(service, "counters.Counters").call("it", "add x")
     service.stop(*"abc")

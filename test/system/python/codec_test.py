@@ -5,7 +5,7 @@ from typing import Any, Literal, NamedTuple, NewType, Sequence
 
 import ovid
 import pytest
-from ovid._codec import encode
+from ovid._codec import encode, received
 
 
 class Colour(enum.Enum):
@@ -66,6 +66,15 @@ def test_a_union_with_text_needs_a_container(text, hint):
 def test_the_stored_format_is_stable_and_allows_new_fields():
     assert encode(Tree(b"a", [])) == b'{"Tree":{"label":"YQ==","children":[],"weight":null}}'
     assert ovid.Payload(b'{"Tree":{"label":"","children":[]}}').decode(Tree) == Tree(b"", [])
+
+
+def test_unknown_fields_are_skipped_at_any_depth_but_not_in_saved_values():
+    later = b'{"Tree":{"x":1,"label":"","children":[{"Tree":{"label":"","children":[],"y":2}}]}}'
+    assert received(later).decode(Tree) == Tree(b"", [Tree(b"", [])])
+    with pytest.raises(ovid.DecodeError, match="no field 'x'"):
+        ovid.Payload(later).decode(Tree)
+    with pytest.raises(ovid.DecodeError):
+        received(b'{"Tree":{"x":1}}').decode(Tree)
 
 
 @pytest.mark.parametrize("data", [

@@ -74,6 +74,17 @@ def test_a_call_without_a_handler_gets_an_error_and_a_message_without_one_fails(
         calmly(both, len, workloads={"greeter": lambda caller: ["self.send('asker', 'what')"]})
 
 
+def test_a_field_of_later_code_is_skipped_in_a_message_and_refused_in_a_call():
+    def check(world):
+        assert ("greeter1", 77) in world.all(Asker)[0].answers
+        assert any("Answer has no field 'later'" in reply for reply in world.replies)
+
+    later = '{"Answer":{"later":true,"number":77}}'
+    calmly(ovid.cluster(Greeter, n=1) + ovid.cluster(Asker, n=1), check,
+           workloads={"asker": lambda caller: [later],
+                      "greeter": lambda caller: [f"self.send('asker', {later!r})"]})
+
+
 def test_agents_keep_their_own_use_of_the_names(service):
     def check(world):
         assert world.replies[0] == "x 7 of the mixin of the mixin"
