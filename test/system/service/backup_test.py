@@ -194,6 +194,39 @@ class Restore(ServiceCase):
             service.check("restore", service.file, "echo", "echo", "--delete-data")
             self.assertEqual(service.ask("a", "again"), "2 again")
 
+    def test_several_agents_are_restored_together(self):
+        settings = store_service("a")
+        settings["agents"].update(spare={"type": "kvs", "shards": 2})
+        with Service(settings) as service:
+            def fill(value):
+                for agent in ("kv", "spare"):
+                    service.call(agent, f"put key {agent}-{value}")
+
+            service.start_all()
+            fill("old")
+            for agent in ("kv", "spare"):
+                service.check("backup", service.file, agent, "-o", agent)
+            fill("new")
+            for arguments in (["kv"], ["kv=kv", "spare"], ["kv="], ["=kv"],
+                              ["kv=kv", "spare=spare", "--from-agent", "kv"]):
+                self.assertEqual(service.run("restore", service.file, *arguments).returncode, 2)
+            swapped = ["kv=spare", "spare=kv"]
+            self.assert_fails(service, "--delete-data", "restore", *swapped)
+            self.assert_fails(service, "absent", "restore", "kv=kv", "spare=absent",
+                              "--delete-data")
+            rehearsal = service.run("restore", service.file, *swapped, "--dry-run")
+            self.assertEqual(rehearsal.returncode, 0, rehearsal)
+            self.assertIn("--delete-data", rehearsal.stderr)
+            self.assertEqual(service.call("kv", "get key"), "kv-new")
+            service.check("restore", service.file, *swapped, "--delete-data")
+            self.assertEqual([service.call(agent, "get key") for agent in ("kv", "spare")],
+                             ["spare-old", "kv-old"])
+            self.assertFalse(any(group["paused"] for group in service.status()["groups"]))
+
+            settings["agents"].update(unapplied={"type": "kvs"})
+            service.configure(settings)
+            self.assert_fails(service, "unknown agent", "restore", "unapplied=kv", "--dry-run")
+
     def test_damage_is_detected_and_a_failed_backup_keeps_the_previous_one(self):
         with self.store("a") as service:
             service.check("backup", service.file, "kv", "-o", "good")
