@@ -2,6 +2,8 @@
 
     OVID=ITS_PROGRAM PYTHONPATH=ITS_PACKAGE python3 make_service_data.py DIR ITS_PROGRAM_CPP
 
+For the unreleased level, `make_service_data.py services-4` adds the archives that are missing.
+
 The replies asserted here are that release's. Committed fixtures are never regenerated."""
 import json
 import os
@@ -14,9 +16,9 @@ import tempfile
 import time
 
 from make_fixtures import anonymous
-from services import (CENTURY, FAIR_SEARCH, SEARCH, V0_2, V0_3, V0_4, choice_settings, contents,
-                      members, peer_settings, program_settings, result_fields, secure_redis,
-                      status_fields, use_python_package)
+from services import (CENTURY, FAIR_SEARCH, LEVEL_4, SEARCH, V0_2, V0_3, V0_4, choice_settings,
+                      contents, members, peer_settings, program_settings, result_fields,
+                      secure_redis, status_fields, use_python_package)
 import support
 from support import configurations, isolate, wait_until
 from support.resp import ReplyError
@@ -76,6 +78,11 @@ LEVEL_3_SCRIPTS = {
 # Level 3 also charges for the rehashing of a table that gains and loses keys.
 REHASHING = ("local t = {} for i = 1, 1023 do t[-i] = i end redis.call('SET', KEYS[1], 1) "
              "for i = 1, ARGV[1] do t[i + 0.5] = i t[i + 0.5] = nil end")
+# Level 4 computes these itself, and charges for each power.
+MATH = ("for _, name in ipairs(ARGV) do for i = 1, 20 do "
+        "redis.call('RPUSH', KEYS[1], tostring(i ^ 0.3), math[name](i / 21, i * 1.7)) end end "
+        "redis.call('RPUSH', KEYS[1], 10 ^ 23, -7.3 % 0.1, math.sin(1e300), math.log(-1))")
+POWERS = BUDGET.replace("do end", "do local root = i ^ 0.5 end")
 
 
 def encoded(*commands):
@@ -193,6 +200,40 @@ def write_level_3(redis, tag):
     for name, script in LEVEL_3_SCRIPTS.items():  # the log has each text once, and a reference
         call = ["EVALSHA", redis("SCRIPT", "LOAD", script), 1, f"{{{tag}}}{name}"]
         assert redis.pipeline([["MULTI"], call, call, ["EXEC"]])[-1] == [None, None], name
+
+
+def write_level_4(redis, tag):
+    """Adds the results of `math`, and a group that has read one page of a trimmed backlog."""
+    write_level_3(redis, tag)
+    redis("EVAL", MATH, 1, f"{{{tag}}}math",
+          *"acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh sqrt tan tanh".split())
+    key = f"{{{tag}}}backlog"
+    read = ["XREADGROUP", "GROUP", "group", "ann", "NOACK", "STREAMS", key, ">"]
+    add = "for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], '1-*', 'n', i) end"
+    for command in (["XGROUP", "CREATE", key, "group", 0, "MKSTREAM"], ["EVAL", add, 1, key, 2],
+                    read, *[["EVAL", add, 1, key, 1001]] * (30 if tag == "log" else 1),
+                    ["XTRIM", key, "MINID", "1-10"], read, ["XTRIM", key, "MAXLEN", 5]):
+        redis(*command)
+
+
+def full_store(service):
+    """Workers take jobs beyond the capacity."""
+    service.start_all()
+    redis = service.redis("a")
+    redis("XGROUP", "CREATE", "jobs", "group", 0, "MKSTREAM")
+    redis("RPUSH", "list", "first", "second")
+    while not isinstance(redis.pipeline([["XADD", "jobs", "*", "n", "x" * 200]])[0], ReplyError):
+        pass
+    redis("XREADGROUP", "GROUP", "group", "ann", "COUNT", 20, "STREAMS", "jobs", ">")
+    redis("XAUTOCLAIM", "jobs", "group", "a longer name", 0, 0, "COUNT", 5)
+    redis("LMOVE", "list", "taken", "LEFT", "RIGHT")
+    assert str(redis.pipeline([["SET", "refused", "v"]])[0]).startswith("OOM")
+    redis("XTRIM", "jobs", "MAXLEN", 10)
+    entries = contents(redis)
+    service.check("backup", service.file, "kv", "-o", "kv.backup")
+    time.sleep(1)
+    service.kill(*service.processes)
+    return entries
 
 
 def exhaust_budget(redis, script, prefix):
@@ -411,9 +452,26 @@ def make_0_4(program_cpp, directory):
     make("service-recording", lasso_recording, choice_settings("python"))
 
 
-if __name__ == "__main__":
-    isolate()
+def extend_level_4():
+    """Each addition to the level gets an archive of its own."""
+    store = configurations.store_service
+    archives = {
+        "data-types": (lambda service: data_types(service, write_level_4, {"powers": POWERS}),
+                       store(shards=2)),
+        "full-store": (full_store, store("a", attrs={"capacity": CAPACITY})),
+    }
+    for name, (write, settings) in archives.items():
+        if not (LEVEL_4 / f"{name}.tar.xz").exists():
+            make(name, write, settings)
+
+
+def freeze_release():
     (RELEASE / "status.txt").write_text("\n".join(sorted(status_fields())) + "\n")
     with tempfile.TemporaryDirectory() as scratch:
         makers = {V0_2: make_0_2, V0_3: make_0_3, V0_4: make_0_4}
         makers[RELEASE](os.path.abspath(sys.argv[2]), scratch)
+
+
+if __name__ == "__main__":
+    isolate()
+    extend_level_4() if RELEASE == LEVEL_4 else freeze_release()

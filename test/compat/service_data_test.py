@@ -9,7 +9,7 @@ import unittest
 
 from fixtures import frozen
 from interface import features
-from services import V0_2, V0_3, V0_4, contents, secure_redis, status_fields, unpacked
+from services import LEVEL_4, V0_2, V0_3, V0_4, contents, secure_redis, status_fields, unpacked
 from support import TIMEOUT, configurations, isolate, optional_import, require_scripts, wait_until
 from support.resp import ReplyError
 from support.service import Service
@@ -146,6 +146,18 @@ class Level3(StoreCase):
                              ["localhost", "6379"])
             reply = json.loads(service.call("node1", '{"type": "generate"}'))
             self.assertEqual((reply["type"], reply["id"]), ("generate_ok", "n0-1"))
+
+
+class Level4(StoreCase):
+    """The same, with the arithmetic of level 4, and with workers at a backlog and a full store."""
+
+    def test_its_directories_open_and_are_salvaged_whole(self):
+        for name in ("data-types", "full-store"):
+            with self.subTest(name):
+                self.check_directories(name, LEVEL_4)
+                with unpacked(name, LEVEL_4) as (old, entries):
+                    self.check_restores([old.directory / "kv.backup"], entries)
+                    self.check_restores([old.data("a")], entries, "--salvage")
 
 
 class Streams(StoreCase):

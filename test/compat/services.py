@@ -14,6 +14,7 @@ from support import configurations
 from support.service import Service
 
 V0_2, V0_3, V0_4 = HERE / "4413bac", HERE / "04cb7be6", HERE / "25aac058"
+LEVEL_4 = HERE / "services-4"
 CENTURY = 100 * 365 * 86400  # seconds
 # The options with which `ovid explore` finds the bug in the programs of 0.3.0.
 SEARCH = ["--exhaustive", "--network", "unreliable", "--calls", "2", "--timers", "0",
