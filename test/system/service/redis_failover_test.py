@@ -1,8 +1,9 @@
 """Clients that use the gateways as Sentinels carry on while each box is killed in turn.
 
 A program in redis_applications/failover adds jobs until its input ends, and runs them. It prints
-`added N` for each acknowledged job, and `done N` for each that has run. Node.js finds its packages
-through NODE_PATH.
+`added N` for each acknowledged job, and `done N` for each that has run. A worker that takes jobs
+with a plain pop also prints `pop PORT` when it has sent one, and `took N` or `took` for its reply.
+Node.js finds its packages through NODE_PATH.
 """
 import collections
 import os
@@ -46,27 +47,93 @@ class Sentinels(unittest.TestCase):
             old = chr(int(master_of(client)[1]))
             first, second = sorted(set(clients) - {old})
             clients[first]("SUBSCRIBE", "+switch-master")
+            listeners = {pattern: service.redis(first) for pattern in ("*", "[-+][so]down")}
+            for pattern, listener in listeners.items():
+                listener("AUTH", "secret")
+                listener("PSUBSCRIBE", pattern)
             service.kill(old)
+            for listener in listeners.values():
+                self.assertEqual(listener.receive()[2:],
+                                 ["+sdown", f"master kv localhost {ord(old)}"])
+                self.assertEqual(listener.receive()[2], "+odown")
+            self.assertEqual(listeners["*"].receive()[2], "+switch-master")
             self.assertRegex(clients[first].receive()[2],
                              f"^kv localhost {ord(old)} localhost ({ord(first)}|{ord(second)})$")
             service.kill(first)
             wait_until(lambda: master_of(clients[second]) is None, "no master without a majority")
+            self.assertRaises(ConnectionError, clients[second].receive)
+
+    def test_a_leader_that_loses_its_peers_closes_every_kind_of_client(self):
+        with Service(store_service()) as service:
+            service.start_all()
+            service.redis("a")("SET", "k", 1)
+            port = wait_until(lambda: master_of(service.redis("a")), "a master")[1]
+            master = "abc"[int(port) - 6381]
+            writer, worker, subscriber = (service.redis(master) for _ in range(3))
+            subscriber("SUBSCRIBE", "+switch-master")
+            worker.send(["BLPOP", "jobs", 0])
+            wait_until(lambda: "blocked_clients:1" in writer("INFO"), "a blocked client")
+            for box in set("abc") - {master}:  # their connections stay open, as in a partition
+                service.processes[box].send_signal(signal.SIGSTOP)
+            wait_until(lambda: master_of(service.redis(master)) is None, "no master")
+            writer.send(["SET", "k", 2])
+            for client in writer, worker:
+                self.assertRegex(str(client.receive()), "^(CLUSTERDOWN|TIMEOUT)")
+            for client in writer, worker, subscriber:
+                with self.assertRaises(ConnectionError):
+                    while client.receive()[1] == "+switch-master":
+                        pass
+
+    def test_the_loss_of_any_one_shard_closes_nothing(self):
+        settings = store_service(shards=2, replicas=1)
+        settings["agents"]["kv"]["boxes"] = ["b", "c"]
+        with Service(settings) as service:
+            service.start_all()
+            client = service.redis("a")
+            for box in "bc":
+                service.kill(box)
+                self.assertRaisesRegex(ReplyError, "^(CLUSTERDOWN|TIMEOUT)", client, "DBSIZE")
+                self.assertIsNotNone(master_of(client))
+                self.assertEqual(client("PING"), "PONG")
+                service.start_all()
+
+
+def lost_in_flight(events):
+    """The jobs that a pop may have taken while its box was killed: at most one for each kill, the
+    oldest that the worker had not received."""
+    waiting = {number for word, number in events if word == "added"}
+    lost, in_flight, killed = set(), None, None
+    for word, number in events:
+        if word == "killed":
+            killed = number
+        elif word == "took":
+            waiting.discard(number)
+            in_flight = None
+        elif word == "pop":
+            if in_flight and in_flight == killed and waiting - lost:
+                lost.add(min(waiting - lost))
+                killed = None
+            in_flight = number
+    return lost
 
 
 class Libraries(unittest.TestCase):
-    def survive(self, *command, may_lose=0):
+    def survive(self, *command, may_lose=0, may_repeat=None):
+        """`may_lose` is for a worker that does not report its pops. Both numbers are per kill."""
         service = self.enterContext(Service(store_service()))
         service.start_all()
         process = self.enterContext(subprocess.Popen(
             command, cwd=PROGRAMS, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             start_new_session=True))
         self.addCleanup(os.killpg, process.pid, signal.SIGKILL)
-        jobs = collections.defaultdict(set)
+        jobs, events = collections.defaultdict(set), []
 
         def read():
             for line in process.stdout:
                 word, _, number = line.strip().partition(" ")
-                jobs[word].add(number)
+                if word in ("added", "done", "pop", "took"):
+                    events.append((word, int(number) if number else None))
+                    jobs[word].add(events[-1][1])
 
         def await_progress():
             before = set(jobs["added"])
@@ -75,14 +142,20 @@ class Libraries(unittest.TestCase):
         threading.Thread(target=read, daemon=True).start()
         await_progress()
         for box in "abc":
+            events.append(("killed", service.gateway(box)[1]))
             service.kill(box)
             await_progress()
             service.start(box)
             service.wait_healthy()
         process.stdin.close()
-        added = set(jobs["added"])
-        self.assertTrue(eventually(lambda: len(added - jobs["done"]) <= may_lose, PATIENCE, 0.1),
-                        added - jobs["done"])
+        due = set(jobs["added"]) - lost_in_flight(list(events))
+        self.assertTrue(eventually(lambda: len(due - jobs["done"]) <= 3 * may_lose, PATIENCE, 0.1),
+                        due - jobs["done"])
+        runs = [number for word, number in list(events) if word == "done"]
+        duplicates = len(runs) - len(set(runs))
+        print(f"{self.id()}: {len(runs)} runs, {duplicates} duplicates")
+        if may_repeat is not None:
+            self.assertLessEqual(duplicates, 3 * may_repeat)
 
     def python(self, module):
         if not (python := python_with("redis", module)):
@@ -99,21 +172,22 @@ class Libraries(unittest.TestCase):
         return "node", "jobs.js", package
 
     def test_redis_py(self):
-        self.survive(*self.python("redis"))
+        self.survive(*self.python("redis"), may_repeat=1)  # the job whose XACK failed
 
     # These three take a job with a plain pop, whose reply each kill may cost.
 
     def test_celery(self):
         require_scripts()
-        self.survive(*self.python("celery"), may_lose=3)
+        # It repeats a failed LPUSH, and puts back its unacknowledged jobs: 4 prefetched, 1 started.
+        self.survive(*self.python("celery"), may_repeat=6)
 
     def test_rq(self):
-        self.survive(*self.python("rq"), may_lose=3)
+        self.survive(*self.python("rq"), may_repeat=0)
 
     def test_sidekiq(self):
         require_scripts()
         self.require("sidekiq", "--version")
-        self.survive("sidekiq", "--require", "./sidekiq_jobs.rb", "--concurrency", "1", may_lose=3)
+        self.survive("sidekiq", "--require", "./sidekiq_jobs.rb", "--concurrency", "1", may_lose=1)
 
     def test_ruby(self):
         self.require("ruby", "-rredis", "-e", "0")
