@@ -14,7 +14,12 @@ constexpr std::size_t kPieceOverheadBytes = 16;
 }  // namespace
 
 void SourceTime::record(Version move, base::Duration elapsed, base::Time now) {
-  if (std::exchange(move_, move) == move && elapsed <= elapsed_) return;
+  if (std::exchange(move_, move) == move) {
+    // The first reports after a pause may be from before it, and have then advanced too little.
+    // A source that has really lost time is believed once it has run for about as long again.
+    const base::Duration advance = elapsed - elapsed_;
+    if (advance <= base::Duration() || now - heard_at_ > 2 * advance + kTick) return;
+  }
   elapsed_ = elapsed;
   heard_at_ = now;
   is_outdated_ = false;
