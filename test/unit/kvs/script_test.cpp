@@ -2,15 +2,20 @@
 
 #include "kvs/script.hpp"
 
+#include <array>
 #include <cfenv>
 #include <clocale>
+#include <cmath>
 #include <cstdint>
 #include <cstdlib>
+#include <cstring>
+#include <random>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "kvs/redis_commands.hpp"
@@ -151,6 +156,112 @@ TEST_F(ScriptTest, Level3IgnoresTheLocaleOfTheProcess) {
   EXPECT_EQ(clock.character_bytes, 1U);
   EXPECT_GT(MB_CUR_MAX, 1U);
   std::setlocale(LC_ALL, "C");
+}
+
+// 10^23 lies halfway between two doubles, and glibc rounds it the other way than its numeral.
+TEST_F(ScriptTest, Level4ComputesEveryPowerItself) {
+  settings.level = 4;
+  std::string constants = "local t = {";
+  for (int i = 0; i < 300; ++i) constants += std::to_string(i + 100) + ",";
+  for (const std::string& script : std::vector<std::string>{
+           "return 10^23",
+           "return (2 * 5) --[==[ ]] ]==]\n ^ (46 / 2)",
+           "return -(-1e+1)^23",
+           "return (true and .1e2)^23",
+           "return 0xa --'\n^23",
+           "local s = '\\'\"' .. [[']] return '10' ^ ' 23'",
+           "local x, y = 10, 23 x = x ^ y return x",
+           "return math.pow(10, 23)",
+           "return loadstring('return 10' .. string.char(94) .. '23')()",
+           "return coroutine.wrap(function(x) coroutine.yield(x^23) end)(10)",
+           "local f local c = coroutine.wrap(function() coroutine.yield() return f() end) c() "
+           "f = loadstring('return 10\\09423') return c()",
+           constants + "} return 10^23",
+       })
+    EXPECT_EQ(eval("return (function() " + script + " end)() == 1e23"), ":1\r\n") << script;
+}
+
+TEST_F(ScriptTest, Level4LeavesAllElseAboutPowersAsItWas) {
+  for (const char* script : {
+           "return {2^3^2, -2^2, 2^-1 * 4, 1 .. 2^2, '2^2', [[2^2]], ('ab'):match('^a')}",
+           "local t = setmetatable({}, {__pow = function(a, b) return type(a) .. type(b) end}) "
+           "return {t^2, 2^t, 'x'^t}",
+           "getmetatable('').__pow = function() return 7 end return 'x'^2",
+           "local kept = 5 return {pcall(function() local x = 'x'^2 end), kept}",
+           "local missing\nreturn 2^missing",
+           "local f = type return f 2^2",
+           "return 2^",
+           "return 2^2 .. 'unfinished",
+           "return 2^2 --[[ unfinished",
+       }) {
+    settings.level = 3;
+    const std::string before = eval(script);
+    settings.level = 4;
+    EXPECT_EQ(eval(script), before) << script;
+  }
+  const std::string loop = "for i = 1, 100000 do end";
+  const auto plain = static_cast<double>(work_of(loop));
+  EXPECT_NEAR(static_cast<double>(work_of("local x = 2^2 " + loop)), plain, plain / 100);
+}
+
+TEST_F(ScriptTest, Level4ComputesMathWithinHalfAnUlp) {
+  settings.level = 4;
+  using Reference = long double (*)(long double, long double);
+#define OVID_UNARY(name)                                           \
+  {                                                                \
+#name, [](long double x, long double) { return std::name(x); } \
+  }
+  const std::vector<std::pair<std::string, Reference>> functions{
+      OVID_UNARY(exp),  OVID_UNARY(log),  OVID_UNARY(log10), OVID_UNARY(sqrt), OVID_UNARY(sin),
+      OVID_UNARY(cos),  OVID_UNARY(tan),  OVID_UNARY(asin),  OVID_UNARY(acos), OVID_UNARY(atan),
+      OVID_UNARY(sinh), OVID_UNARY(cosh), OVID_UNARY(tanh),  {"pow", powl},    {"atan2", atan2l},
+      {"fmod", fmodl},  {"mod", fmodl}};
+#undef OVID_UNARY
+  std::vector<double> values{0.,  -0.,   1,      -1,       2,         -3, 0.5,
+                             709, 1e308, 5e-324, HUGE_VAL, -HUGE_VAL, NAN};
+  const std::size_t special = values.size();
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 400; ++i) {
+    const int shift = i % 4 == 0 ? static_cast<int>(random() % 2000) - 1050 : i % 9 - 54;
+    values.push_back(std::ldexp(static_cast<double>(random() >> 11) - 0x1p52, shift));
+  }
+  std::vector<std::array<double, 2>> cases;
+  for (std::size_t i = 0; i < special * special; ++i)
+    cases.push_back({values[i / special], values[i % special]});
+  for (std::size_t i = special; i < values.size(); ++i) cases.push_back({values[i], values[i - 1]});
+  const std::string packed(reinterpret_cast<const char*>(cases.data()), 16 * cases.size());
+  std::string all;
+  for (const auto& [name, reference] : functions) {
+    const std::string reply = run({"eval",
+                                   "local all = {} for at = 1, #ARGV[1], 16 do "
+                                   "local x, y = struct.unpack('dd', ARGV[1], at) "
+                                   "all[#all + 1] = struct.pack('d', math[ARGV[2]](x, y)) end "
+                                   "return table.concat(all)",
+                                   "0", packed, name});
+    ASSERT_TRUE(reply.starts_with('$')) << reply;
+    all += reply;
+    const char* result = &reply[reply.find('\n') + 1];
+    for (const auto& [x, y] : cases) {
+      double got = 0;
+      std::memcpy(&got, std::exchange(result, result + 8), 8);
+      const long double exact = reference(x, y);
+      const auto rounded = static_cast<double>(exact);
+      const long double ulp =
+          std::ldexp(1.L, std::ilogb(std::isnormal(rounded) ? rounded : 0x1p-1021) - 52);
+      EXPECT_TRUE(std::isnan(rounded) ? std::isnan(got)
+                  : got == rounded    ? std::signbit(got) == std::signbit(rounded)
+                                      : std::abs(got - exact) < 0.51L * ulp)
+          << name << std::hexfloat << ' ' << x << ' ' << y << " is " << got;
+    }
+  }
+  // Logged scripts depend on every bit, so this digest may change only with the level.
+  EXPECT_EQ(sha1_hex(all), "ec779e73c2fbdf336e037114a9bbd69f72b68eb8");
+}
+
+TEST_F(ScriptTest, Level3KeepsTheMathOfLibm) {
+  settings.level = 3;
+  volatile double ten = 10;  // or else the compiler computes the power
+  EXPECT_EQ(eval("return {double = 10^23}"), resp::bulk(fmt::format("{:.17g}", std::pow(ten, 23))));
 }
 
 TEST_F(ScriptTest, HasNoFilesProcessesOrBytecode) {
