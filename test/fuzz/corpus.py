@@ -9,6 +9,7 @@ import argparse
 import pathlib
 import sys
 
+import cluster_seeds
 import config_seeds
 import frame_seeds
 import line_seeds
@@ -24,7 +25,8 @@ def main() -> None:
     parser.add_argument("--check", action="store_true",
                         help="change nothing, and fail unless the seeds are up to date")
     checks = parser.parse_args().check
-    for target, seeds in (("config", config_seeds.configurations()),
+    for target, seeds in (("cluster", cluster_seeds.messages()),
+                          ("config", config_seeds.configurations()),
                           ("frame", frame_seeds.frames()), ("lines", line_seeds.lines()),
                           ("link", link_seeds.links()), ("resp", resp_seeds.streams()),
                           ("commands", resp_seeds.requests()), ("store", store_seeds.stores())):

@@ -1,6 +1,7 @@
 # suite fuzz: every target runs over its corpus, with any compiler. With libFuzzer, the
 # same sources also make fuzzers; see run.
 fuzz_targets = {
+  'cluster': files('cluster_fuzz.cpp'),
   'commands': files('commands_fuzz.cpp'),
   'config': files('config_fuzz.cpp'),
   'frame': files('frame_fuzz.cpp'),
@@ -13,7 +14,7 @@ fuzz_targets = {
 foreach target, sources : fuzz_targets
   test('fuzz corpus ' + target,
     executable('replay_' + target, sources, 'replay.cpp', link_args: test_linker,
-      override_options: test_options, link_with: [config, gateways, kvs],
+      override_options: test_options, link_with: [cluster, paxos, config, gateways, kvs],
       dependencies: [sim_dep, nlohmann_json]),
     args: meson.current_source_dir() / 'corpus' / target, suite: 'fuzz', timeout: 120)
 endforeach
@@ -32,6 +33,8 @@ if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, kvs_files,
     cpp_args: fuzz_args, include_directories: includes, dependencies: [fmt, scripting],
     build_by_default: false)
+  fuzz_replication = static_library('fuzz_replication', cluster_sources, paxos_files,
+    cpp_args: fuzz_args, include_directories: includes, dependencies: fmt, build_by_default: false)
   # The simulated network and disk are compiled without coverage instrumentation: the fuzzers
   # explore the links and the store, not their surroundings.
   fuzz_sim = static_library('fuzz_sim', sim_network_files,
@@ -39,7 +42,8 @@ if meson.get_compiler('cpp').get_id() == 'clang'
     include_directories: includes, dependencies: fmt, build_by_default: false)
   foreach target, sources : fuzz_targets
     executable('fuzz_' + target, sources, cpp_args: fuzz_args, link_args: '-fsanitize=fuzzer',
-      link_with: [fuzz_sim, fuzz_redis, fuzz_core], include_directories: includes,
+      link_with: [fuzz_sim, fuzz_redis, fuzz_replication, fuzz_core],
+      include_directories: includes,
       dependencies: [fmt, nlohmann_json], build_by_default: false)
   endforeach
 endif
