@@ -77,9 +77,10 @@ TEST_F(IsolatedBox, ClosesAfterAFailedPipelineButNotWhileIdle) {
   after_grace();
   EXPECT_EQ(after_sending("GET a\nGET"), "");
   after_grace();
-  after_failure();
+  EXPECT_EQ(after_failure(), "-NOTEXECUTED");
   EXPECT_FALSE(session_.finished());
-  EXPECT_EQ(after_sending(" b\n") + after_failure(), "-CLUSTERDOWN -CLUSTERDOWN");
+  EXPECT_EQ(after_sending(" b\n"), "");
+  EXPECT_EQ(after_failure(), "-CLUSTERDOWN");
   EXPECT_TRUE(session_.finished());
 }
 
@@ -99,7 +100,8 @@ TEST_F(IsolatedBox, ClosesAfterOtherCommandsUnlessItRecoversInTime) {
   reach_majority(false);
   after_grace();
   EXPECT_FALSE(session_.finished());
-  EXPECT_EQ(after_sending("PING\n") + after_grace(), "+PONG");
+  EXPECT_EQ(after_sending("PING\n"), "+PONG");
+  after_grace();
   EXPECT_TRUE(session_.finished());
 }
 
