@@ -38,6 +38,7 @@ subdir('core/node')
 subdir('core/observe')
 subdir('core/record')
 subdir('core/store')
+subdir('core/table')
 subdir('core/wire')
 subdir('drivers/disk')
 subdir('drivers/net')
@@ -93,6 +94,7 @@ core_sources = [
   core_observe_files,
   core_record_files,
   core_store_files,
+  core_table_files,
   core_wire_files,
   labs_chatroom_files,
 ]
@@ -248,8 +250,8 @@ tools = static_library('ovid_tools', server_security_files, app_commands_deploy_
   dependencies: [net_dep, nlohmann_json, tomlplusplus])
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
-libraries = [core, search, drivers, paxos, cluster, kvs, sim, three_phase_commit, server, gateways,
-  hosting, analysis, config, operator, exec, maelstrom, tools, stepper, commands]
+libraries = [core, search, drivers, paxos, cluster, kvs, sim, three_phase_commit, server,
+  gateways, hosting, analysis, config, operator, exec, maelstrom, tools, stepper, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

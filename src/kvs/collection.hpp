@@ -25,7 +25,6 @@
 #include <vector>
 
 #include "kvs/resp.hpp"
-#include "kvs/sequence.hpp"
 #include "kvs/transaction.hpp"
 
 namespace ovid::agents::redis::collections {

@@ -5,7 +5,7 @@
 //
 //   %x00, %x81-91   a page of keys (key_table.hpp) of database 0, or of table 1 to 17
 //   %x03            table type clock deadline entries bytes key: a collection, whose pages follow
-//   %x02            a page of that collection (sequence.hpp)
+//   %x02            a page of that collection (core/table/sequence.hpp)
 //   %x01            elapsed-ms unix-ms draws expired-keys: in snapshots only
 //   %x04            keys: how many clients' keys there are, from kLabeledLevel on
 //

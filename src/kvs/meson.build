@@ -21,7 +21,6 @@ kvs_files = files(
   'salvage.cpp',
   'script.cpp',
   'script_cache.cpp',
-  'sequence.cpp',
   'set_algebra.cpp',
   'set_commands.cpp',
   'sha1.cpp',

@@ -8,9 +8,11 @@
 #include <optional>
 #include <string_view>
 
-#include "kvs/sequence.hpp"
+#include "core/table/sequence.hpp"
 
 namespace ovid::agents {
+
+using table::Sequence;
 
 enum class ValueType : std::uint8_t { String, Hash, List, Set, SortedSet, Stream };
 

@@ -13,7 +13,7 @@ from findings import Finding
 
 _NODE = {"core/agent", "core/link", "core/node", "core/observe", "core/store", "core/wire"}
 _AGENT = {"core/agent", "core/wire"}
-_CLUSTER = {"core/agent", "core/config", "core/observe", "paxos"}
+_CLUSTER = {"core/agent", "core/config", "core/observe", "core/table", "paxos"}
 _KIND = {*_AGENT, "core/config"}
 
 # The layers that a layer may include, besides itself and core/base.
@@ -23,6 +23,7 @@ _PURE: Dict[str, Set[str]] = {
     "core/config": {"core/agent"},
     "core/observe": set(),
     "core/store": set(),
+    "core/table": {"core/agent"},
     "core/wire": set(),
     "core/record": {"core/observe"},
     "core/link": {"core/observe", "core/wire"},
@@ -32,11 +33,12 @@ _PURE: Dict[str, Set[str]] = {
     "analysis/transactions": {"analysis/history"},
     "analysis/view": {"core/observe", "core/record"},
     "paxos": _AGENT,
-    "kvs": {*_KIND, "analysis/history"},
+    "kvs": {*_KIND, "analysis/history", "core/table"},
     "cluster/layout": _CLUSTER,
     "cluster/machine": {*_CLUSTER, "core/node", "cluster/layout"},
     "cluster/replica": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine"},
     "cluster/box": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine", "cluster/replica"},
+    "entities": {*_KIND, "core/table", "cluster/layout"},
     "config": {"core/config"},
     "operator": {*_CLUSTER, "core/store", "cluster/layout", "cluster/box", "config", "kvs"},
     "operator/salvage": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine",

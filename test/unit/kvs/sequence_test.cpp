@@ -1,4 +1,4 @@
-#include "kvs/sequence.hpp"
+#include "core/table/sequence.hpp"
 
 #include <algorithm>
 #include <random>
@@ -10,7 +10,7 @@
 
 #include <gtest/gtest.h>
 
-namespace ovid::agents {
+namespace ovid::table {
 namespace {
 
 using Model = std::vector<std::pair<std::string, std::string>>;
@@ -115,4 +115,4 @@ TEST(Sequence, AMalformedPageIsRefusedWithoutEffect) {
 }
 
 }  // namespace
-}  // namespace ovid::agents
+}  // namespace ovid::table

@@ -1,6 +1,6 @@
 #pragma once
 
-// The container under hashes, lists, sets and sorted sets: a counted B+ tree whose leaves are
+// The container under tables and the store's collections: a counted B+ tree whose leaves are
 // small immutable pages. Copies share their nodes until one of them changes, and a snapshot shares
 // the pages, so their layout is a stored format:
 //
@@ -20,7 +20,7 @@
 
 #include "ovid/base/bytes.hpp"
 
-namespace ovid::agents {
+namespace ovid::table {
 
 /// Entries, addressed by rank. Copying takes constant time, and an access or edit logarithmic time.
 /// The views that it returns are valid until the next change, and may be passed to that change.
@@ -91,4 +91,4 @@ class Sequence {
   std::size_t bytes_ = 0;
 };
 
-}  // namespace ovid::agents
+}  // namespace ovid::table

@@ -1,4 +1,4 @@
-#include "kvs/sequence.hpp"
+#include "core/table/sequence.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -8,7 +8,7 @@
 
 #include "core/base/check.hpp"
 
-namespace ovid::agents {
+namespace ovid::table {
 namespace {
 
 constexpr std::size_t kLeafBytesMax = 1024;  // only a page with a single entry is larger
@@ -312,7 +312,7 @@ void Sequence::share_pages(const Node& node, base::Rope& pieces) {
 
 void Sequence::load_page(std::string_view bytes) {
   const auto require = [](bool holds) {
-    if (!holds) throw std::runtime_error("malformed page of a collection in a snapshot of kvs");
+    if (!holds) throw std::runtime_error("malformed page in a snapshot");
   };
   require(bytes.size() > 1 && bytes.front() == kPageTag);
   std::size_t count = 0;
@@ -328,4 +328,4 @@ void Sequence::load_page(std::string_view bytes) {
   bytes_ += counted;
 }
 
-}  // namespace ovid::agents
+}  // namespace ovid::table

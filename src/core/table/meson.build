@@ -1,0 +1,4 @@
+core_table_files = files(
+  'sequence.cpp',
+  'table.cpp',
+)
