@@ -246,6 +246,7 @@ void Box::adopt(Layout next) {
   generations_->review();
   if (fallback_written_.passed()) peers_.spread_layout();  // before any call that it routes
   replicas_.update(before, generations_->store());
+  relays_.retire();
   for (auto& [group, replica] : replicas_.all())
     if (Term* term = replica.term()) term->configure(latest);
   router_.review();
@@ -273,7 +274,8 @@ void Box::end_turn() {
   turn_cost = {};
   if (stopping) continue_shutdown();
   generations_->persist();
-  base::Time next = has_work ? now() : std::min({tick_at_, drain_until_, router_.deadline()});
+  base::Time next =
+      has_work ? now() : std::min({tick_at_, drain_until_, router_.deadline(), relays_.deadline()});
   for (const auto& [group, replica] : replicas_.all()) next = std::min(next, replica.deadline());
   if (next >= wake_at_) return;
   wake_at_ = std::max(next, now());
@@ -338,6 +340,7 @@ bool Box::work(const StoreStamp& stamp) {
   if (needs_review_) review();
   if (!typed_.empty()) feed_terminal();
   for (auto& [group, replica] : replicas_.all()) needs_report_ |= replica.turn();
+  relays_.work();
   for (const auto& [peer, fetch] : transfers.take_requests(now())) {
     post(peer, tagged(fetch));
     if (settings.observer) settings.observer->requested(peer, fetch);
@@ -389,6 +392,7 @@ void Box::tick() {
 void Box::publish(const StoreStamp& stamp) {
   Report own{settings.box, latest.grid, latest.version, drained_, fingerprint_, stamp};
   for (auto& [group, replica] : replicas_.all()) own.replicas[group] = replica.report();
+  relays_.complete(own);
   own.script_obstacles = script_obstacles_;
   if (latest.change) own.objection = missing_type(latest.change->target);
   if (latest.change && own.objection.empty()) own.objection = removed_route(own);
@@ -410,6 +414,7 @@ void Box::publish(const StoreStamp& stamp) {
 void Box::review() {
   needs_review_ = false;
   peers_.spread_layout();
+  backlogged = backlogged_agents(latest, up);
   for (auto& [group, replica] : replicas_.all()) replica.review();
   router_.review();
   if (Term* term = replicas_.term(latest.controller()))
@@ -442,9 +447,11 @@ void Box::feed_terminal() {
 
 Reports Box::refreshed_reports() {
   Reports all = up;
-  if (const auto own = all.find(self); own != all.end())
+  if (const auto own = all.find(self); own != all.end()) {
     for (auto& [group, status] : own->second.replicas)
       if (Replica* replica = replicas_.find(group)) status = replica->report();
+    relays_.complete(own->second);
+  }
   return all;
 }
 

@@ -17,6 +17,7 @@
 #include "cluster/box/disk_monitor.hpp"
 #include "cluster/box/generations.hpp"
 #include "cluster/box/peers.hpp"
+#include "cluster/box/relays.hpp"
 #include "cluster/box/replicas.hpp"
 #include "cluster/box/router.hpp"
 #include "cluster/box/supervisor.hpp"
@@ -85,6 +86,7 @@ class Box final : public Supervisor, private Context {
   Peers peers_;
   Replicas replicas_{*this};
   Router router_{*this};
+  Relays relays_{*this, replicas_, router_};
   DiskMonitor disk_;
   std::optional<Generations> generations_;
   std::deque<std::variant<std::string, Message>> local_;  // messages to this box

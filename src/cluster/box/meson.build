@@ -7,6 +7,7 @@ cluster_box_files = files(
   'listeners.cpp',
   'operator_requests.cpp',
   'peers.cpp',
+  'relays.cpp',
   'replicas.cpp',
   'reply_downloads.cpp',
   'router.cpp',

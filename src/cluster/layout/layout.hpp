@@ -49,7 +49,13 @@ enum class Logging : std::uint8_t {
   Effects,  ///< inputs and the leader's effects, so that recovery needs no volatile state
   Inputs,   ///< inputs alone, for an agent::Snapshotting
   None,     ///< nothing is stored: a single replica of an agent that needs no store
+  Keyed,    ///< like Effects, for a table::Keyed, whose effects are changes to its table
 };
+inline bool logs_effects(Logging logging) {
+  return logging == Logging::Effects || logging == Logging::Keyed;
+}
+/// From this level on, a grid can have keyed agents.
+inline constexpr Level kKeyedLevel = 4;
 
 struct RouteTarget {
   std::string agent;

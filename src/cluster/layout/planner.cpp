@@ -280,6 +280,11 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
         "boxes first, and remove the old ones in a second change"};
   std::vector<std::string> found;
   check_peer_routes(layout.spec, change.target, found);
+  for (const auto& [name, agent] : change.target.agents)
+    if (agent.logging == Logging::Keyed && layout.level < kKeyedLevel)
+      found.push_back(
+          fmt::format("{} is an application, which needs level {}; run `ovid upgrade` first", name,
+                      kKeyedLevel));
   check_max_versions(layout, change.target, reports, found);
   if (std::string why = script_objection(layout, change, reports); !why.empty())
     found.push_back(std::move(why));

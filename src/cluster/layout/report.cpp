@@ -77,6 +77,18 @@ std::vector<std::string> time_warnings(const Layout& layout, const Reports& repo
   return warnings;
 }
 
+std::set<std::string> backlogged_agents(const Layout& layout, const Reports& reports) {
+  std::set<std::string> agents;
+  for (const auto& [group, plan] : layout.groups) {
+    if (plan.logging != Logging::Keyed) continue;
+    if (const auto leader = leader_of(reports, group))
+      if (const auto& keyed = status_of(reports, *leader, group)->keyed;
+          keyed && keyed->is_backlogged)
+        agents.insert(plan.agent);
+  }
+  return agents;
+}
+
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group) {
   const auto report = reports.find(box);
   if (report == reports.end()) return nullptr;

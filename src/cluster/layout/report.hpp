@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -52,6 +53,26 @@ struct TimeStatus {
   bool operator==(const TimeStatus&) const = default;
 };
 
+/// What the table of one shard of an application holds, as its leader reports it.
+struct KeyedStatus {
+  std::uint64_t entities = 0;
+  std::uint64_t timers = 0;
+  std::uint64_t messages = 0;  ///< that are not acknowledged
+  std::uint64_t tasks = 0;     ///< that are open
+  std::uint64_t parked = 0;
+  std::uint64_t backlog_bytes = 0;  ///< of the messages and tasks
+  base::Duration oldest_task{};     ///< the Unix time at which it was started; 0 without tasks
+  bool is_backlogged = false;       ///< All shards refuse the writes of clients.
+  /// The attributes whose limits the shard has reached, such as "capacity".
+  std::vector<std::string> exhausted{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.entities, self.timers, self.messages, self.tasks, self.parked,
+                    self.backlog_bytes, self.oldest_task, self.is_backlogged, self.exhausted);
+  }
+  bool operator==(const KeyedStatus&) const = default;
+};
+
 struct ReplicaStatus {
   ReplicaId id = 0;
   /// The first log slot of the present membership. 0: the replica has no durable state yet.
@@ -75,9 +96,10 @@ struct ReplicaStatus {
   bool connected = false;        ///< each session with another group has begun, or has timed out
   CodeStatus code{};
   TimeStatus time{};
-  Cause cause = Cause::None;  ///< of `problem`
-  std::string failing{};      ///< see FailureStreaks::text
-  std::string warning{};      ///< see Executor::warning
+  Cause cause = Cause::None;           ///< of `problem`
+  std::string failing{};               ///< see FailureStreaks::text
+  std::string warning{};               ///< see Executor::warning
+  std::optional<KeyedStatus> keyed{};  ///< while it runs a Relay
 
   bool is_eligible() const { return ElectionPriority::from_wire(priority).is_eligible(); }
   bool is_ready() const { return ElectionPriority::from_wire(priority).is_ready(); }
@@ -89,7 +111,7 @@ struct ReplicaStatus {
   }
   static auto added(auto& self) {
     return std::tie(self.flushed, self.connected, self.code, self.cause, self.failing, self.time,
-                    self.warning);
+                    self.warning, self.keyed);
   }
   void decoded() { cause = decoded_cause(cause, problem); }
   bool operator==(const ReplicaStatus&) const = default;
@@ -173,6 +195,8 @@ std::vector<std::string> clock_warnings(const Reports& reports);
 std::uint64_t seconds_ahead(const Reports& reports, GroupId group);
 /// One for each group that is ahead.
 std::vector<std::string> time_warnings(const Layout& layout, const Reports& reports);
+/// Returns the agents of which a shard reports KeyedStatus::is_backlogged.
+std::set<std::string> backlogged_agents(const Layout& layout, const Reports& reports);
 /// Null if the box is down or has no such replica.
 const ReplicaStatus* status_of(const Reports& reports, BoxNumber box, GroupId group);
 std::optional<BoxNumber> leader_of(const Reports& reports, GroupId group);

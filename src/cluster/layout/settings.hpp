@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "cluster/layout/layout.hpp"
+#include "cluster/layout/relay.hpp"
 #include "ovid/agent/agent.hpp"
 
 namespace ovid::cluster {
@@ -82,6 +83,7 @@ struct Settings {
   std::uint64_t program = 0;   ///< a hash that tells builds apart, and so the code of their kinds
   std::string release{};       ///< of Ovid, for `ovid status`
   Levels levels = kLevels;     ///< fewer make a simulated box act as an earlier release
+  MakeRelay make_relay{};      ///< for the shards of keyed agents
 };
 
 /// The durable state of one shard of an agent, as Start::recovered presents it.

@@ -5,6 +5,7 @@
 
 #include "core/agent/cost_meter.hpp"
 #include "core/agent/scripting.hpp"
+#include "core/base/check.hpp"
 #include "core/base/match.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/node/contract.hpp"
@@ -44,10 +45,19 @@ agent::Effect effect_of(const Operation& operation) {
       return agent::Append{operation.text};
     case Op::Checkpoint:
       return agent::Checkpoint{operation.text};
+    case Op::Put:
+    case Op::Erase:
+      return agent::Append{operation.text};
     case Op::Note:
       break;
   }
   return agent::Note{static_cast<base::Severity>(operation.id), operation.text};
+}
+
+void Operation::write_to(table::Table& table) const {
+  const std::string_view bytes = text;
+  if (kind == Op::Erase) return table.put(bytes, std::nullopt);
+  table.put(bytes.substr(0, id), bytes.substr(id));
 }
 
 std::uint64_t Step::digest(std::uint64_t seed) const {
@@ -84,7 +94,9 @@ std::uint64_t handler_of(const Input& input) {
   return event ? std::variant_size_v<Input> + event->index() : input.index();
 }
 
-class Instance::Recording final : public agent::Effects, public agent::CostMeter {
+class Instance::Recording final : public agent::Effects,
+                                  public agent::CostMeter,
+                                  public table::Access {
  public:
   Recording(const Instance& instance, const Input& input, agent::StepTime time, Chooser* chooser,
             std::uint64_t number)
@@ -151,6 +163,27 @@ class Instance::Recording final : public agent::Effects, public agent::CostMeter
     step_.cost = std::chrono::floor<std::chrono::microseconds>(cost);
   }
 
+  const table::Table& table() const override {
+    static const table::Table kEmpty;
+    return instance_.view_.table ? *instance_.view_.table : kEmpty;
+  }
+  void put(std::string_view key, std::optional<std::string_view> value) override {
+    base::check(table::is_key(key) &&
+                    (serves(table::slot_of(key)) || std::holds_alternative<const Import*>(input_)),
+                "a step changes only the slots that its group serves or imports");
+    add(value ? Operation{Op::Put, key.size(), std::string(key).append(*value)}
+              : Operation{Op::Erase, 0, std::string(key)});
+  }
+  bool serves(std::uint16_t slot) const override {
+    return covers(instance_.served_slots_, {slot, static_cast<std::uint16_t>(slot + 1)});
+  }
+  bool is_read() const override { return instance_.view_.is_read; }
+  bool is_observed() const override { return instance_.view_.is_observed; }
+  bool is_backlogged() const override { return instance_.view_.is_backlogged; }
+  bool is_overdue() const override {
+    return instance_.view_.is_overdue && instance_.view_.is_overdue();
+  }
+
  private:
   bool is_large_reply(const agent::Destination& to, std::size_t bytes) const {
     const auto* route = std::get_if<agent::Route>(&to);
@@ -189,6 +222,7 @@ Step Instance::run(const Input& input, agent::StepTime time, Chooser* chooser,
                    [&](const Boot& start) { boot(start, effects); },
                    [&](const Import* import) { import_pieces(*import, effects); },
                    [&](const Drop& drop) {
+                     if (dynamic_cast<table::Keyed*>(agent_.get())) return;
                      dynamic_cast<agent::Shardable&>(*agent_).drop_slots(drop.slots, effects);
                    },
                    [&](const RaiseLevel& raise) { tell_level(*agent_, raise.level); },
@@ -204,6 +238,7 @@ Step Instance::run(const Input& input, agent::StepTime time, Chooser* chooser,
   } catch (...) {
     effects.fail("threw something that is not a std::exception");
   }
+  view_ = {};
   return effects.take();
 }
 
@@ -230,8 +265,10 @@ void Instance::boot(const Boot& boot, Recording& effects) {
 void Instance::import_pieces(const Import& import, Recording& effects) {
   const base::Duration shift =
       import.time ? effects.step_time().elapsed - import.time->elapsed : base::Duration();
+  auto* const keyed = dynamic_cast<table::Keyed*>(agent_.get());
   for (const std::string_view piece : import.pieces)
-    dynamic_cast<agent::Shardable&>(*agent_).import_shifted(piece, shift, effects);
+    keyed ? keyed->imported(piece, shift, effects)
+          : dynamic_cast<agent::Shardable&>(*agent_).import_shifted(piece, shift, effects);
 }
 
 void Instance::prefetch(std::span<const Request> calls) const {

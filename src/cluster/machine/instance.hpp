@@ -21,16 +21,28 @@
 #include "cluster/layout/settings.hpp"
 #include "cluster/machine/entry.hpp"
 #include "core/agent/callers.hpp"
+#include "core/table/keyed.hpp"
 #include "ovid/agent/effect.hpp"
 
 namespace ovid::cluster {
 
 /// An effect, in the form that the log stores.
 struct Operation {
-  enum class Kind : std::uint8_t { Send, SendOne, Timer, Cancel, Reply, Append, Checkpoint, Note };
+  enum class Kind : std::uint8_t {
+    Send,
+    SendOne,
+    Timer,
+    Cancel,
+    Reply,
+    Append,
+    Checkpoint,
+    Note,
+    Put,
+    Erase
+  };
   Kind kind = Kind::Send;
-  std::uint64_t id = 0;  ///< the route, timer, client or severity
-  std::string text{};
+  std::uint64_t id = 0;  ///< the route, timer, client or severity; the size of the key of a Put
+  std::string text{};    ///< of a Put: the key, followed by the value
   std::int64_t min = 0;  ///< of a timer, in ns; the turn of SendOne
   std::int64_t max = 0;
 
@@ -40,6 +52,8 @@ struct Operation {
   bool operator==(const Operation&) const = default;
 
   bool is_notice() const { return kind == Kind::Reply && id == agent::kListeners.value; }
+  /// Performs a Put or an Erase.
+  void write_to(table::Table& table) const;
 };
 agent::Effect effect_of(const Operation& operation);
 
@@ -94,6 +108,15 @@ class Chooser {
   virtual std::uint32_t choose(std::uint32_t count) = 0;
 };
 
+/// What the next step of a keyed agent gets through table::Access.
+struct TableView {
+  const table::Table* table = nullptr;  ///< Null stands for an empty one.
+  bool is_read = false;
+  bool is_observed = false;
+  bool is_backlogged = false;
+  std::function<bool()> is_overdue{};
+};
+
 class Instance {
  public:
   using CountState = std::function<void(std::string_view)>;
@@ -112,6 +135,8 @@ class Instance {
   void discard() { agent_.reset(); }
   /// For this agent and later ones; see agent::SlotOwner.
   void set_served_slots(const SlotSet& slots);
+  /// The table is borrowed until the next step has ended.
+  void show_table(TableView view) { view_ = std::move(view); }
   /// With Logging::Inputs, std::bad_alloc escapes, because other replicas would not share that
   /// failure. So does agent::ScriptsUnavailable. `time` is what Effects::step_time() returns.
   /// Without a chooser, the agent's choices are a hash of its name, the time, the message and the
@@ -145,6 +170,7 @@ class Instance {
   const agent::Prefetching* prefetching_ = nullptr;  // the same agent, while it exists
   bool needs_store_ = false;
   SlotSet served_slots_{agent::SlotRange{}};
+  TableView view_;
   Image parked_;  // the state while there is no agent
   std::size_t parked_bytes_ = 0;
 };

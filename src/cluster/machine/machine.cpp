@@ -74,7 +74,8 @@ base::Incarnation successor_of(base::Incarnation incarnation) {
 Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image disk)
     : wiring_(std::move(wiring)),
       state_(std::move(state)),
-      disk_(std::move(disk)),
+      table_(is_keyed() ? table::Table(disk.values) : table::Table()),
+      disk_(is_keyed() ? Image() : std::move(disk)),
       disk_bytes_(base::size_of(disk_.values)) {
   state_.channels.rewire(nullptr, *wiring_, state_.life);
 }
@@ -89,7 +90,7 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
   effect_bytes_ = 0;
   // A leader that logs effects knows the cost before it proposes, and ends the batch itself.
   const auto* requests = std::get_if<Requests>(&entry);
-  base::Duration* const spent = requests && wiring_->plan.logging != Logging::Effects
+  base::Duration* const spent = requests && !logs_effects(wiring_->plan.logging)
                                     ? &batch_costs_.spent_by(requests->box, batch, state_.level)
                                     : nullptr;
   cost_ = spent ? *spent : base::Duration();
@@ -114,7 +115,7 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
 }
 
 bool Machine::has_room() {
-  is_complete_ = wiring_->plan.logging != Logging::Effects ||
+  is_complete_ = !logs_effects(wiring_->plan.logging) ||
                  (effect_bytes_ < rules_of(state_.level).entry_effect_bytes_max && !is_costly());
   return is_complete_;
 }
@@ -239,7 +240,10 @@ void Machine::on(const Import& import) {
   state_.importing = move;
   state_.import_position = import.next_position();
   if (import.time) state_.timestamp.follow_exporter(*import.time);
-  if (!state_.obsolete.empty() || !step(&import)) return abandon_import();
+  if (!state_.obsolete.empty()) return abandon_import();
+  if (is_keyed())
+    for (const std::string_view page : import.pieces) table_.merge(page);
+  if (!step(&import)) return abandon_import();
   state_.deliveries += import.pieces.size();
   if (!import.last) return;
   state_.importing.reset();
@@ -321,7 +325,10 @@ void Machine::record_use_of_time(const Input& input) {
 }
 
 void Machine::drop_obsolete() {
-  while (!state_.obsolete.empty() && step(Drop{state_.obsolete.back()})) state_.obsolete.pop_back();
+  while (!state_.obsolete.empty() && step(Drop{state_.obsolete.back()})) {
+    table_.drop(state_.obsolete.back());
+    state_.obsolete.pop_back();
+  }
 }
 
 void Machine::tell_reach() {
@@ -406,6 +413,9 @@ void Machine::perform(Operation operation) {
     case Operation::Kind::Append:
       disk_bytes_ += operation.text.size();
       return disk_.values.push_back(base::Bytes::of(std::move(operation.text)));
+    case Operation::Kind::Put:
+    case Operation::Kind::Erase:
+      return operation.write_to(table_);
     case Operation::Kind::Reply:
       if (operation.is_notice()) ++state_.notices;
       if (out_ && operation.id == agent::kTerminal.value)

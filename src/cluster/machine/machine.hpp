@@ -110,9 +110,14 @@ class Machine {
 
   const Wiring& wiring() const { return *wiring_; }
   const MachineState& state() const { return state_; }
-  /// Empty unless the group logs effects.
+  /// Empty except with Logging::Effects.
   const Image& disk() const { return disk_; }
-  std::size_t disk_bytes() const { return disk_bytes_; }
+  /// Empty except with Logging::Keyed.
+  const table::Table& table() const { return table_; }
+  bool is_keyed() const { return wiring_->plan.logging == Logging::Keyed; }
+  /// Returns the disk, or the pages of the table.
+  Image saved_values() const { return is_keyed() ? Image{.values = table_.pages()} : disk_; }
+  std::size_t saved_bytes() const { return disk_bytes_ + table_.bytes(); }
   bool refuses_scripts() const { return wiring_->layout.scripts_off.contains(wiring_->plan.agent); }
   Boot boot() const {
     return {wiring_->agent.attributes, disk_, state_.incarnation, state_.level, refuses_scripts()};
@@ -160,6 +165,7 @@ class Machine {
 
   std::shared_ptr<const Wiring> wiring_;
   MachineState state_;
+  table::Table table_;
   Image disk_;
   std::size_t disk_bytes_;
   BatchCosts batch_costs_;

@@ -21,6 +21,7 @@ base::Rope with_header(const SnapshotHeader& header, base::Rope values) {
 std::unique_ptr<Executor> make_executor(Context& box, SavedState saved) {
   switch (saved.wiring->plan.logging) {
     case Logging::Effects:
+    case Logging::Keyed:
       return std::make_unique<EffectsExecutor>(box, std::move(saved));
     case Logging::Inputs:
       return std::make_unique<InputsExecutor>(box, std::move(saved));

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -121,7 +122,8 @@ class Context : public base::RandomSource {
   bool stopping = false;       ///< see Supervisor::shut_down
   base::Duration turn_cost{};  ///< of the steps in the current phase; see Box::end_turn
   const Layout& latest = latest_;
-  const Reports& up = up_;  ///< of the boxes that are up, this one included
+  const Reports& up = up_;           ///< of the boxes that are up, this one included
+  std::set<std::string> backlogged;  ///< the agents of which a shard reports a full backlog
   TransferBudget transfers;
   ParkedReplies parked;
   Quarantine quarantine;

@@ -30,7 +30,7 @@ void EffectsExecutor::begin_batch(const LoggedBatch& batch) {
     if (tracer()) tracer()->forget();
     instance().discard();
   }
-  runs_agent_ = !has_run && !batch.is_recovered;
+  runs_agent_ = !has_run && !batch.is_recovered && !machine().is_keyed();
   follows_other_code_ = batch.code_hash != code().hash;
 }
 
@@ -78,7 +78,7 @@ void EffectsExecutor::report_difference(std::string& first, base::Severity sever
 }
 
 std::unique_ptr<RunAhead> EffectsExecutor::begin_term() {
-  if (!std::exchange(ahead_, {}).empty()) instance().discard();
+  if (!std::exchange(ahead_, {}).empty() || machine().is_keyed()) instance().discard();
   DirectExecutor::begin_term();
   return std::make_unique<RunAhead>(*this);
 }

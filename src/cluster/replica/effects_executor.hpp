@@ -3,6 +3,9 @@
 // Logging::Effects. The leader's agent takes its steps before they are decided, and the log holds
 // their transcripts. Those count on every replica; a follower's agent takes the same steps only to
 // keep its volatile state.
+//
+// With Logging::Keyed the state is in the machine. So followers take no steps, and the agent is
+// never ahead: the leader serves reads from the applied machine at any time.
 
 #include <cstdint>
 #include <deque>
@@ -26,7 +29,9 @@ class EffectsExecutor final : public DirectExecutor {
   std::string warning() const override { return warning_; }
 
   /// The agent has already taken the steps of the batch that ends with this part.
-  void ran_ahead(std::uint64_t part) { ahead_.push_back(part); }
+  void ran_ahead(std::uint64_t part) {
+    if (!machine().is_keyed()) ahead_.push_back(part);
+  }
 
  private:
   /// Records and logs how this copy has differed at the input, unless an earlier step did so too.

@@ -48,7 +48,7 @@ Step Executor::step(const Input& input, base::FieldReader& /*transcript*/) {
   return step;
 }
 
-Step Executor::step_agent(const Input& input, const Machine& machine) {
+Step Executor::step_agent(const Input& input, const Machine& machine, bool is_read) {
   base::check(machine.state().version == code_.version,
               "only the version that the log has switched to steps an agent");
   instance_.set_served_slots(machine.wiring().served_slots);
@@ -59,6 +59,14 @@ Step Executor::step_agent(const Input& input, const Machine& machine) {
                         machine.delivering());
   const bool is_timed = !replays_inputs();  // or else all replicas must compute the same cost
   const base::Duration began = is_timed ? box_.clocks.own().monotonic : base::Duration();
+  if (machine.is_keyed())
+    instance_.show_table({.table = &machine.table(),
+                          .is_read = is_read,
+                          .is_observed = box_.settings.observer || box_.settings.trace,
+                          .is_backlogged = box_.backlogged.contains(machine.wiring().plan.agent),
+                          .is_overdue = [this, began] {
+                            return box_.clocks.own().monotonic - began >= kStepsCostMax;
+                          }});
   Step step = instance_.run(input, machine.state().timestamp.time, nullptr, machine.state().steps);
   box_.quarantine.leave();
   if (is_timed)
@@ -80,7 +88,7 @@ Problem Executor::try_start() {
   if (box_.hold(wiring.group, suspect) > base::Duration())
     return {Cause::HeldBack, held_back_text(box_.settings.box)};
   Instance trial(wiring.plan, kind_of(box_, wiring), [](std::string_view) {});
-  trial.load(saved_values());
+  if (replays_inputs()) trial.load(saved_values());
   box_.quarantine.enter({wiring.group, suspect, 0});
   const Step step = trial.run(Boot{attributes, machine_.disk(), state.incarnation, state.level},
                               state.timestamp.time);
@@ -89,6 +97,8 @@ Problem Executor::try_start() {
     return {Cause::CannotStart, step.failure.empty() ? "crashed" : step.failure};
   if (replays_inputs() != (dynamic_cast<const agent::Snapshotting*>(trial.agent()) != nullptr))
     return {Cause::CannotStart, "only one of the two versions is Snapshotting"};
+  if (machine_.is_keyed() != (dynamic_cast<const table::Keyed*>(trial.agent()) != nullptr))
+    return {Cause::CannotStart, "only one of the two versions is an application"};
   return {};
 }
 

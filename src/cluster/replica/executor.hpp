@@ -5,6 +5,7 @@
 //
 //   Logging::None      DirectExecutor    steps the agent as entries are applied
 //   Logging::Effects   EffectsExecutor   the leader runs ahead; the others follow its transcripts
+//   Logging::Keyed     EffectsExecutor   the same, but only the leader has an agent
 //   Logging::Inputs    InputsExecutor    every replica steps the agent, or else defers the entries
 
 #include <cstddef>
@@ -75,13 +76,18 @@ class Executor {
   // The agent.
   /// Every step of this copy of the agent goes through here, so that deaths can be attributed.
   /// `machine` has the time of the step.
-  Step step_agent(const Input& input, const Machine& machine);
+  Step step_agent(const Input& input, const Machine& machine, bool is_read = false);
   /// Starts a temporary agent from the saved state, without effects. Returns why that failed.
   Problem try_start();
   /// Why this code could not start from the snapshot, and so executes nothing; empty if it could.
   virtual std::string_view start_failure() const { return {}; }
   /// A read has failed, and may have changed the agent.
   virtual void read_failed() = 0;
+  /// Throws if the agent does.
+  base::Rope export_slots(agent::SlotRange slots) const {
+    return machine_.is_keyed() ? machine_.table().export_slots(slots)
+                               : instance_.export_slots(slots);
+  }
   /// The agent's part of a snapshot.
   virtual Image saved_values() const = 0;
   virtual std::size_t state_bytes() const = 0;
@@ -149,8 +155,8 @@ class DirectExecutor : public Executor {
   DirectExecutor(Context& box, SavedState saved);
 
   void read_failed() final { instance().discard(); }
-  Image saved_values() const final { return machine().disk(); }
-  std::size_t state_bytes() const final { return machine().disk_bytes(); }
+  Image saved_values() const final { return machine().saved_values(); }
+  std::size_t state_bytes() const final { return machine().saved_bytes(); }
 
  protected:
   /// Whether the last start was refused.

@@ -66,6 +66,8 @@ bool ReadQueue::serve() {
     if (applier_.executor().is_ahead()) return false;
     const Phase phase = machine.state().phase;
     if (phase != Phase::Stopped && (phase != Phase::Running || !applier_.warm())) break;
+    // A keyed agent of the next version is warm before its switch is applied.
+    if (phase == Phase::Running && !applier_.has_logged_version()) break;
     if (waiting_.front().routed > applier_.configured()) break;
     if (machine.state().level < box_.latest.level) break;
     // A group that nobody could lead is replaced once its voters have stored the fence.
@@ -106,7 +108,7 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
   agent::Port port{agent::kFirstCallPort};
   while (machine.wiring().reserved_ports.contains(port.value)) ++port.value;
   const Input input = agent::Delivery{port, call.text};
-  Step step = executor.step_agent(input, machine);
+  Step step = executor.step_agent(input, machine, true);
   if (step.asked_time) {  // only the log may show what time has caused
     asked_time_ = true;
     box_.count_state("read sent through the log for the time");

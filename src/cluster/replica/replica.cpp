@@ -294,9 +294,10 @@ void Replica::run_election(Running& run) {
     // A candidate may get a backlog from its own campaign.
     const bool keeps_up = (is_campaigning || !has_backlog(run)) && !catch_up_.awaits_snapshot() &&
                           !store_.is_backlogged();
-    action =
-        election_.review(reporter_.status(), {is_campaigning, reporter_.last_leader() == box_.self,
-                                              run.applier.warm(), may_lead && keeps_up});
+    const bool is_warm = run.applier.warm() || run.applier.machine().is_keyed();
+    action = election_.review(
+        reporter_.status(),
+        {is_campaigning, reporter_.last_leader() == box_.self, is_warm, may_lead && keeps_up});
     if (action == Election::Action::Campaign) log_.campaign();
     if (action == Election::Action::Resign) log_.resign();
   }

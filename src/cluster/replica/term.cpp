@@ -150,7 +150,7 @@ std::optional<base::Rope> Term::export_move(Version move) try {
   const auto& fenced = applier_.machine().wiring().layout.move;
   if (!fenced || fenced->id != move || latest().wiring().layout.move != fenced || !applier_.warm())
     return std::nullopt;
-  base::Rope values = applier_.executor().instance().export_slots(fenced->slots);
+  base::Rope values = applier_.executor().export_slots(fenced->slots);
   MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
   header.version = applier_.code().version;
   if (latest().state().uses_time) {
