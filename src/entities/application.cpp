@@ -1,0 +1,171 @@
+#include "entities/application.hpp"
+
+#include <algorithm>
+#include <exception>
+
+#include <fmt/format.h>
+
+#include "core/base/check.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::entities {
+namespace {
+
+/// What each send, timer and task counts towards kEffectsBytesMax, besides its texts.
+constexpr std::size_t kEffectOverheadBytes = 128;
+constexpr std::size_t kReasonBytesMax = 4096;
+
+template <typename Item>
+const Item* item_with(const std::vector<Item>& items, std::string Item::*member,
+                      std::string_view name) {
+  const auto found = std::ranges::find(items, name, member);
+  return found == items.end() ? nullptr : &*found;
+}
+
+std::string oversized(std::string_view what, std::size_t bytes, std::size_t limit) {
+  return fmt::format("{} has {} bytes; the limit is {}", what, bytes, limit);
+}
+
+/// Checks the effects of one handler against the limits.
+class EffectLimits {
+ public:
+  void add(std::string_view kind, std::string_view name, std::string_view arguments,
+           std::size_t limit = kJsonBytesMax) {
+    bytes_ += kEffectOverheadBytes + name.size() + arguments.size();
+    if (name.empty() || name.size() > kNameBytesMax || name.find('\0') != std::string_view::npos)
+      reject(fmt::format("{} has the invalid name \"{}\"", kind, base::shown(name)));
+    else if (!arguments.starts_with('[') || !arguments.ends_with(']'))
+      reject(fmt::format("the arguments of {} {} are not a JSON array", kind, name));
+    else if (arguments.size() > limit)
+      reject(oversized(fmt::format("{} {}", kind, name), arguments.size(), limit));
+  }
+  void add(const Send& send, const Schema& schema) {
+    bytes_ += send.to.key.size();
+    if (!schema.stored_type(send.to.type))
+      reject(fmt::format("cannot send to {}, which is not a type of this application",
+                         base::shown(send.to.type)));
+    if (const std::string why = key_objection(send.to.key); !why.empty())
+      reject(fmt::format("cannot send to {}.{}: {}", send.to.type, send.method, why));
+    add("the message to", send.method, send.arguments);
+  }
+  void add(const TimerChange& timer) {
+    if (timer.delay && (*timer.delay < base::Duration() || *timer.delay > kDelayMax))
+      reject(fmt::format("the delay of timer {} is not between 0 and 100 years", timer.method));
+    add("timer", timer.method, timer.arguments, kTimerArgumentsBytesMax);
+  }
+  void add(const Task& task) {
+    add("task", task.name, task.arguments);
+    for (const auto* next : {&task.then, &task.otherwise})
+      if (*next) add("the context of", (*next)->method, (*next)->context);
+  }
+  std::string violation() const {
+    return violation_.empty() && bytes_ > kEffectsBytesMax
+               ? oversized("the sum of the sends, timers and tasks", bytes_, kEffectsBytesMax)
+               : violation_;
+  }
+
+ private:
+  void reject(std::string why) {
+    if (violation_.empty()) violation_ = std::move(why);
+  }
+
+  std::size_t bytes_ = 0;
+  std::string violation_;
+};
+
+std::string violation_by(const Outcome& outcome, const Event& event, const Schema& schema) {
+  if (outcome.text.size() > kJsonBytesMax)
+    return oversized("the result", outcome.text.size(), kJsonBytesMax);
+  if (event.cause == Event::Cause::Query)
+    return outcome.deletes || !outcome.sends.empty() || !outcome.timers.empty() ||
+                   !outcome.tasks.empty()
+               ? "a query must have no effects"
+               : "";
+  if (!outcome.deletes && outcome.state.size() > kJsonBytesMax)
+    return oversized("the state", outcome.state.size(), kJsonBytesMax);
+  EffectLimits limits;
+  for (const Send& send : outcome.sends) limits.add(send, schema);
+  for (const TimerChange& timer : outcome.timers) limits.add(timer);
+  for (const Task& task : outcome.tasks) limits.add(task);
+  return limits.violation();
+}
+
+}  // namespace
+
+std::string text_of(const EntityId& entity) {
+  return base::shown(entity.type) + "/" + base::shown(entity.key);
+}
+
+std::string key_objection(std::string_view key) {
+  if (key.empty()) return "the key is empty";
+  if (key.size() > kKeyBytesMax) return oversized("the key", key.size(), kKeyBytesMax);
+  for (std::size_t size = 0; !key.empty(); key.remove_prefix(size))
+    if (size = base::printable_bytes(key); size == 0)
+      return "the key has a control character, or is not UTF-8";
+  return {};
+}
+
+const Schema::Method* Schema::Type::method_named(std::string_view wanted) const {
+  return item_with(methods, &Method::name, wanted);
+}
+
+const Schema::Type* Schema::type_named(std::string_view wanted) const {
+  return item_with(types, &Type::name, wanted);
+}
+
+const Schema::Type* Schema::stored_type(std::string_view stored) const {
+  return item_with(types, &Type::stored_name, stored);
+}
+
+const Schema::Task* Schema::stored_task(std::string_view stored) const {
+  return item_with(tasks, &Task::stored_name, stored);
+}
+
+EntityId Schema::shown(EntityId entity) const {
+  if (const Type* type = stored_type(entity.type)) entity.type = type->name;
+  return entity;
+}
+
+std::string Schema::shown_method(std::string_view type, std::string_view method) const {
+  const Type* known = stored_type(type);
+  const Method* found = known ? item_with(known->methods, &Method::stored_name, method) : nullptr;
+  return found ? found->name : std::string(method);
+}
+
+std::string Schema::shown_task(std::string_view task) const {
+  const Task* found = stored_task(task);
+  return found ? found->name : std::string(task);
+}
+
+Outcome run_handler(Application& application, const Event& event, const StoredState* state,
+                    Environment& environment) {
+  Outcome outcome;
+  try {
+    outcome = application.handle(event, state, environment);
+  } catch (const std::exception& error) {
+    outcome = {Outcome::End::Failed, error.what()};
+  }
+  if (outcome.end == Outcome::End::Returned) {
+    std::string violation = violation_by(outcome, event, application.schema());
+    if (violation.empty()) return outcome;
+    outcome.end = Outcome::End::Failed;
+    outcome.text = std::move(violation);
+  } else if (outcome.end == Outcome::End::NotYet && event.cause != Event::Cause::Query) {
+    outcome.end = Outcome::End::Failed;
+    outcome.text = "only a query may answer that it has no result yet";
+  }
+  return {.end = outcome.end,
+          .text = base::truncated(outcome.text, kReasonBytesMax),
+          .log = std::move(outcome.log)};
+}
+
+std::optional<Event> event_after(const EntityId& entity, const Task& task,
+                                 const TaskResult& result) {
+  base::check(result.end != TaskResult::End::Failed, "a failed attempt does not end its task");
+  const auto& next = result.end == TaskResult::End::Returned ? task.then : task.otherwise;
+  if (!next) return std::nullopt;
+  const std::string rest = next->context == "[]" ? "]" : "," + next->context.substr(1);
+  return Event{Event::Cause::Result, entity, next->method, "[" + result.text + rest};
+}
+
+}  // namespace ovid::entities

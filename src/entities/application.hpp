@@ -1,0 +1,234 @@
+#pragma once
+
+// What Ovid needs from an application's code, in any language. A handler is a function from an
+// entity's state and an event to its new state and effects. States, arguments and results are JSON,
+// which only the handlers read.
+
+#include <chrono>
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "ovid/base/severity.hpp"
+#include "ovid/base/time.hpp"
+
+namespace ovid::entities {
+
+inline constexpr std::size_t kKeyBytesMax = 1024;
+/// This limits the names of types, methods and tasks.
+inline constexpr std::size_t kNameBytesMax = 128;
+/// This limits each state, list of arguments and result.
+inline constexpr std::size_t kJsonBytesMax = std::size_t{1} << 20;
+/// The arguments of a timer are part of its identity, and so have a lower limit.
+inline constexpr std::size_t kTimerArgumentsBytesMax = std::size_t{64} << 10;
+/// This limits the sum of one handler's sends, timers and tasks.
+inline constexpr std::size_t kEffectsBytesMax = std::size_t{8} << 20;
+inline constexpr base::Duration kDelayMax = std::chrono::hours(24 * 365 * 100);
+
+struct EntityId {
+  std::string type;
+  std::string key;
+
+  static auto fields(auto& self) { return std::tie(self.type, self.key); }
+  auto operator<=>(const EntityId&) const = default;
+};
+/// Returns "Order/17", for people.
+std::string text_of(const EntityId& entity);
+/// Returns why this cannot be the key of an entity; empty if it can.
+std::string key_objection(std::string_view key);
+
+/// Types, methods and tasks have two names. Clients use `name`. Everything else uses `stored_name`,
+/// which stays the same when the code renames something.
+struct Schema {
+  enum class Access : std::uint8_t { Internal, Public, Query };
+  struct Method {
+    std::string name;
+    std::string stored_name;
+    Access access = Access::Internal;
+    /// Unless the method is internal, these are the JSON Schemas of its arguments by name, and of
+    /// its result.
+    std::string parameters{};
+    std::string result{};
+  };
+  struct Type {
+    std::string name;
+    std::string stored_name;
+    std::vector<Method> methods{};
+
+    const Method* method_named(std::string_view wanted) const;
+  };
+  struct Task {
+    std::string name;
+    std::string stored_name;
+    base::Duration timeout{};       ///< After it, another attempt begins.
+    std::uint32_t concurrency = 1;  ///< the most attempts of a shard that have not timed out
+  };
+
+  const Type* type_named(std::string_view wanted) const;
+  const Type* stored_type(std::string_view stored) const;
+  const Task* stored_task(std::string_view stored) const;
+  /// These translate stored names for people, and return unknown ones as they are.
+  EntityId shown(EntityId entity) const;
+  std::string shown_method(std::string_view type, std::string_view method) const;
+  std::string shown_task(std::string_view task) const;
+
+  std::vector<Type> types{};
+  std::vector<Task> tasks{};
+};
+
+struct StoredState {
+  std::uint32_t version = 0;  ///< of the code that has written it
+  std::string json{};
+
+  static auto fields(auto& self) { return std::tie(self.version, self.json); }
+  bool operator==(const StoredState&) const = default;
+};
+
+/// A request to run one handler.
+struct Event {
+  enum class Cause : std::uint8_t { Call, Query, Send, Timer, Result };
+  Cause cause = Cause::Call;
+  EntityId entity{};
+  std::string method{};
+  /// A JSON array. A call or a query may instead have an object, with the arguments by name.
+  std::string arguments{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.cause, self.entity, self.method, self.arguments);
+  }
+  auto operator<=>(const Event&) const = default;
+};
+
+struct Send {
+  EntityId to;
+  std::string method;
+  std::string arguments;
+
+  static auto fields(auto& self) { return std::tie(self.to, self.method, self.arguments); }
+  auto operator<=>(const Send&) const = default;
+};
+
+/// Replaces the entity's timer with this method and these arguments, compared as bytes.
+struct TimerChange {
+  std::string method;
+  std::string arguments;
+  std::optional<base::Duration> delay{};  ///< nullopt cancels it
+
+  static auto fields(auto& self) { return std::tie(self.method, self.arguments, self.delay); }
+  auto operator<=>(const TimerChange&) const = default;
+};
+
+/// A method that gets the end of a task as its first argument, followed by `context`.
+struct Continuation {
+  std::string method;
+  std::string context;  ///< a JSON array
+
+  static auto fields(auto& self) { return std::tie(self.method, self.context); }
+  auto operator<=>(const Continuation&) const = default;
+};
+
+struct Task {
+  std::string name;
+  std::string arguments;
+  std::optional<Continuation> then{};       ///< gets the result
+  std::optional<Continuation> otherwise{};  ///< gets the reason of a refusal
+
+  static auto fields(auto& self) {
+    return std::tie(self.name, self.arguments, self.then, self.otherwise);
+  }
+  auto operator<=>(const Task&) const = default;
+};
+
+struct LogLine {
+  base::Severity severity = base::Severity::Info;
+  std::string text{};
+
+  static auto fields(auto& self) { return std::tie(self.severity, self.text); }
+  auto operator<=>(const LogLine&) const = default;
+};
+
+/// What a handler has done. Unless it has returned, only `end`, `text` and `log` count.
+struct Outcome {
+  enum class End : std::uint8_t {
+    Returned,
+    Refused,  ///< by the application, on purpose
+    NotYet,   ///< A query has no answer yet.
+    Invalid,  ///< The method is unknown, or the arguments do not fit it.
+    Failed,   ///< The handler has thrown, or the state does not decode.
+  };
+  End end = End::Returned;
+  std::string text{};   ///< the result as JSON, or else the reason
+  std::string state{};  ///< the new one; ignored after a query and a deletion
+  /// After the step, the entity has no state and no timers, and gets the result of no earlier task.
+  bool deletes = false;
+  std::vector<Send> sends{};
+  std::vector<TimerChange> timers{};  ///< in order
+  std::vector<Task> tasks{};
+  std::vector<LogLine> log{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.end, self.text, self.state, self.deletes, self.sends, self.timers,
+                    self.tasks, self.log);
+  }
+  bool operator==(const Outcome&) const = default;
+};
+
+/// What a handler may ask for during its step.
+class Environment {
+ public:
+  virtual ~Environment() = default;
+  /// Returns the entity's elapsed time, which moves with it from shard to shard.
+  virtual base::Duration now() = 0;
+  virtual base::Duration unix_time() = 0;
+  /// Returns a number below `count`, which is positive.
+  virtual std::uint32_t choose(std::uint32_t count) = 0;
+};
+
+struct TaskAttempt {
+  std::string id;  ///< equal in all attempts of a task, and never reused
+  EntityId entity;
+  std::string name;
+  std::string arguments;
+  std::uint32_t number = 1;
+  base::Duration timeout{};
+};
+
+struct TaskResult {
+  enum class End : std::uint8_t { Returned, Refused, Failed };
+  End end = End::Returned;
+  std::string text{};  ///< the result, or the reason of a refusal, as JSON; or else the error
+
+  static auto fields(auto& self) { return std::tie(self.end, self.text); }
+  auto operator<=>(const TaskResult&) const = default;
+};
+
+/// The code of one version of an application. A language binding implements it.
+class Application {
+ public:
+  virtual ~Application() = default;
+  virtual const Schema& schema() const = 0;
+  /// Runs a handler. `state` is null if the entity has none. Call run_handler() instead.
+  virtual Outcome handle(const Event& event, const StoredState* state,
+                         Environment& environment) = 0;
+  /// Returns why this code cannot read the state; empty if it can.
+  virtual std::string decoding_error(const EntityId& entity, const StoredState& state) = 0;
+  /// Stands in for the task in simulations and searches. It fails if the task has no fake.
+  virtual TaskResult fake(const TaskAttempt& attempt, Environment& environment) = 0;
+  /// Returns the command line of the process that runs the tasks.
+  virtual std::vector<std::string> worker_command() const = 0;
+};
+
+/// Runs a handler. An exception, or a violation of the limits, becomes End::Failed.
+Outcome run_handler(Application& application, const Event& event, const StoredState* state,
+                    Environment& environment);
+
+/// Returns the event that the end of a task causes, or nullopt if the entity has not asked for one.
+std::optional<Event> event_after(const EntityId& entity, const Task& task,
+                                 const TaskResult& result);
+
+}  // namespace ovid::entities

@@ -1,0 +1,139 @@
+#include "entities/call.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "core/base/shown.hpp"
+#include "core/base/words.hpp"
+
+namespace ovid::entities {
+namespace {
+
+constexpr std::string_view kIdempotencyOption = "idempotency_key=";
+constexpr std::array<std::string_view, 8> kStatusNames{
+    "ok", "refused", "not-yet", "invalid", "not-found", "conflict", "unavailable", "failed"};
+
+std::string percent_encoded(std::string_view text) {
+  std::string encoded;
+  for (const char each : text) {
+    const auto byte = static_cast<unsigned char>(each);
+    if (byte <= ' ' || std::string_view("%/?@\x7f").find(each) != std::string_view::npos)
+      encoded += fmt::format("%{:02X}", byte);
+    else
+      encoded += each;
+  }
+  return encoded;
+}
+
+/// Returns false if a percent sign lacks its two hexadecimal digits.
+bool percent_decode(std::string_view text, std::string& decoded) {
+  for (std::size_t at = text.find('%'); at != std::string_view::npos; at = text.find('%')) {
+    const std::string_view digits = text.substr(at + 1, 2);
+    unsigned char byte = 0;
+    if (digits.size() < 2 ||
+        std::from_chars(digits.data(), digits.data() + 2, byte, 16).ptr != digits.data() + 2)
+      return false;
+    decoded.append(text.substr(0, at)).push_back(static_cast<char>(byte));
+    text.remove_prefix(at + 3);
+  }
+  decoded += text;
+  return true;
+}
+
+}  // namespace
+
+std::string text_of(const Call& call) {
+  std::string text = fmt::format("{}/{}/{}", percent_encoded(call.entity.type),
+                                 percent_encoded(call.entity.key), percent_encoded(call.method));
+  if (!call.idempotency_key.empty())
+    text += fmt::format("?{}{}", kIdempotencyOption, percent_encoded(call.idempotency_key));
+  return call.arguments == "{}" ? text : text + " " + call.arguments;
+}
+
+std::variant<Call, std::string> parse_call(std::string_view text) {
+  const auto [target, arguments] = base::halves_of(text, ' ');
+  const auto [path, option] = base::halves_of(target, '?');
+  if (std::ranges::count(path, '/') != 2)
+    return fmt::format("\"{}\" is not of the form TYPE/KEY/METHOD", base::shown(path));
+  const auto [type, rest] = base::halves_of(path, '/');
+  const auto [key, method] = base::halves_of(rest, '/');
+  if (!option.empty() && !option.starts_with(kIdempotencyOption))
+    return fmt::format("unknown option \"{}\"; write %3F for a question mark", base::shown(option));
+  Call call;
+  if (!percent_decode(type, call.entity.type) || !percent_decode(key, call.entity.key) ||
+      !percent_decode(method, call.method) ||
+      !percent_decode(option.substr(std::min(option.size(), kIdempotencyOption.size())),
+                      call.idempotency_key))
+    return "a percent sign lacks its two hexadecimal digits; write %25 for the sign itself";
+  if (std::string why = key_objection(call.entity.key); !why.empty()) return why;
+  if (!option.empty() &&
+      (call.idempotency_key.empty() || call.idempotency_key.size() > kIdempotencyKeyBytesMax))
+    return fmt::format("an idempotency key must have 1 to {} bytes", kIdempotencyKeyBytesMax);
+  if (arguments.size() > kJsonBytesMax)
+    return fmt::format("the arguments have {} bytes; the limit is {}", arguments.size(),
+                       kJsonBytesMax);
+  if (!arguments.empty()) call.arguments = arguments;
+  return call;
+}
+
+std::string_view name_of(Status status) {
+  return kStatusNames.at(static_cast<std::size_t>(status));
+}
+
+std::string text_of(const Reply& reply) {
+  return fmt::format("{} {}", name_of(reply.status), reply.text);
+}
+
+std::optional<Reply> parse_reply(std::string_view text) {
+  const auto [word, rest] = base::halves_of(text, ' ');
+  const auto* const found = std::ranges::find(kStatusNames, word);
+  if (found == kStatusNames.end()) return std::nullopt;
+  return Reply{static_cast<Status>(found - kStatusNames.begin()), std::string(rest)};
+}
+
+std::variant<Event, Reply> event_of(const Call& call, const Schema& schema) {
+  std::vector<std::string_view> known;
+  const Schema::Type* type = schema.type_named(call.entity.type);
+  if (!type) {
+    for (const Schema::Type& each : schema.types) known.push_back(each.name);
+    return Reply{Status::NotFound,
+                 fmt::format("unknown type \"{}\"; the application has {}",
+                             base::shown(call.entity.type), fmt::join(known, ", "))};
+  }
+  const Schema::Method* method = type->method_named(call.method);
+  if (!method || method->access == Schema::Access::Internal) {
+    for (const Schema::Method& each : type->methods)
+      if (each.access != Schema::Access::Internal) known.push_back(each.name);
+    if (known.empty()) known.emplace_back("none");
+    return Reply{Status::NotFound,
+                 fmt::format("{} has no public method \"{}\"; it has {}", type->name,
+                             base::shown(call.method), fmt::join(known, ", "))};
+  }
+  return Event{method->access == Schema::Access::Query ? Event::Cause::Query : Event::Cause::Call,
+               {type->stored_name, call.entity.key},
+               method->stored_name,
+               call.arguments};
+}
+
+Reply reply_after(const Outcome& outcome) {
+  switch (outcome.end) {
+    case Outcome::End::Returned:
+      return {Status::Ok, outcome.text};
+    case Outcome::End::Refused:
+      return {Status::Refused, outcome.text};
+    case Outcome::End::NotYet:
+      return {Status::NotYet, outcome.text};
+    case Outcome::End::Invalid:
+      return {Status::Invalid, outcome.text};
+    case Outcome::End::Failed:
+      break;
+  }
+  return {Status::Failed, outcome.text};
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,66 @@
+#pragma once
+
+// The calls that clients make to an application, and its replies:
+//
+//   call  = type "/" key "/" method ["?idempotency_key=" key] [" " arguments]
+//   reply = status " " text
+//
+// Names and keys are percent-encoded. The arguments are a JSON object or array.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "entities/application.hpp"
+
+namespace ovid::entities {
+
+inline constexpr std::size_t kIdempotencyKeyBytesMax = 255;
+
+/// It has the names that clients use, not the stored ones.
+struct Call {
+  EntityId entity{};
+  std::string method{};
+  /// A retry with an idempotency key must repeat these bytes, so clients normalize them.
+  std::string arguments = "{}";
+  std::string idempotency_key{};  ///< empty: none
+
+  bool operator==(const Call&) const = default;
+};
+std::string text_of(const Call& call);
+/// Accepts any bytes. Returns the call, or why the text is none.
+std::variant<Call, std::string> parse_call(std::string_view text);
+
+/// Only a call that is answered with Ok has changed anything.
+enum class Status : std::uint8_t {
+  Ok,           ///< The text is the result, as JSON. All other texts are reasons.
+  Refused,      ///< by the application
+  NotYet,       ///< The query has no answer yet.
+  Invalid,      ///< The request is malformed, or its arguments do not fit the method.
+  NotFound,     ///< The application has no such type or public method.
+  Conflict,     ///< The idempotency key was used with another method or other arguments.
+  Unavailable,  ///< A limit is reached; a later attempt may succeed.
+  Failed,       ///< The handler has thrown.
+};
+/// Returns the word with which a reply begins, such as "not-found".
+std::string_view name_of(Status status);
+
+struct Reply {
+  Status status = Status::Ok;
+  std::string text{};
+
+  bool operator==(const Reply&) const = default;
+};
+std::string text_of(const Reply& reply);
+/// Returns nullopt if the text is not the reply of an application.
+std::optional<Reply> parse_reply(std::string_view text);
+
+/// Returns the event for a call of a public method or a query, or else the reply that rejects it.
+std::variant<Event, Reply> event_of(const Call& call, const Schema& schema);
+/// Returns the reply to a call whose handler has had this outcome.
+Reply reply_after(const Outcome& outcome);
+
+}  // namespace ovid::entities
