@@ -1,0 +1,35 @@
+#pragma once
+
+// What a shard tells checkers and traces about its steps, through table::kObservers. A step has one
+// observation for each handler that it has run, and for each event that it has given up.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <tuple>
+
+#include "entities/records.hpp"
+
+namespace ovid::entities {
+
+struct Observation {
+  enum class Kind : std::uint8_t {
+    Handled,  ///< The handler has run. Its effects have happened if it has returned.
+    Dropped,  ///< An operator has dropped the parked event, or the task with this sequence.
+    Ended,    ///< The task with this sequence has ended. An event for its result may follow.
+  };
+  Kind kind = Kind::Handled;
+  Message message{};  ///< A call has only the event.
+  Outcome outcome{};
+  std::string idempotency_key{};
+  /// The handler's sends, and then its tasks, have consecutive sequence numbers from this one.
+  std::uint64_t first_sequence = 0;
+  std::optional<base::Duration> now{};  ///< the time of the partition, if the step has asked for it
+
+  static auto fields(auto& self) {
+    return std::tie(self.kind, self.message, self.outcome, self.idempotency_key,
+                    self.first_sequence, self.now);
+  }
+};
+
+}  // namespace ovid::entities

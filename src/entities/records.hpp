@@ -1,0 +1,157 @@
+#pragma once
+
+// What an application stores in its table (core/table/table.hpp). All of it is a stored format.
+//
+// Keys hash to 256 partitions. Each lies in one hash slot, and so moves as a whole. Each ordered
+// pair of partitions has a lane: the sender numbers its messages and keeps them until they are
+// acknowledged, and the receiver accepts only the next number.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <variant>
+
+#include "entities/call.hpp"
+
+#include "core/table/table.hpp"
+
+namespace ovid::entities {
+
+using Partition = std::uint8_t;
+inline constexpr std::size_t kPartitions = 256;
+inline constexpr std::uint16_t kSlotsPerPartition = agent::kHashSlots / kPartitions;
+
+/// Only the key counts, so that routing does not depend on the code of a box.
+inline Partition partition_of(std::string_view key) {
+  return static_cast<Partition>(agent::hash_slot(key) / kSlotsPerPartition);
+}
+inline std::uint16_t slot_of(Partition partition) {
+  return static_cast<std::uint16_t>(partition * kSlotsPerPartition);
+}
+inline Partition partition_in(std::string_view record_key) {
+  return static_cast<Partition>(table::slot_of(record_key) / kSlotsPerPartition);
+}
+
+/// The comments give the rest of the key, and the value. `entity` is its type and key, each
+/// followed by a NUL. Times and sequence numbers in keys have eight bytes, in big-endian order.
+enum class Space : table::Space {
+  Header,      ///< nothing: PartitionHeader
+  Entity,      ///< entity: StoredState
+  Timer,       ///< entity, method, NUL, arguments: StoredTimer
+  TimerIndex,  ///< deadline, and the rest of a timer's key: nothing
+  Outbox,      ///< sequence: Outgoing
+  Sent,        ///< the receiving partition: the number of the lane's last message
+  Received,    ///< the sending partition: the number of the last message that was accepted
+  TaskIndex,   ///< entity, sequence: TaskProgress
+  Parked,      ///< entity, queue, sequence: Parked
+  Reply,       ///< entity, idempotency key: RecordedReply
+  ReplyIndex,  ///< deadline, and the rest of a reply's key: nothing
+};
+
+/// A partition has none until it needs a sequence number or the time.
+struct PartitionHeader {
+  std::uint64_t sequence = 0;  ///< the last one that was given to a message, task or parked event
+  /// The time of the partition is the elapsed time of its shard plus this. A move changes only this
+  /// offset, so deadlines stay valid, and so do the times that entities have stored.
+  base::Duration clock_offset{};
+
+  static auto fields(auto& self) { return std::tie(self.sequence, self.clock_offset); }
+};
+
+struct StoredTimer {
+  base::Duration deadline{};   ///< in the time of the partition
+  base::Duration unix_time{};  ///< of the deadline, only for operators
+
+  static auto fields(auto& self) { return std::tie(self.deadline, self.unix_time); }
+};
+
+/// An event, with its origin.
+struct Message {
+  static constexpr std::string_view kName = "message";
+  Event event{};
+  EntityId from{};             ///< For a timer or a result, this is the entity itself.
+  std::uint64_t sequence = 0;  ///< of the send or the task, in the partition of `from`
+  std::uint64_t number = 0;    ///< of a send in its lane, from 1
+  std::uint32_t version = 0;   ///< of the sender's code; older code must not receive it
+
+  static auto fields(auto& self) {
+    return std::tie(self.event, self.from, self.sequence, self.number, self.version);
+  }
+};
+
+struct OpenTask {
+  static constexpr std::string_view kName = "task";
+  EntityId entity{};
+  Task task{};
+  std::string id{};
+  base::Duration unix_time{};  ///< of the step that has started it
+
+  static auto fields(auto& self) {
+    return std::tie(self.entity, self.task, self.id, self.unix_time);
+  }
+};
+
+using Outgoing = std::variant<Message, OpenTask>;
+
+struct TaskProgress {
+  bool is_orphan = false;  ///< Its entity was deleted, and so does not get the result.
+  std::uint32_t failures = 0;
+  std::string error{};  ///< of the latest attempt that has failed or timed out
+
+  static auto fields(auto& self) { return std::tie(self.is_orphan, self.failures, self.error); }
+};
+
+/// An event whose handler has failed, or a send that waits behind such a one.
+struct Parked {
+  Message message{};
+  std::uint64_t code = 0;  ///< that has failed; 0 if it is to run once it is first in its queue
+  std::string error{};     ///< empty if it has never run
+  base::Duration unix_time{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.message, self.code, self.error, self.unix_time);
+  }
+};
+
+struct RecordedReply {
+  std::uint64_t request = 0;  ///< a hash of the method and the arguments
+  Status status = Status::Ok;
+  std::string text{};
+
+  static auto fields(auto& self) { return std::tie(self.request, self.status, self.text); }
+};
+
+std::string prefix_of(Space space);
+std::string prefix_of(Space space, Partition partition);
+/// For the spaces whose keys begin with an entity.
+std::string prefix_of(Space space, const EntityId& entity);
+const table::Table::Usage& usage_of(const table::Table& table, Space space);
+
+std::string outbox_key(Partition partition, std::uint64_t sequence);
+/// For Space::Sent and Space::Received.
+std::string lane_key(Space space, Partition own, Partition other);
+std::string timer_key(const EntityId& entity, std::string_view method, std::string_view arguments);
+std::string task_key(const EntityId& entity, std::uint64_t sequence);
+/// Returns the prefix of the parked events that must run in order with this one: the sends of one
+/// sender to one entity. Each timer and each result has a queue of its own.
+std::string queue_of(const Message& message);
+/// Returns the prefix of an entity's parked events with this cause.
+std::string parked_prefix(const EntityId& entity, Event::Cause cause);
+/// Returns the key in `index` that orders a timer or a recorded reply by this deadline.
+std::string index_key(Space index, std::string_view key, base::Duration deadline);
+std::string with_sequence(std::string prefix, std::uint64_t sequence);
+/// Returns the least key that is greater than all keys with this prefix.
+std::string after_prefix(std::string prefix);
+
+// These take keys apart.
+std::uint64_t sequence_in(std::string_view key);
+std::string_view without_sequence(std::string_view key);
+EntityId entity_in(std::string_view key);
+Event timer_in(std::string_view key);
+base::Duration deadline_in(std::string_view index_key);
+/// Returns the key in `space` to which a key of its index refers.
+std::string indexed_key(Space space, std::string_view index_key);
+
+}  // namespace ovid::entities

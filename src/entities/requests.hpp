@@ -1,0 +1,127 @@
+#pragma once
+
+// What relays and operators ask of an application's shards. Such a request begins with an at sign,
+// which no call of a client (call.hpp) does. Its reply has the same form as that of a call.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <variant>
+#include <vector>
+
+#include "entities/records.hpp"
+
+#include "cluster/layout/codec.hpp"
+
+namespace ovid::entities {
+
+/// Offers messages to a partition, those of each lane in order. The reply is the number of leading
+/// ones that the partition has accepted, now or earlier.
+struct Deliver {
+  static constexpr std::string_view kName = "deliver";
+  Partition partition = 0;
+  std::vector<std::string_view> messages{};  ///< each an encoded Outgoing
+
+  static auto fields(auto& self) { return std::tie(self.partition, self.messages); }
+};
+
+/// Removes accepted messages from their sender's outbox.
+struct Acknowledge {
+  static constexpr std::string_view kName = "acknowledge";
+  Partition partition = 0;
+  std::vector<std::uint64_t> sequences{};
+
+  static auto fields(auto& self) { return std::tie(self.partition, self.sequences); }
+};
+
+/// Reports the end of an attempt. The first one that has not failed ends the task.
+struct Finish {
+  static constexpr std::string_view kName = "finish";
+  Partition partition = 0;
+  std::uint64_t sequence = 0;
+  TaskResult result{};
+
+  static auto fields(auto& self) { return std::tie(self.partition, self.sequence, self.result); }
+};
+
+/// Makes the shard that has the partition refuse deliveries and acknowledgements for a while, so
+/// that a backup finds all lanes consistent. A duration of 0 ends that, and so may a failover. The
+/// reply is a Page without items, whose cursor names a partition of the next shard.
+struct Freeze {
+  static constexpr std::string_view kName = "freeze";
+  Partition partition = 0;
+  base::Duration duration{};
+
+  static auto fields(auto& self) { return std::tie(self.partition, self.duration); }
+};
+
+/// Visits records from a cursor on, as far as one shard and one step reach. The reply is a Page.
+struct Visit {
+  static constexpr std::string_view kName = "visit";
+  enum class Subject : std::uint8_t { Entities, Timers, Messages, Tasks, Parked };
+  /// Retry applies only to parked events, and Drop also to tasks. Both list what they have changed.
+  enum class Action : std::uint8_t { List, Retry, Drop };
+  Partition partition = 0;  ///< with `from`, the cursor
+  std::string from{};
+  Subject subject = Subject::Entities;
+  Action action = Action::List;
+  std::string type{};  ///< by either of its names; empty: all
+  /// With a key or a sequence, the visit ends with `partition`, which must be theirs.
+  std::string key{};
+  std::uint64_t sequence = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.partition, self.from, self.subject, self.action, self.type, self.key,
+                    self.sequence);
+  }
+};
+
+/// A record as operators see it, with the current names of types, methods and tasks.
+struct Item {
+  EntityId entity{};           ///< the one that has the timer, has sent the message, and so on
+  std::uint64_t sequence = 0;  ///< identifies a message, task or parked event in its partition
+  Event::Cause cause = Event::Cause::Call;  ///< of a parked event
+  EntityId peer{};       ///< the receiver of a message, or the sender of a parked one
+  std::string method{};  ///< or the name of the task
+  /// The arguments, shortened if they are long; or the state, if the visit names a key.
+  std::string json{};
+  std::uint32_t version = 0;  ///< of the code that has written the state or the message
+  /// When the timer is due, the task was started, or the event was parked.
+  base::Duration unix_time{};
+  std::string task_id{};
+  std::uint32_t failures = 0;
+  std::string error{};      ///< empty for a send that only waits behind a parked one
+  bool is_pending = false;  ///< A parked event will run as soon as it is first in its queue.
+
+  static auto fields(auto& self) {
+    return std::tie(self.entity, self.sequence, self.cause, self.peer, self.method, self.json,
+                    self.version, self.unix_time, self.task_id, self.failures, self.error,
+                    self.is_pending);
+  }
+};
+
+struct Page {
+  std::vector<Item> items{};
+  std::optional<Partition> partition{};  ///< with `from`, the next cursor; nullopt at the end
+  std::string from{};
+
+  static auto fields(auto& self) { return std::tie(self.items, self.partition, self.from); }
+};
+
+using Request = std::variant<Deliver, Acknowledge, Finish, Freeze, Visit>;
+inline constexpr char kRequestMark = '@';
+
+inline std::string text_of(const Request& request) {
+  return kRequestMark + cluster::encode(request);
+}
+/// Accepts any bytes, and borrows from them.
+inline std::optional<Request> parse_request(std::string_view text) {
+  return text.starts_with(kRequestMark) ? cluster::decode<Request>(text.substr(1)) : std::nullopt;
+}
+inline Partition partition_of(const Request& request) {
+  return std::visit([](const auto& each) { return each.partition; }, request);
+}
+
+}  // namespace ovid::entities
