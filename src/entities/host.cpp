@@ -1,0 +1,324 @@
+#include "entities/host.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "entities/inspection.hpp"
+#include "entities/requests.hpp"
+#include "entities/shard_step.hpp"
+#include <fmt/format.h>
+
+#include "core/base/check.hpp"
+#include "core/base/match.hpp"
+#include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
+
+namespace ovid::entities {
+namespace {
+
+using Capacity = ShardStep::Capacity;
+
+constexpr base::Duration kNoDeadline = base::Duration::max();
+/// A shard gains slots without a step, so it polls while it holds work that it does not serve.
+constexpr base::Duration kMovePollInterval = std::chrono::milliseconds(100);
+/// A timer that a limit keeps from taking effect is tried again after this time.
+constexpr base::Duration kPostponement = std::chrono::seconds(1);
+constexpr base::Duration kFreezeMax = std::chrono::seconds(60);
+constexpr int kParkedVisitsPerStep = 4096;
+
+Reply limit_reached(std::string_view what, std::string_view attribute) {
+  return {Status::Unavailable, fmt::format("{}; see the attribute {}", what, attribute)};
+}
+
+void record_reply(ShardStep& step, const std::string& key, const RecordedReply& reply) {
+  // With whole seconds, the records of a busy shard expire together.
+  const base::Duration now = step.records.now(partition_in(key));
+  const base::Duration deadline =
+      std::chrono::ceil<std::chrono::seconds>(now + step.host.limits.reply_lifetime);
+  step.records.put(key, reply);
+  step.records.add(index_key(Space::ReplyIndex, key, deadline));
+  step.wake_within(deadline - now);
+}
+
+Reply execute(ShardStep& step, const Event& event, const std::string& idempotency_key) {
+  const Outcome outcome = step.run(event);
+  if (outcome.end != Outcome::End::Returned)
+    step.report_failure({.event = event}, outcome, idempotency_key);
+  else if (!step.apply({.event = event}, outcome, Capacity::Applies, idempotency_key))
+    return limit_reached("the shard is full", Limits::kCapacity);
+  return reply_after(outcome);
+}
+
+Reply serve_write(ShardStep& step, const Event& event, const std::string& idempotency_key) {
+  const Limits& limits = step.host.limits;
+  std::string key;
+  std::uint64_t request = 0;
+  if (!idempotency_key.empty()) {
+    key = prefix_of(Space::Reply, event.entity) + idempotency_key;
+    request = base::text_hash(event.arguments, base::text_hash(event.method));
+    if (const auto recorded = step.records.get<RecordedReply>(key)) {
+      step.effects.count_state("recorded reply repeated");
+      if (recorded->request == request) return {recorded->status, recorded->text};
+      return {Status::Conflict, "the idempotency key was used with another method or arguments"};
+    }
+    if (!limits.may_record_reply(step.records.table()))
+      return limit_reached("the shard holds too many idempotency keys", Limits::kReplies);
+  }
+  if (step.access.is_backlogged() || limits.is_backlogged(step.records.table())) {
+    step.effects.count_state("call refused by the backlog");
+    return limit_reached("too many messages and tasks are waiting", Limits::kBacklog);
+  }
+  Reply reply = execute(step, event, idempotency_key);
+  if (!key.empty() && (reply.status == Status::Ok || reply.status == Status::Refused))
+    record_reply(step, key, {request, reply.status, reply.text});
+  return reply;
+}
+
+Reply serve_call(ShardStep& step, std::string_view text) {
+  const auto parsed = parse_call(text);
+  if (const auto* why = std::get_if<std::string>(&parsed)) return {Status::Invalid, *why};
+  const Call& call = std::get<Call>(parsed);
+  const auto resolved = event_of(call, step.host.application->schema());
+  if (const auto* rejection = std::get_if<Reply>(&resolved)) return *rejection;
+  const Event& event = std::get<Event>(resolved);
+  if (event.cause == Event::Cause::Query) return execute(step, event, {});
+  if (!step.access.is_read()) return serve_write(step, event, call.idempotency_key);
+  // The caller's box has other code, in which the method is a query. Asking for the time makes the
+  // group discard this step, and repeat the call through its log.
+  step.effects.step_time();
+  return {};
+}
+
+bool is_frozen(ShardStep& step) {
+  std::optional<base::Duration>& until = step.host.frozen_until;
+  if (until && step.effects.step_time().elapsed >= *until) until.reset();
+  return until.has_value();
+}
+
+/// Returns whether the partition has accepted the message, now or earlier.
+bool accept(ShardStep& step, Partition partition, const Message& message) {
+  std::string lane = lane_key(Space::Received, partition, partition_of(message.from.key));
+  const std::uint64_t received = step.records.get<std::uint64_t>(lane).value_or(0);
+  if (message.number <= received) {
+    step.effects.count_state("duplicate send ignored");
+    return true;
+  }
+  if (message.number > received + 1) return false;
+  if (message.version > step.host.version) {
+    step.effects.count_state("send from a later version deferred");
+    return false;
+  }
+  if (!step.dispatch(message, Capacity::Applies)) return false;
+  step.records.put(std::move(lane), message.number);
+  return true;
+}
+
+Reply serve(ShardStep& step, const Deliver& deliver) {
+  if (is_frozen(step)) return {Status::Ok, "0"};
+  std::size_t accepted = 0;
+  for (; accepted < deliver.messages.size() && !step.is_exhausted(); ++accepted) {
+    const auto outgoing = cluster::decode<Outgoing>(deliver.messages[accepted]);
+    const Message* message = outgoing ? std::get_if<Message>(&*outgoing) : nullptr;
+    if (!message || message->event.cause != Event::Cause::Send ||
+        partition_of(message->event.entity.key) != deliver.partition ||
+        !accept(step, deliver.partition, *message))
+      break;
+  }
+  return {Status::Ok, std::to_string(accepted)};
+}
+
+Reply serve(ShardStep& step, const Acknowledge& acknowledge) {
+  if (is_frozen(step)) return {Status::Unavailable, "the shard is frozen for a backup"};
+  for (const std::uint64_t sequence : acknowledge.sequences)
+    if (std::string key = outbox_key(acknowledge.partition, sequence);
+        step.records.table().find(key))
+      step.records.erase(std::move(key));
+  return {};
+}
+
+Reply serve(ShardStep& step, const Finish& finish) {
+  std::string key = outbox_key(finish.partition, finish.sequence);
+  const auto outgoing = step.records.get<Outgoing>(key);
+  const OpenTask* open = outgoing ? std::get_if<OpenTask>(&*outgoing) : nullptr;
+  if (!open) {
+    step.effects.count_state("second result of a task ignored");
+    return {};
+  }
+  std::string index = task_key(open->entity, finish.sequence);
+  TaskProgress progress = step.records.get<TaskProgress>(index).value_or(TaskProgress{});
+  if (finish.result.end > TaskResult::End::Refused) {
+    ++progress.failures;
+    progress.error = finish.result.text;
+    step.records.put(std::move(index), progress);
+    return {};
+  }
+  step.records.erase(std::move(key));
+  step.records.erase(std::move(index));
+  Message message{.from = open->entity, .sequence = finish.sequence};
+  step.observe({Observation::Kind::Ended, message});
+  if (progress.is_orphan) return {};
+  if (auto event = event_after(open->entity, open->task, finish.result)) {
+    message.event = *std::move(event);
+    step.dispatch(message, Capacity::Waived);
+  } else if (finish.result.end == TaskResult::End::Refused) {
+    const Schema& schema = step.host.application->schema();
+    step.effects.write_log(
+        base::Severity::Warning,
+        fmt::format("{}: task {} was refused, and no method takes its refusal: {}",
+                    text_of(schema.shown(open->entity)), schema.shown_task(open->task.name),
+                    base::shown(finish.result.text)));
+  }
+  return {};
+}
+
+Reply serve(ShardStep& step, const Freeze& freeze) {
+  step.host.frozen_until =
+      step.effects.step_time().elapsed + std::clamp(freeze.duration, base::Duration(), kFreezeMax);
+  Page page;
+  for (std::size_t next = freeze.partition; next < kPartitions && !page.partition; ++next)
+    if (!step.serves(static_cast<Partition>(next))) page.partition = static_cast<Partition>(next);
+  return {Status::Ok, cluster::encode(page)};
+}
+
+Reply serve(ShardStep& step, const Visit& visit) {
+  return visit_records(step, visit);
+}
+
+Reply serve_text(ShardStep& step, std::string_view text) {
+  const auto request = parse_request(text);
+  if (!request) return serve_call(step, text);
+  return std::visit([&](const auto& each) { return serve(step, each); }, *request);
+}
+
+/// Calls `expire` with the due keys of an index, earliest first, while the step has room. Returns
+/// the time until the next one is due.
+template <typename Expire>
+base::Duration expire_due(ShardStep& step, Space index, const Expire& expire) {
+  std::set<std::pair<base::Duration, Partition>> earliest;  // of each partition
+  const auto first_of = [&](Partition partition) {
+    return step.records.table().first(prefix_of(index, partition));
+  };
+  const auto schedule = [&](Partition partition) {
+    if (const auto entry = first_of(partition)) {
+      const base::Duration deadline = deadline_in(entry->key);
+      earliest.emplace(deadline - step.records.now(partition), partition);
+    }
+  };
+  base::Duration wait = kNoDeadline;
+  const std::string space = prefix_of(index);
+  for (std::string from; const auto entry = step.records.table().first(space, from);) {
+    const Partition partition = partition_in(entry->key);
+    from = after_prefix(prefix_of(index, partition));
+    // The other shard of a move has the same keys, and only the one that serves them may act.
+    if (step.serves(partition))
+      schedule(partition);
+    else
+      wait = kMovePollInterval;
+  }
+  while (!earliest.empty() && earliest.begin()->first <= base::Duration() && !step.is_exhausted()) {
+    const Partition partition = earliest.extract(earliest.begin()).value().second;
+    expire(std::string(first_of(partition)->key));
+    schedule(partition);
+  }
+  return earliest.empty() ? wait : std::min(wait, earliest.begin()->first);
+}
+
+void fire_timer(ShardStep& step, const std::string& index) {
+  const std::string key = indexed_key(Space::Timer, index);
+  const auto timer = step.records.get<StoredTimer>(key);
+  // A salvage may have kept a key of the index without its timer.
+  if (!timer || timer->deadline != deadline_in(index)) return step.records.erase(index);
+  step.remove_timer(key);
+  const Event event = timer_in(key);
+  if (!step.dispatch({.event = event, .from = event.entity}, Capacity::Applies))
+    step.set_timer(key, kPostponement);
+}
+
+/// Runs the parked events that this code has not tried, or that an operator has released. Returns
+/// the time until it has to be called again.
+base::Duration retry_parked(ShardStep& step) {
+  HostState& host = step.host;
+  const std::string space = prefix_of(Space::Parked);
+  if (!step.records.table().first(space)) return kNoDeadline;
+  std::bitset<kPartitions> served;
+  bool awaits_move = false;
+  for (std::size_t each = 0; each < kPartitions; ++each) {
+    const auto partition = static_cast<Partition>(each);
+    served[each] = step.serves(partition);
+    awaits_move |= !served[each] && step.records.table().first(prefix_of(Space::Parked, partition));
+  }
+  if (std::exchange(host.retry_partitions, served) != served) host.retry_from = space;
+  for (int left = kParkedVisitsPerStep; host.retry_from; --left) {
+    if (left == 0 || step.is_exhausted()) return {};
+    const auto entry = step.records.table().first(space, *host.retry_from);
+    if (!entry) break;
+    // The cursor never points behind the first event of a queue.
+    const std::string key(entry->key);
+    std::string queue(without_sequence(key));
+    auto parked = cluster::decode_stored<Parked>(entry->value);
+    if (!served[partition_in(key)] || parked.code == host.code) {
+      host.retry_from = after_prefix(std::move(queue));
+    } else {
+      host.retry_from = std::move(queue);
+      step.retry(key, std::move(parked));
+    }
+  }
+  host.retry_from.reset();
+  return awaits_move ? kMovePollInterval : kSleepMax;
+}
+
+void wake(ShardStep& step) {
+  step.host.wakes_at = kNoDeadline;
+  const auto forget_reply = [&](const std::string& index) {
+    step.records.erase(indexed_key(Space::Reply, index));
+    step.records.erase(index);
+  };
+  const base::Duration wait =
+      std::min({expire_due(step, Space::ReplyIndex, forget_reply), retry_parked(step),
+                expire_due(step, Space::TimerIndex,
+                           [&](const std::string& key) { fire_timer(step, key); })});
+  if (wait == kNoDeadline) return;
+  // The group's time lags a little, so an exact delay would often wake the host too early.
+  step.wake_within(wait > base::Duration() ? wait + std::chrono::milliseconds(1) : wait);
+}
+
+}  // namespace
+
+Host::Host(std::shared_ptr<Application> application, std::uint32_t version, std::uint32_t code_hash,
+           const config::Attributes& attributes)
+    : state_{std::move(application), version, std::uint64_t{version} << 32 | code_hash,
+             Limits(attributes)} {
+  base::check(version > 0, "versions begin at 1");
+}
+
+void Host::step(const agent::Event& event, agent::Effects& effects) {
+  if (const auto* start = std::get_if<agent::Start>(&event)) {
+    state_.incarnation = start->incarnation.value;
+    effects.step_time();  // From now on, moves tell the time of their source.
+    // A new leader discards the effects of its start, so wakes_at stays unknown.
+    return effects.timer(kWakeTimer, {}, {});
+  }
+  ShardStep step(state_, effects);
+  if (std::holds_alternative<agent::Timer>(event)) wake(step);
+  if (const auto* call = std::get_if<agent::Delivery>(&event);
+      call && call->port.value >= agent::kFirstCallPort)
+    effects.send(agent::Route{{call->port.value}}, text_of(serve_text(step, call->contents)));
+  step.records.commit();
+}
+
+void Host::imported(std::string_view page, base::Duration shift, agent::Effects& effects) {
+  ShardStep step(state_, effects);
+  table::Table::scan_page(page, [&](table::Table::Entry entry) {
+    if (static_cast<Space>(table::space_of(entry.key)) != Space::Header) return false;
+    auto header = cluster::decode_stored<PartitionHeader>(entry.value);
+    header.clock_offset -= shift;
+    step.records.put(std::string(entry.key), header);
+    return true;
+  });
+  step.wake_within(kMovePollInterval);
+  step.records.commit();
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,48 @@
+#pragma once
+
+// The agent that hosts one shard of an application. Its state is its group's table (records.hpp).
+// It serves the calls of clients (call.hpp), and the requests of relays and operators
+// (requests.hpp). Its steps have no effect outside the table, except for their reply.
+
+#include <bitset>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "entities/limits.hpp"
+
+#include "core/table/keyed.hpp"
+#include "ovid/agent/agent.hpp"
+
+namespace ovid::entities {
+
+/// What a host has besides the table. Any failover may lose the members that have initializers.
+struct HostState {
+  std::shared_ptr<Application> application;
+  std::uint32_t version;
+  std::uint64_t code;  ///< identifies the version and the hash of the code; never 0
+  Limits limits;
+  std::uint64_t incarnation = 0;  ///< makes the ids of tasks unique, also across restores
+  /// The elapsed time for which the agent's only timer is set; nullopt if that is unknown.
+  std::optional<base::Duration> wakes_at{};
+  std::optional<base::Duration> frozen_until{};
+  /// Where the search for parked events that can run continues; nullopt once it is complete.
+  std::optional<std::string> retry_from{};
+  std::bitset<kPartitions> retry_partitions{};  ///< those that were served when that search began
+};
+
+class Host final : public agent::Agent, public table::Keyed {
+ public:
+  Host(std::shared_ptr<Application> application, std::uint32_t version, std::uint32_t code_hash,
+       const config::Attributes& attributes);
+
+  bool needs_store() const override { return true; }
+  void step(const agent::Event& event, agent::Effects& effects) override;
+  void imported(std::string_view page, base::Duration shift, agent::Effects& effects) override;
+
+ private:
+  HostState state_;
+};
+
+}  // namespace ovid::entities

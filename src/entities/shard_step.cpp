@@ -1,0 +1,237 @@
+#include "entities/shard_step.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "core/base/check.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::entities {
+namespace {
+
+constexpr int kHandlersPerStepMax = 128;
+constexpr std::size_t kStepBytesMax = std::size_t{256} << 10;
+constexpr std::size_t kLogLineBytesMax = 16384;
+
+std::string error_of(const Outcome& failure) {
+  return failure.end == Outcome::End::Refused ? "refused: " + failure.text : failure.text;
+}
+
+}  // namespace
+
+class ShardStep::StepEnvironment final : public Environment {
+ public:
+  StepEnvironment(ShardStep& step, Partition partition) : step_(step), partition_(partition) {}
+
+  base::Duration now() override { return step_.asked_time_.emplace(step_.records.now(partition_)); }
+  base::Duration unix_time() override { return step_.records.unix_time(); }
+  std::uint32_t choose(std::uint32_t count) override { return step_.effects.choose(count); }
+
+ private:
+  ShardStep& step_;
+  const Partition partition_;
+};
+
+ShardStep::ShardStep(HostState& host_state, agent::Effects& step_effects)
+    : host(host_state),
+      effects(step_effects),
+      access(dynamic_cast<table::Access&>(step_effects)),
+      records(step_effects, access) {}
+
+Outcome ShardStep::run(const Event& event) {
+  const Partition partition = partition_of(event.entity.key);
+  base::check(serves(partition), "a handler runs only in the shard that serves its entity");
+  ++handlers_;
+  asked_time_.reset();
+  if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
+  const auto state = records.get<StoredState>(prefix_of(Space::Entity, event.entity));
+  StepEnvironment environment(*this, partition);
+  return run_handler(*host.application, event, state ? &*state : nullptr, environment);
+}
+
+bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity capacity,
+                      const std::string& idempotency_key) {
+  base::check(outcome.end == Outcome::End::Returned, "only a handler that returns has effects");
+  const Event& event = message.event;
+  std::optional<Transaction> before;
+  if (capacity == Capacity::Applies && host.limits.is_full(records.table())) before = records;
+  const std::uint64_t sequence =
+      event.cause == Event::Cause::Query ? 0 : write(event.entity, outcome);
+  if (before && Limits::used_bytes(records.table()) > Limits::used_bytes(before->table())) {
+    records = *std::move(before);
+    effects.count_state("full shard refused to grow");
+    return false;
+  }
+  write_log(event, outcome);
+  if (access.is_observed())
+    observe({Observation::Kind::Handled, message, outcome, idempotency_key, sequence, asked_time_});
+  return true;
+}
+
+std::uint64_t ShardStep::write(const EntityId& entity, const Outcome& outcome) {
+  const std::size_t count = outcome.sends.size() + outcome.tasks.size();
+  const std::uint64_t first =
+      count > 0 ? records.take_sequences(partition_of(entity.key), count) : 0;
+  std::uint64_t sequence = first;
+  for (const Send& send : outcome.sends) write_send(entity, send, sequence++);
+  for (const Task& task : outcome.tasks) write_task(entity, task, sequence++);
+  if (outcome.deletes) {
+    remove_entity(entity);
+    return first;
+  }
+  for (const TimerChange& timer : outcome.timers) write_timer(entity, timer);
+  std::string key = prefix_of(Space::Entity, entity);
+  const StoredState state{host.version, outcome.state};
+  if (records.get<StoredState>(key) != state) records.put(std::move(key), state);
+  return first;
+}
+
+void ShardStep::write_send(const EntityId& from, const Send& send, std::uint64_t sequence) {
+  const Partition own = partition_of(from.key);
+  std::string lane = lane_key(Space::Sent, own, partition_of(send.to.key));
+  const std::uint64_t number = records.get<std::uint64_t>(lane).value_or(0) + 1;
+  records.put(std::move(lane), number);
+  const Event event{Event::Cause::Send, send.to, send.method, send.arguments};
+  records.put(outbox_key(own, sequence),
+              Outgoing{Message{event, from, sequence, number, host.version}});
+}
+
+void ShardStep::write_task(const EntityId& entity, const Task& task, std::uint64_t sequence) {
+  const Partition own = partition_of(entity.key);
+  std::string id = fmt::format("{:016x}-{}-{}", host.incarnation, own, sequence);
+  records.put(outbox_key(own, sequence),
+              Outgoing{OpenTask{entity, task, std::move(id), records.unix_time()}});
+  records.put(task_key(entity, sequence), TaskProgress{});
+}
+
+void ShardStep::write_timer(const EntityId& entity, const TimerChange& timer) {
+  const std::string key = timer_key(entity, timer.method, timer.arguments);
+  // A timer whose handler has failed has not taken effect, so it is replaced like a pending one.
+  records.erase_all(queue_of({.event = timer_in(key)}));
+  remove_timer(key);
+  if (timer.delay) set_timer(key, *timer.delay);
+}
+
+void ShardStep::set_timer(const std::string& key, base::Duration delay) {
+  const base::Duration deadline = asked_time_.emplace(records.now(partition_in(key))) + delay;
+  records.put(key, StoredTimer{deadline, records.unix_time() + delay});
+  records.add(index_key(Space::TimerIndex, key, deadline));
+  wake_within(delay);
+}
+
+void ShardStep::remove_timer(const std::string& key) {
+  const auto timer = records.get<StoredTimer>(key);
+  if (!timer) return;
+  records.erase(index_key(Space::TimerIndex, key, timer->deadline));
+  records.erase(key);
+}
+
+void ShardStep::remove_entity(const EntityId& entity) {
+  records.erase_all(prefix_of(Space::Entity, entity));
+  while (const auto timer = records.table().first(prefix_of(Space::Timer, entity)))
+    remove_timer(std::string(timer->key));
+  records.erase_all(parked_prefix(entity, Event::Cause::Timer));
+  records.erase_all(parked_prefix(entity, Event::Cause::Result));
+  const table::Table before = records.table();
+  before.scan(prefix_of(Space::TaskIndex, entity), {}, [this](table::Table::Entry task) {
+    auto progress = cluster::decode_stored<TaskProgress>(task.value);
+    if (!std::exchange(progress.is_orphan, true)) records.put(std::string(task.key), progress);
+    return true;
+  });
+}
+
+bool ShardStep::dispatch(const Message& message, Capacity capacity) {
+  const auto may_park = [&] {
+    return capacity == Capacity::Waived || host.limits.may_park(records.table());
+  };
+  if (records.table().first(queue_of(message))) {
+    if (!may_park()) return false;
+    effects.count_state("send queued behind a parked one");
+    park(message, nullptr);
+    return true;
+  }
+  const Outcome outcome = run(message.event);
+  if (outcome.end == Outcome::End::Returned) return apply(message, outcome, capacity);
+  if (!may_park()) return false;
+  report_failure(message, outcome);
+  park(message, &outcome);
+  return true;
+}
+
+void ShardStep::park(const Message& message, const Outcome* failure) {
+  const std::uint64_t sequence = records.take_sequences(partition_of(message.event.entity.key), 1);
+  Parked parked{.message = message, .unix_time = records.unix_time()};
+  if (failure) {
+    parked.code = host.code;
+    parked.error = error_of(*failure);
+  }
+  records.put(with_sequence(queue_of(message), sequence), parked);
+  wake_within(kSleepMax);  // A leader with other code looks at parked events when the timer fires.
+}
+
+void ShardStep::retry(const std::string& key, Parked parked) {
+  const Outcome outcome = run(parked.message.event);
+  if (outcome.end == Outcome::End::Returned) {
+    effects.count_state("parked event succeeded");
+    records.erase(key);
+    apply(parked.message, outcome, Capacity::Waived);
+    return;
+  }
+  report_failure(parked.message, outcome);
+  parked.code = host.code;
+  parked.error = error_of(outcome);
+  records.put(key, parked);
+}
+
+void ShardStep::wake_within(base::Duration delay) {
+  // The timer may already be set for an earlier time, so a host that does not know fires it now.
+  delay = host.wakes_at ? std::clamp(delay, base::Duration(), kSleepMax) : base::Duration();
+  const base::Duration at = effects.step_time().elapsed + delay;
+  if (host.wakes_at && *host.wakes_at <= at) return;
+  host.wakes_at = at;
+  effects.timer(kWakeTimer, delay, delay);
+}
+
+void ShardStep::review_parked() {
+  host.retry_from = prefix_of(Space::Parked);
+  wake_within({});
+}
+
+bool ShardStep::is_exhausted() const {
+  return handlers_ >= kHandlersPerStepMax || records.written_bytes() >= kStepBytesMax ||
+         (handlers_ > 0 && access.is_overdue());
+}
+
+void ShardStep::report_failure(const Message& message, const Outcome& outcome,
+                               const std::string& idempotency_key) {
+  const Event& event = message.event;
+  write_log(event, outcome);
+  const bool has_caller = event.cause == Event::Cause::Call || event.cause == Event::Cause::Query;
+  if (!has_caller || outcome.end == Outcome::End::Failed)
+    effects.write_log(base::Severity::Error,
+                      fmt::format("{} {}: {}", describe(event), has_caller ? "failed" : "is parked",
+                                  error_of(outcome)));
+  if (access.is_observed())
+    observe({Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_});
+}
+
+void ShardStep::write_log(const Event& event, const Outcome& outcome) {
+  for (const LogLine& line : outcome.log)
+    effects.write_log(line.severity, text_of(host.application->schema().shown(event.entity)) +
+                                         ": " + base::truncated(line.text, kLogLineBytesMax));
+}
+
+void ShardStep::observe(const Observation& observation) {
+  if (access.is_observed() && !access.is_read())
+    effects.reply(table::kObservers, {base::Bytes::of(cluster::encode(observation))});
+}
+
+std::string ShardStep::describe(const Event& event) const {
+  const Schema& schema = host.application->schema();
+  return text_of(schema.shown(event.entity)) + "/" +
+         base::shown(schema.shown_method(event.entity.type, event.method));
+}
+
+}  // namespace ovid::entities

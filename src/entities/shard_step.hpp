@@ -1,0 +1,77 @@
+#pragma once
+
+// One step of a host: it runs handlers, and turns their outcomes into records. A handler's state,
+// sends, timers and tasks all become changes to the table, and so commit together.
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "entities/host.hpp"
+#include "entities/observation.hpp"
+#include "entities/transaction.hpp"
+
+namespace ovid::entities {
+
+inline constexpr agent::TimerId kWakeTimer{1};
+/// The leader's clock alone runs the agent's timer, and a slow one must not delay it for long.
+inline constexpr base::Duration kSleepMax = std::chrono::seconds(5);
+
+/// Borrows its arguments, and lives for one step.
+class ShardStep {
+ public:
+  ShardStep(HostState& host_state, agent::Effects& step_effects);
+
+  /// Runs the handler of an event, and changes nothing.
+  Outcome run(const Event& event);
+  enum class Capacity : std::uint8_t { Applies, Waived };
+  /// Performs the outcome of a handler that has returned. Returns false, and changes nothing, if
+  /// the shard is full and would grow.
+  bool apply(const Message& message, const Outcome& outcome, Capacity capacity,
+             const std::string& idempotency_key = {});
+  /// Runs and applies an event that nobody waits for, or parks it if that fails or its queue is not
+  /// empty. Returns false, and changes nothing, if a limit forbids that.
+  bool dispatch(const Message& message, Capacity capacity);
+  /// Runs the parked event with this key, which is the first of its queue.
+  void retry(const std::string& key, Parked parked);
+  /// Removes the pending timer with this key, if there is one.
+  void remove_timer(const std::string& key);
+  void set_timer(const std::string& key, base::Duration delay);
+
+  /// Makes the host's timer fire after at most this time.
+  void wake_within(base::Duration delay);
+  /// Starts the search for parked events that can run from the beginning.
+  void review_parked();
+  bool serves(Partition partition) const { return access.serves(slot_of(partition)); }
+  /// Returns whether the step should leave further handlers to the next one.
+  bool is_exhausted() const;
+  /// Tells observers, and the log, of a handler that has not returned.
+  void report_failure(const Message& message, const Outcome& outcome,
+                      const std::string& idempotency_key = {});
+  void observe(const Observation& observation);
+  /// Returns "Order/17/place", with the current names.
+  std::string describe(const Event& event) const;
+
+  HostState& host;
+  agent::Effects& effects;
+  table::Access& access;
+  Transaction records;
+
+ private:
+  class StepEnvironment;
+
+  /// Returns the first sequence number that the sends and tasks have got.
+  std::uint64_t write(const EntityId& entity, const Outcome& outcome);
+  void write_send(const EntityId& from, const Send& send, std::uint64_t sequence);
+  void write_task(const EntityId& entity, const Task& task, std::uint64_t sequence);
+  void write_timer(const EntityId& entity, const TimerChange& timer);
+  void remove_entity(const EntityId& entity);
+  void park(const Message& message, const Outcome* failure);
+  void write_log(const Event& event, const Outcome& outcome);
+
+  int handlers_ = 0;
+  std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers
+};
+
+}  // namespace ovid::entities
