@@ -1,0 +1,180 @@
+#include "entities/inspection.hpp"
+
+#include <array>
+#include <utility>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::entities {
+namespace {
+
+using Subject = Visit::Subject;
+using Action = Visit::Action;
+
+constexpr std::size_t kPageBytes = std::size_t{256} << 10;
+constexpr int kRecordsPerPage = 4096;
+constexpr std::size_t kShownArgumentsBytes = 4096;
+
+/// Reads one record of the subject, with the stored names.
+std::optional<Item> item_of(const table::Table& table, Subject subject, table::Table::Entry entry) {
+  if (subject == Subject::Entities) {
+    auto state = cluster::decode_stored<StoredState>(entry.value);
+    return Item{
+        .entity = entity_in(entry.key), .json = std::move(state.json), .version = state.version};
+  }
+  if (subject == Subject::Timers) {
+    const Event timer = timer_in(entry.key);
+    return Item{.entity = timer.entity,
+                .method = timer.method,
+                .json = timer.arguments,
+                .unix_time = cluster::decode_stored<StoredTimer>(entry.value).unix_time};
+  }
+  if (subject == Subject::Parked) {
+    const auto parked = cluster::decode_stored<Parked>(entry.value);
+    const Event& event = parked.message.event;
+    return Item{.entity = event.entity,
+                .sequence = sequence_in(entry.key),
+                .cause = event.cause,
+                .peer = parked.message.from,
+                .method = event.method,
+                .json = event.arguments,
+                .version = parked.message.version,
+                .unix_time = parked.unix_time,
+                .error = parked.error,
+                .is_pending = parked.code == 0};
+  }
+  const auto outgoing = cluster::decode_stored<Outgoing>(entry.value);
+  if (const auto* message = std::get_if<Message>(&outgoing)) {
+    if (subject != Subject::Messages) return std::nullopt;
+    return Item{.entity = message->from,
+                .sequence = message->sequence,
+                .peer = message->event.entity,
+                .method = message->event.method,
+                .json = message->event.arguments,
+                .version = message->version};
+  }
+  if (subject != Subject::Tasks) return std::nullopt;
+  const auto& open = std::get<OpenTask>(outgoing);
+  const std::uint64_t sequence = sequence_in(entry.key);
+  const TaskProgress progress =
+      read_record<TaskProgress>(table, task_key(open.entity, sequence)).value_or(TaskProgress{});
+  return Item{.entity = open.entity,
+              .sequence = sequence,
+              .method = open.task.name,
+              .json = open.task.arguments,
+              .unix_time = open.unix_time,
+              .task_id = open.id,
+              .failures = progress.failures,
+              .error = progress.error};
+}
+
+class Visitor {
+ public:
+  Visitor(ShardStep& step, const Visit& visit)
+      : step_(step), visit_(visit), schema_(step.host.application->schema()), type_(visit.type) {
+    if (const Schema::Type* known = schema_.type_named(type_)) type_ = known->stored_name;
+  }
+
+  Page run() {
+    const bool has_one_partition = !visit_.key.empty() || visit_.sequence != 0;
+    const std::size_t end = has_one_partition ? visit_.partition + std::size_t{1} : kPartitions;
+    for (std::size_t at = visit_.partition; at < end && !page_.partition; ++at) {
+      const auto partition = static_cast<Partition>(at);
+      if (step_.serves(partition))
+        scan(partition, at == visit_.partition ? visit_.from : std::string());
+      else
+        page_.partition = partition;
+    }
+    if (visit_.subject == Subject::Parked && visit_.action != Action::List && !page_.items.empty())
+      step_.review_parked();
+    return std::move(page_);
+  }
+
+ private:
+  std::string prefix(Partition partition) const {
+    constexpr std::array kSpaces{Space::Entity, Space::Timer, Space::Outbox, Space::Outbox,
+                                 Space::Parked};
+    const Space space = kSpaces.at(static_cast<std::size_t>(visit_.subject));
+    std::string bytes = prefix_of(space, partition);
+    if (space == Space::Outbox || type_.empty()) return bytes;
+    (bytes += type_) += '\0';
+    if (!visit_.key.empty()) (bytes += visit_.key) += '\0';
+    return bytes;
+  }
+
+  void scan(Partition partition, const std::string& from) {
+    const table::Table table = step_.records.table();  // a copy, because the actions change it
+    table.scan(prefix(partition), from, [&](table::Table::Entry entry) {
+      if (++records_ > kRecordsPerPage || bytes_ >= kPageBytes) {
+        page_.partition = partition;
+        page_.from = entry.key;
+        return false;
+      }
+      if (auto item = item_of(table, visit_.subject, entry); item && matches(*item)) {
+        if (visit_.action != Action::List) act(entry, *item);
+        add(*std::move(item));
+      }
+      return true;
+    });
+  }
+
+  bool matches(const Item& item) const {
+    return (type_.empty() || item.entity.type == type_) &&
+           (visit_.key.empty() || item.entity.key == visit_.key) &&
+           (visit_.sequence == 0 || item.sequence == visit_.sequence);
+  }
+
+  void act(table::Table::Entry entry, const Item& item) {
+    std::string key(entry.key);
+    if (visit_.subject == Subject::Tasks) {
+      step_.records.erase(std::move(key));
+      step_.records.erase(task_key(item.entity, item.sequence));
+      return step_.observe(
+          {Observation::Kind::Dropped, {.from = item.entity, .sequence = item.sequence}});
+    }
+    auto parked = cluster::decode_stored<Parked>(entry.value);
+    if (visit_.action == Action::Drop) {
+      step_.records.erase(std::move(key));
+      step_.observe({Observation::Kind::Dropped, parked.message});
+    } else if (std::exchange(parked.code, 0) != 0) {
+      bytes_ += entry.value.size();
+      step_.records.put(std::move(key), parked);
+    }
+  }
+
+  void add(Item item) {
+    const EntityId& receiver = visit_.subject == Subject::Messages ? item.peer : item.entity;
+    item.method = visit_.subject == Subject::Tasks
+                      ? schema_.shown_task(item.method)
+                      : schema_.shown_method(receiver.type, item.method);
+    item.entity = schema_.shown(std::move(item.entity));
+    item.peer = schema_.shown(std::move(item.peer));
+    if (visit_.subject != Subject::Entities)
+      item.json = base::truncated(item.json, kShownArgumentsBytes);
+    else if (visit_.key.empty() || type_.empty())
+      item.json.clear();
+    bytes_ += cluster::encode(item).size();
+    page_.items.push_back(std::move(item));
+  }
+
+  ShardStep& step_;
+  const Visit& visit_;
+  const Schema& schema_;
+  std::string type_;  // its stored name
+  Page page_;
+  int records_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace
+
+Reply visit_records(ShardStep& step, const Visit& visit) {
+  const bool is_valid = visit.action == Action::List
+                            ? visit.subject <= Subject::Parked
+                            : (visit.subject == Subject::Parked && visit.action <= Action::Drop) ||
+                                  (visit.subject == Subject::Tasks && visit.action == Action::Drop);
+  if (!is_valid) return {Status::Invalid, "this action does not apply to these records"};
+  return {Status::Ok, cluster::encode(Visitor(step, visit).run())};
+}
+
+}  // namespace ovid::entities
