@@ -42,6 +42,7 @@ subdir('core/table')
 subdir('core/wire')
 subdir('drivers/disk')
 subdir('drivers/net')
+subdir('entities')
 subdir('exec')
 subdir('explore')
 subdir('gateways')
@@ -172,6 +173,8 @@ three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commi
 
 kvs = static_library('ovid_kvs', kvs_files, dependencies: [core_dep, scripting, xxhash])
 
+entities = static_library('ovid_entities', entities_files, dependencies: core_dep)
+
 openssl = dependency('openssl', method: 'pkg-config', include_type: 'system',
   required: false)
 gateways = static_library('ovid_gateways', gateways_files, gateways_protocol_files,
@@ -250,7 +253,7 @@ tools = static_library('ovid_tools', server_security_files, app_commands_deploy_
   dependencies: [net_dep, nlohmann_json, tomlplusplus])
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
-libraries = [core, search, drivers, paxos, cluster, kvs, sim, three_phase_commit, server,
+libraries = [core, search, drivers, paxos, cluster, kvs, entities, sim, three_phase_commit, server,
   gateways, hosting, analysis, config, operator, exec, maelstrom, tools, stepper, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 

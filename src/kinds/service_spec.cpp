@@ -32,7 +32,9 @@ cluster::Spec spec_of(const config::Configuration& service, const AgentKinds& ki
       for (const config::Target& target : targets)
         agent.routes[route.value].push_back({service.agents.at(target.agent).name, target.port});
     const auto sample = cluster_kind(kind_of(kinds, plan)).make(plan.name, plan.attributes);
-    if (dynamic_cast<const agent::Snapshotting*>(sample.get()))
+    if (kind_of(kinds, plan).application)
+      agent.logging = cluster::Logging::Keyed;
+    else if (dynamic_cast<const agent::Snapshotting*>(sample.get()))
       agent.logging = cluster::Logging::Inputs;
     else if (!sample->needs_store() && plan.replicas == 1 && plan.shards == 1)
       agent.logging = cluster::Logging::None;
@@ -65,6 +67,8 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
       kind.type.name == config::kStoreProtocol,
       kind.type.protocol == config::kStoreProtocol ? agents::script_obstacle : nullptr,
       kind.type.name == config::kStoreProtocol};
+  // Its timer touches only the slots that the shard serves, so it may fire during a move.
+  if (kind.application) made.expires_by_timer = true;
   if (made.is_store) made.order_import = agents::put_watches_first;
   for (const config::VirtualId route : kind.type.destinations) {
     std::string& shown = made.required_routes[route.value] = std::to_string(route.value);

@@ -18,6 +18,10 @@
 #include "ovid/config/attributes.hpp"
 #include "ovid/config/configuration.hpp"
 
+namespace ovid::entities {
+class Application;
+}
+
 namespace ovid::app {
 
 /// A seeded generator: returns a number below `bound`, which must be positive.
@@ -88,6 +92,8 @@ struct AgentKind {
   std::uint32_t version = 1;
   /// For Ovid's language bindings: a hash of the code. 0: the code is part of the program.
   std::uint32_t code_hash = 0;
+  /// For Ovid's language bindings: set if the agents of this kind host entities.
+  std::shared_ptr<entities::Application> application{};
 
   /// Sets the factory of the checker (ovid/agent/invariants.hpp) that observes all agents of this
   /// kind in one simulated run. Several threads may call the factory at once.

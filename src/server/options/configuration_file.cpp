@@ -37,7 +37,7 @@ std::vector<config::WiringError> transformation_errors(const AgentKind& kind,
     errors.push_back({"replicas", "an interactive agent cannot be replicated", "1"});
   if (kind.talks_to_person && plan.shards > 1)
     errors.push_back({"shards", "an interactive agent cannot be sharded", "1"});
-  if (kind.talks_to_person || plan.shards == 1) return errors;
+  if (kind.talks_to_person || plan.shards == 1 || kind.application) return errors;
   if (plan.type.starts_with("python:")) return errors;  // its check_wiring uses Python's terms
   const auto lacks = [&](const char* what, const char* expected) {
     errors.push_back({"shards",

@@ -1,0 +1,75 @@
+#include "entities/kind.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "entities/host.hpp"
+#include "entities/requests.hpp"
+
+namespace ovid::entities {
+namespace {
+
+agent::Scope scope_in(Partition partition, bool read_only) {
+  const std::uint16_t slot = slot_of(partition);
+  return {.slots = {slot, static_cast<std::uint16_t>(slot + 1)}, .read_only = read_only};
+}
+
+agent::Scope scope_of(const Schema& schema, std::string_view text) {
+  if (const auto request = parse_request(text)) {
+    const auto* visit = std::get_if<Visit>(&*request);
+    return scope_in(partition_of(*request), visit && visit->action == Visit::Action::List);
+  }
+  const auto parsed = parse_call(text);
+  const Call* call = std::get_if<Call>(&parsed);
+  if (!call) return scope_in(0, true);
+  // A method that this code does not know may be a write in the code of the leader.
+  const Schema::Type* type = schema.type_named(call->entity.type);
+  const Schema::Method* method = type ? type->method_named(call->method) : nullptr;
+  return scope_in(partition_of(call->entity.key),
+                  method && method->access == Schema::Access::Query);
+}
+
+/// Other agents and the clients of a ZeroMQ gateway could pose as a relay.
+std::vector<config::WiringError> check_isolation(const config::Configuration& grid,
+                                                 config::PhysicalId id) {
+  if (!grid.is_service())
+    return {{"type", "an application needs a service file", "an agent class"}};
+  const config::AgentPlan& plan = grid.agents.at(id);
+  if (!plan.routes.empty())
+    return {{"routes", "an application has no routes or peers", "tasks, to reach other services"}};
+  for (const auto& [other, sender] : grid.agents)
+    for (const auto& [route, targets] : sender.routes)
+      if (std::ranges::count(targets, id, &config::Target::agent) > 0)
+        return {{"type", "an application cannot receive messages from " + sender.name,
+                 "no route to " + plan.name}};
+  for (const config::Gateway& gateway : grid.gateways)
+    if (gateway.to == plan.name)
+      return {{"type", "gateway " + gateway.name + " cannot serve an application",
+               "`ovid call` or ovid.Client instead"}};
+  return {};
+}
+
+}  // namespace
+
+app::AgentKind kind_of(const std::string& type, std::shared_ptr<Application> application,
+                       std::uint32_t version, std::uint32_t code_hash) {
+  app::AgentKind kind{
+      .type = {.name = type,
+               .attributes = Limits::rules(),
+               .protocol = type,
+               .check_wiring = check_isolation},
+      .make = [=](const config::Attributes& attributes) -> std::unique_ptr<agent::Agent> {
+        return std::make_unique<Host>(application, version, code_hash, attributes);
+      },
+      .version = version,
+      .code_hash = code_hash};
+  kind.traits.volatile_state = false;
+  kind.traits.scope = [application](std::string_view text) {
+    return scope_of(application->schema(), text);
+  };
+  kind.application = std::move(application);
+  return kind;
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,52 @@
+#pragma once
+
+// Carries the messages in a shard's outbox to their partitions, and acknowledges those that were
+// accepted. Every request may be lost or repeated, also by a former leader: the numbers of the
+// lanes make each message take effect once.
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "entities/partition_calls.hpp"
+
+#include "cluster/layout/relay.hpp"
+#include "core/base/timers.hpp"
+
+namespace ovid::entities {
+
+/// Borrows its arguments.
+class Lanes {
+ public:
+  Lanes(const cluster::Relay::Parts& box, PartitionCalls& calls) : box_(box), calls_(calls) {}
+
+  /// The messages of each partition must be added in the order of their sequence numbers.
+  void add(OutboxId message, Partition receiver);
+  /// Forgets the messages of a partition that the shard no longer serves.
+  void forget(Partition sender);
+  void work(const table::Table& committed);
+  base::Time deadline() const { return std::min(deliveries_.next(), acknowledgements_.next()); }
+
+ private:
+  /// A partition has at most one request of each kind scheduled or open.
+  template <typename Entry>
+  struct Queue {
+    std::deque<Entry> entries{};
+    bool is_active = false;
+    std::uint32_t failures = 0;
+  };
+
+  void deliver(Partition receiver, const table::Table& committed);
+  void delivered(Partition receiver, const std::vector<OutboxId>& offered, std::size_t accepted);
+  void acknowledge(Partition sender);
+
+  const cluster::Relay::Parts& box_;
+  PartitionCalls& calls_;
+  std::array<Queue<OutboxId>, kPartitions> undelivered_;          // by receiver
+  std::array<Queue<std::uint64_t>, kPartitions> unacknowledged_;  // by sender
+  base::Timers<Partition> deliveries_;
+  base::Timers<Partition> acknowledgements_;
+};
+
+}  // namespace ovid::entities

@@ -1,0 +1,26 @@
+#include "entities/partition_calls.hpp"
+
+#include <utility>
+
+namespace ovid::entities {
+
+PartitionCalls::~PartitionCalls() {
+  for (const auto& [partition, connection] : connections_) calls_.disconnect(connection.client);
+}
+
+void PartitionCalls::call(const Request& request, OnReply on_reply) {
+  const auto [place, is_new] = connections_.try_emplace(partition_of(request));
+  Connection& connection = place->second;
+  const auto on_result = [&connection](const cluster::Result& result) {
+    const OnReply first = std::move(connection.waiting.front());
+    connection.waiting.pop_front();
+    const auto reply =
+        result.outcome == cluster::Outcome::Replied ? parse_reply(result.text) : std::nullopt;
+    first(reply && reply->status == Status::Ok ? std::optional(reply->text) : std::nullopt);
+  };
+  if (is_new) connection.client = calls_.connect(agent_, on_result, cluster::Calls::kReplyTimeout);
+  connection.waiting.push_back(std::move(on_reply));
+  calls_.call(connection.client, text_of(request));
+}
+
+}  // namespace ovid::entities

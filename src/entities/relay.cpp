@@ -1,0 +1,124 @@
+#include "entities/relay.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "entities/lanes.hpp"
+#include "entities/limits.hpp"
+#include "entities/transaction.hpp"
+
+namespace ovid::entities {
+namespace {
+
+/// A new leader may find a large outbox, and must not stall its box.
+constexpr int kRecordsPerTurn = 4096;
+
+class ShardRelay final : public cluster::Relay {
+ public:
+  ShardRelay(Parts box, std::shared_ptr<const Application> application,
+             std::shared_ptr<TaskRunner> runner)
+      : box_(std::move(box)), application_(std::move(application)), runner_(std::move(runner)) {}
+
+  void work(const table::Table& committed, const cluster::SlotSet& served) override {
+    if (served != served_) follow(served);
+    const std::uint64_t changes = usage_of(committed, Space::Outbox).changes;
+    has_unread_ |= std::exchange(changes_, changes) != changes;
+    if (has_unread_) read_outbox(committed);
+    lanes_.work(committed);
+    tasks_.work(committed);
+  }
+
+  base::Time deadline() const override {
+    return has_unread_ ? box_.now() : std::min(lanes_.deadline(), tasks_.deadline());
+  }
+
+  cluster::KeyedStatus status(const table::Table& committed,
+                              const config::Attributes& attributes) const override {
+    const Limits limits(attributes);
+    const table::Table::Usage& outbox = usage_of(committed, Space::Outbox);
+    const std::size_t tasks =
+        std::min(usage_of(committed, Space::TaskIndex).entries, outbox.entries);
+    cluster::KeyedStatus status{.entities = usage_of(committed, Space::Entity).entries,
+                                .timers = usage_of(committed, Space::Timer).entries,
+                                .messages = outbox.entries - tasks,
+                                .tasks = tasks,
+                                .parked = usage_of(committed, Space::Parked).entries,
+                                .backlog_bytes = outbox.bytes,
+                                .oldest_task = tasks_.oldest(committed),
+                                .is_backlogged = limits.is_backlogged(committed)};
+    if (limits.is_full(committed)) status.exhausted.emplace_back(Limits::kCapacity);
+    if (status.is_backlogged) status.exhausted.emplace_back(Limits::kBacklog);
+    if (!limits.may_park(committed)) status.exhausted.emplace_back(Limits::kParked);
+    if (!limits.may_record_reply(committed)) status.exhausted.emplace_back(Limits::kReplies);
+    return status;
+  }
+
+ private:
+  bool serves(Partition partition) const {
+    const std::uint16_t slot = slot_of(partition);
+    return cluster::covers(served_, {slot, static_cast<std::uint16_t>(slot + 1)});
+  }
+
+  void follow(const cluster::SlotSet& served) {
+    served_ = served;
+    has_unread_ = true;
+    for (std::size_t each = 0; each < kPartitions; ++each) {
+      const auto partition = static_cast<Partition>(each);
+      if (serves(partition) || std::exchange(read_[partition], 0) == 0) continue;
+      lanes_.forget(partition);
+      tasks_.forget(partition);
+    }
+  }
+
+  /// Skips from one partition with an outbox to the next, and there to its unread records.
+  void read_outbox(const table::Table& committed) {
+    const std::string space = prefix_of(Space::Outbox);
+    int left = kRecordsPerTurn;
+    for (std::string from; const auto first = committed.first(space, from);) {
+      const Partition partition = partition_in(first->key);
+      const std::string prefix = prefix_of(Space::Outbox, partition);
+      from = after_prefix(prefix);
+      if (!serves(partition)) continue;
+      committed.scan(prefix, outbox_key(partition, read_[partition] + 1),
+                     [&](table::Table::Entry entry) {
+                       read_[partition] = sequence_in(entry.key);
+                       add({partition, read_[partition]}, entry.value, committed);
+                       return --left > 0;
+                     });
+      if (left == 0) return;
+    }
+    has_unread_ = false;
+  }
+
+  void add(OutboxId id, std::string_view record, const table::Table& committed) {
+    const auto outgoing = cluster::decode_stored<Outgoing>(record);
+    if (const auto* message = std::get_if<Message>(&outgoing))
+      return lanes_.add(id, partition_of(message->event.entity.key));
+    const auto& open = std::get<OpenTask>(outgoing);
+    tasks_.add(id, open,
+               read_record<TaskProgress>(committed, task_key(open.entity, id.sequence))
+                   .value_or(TaskProgress{}));
+  }
+
+  const Parts box_;
+  const std::shared_ptr<const Application> application_;
+  const std::shared_ptr<TaskRunner> runner_;
+  PartitionCalls calls_{box_.calls, box_.agent};
+  Lanes lanes_{box_, calls_};
+  TaskQueue tasks_{box_, calls_, application_->schema(), *runner_};
+  cluster::SlotSet served_;
+  std::array<std::uint64_t, kPartitions> read_{};  // the last sequence number, by partition
+  std::uint64_t changes_ = 0;                      // of the outbox, when it was last read
+  bool has_unread_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box,
+                                           std::shared_ptr<const Application> application,
+                                           std::shared_ptr<TaskRunner> runner) {
+  return std::make_unique<ShardRelay>(std::move(box), std::move(application), std::move(runner));
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,145 @@
+#include "entities/task_queue.hpp"
+
+#include <bit>
+#include <chrono>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::entities {
+namespace {
+
+constexpr base::Duration kFirstRetryDelay = std::chrono::milliseconds(100);
+constexpr base::Duration kRetryDelayMax = std::chrono::seconds(30);
+constexpr std::size_t kErrorBytesMax = 1024;
+
+}  // namespace
+
+void TaskQueue::add(OutboxId id, const OpenTask& open, const TaskProgress& progress) {
+  Entry& entry =
+      tasks_.emplace(id, Entry{open.task.name, open.unix_time, progress.failures}).first->second;
+  by_age_.emplace(entry.started, id);
+  enter(id, entry, State::Ready);
+}
+
+void TaskQueue::enter(OutboxId id, Entry& entry, State state, base::Time due) {
+  Pool& pool = pools_[entry.name];
+  const Rank rank{entry.attempts, entry.started, id};
+  if (entry.state == State::Ready) pool.ready.erase(rank);
+  if (entry.state == State::Running) --pool.running;
+  due_.erase({entry.due, id});
+  entry.state = state;
+  entry.due = due;
+  if (state == State::Ready) pool.ready.insert(rank);
+  if (state == State::Running) ++pool.running;
+  if (due != base::kNever) due_.emplace(due, id);
+  may_start_ |= !pool.ready.empty();
+}
+
+void TaskQueue::remove(OutboxId id) {
+  Entry& entry = tasks_.at(id);
+  enter(id, entry, State::BackingOff);
+  by_age_.erase({entry.started, id});
+  tasks_.erase(id);
+}
+
+void TaskQueue::forget(Partition partition) {
+  for (auto each = tasks_.lower_bound({partition});
+       each != tasks_.end() && each->first.partition == partition;)
+    remove((each++)->first);
+}
+
+base::Time TaskQueue::deadline() const {
+  return may_start_ ? box_.now() : due_.empty() ? base::kNever : due_.begin()->first;
+}
+
+base::Duration TaskQueue::oldest(const table::Table& committed) const {
+  for (const auto& [started, id] : by_age_)
+    if (committed.find(outbox_key(id.partition, id.sequence))) return started;
+  return {};
+}
+
+void TaskQueue::work(const table::Table& committed) {
+  while (!due_.empty() && due_.begin()->first <= box_.now()) {
+    const OutboxId id = due_.begin()->second;
+    Entry& entry = tasks_.at(id);
+    if (entry.state == State::Running)
+      ended(id, entry.attempts, {TaskResult::End::Failed, "timed out, but may have happened"});
+    else if (entry.state == State::Failed)
+      back_off(id, entry);
+    else if (entry.state == State::Reporting)
+      report(id, entry);
+    else
+      enter(id, entry, State::Ready);
+  }
+  if (!may_start_) return;
+  for (auto& [name, pool] : pools_) {
+    const Schema::Task* known = schema_.stored_task(name);
+    while (!pool.ready.empty() && (!known || pool.running < known->concurrency))
+      start(std::get<OutboxId>(*pool.ready.begin()), committed);
+  }
+  may_start_ = false;
+}
+
+void TaskQueue::start(OutboxId id, const table::Table& committed) {
+  const auto stored = committed.find(outbox_key(id.partition, id.sequence));
+  if (!stored) return remove(id);  // An operator has dropped it, or another relay has finished it.
+  const auto open = std::get<OpenTask>(cluster::decode_stored<Outgoing>(*stored));
+  const Schema::Task* known = schema_.stored_task(open.task.name);
+  Entry& entry = tasks_.at(id);
+  enter(id, entry, State::Running, known ? box_.now() + known->timeout : base::kNever);
+  const std::uint32_t attempt = ++entry.attempts;
+  if (!known) return ended(id, attempt, {TaskResult::End::Failed, "this code has no such task"});
+  runner_.start(
+      {open.id, open.entity, open.task.name, open.task.arguments, attempt, known->timeout},
+      [self = std::weak_ptr(self_), id, attempt](TaskResult result) {
+        if (const auto queue = self.lock()) (*queue)->ended(id, attempt, std::move(result));
+      });
+}
+
+/// The runner may call this outside the box's step, so it leaves requests and logging to work().
+void TaskQueue::ended(OutboxId id, std::uint32_t attempt, TaskResult result) {
+  const auto found = tasks_.find(id);
+  if (found == tasks_.end() || found->second.state == State::Reporting) return;
+  Entry& entry = found->second;
+  if (result.end != TaskResult::End::Failed && result.text.size() > kJsonBytesMax)
+    result = {TaskResult::End::Failed, fmt::format("the result has {} bytes; the limit is {}",
+                                                   result.text.size(), kJsonBytesMax)};
+  if (result.end != TaskResult::End::Failed) {
+    entry.result = std::move(result);
+    return enter(id, entry, State::Reporting, box_.now());
+  }
+  if (entry.state != State::Running || attempt != entry.attempts) return;
+  result.text = base::truncated(result.text, kErrorBytesMax);
+  entry.result = std::move(result);
+  enter(id, entry, State::Failed, box_.now());
+}
+
+void TaskQueue::back_off(OutboxId id, Entry& entry) {
+  if (std::has_single_bit(entry.attempts))
+    box_.log(
+        base::Severity::Warning,
+        fmt::format("attempt {} of task {} ({}-{}) will be repeated: {}", entry.attempts,
+                    schema_.shown_task(entry.name), id.partition, id.sequence, entry.result.text));
+  calls_.call(Finish{id.partition, id.sequence, entry.result},
+              [](const std::optional<std::string>&) {});
+  enter(id, entry, State::BackingOff,
+        box_.now() + backoff(entry.attempts, kFirstRetryDelay, kRetryDelayMax));
+}
+
+void TaskQueue::report(OutboxId id, Entry& entry) {
+  const Finish request{id.partition, id.sequence, entry.result};
+  enter(id, entry, State::Reporting);
+  calls_.call(request, [this, id](const std::optional<std::string>& reply) {
+    const auto found = tasks_.find(id);
+    if (found == tasks_.end()) return;
+    Entry& task = found->second;
+    if (reply)
+      remove(id);
+    else if (task.state == State::Reporting)
+      enter(id, task, State::Reporting, box_.now() + request_backoff(++task.failed_reports));
+  });
+}
+
+}  // namespace ovid::entities
