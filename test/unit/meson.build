@@ -21,6 +21,7 @@ subdir('core/store')
 subdir('core/link')
 subdir('kinds')
 subdir('labs/chatroom')
+subdir('entities')
 subdir('gateways')
 subdir('kvs')
 subdir('labs/three_phase_commit')
@@ -44,7 +45,7 @@ subdir('drivers/net')
 subdir('drivers/transport')
 subdir('drivers/worlds')
 
-foreach name : ['core', 'analysis', 'services', 'app', 'bench', 'maelstrom', 'sim']
+foreach name : ['core', 'analysis', 'services', 'entities', 'app', 'bench', 'maelstrom', 'sim']
   program = executable('unit_' + name, get_variable('unit_' + name),
     override_options: test_options, link_args: test_linker,
     dependencies: [name == 'bench' ? bench_dep : app_dep, gtest, rapidcheck, nlohmann_json])

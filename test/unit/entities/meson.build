@@ -1,0 +1,6 @@
+unit_entities = files(
+  'call_test.cpp',
+  'host_test.cpp',
+  'relay_test.cpp',
+  'table_test.cpp',
+)

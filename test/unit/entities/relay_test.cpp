@@ -1,0 +1,147 @@
+#include "entities/relay.hpp"
+
+#include <chrono>
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "test_shard.hpp"
+#include <gtest/gtest.h>
+
+namespace ovid::entities {
+namespace {
+
+using namespace std::chrono_literals;
+
+class ManualRunner final : public TaskRunner {
+ public:
+  void start(const TaskAttempt& attempt, OnResult on_result) override {
+    attempts.emplace_back(attempt, std::move(on_result));
+  }
+  std::deque<std::pair<TaskAttempt, OnResult>> attempts;
+};
+
+/// Connects a relay to the one shard that serves all partitions.
+class EntityRelay : public testing::Test, public cluster::Calls {
+ protected:
+  EntityRelay() { fail_over(); }
+  ~EntityRelay() override { relay.reset(); }
+
+  base::ClientId connect(std::string, OnResult on_result, base::Duration) override {
+    clients_[++last_client_] = std::move(on_result);
+    return {last_client_};
+  }
+  void call(base::ClientId client, std::string_view request) override {
+    if (!silent.contains(partition_of(*parse_request(request))))
+      open_.emplace_back(client.value, request);
+  }
+  base::ClientId listen(std::string, OnNotice) override { return {}; }
+  void disconnect(base::ClientId client) override { clients_.erase(client.value); }
+
+  void fail_over() {
+    relay = make_relay({*this, "app", "type", [this] { return base::Time(shard.elapsed); },
+                        [](base::Severity, const std::string&) {}},
+                       shard.application, runner);
+  }
+  void run_for(base::Duration duration) {
+    for (const base::Duration end = shard.elapsed + duration; shard.elapsed < end;) {
+      relay->work(shard.stored, shard.served);
+      for (const auto& [client, request] : std::exchange(open_, {})) {
+        cluster::Result result{cluster::Outcome::Replied, shard.request(std::string_view(request))};
+        if (loses_replies) result = {cluster::Outcome::Unknown};
+        if (clients_.contains(client)) clients_.at(client)(result);
+      }
+      shard.advance(50ms);
+    }
+  }
+  void start_task(const std::string& key) {
+    shard.application->on_act([](Outcome& outcome) {
+      outcome.tasks = {{"work", "[]", Continuation{"done", "[]"}}};
+    });
+    shard.request("Box/" + key + "/act");
+  }
+
+  TestShard shard;
+  const std::shared_ptr<ManualRunner> runner = std::make_shared<ManualRunner>();
+  std::unique_ptr<cluster::Relay> relay;
+  std::set<Partition> silent;
+  bool loses_replies = false;
+
+ private:
+  std::map<std::uint64_t, OnResult> clients_;
+  std::vector<std::pair<std::uint64_t, std::string>> open_;
+  std::uint64_t last_client_ = 0;
+};
+
+TEST_F(EntityRelay, SendsTakeEffectOnceThroughLostRepliesAndFailovers) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends = {{{"Box", "b"}, "take", "[1]"}, {{"Box", "b"}, "take", "[2]"}};
+  });
+  shard.request("Box/a/act");
+  loses_replies = true;
+  run_for(1s);
+  fail_over();
+  loses_replies = false;
+  run_for(1s);
+  EXPECT_EQ(shard.state("b"), "take[1];take[2];");
+  EXPECT_EQ(relay->status(shard.stored, {}).backlog_bytes, 0U);
+  EXPECT_EQ(relay->deadline(), base::kNever);
+}
+
+TEST_F(EntityRelay, ASilentPartitionDelaysNoOther) {
+  ASSERT_NE(partition_of("b"), partition_of("c"));
+  silent = {partition_of("b")};
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends = {{{"Box", "b"}, "take", "[]"}, {{"Box", "c"}, "take", "[]"}};
+  });
+  shard.request("Box/a/act");
+  run_for(1s);
+  EXPECT_EQ(shard.state("c"), "take[];");
+  EXPECT_EQ(relay->status(shard.stored, {}).messages, 1U);
+}
+
+TEST_F(EntityRelay, ATaskThatTimesOutRunsAgainAndItsFirstResultCounts) {
+  start_task("a");
+  run_for(11s);
+  ASSERT_EQ(runner->attempts.size(), 2U);
+  EXPECT_EQ(runner->attempts[0].first.id, runner->attempts[1].first.id);
+  EXPECT_EQ(shard.state("a"), "act;");
+  EXPECT_EQ(shard.visit(Visit::Subject::Tasks).at(0).failures, 1U);
+  runner->attempts[0].second({.text = "1"});
+  runner->attempts[1].second({.text = "2"});
+  run_for(1s);
+  EXPECT_EQ(shard.state("a"), "act;done[1];");
+  EXPECT_EQ(relay->deadline(), base::kNever);
+}
+
+TEST_F(EntityRelay, ANewTaskGoesBeforeThoseThatHaveTimedOut) {
+  for (const char* key : {"a", "b"}) start_task(key);
+  run_for(1s);
+  start_task("c");
+  run_for(1s);
+  EXPECT_EQ(runner->attempts.size(), 2U);
+  run_for(9s);
+  ASSERT_EQ(runner->attempts.size(), 4U);
+  EXPECT_EQ(runner->attempts[2].first.entity.key, "c");
+}
+
+TEST_F(EntityRelay, ANewLeaderRunsOpenTasksAgainAndIgnoresResultsForTheFormerOne) {
+  start_task("a");
+  run_for(1s);
+  fail_over();
+  runner->attempts[0].second({.text = "1"});
+  run_for(1s);
+  ASSERT_EQ(runner->attempts.size(), 2U);
+  runner->attempts[1].second({TaskResult::End::Failed, "boom"});
+  run_for(1s);
+  ASSERT_EQ(runner->attempts.size(), 3U);
+  runner->attempts[2].second({.text = "3"});
+  run_for(1s);
+  EXPECT_EQ(shard.state("a"), "act;done[3];");
+}
+
+}  // namespace
+}  // namespace ovid::entities

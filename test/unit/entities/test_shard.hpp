@@ -1,0 +1,141 @@
+#pragma once
+
+// One shard of an application without a group: the test owns its table, its clock and its timer.
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "entities/host.hpp"
+#include "entities/requests.hpp"
+
+#include "cluster/layout/layout.hpp"
+#include "ovid/agent/effect.hpp"
+
+namespace ovid::entities {
+
+/// Has the type Box. Each handler appends its method and arguments to the state, and then does what
+/// `behaviors` says for that method.
+class ScriptedApplication final : public Application {
+ public:
+  using Behavior = std::function<void(const Event&, Environment&, Outcome&)>;
+
+  const Schema& schema() const override { return schema_; }
+  Outcome handle(const Event& event, const StoredState* state, Environment& environment) override {
+    Outcome outcome{.text = "null", .state = state ? state->json : ""};
+    if (event.cause == Event::Cause::Query) return {.text = outcome.state};
+    outcome.state += event.method + (event.arguments == "{}" ? "" : event.arguments) + ";";
+    if (const auto found = behaviors.find(event.method); found != behaviors.end())
+      found->second(event, environment, outcome);
+    return outcome;
+  }
+  std::string decoding_error(const EntityId&, const StoredState&) override { return {}; }
+  TaskResult fake(const TaskAttempt&, Environment&) override { return {}; }
+  std::vector<std::string> worker_command() const override { return {}; }
+
+  /// Makes the public method `act` change its outcome so.
+  void on_act(const std::function<void(Outcome&)>& change) {
+    behaviors["act"] = [change](const Event&, Environment&, Outcome& outcome) { change(outcome); };
+  }
+  void throws_in(const std::string& method) {
+    behaviors[method] = [](const Event&, Environment&, Outcome&) {
+      throw std::runtime_error("boom");
+    };
+  }
+
+  std::map<std::string, Behavior> behaviors;
+
+ private:
+  const Schema schema_{{{"Box",
+                         "Box",
+                         {{"act", "act", Schema::Access::Public},
+                          {"state", "state", Schema::Access::Query},
+                          {"take", "take"}}}},
+                       {{"work", "work", std::chrono::seconds(10), 2}}};
+};
+
+class TestShard final : public agent::AsValues, public table::Access {
+ public:
+  explicit TestShard(config::Attributes given = {}) : attributes(std::move(given)) { start(); }
+
+  void start(std::uint32_t version = 1, std::uint32_t code_hash = 1) {
+    host = std::make_unique<Host>(application, version, code_hash, attributes);
+    run([&] { host->step(agent::Start{.incarnation = {++starts_}}, *this); });
+  }
+  std::string request(std::string_view text) {
+    run([&] { host->step(agent::Delivery{{agent::kFirstCallPort}, text}, *this); });
+    return reply_;
+  }
+  std::string request(const Request& sent) { return request(std::string_view(text_of(sent))); }
+  std::string state(const std::string& key) { return request("Box/" + key + "/state").substr(3); }
+  std::vector<Item> visit(Visit::Subject subject, Visit::Action action = Visit::Action::List) {
+    const std::string page = request(Visit{.subject = subject, .action = action}).substr(3);
+    return cluster::decode_stored<Page>(page).items;
+  }
+  void advance(base::Duration duration) {
+    const base::Duration end = elapsed + duration;
+    while (wakes_at && *wakes_at <= end) {
+      elapsed = std::max(elapsed, *std::exchange(wakes_at, std::nullopt));
+      run([&] { host->step(agent::Timer{{1}}, *this); });
+    }
+    elapsed = end;
+  }
+  /// Imports all slots of another shard, without serving them yet.
+  void import(const TestShard& source) {
+    for (const base::Bytes& page : source.stored.export_slots({})) {
+      stored.merge(page.view());
+      run([&] { host->imported(page.view(), elapsed - source.elapsed, *this); });
+    }
+  }
+
+  agent::StepTime step_time() override { return {std::chrono::hours(1000) + elapsed, elapsed}; }
+  const table::Table& table() const override { return stored; }
+  void put(std::string_view key, std::optional<std::string_view> value) override {
+    written_bytes += key.size() + value.value_or("").size();
+    puts_.emplace_back(key, value);
+  }
+  bool serves(std::uint16_t slot) const override {
+    return cluster::covers(served, {slot, static_cast<std::uint16_t>(slot + 1)});
+  }
+  bool is_read() const override { return false; }
+  bool is_observed() const override { return false; }
+  bool is_backlogged() const override { return hears_of_backlog; }
+  bool is_overdue() const override { return false; }
+
+  const config::Attributes attributes;
+  const std::shared_ptr<ScriptedApplication> application = std::make_shared<ScriptedApplication>();
+  std::unique_ptr<Host> host;
+  table::Table stored;
+  cluster::SlotSet served{agent::SlotRange{}};
+  base::Duration elapsed{};
+  std::optional<base::Duration> wakes_at;
+  std::size_t written_bytes = 0;
+  bool hears_of_backlog = false;
+
+ private:
+  void run(const std::function<void()>& step) {
+    step();
+    for (const auto& [key, value] : std::exchange(puts_, {})) stored.put(key, value);
+  }
+  void done(agent::Effect effect) override {
+    if (const auto* send = std::get_if<agent::Send>(&effect)) reply_ = send->contents;
+    if (const auto* timer = std::get_if<agent::SetTimer>(&effect)) wakes_at = elapsed + timer->min;
+  }
+
+  std::vector<std::pair<std::string, std::optional<std::string>>> puts_;
+  std::string reply_;
+  std::uint64_t starts_ = 0;
+};
+
+inline config::Attributes attribute(const std::string& name, std::int64_t value) {
+  config::Attributes attributes;
+  attributes.set(name, value);
+  return attributes;
+}
+
+}  // namespace ovid::entities
