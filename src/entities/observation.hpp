@@ -4,6 +4,7 @@
 // observation for each handler that it has run, and for each event that it has given up.
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -30,6 +31,17 @@ struct Observation {
     return std::tie(self.kind, self.message, self.outcome, self.idempotency_key,
                     self.first_sequence, self.now);
   }
+};
+
+/// A second base class of the invariant checker of an application. Simulations and searches show it
+/// each observation once, after its step has committed, and never an effect before its cause.
+class Observer {
+ public:
+  virtual ~Observer() = default;
+  /// `version` is that of the code which has run the handler.
+  virtual void observed(const Observation& observation, std::uint32_t version) = 0;
+  /// A restore has replaced the states of all entities by these.
+  virtual void restored(const std::map<EntityId, StoredState>& states) = 0;
 };
 
 }  // namespace ovid::entities
