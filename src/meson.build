@@ -173,7 +173,8 @@ three_phase_commit = static_library('ovid_three_phase_commit', three_phase_commi
 
 kvs = static_library('ovid_kvs', kvs_files, dependencies: [core_dep, scripting, xxhash])
 
-entities = static_library('ovid_entities', entities_files, dependencies: core_dep)
+entities = static_library('ovid_entities', entities_files,
+  dependencies: [core_dep, nlohmann_json])
 
 openssl = dependency('openssl', method: 'pkg-config', include_type: 'system',
   required: false)

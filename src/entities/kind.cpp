@@ -6,6 +6,7 @@
 
 #include "entities/host.hpp"
 #include "entities/requests.hpp"
+#include "entities/workload.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -67,6 +68,9 @@ app::AgentKind kind_of(const std::string& type, std::shared_ptr<Application> app
   kind.traits.volatile_state = false;
   kind.traits.scope = [application](std::string_view text) {
     return scope_of(application->schema(), text);
+  };
+  kind.calls = [application](const app::WorkloadContext& context) {
+    return default_workload(application, context.random);
   };
   kind.application = std::move(application);
   return kind;

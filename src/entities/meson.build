@@ -11,4 +11,5 @@ entities_files = files(
   'shard_step.cpp',
   'task_queue.cpp',
   'transaction.cpp',
+  'workload.cpp',
 )

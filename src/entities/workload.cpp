@@ -1,0 +1,149 @@
+#include "entities/workload.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+namespace ovid::entities {
+namespace {
+
+/// Draws values that satisfy one JSON Schema, or parts of it.
+class ValueSampler {
+ public:
+  using Json = nlohmann::json;
+
+  ValueSampler(const std::string& schema, const app::RandomBelow& random)
+      : root_(Json::parse(schema, nullptr, false)), random_(random) {}
+
+  std::string arguments() { return object(root_.is_object() ? root_ : Json::object(), 0).dump(); }
+
+ private:
+  /// From this depth on, containers are empty and options are null, so that recursive types end.
+  static constexpr int kDepthSmall = 4;
+  static constexpr int kDepthMax = 32;
+  static constexpr std::uint64_t kNumbers = 3;
+  static constexpr std::uint64_t kItemsMax = 2;
+
+  std::size_t below(std::uint64_t bound) { return bound > 1 ? random_(bound) : 0; }
+  std::string key() { return std::string(kWorkloadKeys.at(below(kWorkloadKeys.size()))); }
+
+  static Json member(const Json& schema, const char* name) { return schema.value(name, Json()); }
+
+  Json value(const Json& schema, int depth) {
+    if (depth > kDepthMax) return nullptr;
+    if (!schema.is_object()) return below(kNumbers);
+    if (const Json target = member(schema, "$ref"); target.is_string())
+      return value(root_.value(Json::json_pointer(target.get<std::string>().substr(1)), Json()),
+                   depth + 1);
+    if (schema.contains("const")) return schema["const"];
+    if (const Json all = member(schema, "enum"); !all.empty()) return all[below(all.size())];
+    for (const char* name : {"anyOf", "oneOf"})
+      if (const Json all = member(schema, name); !all.empty()) {
+        if (depth >= kDepthSmall && std::ranges::count(all, Json{{"type", "null"}}) > 0) return {};
+        return value(all[below(all.size())], depth);
+      }
+    Json type = member(schema, "type");
+    if (type.is_array() && !type.empty()) type = Json(type[below(type.size())]);
+    if (type == "null") return nullptr;
+    if (type == "boolean") return below(2) == 1;
+    if (type == "string") return string(schema);
+    if (type == "array") return array(schema, depth + 1);
+    if (type == "object") return object(schema, depth + 1);
+    return number(schema);
+  }
+
+  /// Returns one of the first integers from 0 on, or of the nearest ones that the bounds allow.
+  Json number(const Json& schema) {
+    constexpr double kUnbounded = 1e15;
+    const double least = std::ceil(schema.value("minimum", -kUnbounded));
+    const double most = std::floor(schema.value("maximum", kUnbounded));
+    const double first = std::max(least, std::min(0.0, most - (kNumbers - 1)));
+    const double count = std::clamp(most - first + 1, 1.0, double{kNumbers});
+    return static_cast<std::int64_t>(first + static_cast<double>(below(std::uint64_t(count))));
+  }
+
+  Json string(const Json& schema) {
+    if (member(schema, "contentEncoding") == "base64") return below(2) == 0 ? "YQ==" : "Yg==";
+    return key();
+  }
+
+  Json array(const Json& schema, int depth) {
+    Json items = Json::array();
+    for (const Json& item : member(schema, "prefixItems")) items.push_back(value(item, depth));
+    const std::size_t least = std::max(items.size(), schema.value("minItems", std::size_t{0}));
+    std::size_t most = std::min(least + kItemsMax, schema.value("maxItems", least + kItemsMax));
+    if (depth >= kDepthSmall || member(schema, "items") == false || most < least) most = least;
+    for (std::size_t left = least + below(most - least + 1) - items.size(); left > 0; --left)
+      if (Json item = value(member(schema, "items"), depth);
+          member(schema, "uniqueItems") != true || std::ranges::count(items, item) == 0)
+        items.push_back(std::move(item));
+    return items;
+  }
+
+  Json object(const Json& schema, int depth) {
+    Json members = Json::object();
+    const Json properties = member(schema, "properties");
+    const Json required = member(schema, "required");
+    for (const auto& [name, each] : properties.items())
+      if (std::count(required.begin(), required.end(), name) > 0 ||
+          (depth < kDepthSmall && below(2) == 1))
+        members[name] = value(each, depth);
+    const Json others = member(schema, "additionalProperties");
+    if (!others.is_object() || depth >= kDepthSmall) return members;
+    const Json names = member(schema, "propertyNames");
+    for (std::size_t left = below(kItemsMax + 1); left > 0; --left) {
+      // The only pattern that bindings use for names is that of integers.
+      const Json name = names.contains("pattern") ? number(names)
+                        : names.is_object()       ? value(names, depth)
+                                                  : Json(key());
+      members[name.is_string() ? name.get<std::string>() : name.dump()] = value(others, depth);
+    }
+    return members;
+  }
+
+  const Json root_;
+  const app::RandomBelow& random_;
+};
+
+using TypedMethod = std::pair<const Schema::Type*, const Schema::Method*>;
+
+std::vector<TypedMethod> methods_with(const Schema& schema, Schema::Access access) {
+  std::vector<TypedMethod> found;
+  for (const Schema::Type& type : schema.types)
+    for (const Schema::Method& method : type.methods)
+      if (method.access == access) found.emplace_back(&type, &method);
+  return found;
+}
+
+Call call_of(const TypedMethod& target, std::string_view key, const app::RandomBelow& random) {
+  return {{target.first->name, std::string(key)},
+          target.second->name,
+          ValueSampler(target.second->parameters, random).arguments()};
+}
+
+}  // namespace
+
+std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random) {
+  const std::vector<TypedMethod> methods = methods_with(schema, Schema::Access::Public);
+  if (methods.empty()) return std::nullopt;
+  const TypedMethod& target = methods[random(methods.size())];
+  return call_of(target, kWorkloadKeys.at(random(kWorkloadKeys.size())), random);
+}
+
+app::TerminalWorkload default_workload(const std::shared_ptr<Application>& application,
+                                       const app::RandomBelow& random) {
+  app::TerminalWorkload workload{[application, random]() -> std::optional<std::string> {
+    const auto call = draw_call(application->schema(), random);
+    return call ? std::optional(text_of(*call)) : std::nullopt;
+  }};
+  for (const TypedMethod& query : methods_with(application->schema(), Schema::Access::Query))
+    for (const std::string_view key : kWorkloadKeys)
+      workload.final_lines.push_back(text_of(call_of(query, key, random)));
+  return workload;
+}
+
+}  // namespace ovid::entities
