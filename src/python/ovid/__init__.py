@@ -8,6 +8,7 @@ from ._client import CallError, Client, NotExecuted, OutcomeUnknown
 from ._cluster import Cluster, cluster
 from ._codec import DecodeError, Payload
 from ._durable import Durable
+from ._entity_view import Invocation
 from ._explore import Exploration, explore
 from ._handlers import on
 from ._native import VERSION
@@ -24,5 +25,5 @@ __all__ = [
     "Agent", "Call", "CallError", "Caller", "Client", "DecodeError", "Keys", "Message",
     "NotExecuted", "Operation", "OutcomeUnknown", "Payload", "Saved", "ShardedAgent",
     "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "eventually",
-    "invariant", "leads_to", "simulate", "Durable",
+    "Invocation", "invariant", "leads_to", "simulate", "Durable",
 ]

@@ -2,14 +2,16 @@
 import dataclasses
 import functools
 import inspect
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from random import Random
-from typing import Any, Literal, NamedTuple, TypeVar, overload
+from typing import Any, Concatenate, Literal, NamedTuple, ParamSpec, TypeVar, overload
 
 from . import _native
 from ._codec import Payload
 from ._declarations import Origin, declare
+from ._entity_view import EntityView, Invocation, request_of
 
+P = ParamSpec("P")
 T = TypeVar("T")
 
 
@@ -27,8 +29,10 @@ class Call:
 class World:
     """The state of one run. Invariants must change nothing but `memory`."""
 
-    def __init__(self, running: Callable[[], dict[str, Any]]) -> None:
+    def __init__(self, running: Callable[[], dict[str, Any]],
+                 entities: EntityView | None = None) -> None:
         self._running = running
+        self._entities = entities or EntityView()
         self._last_all: tuple[object, object, list[Any]] = None, None, []
         self.calls: list[Call] = []
         """All calls so far, in the order of their arrival."""
@@ -43,12 +47,43 @@ class World:
         return self._running()
 
     def all(self, cls: type[T]) -> list[T]:
-        """Returns the running agents of this class."""
+        """Returns the running agents of this class, or the values of `entities`."""
+        if self._entities.has_class(cls):
+            return list(self.entities(cls).values())
         agents, known, found = self._last_all
         if (running := self._running()) is not agents or cls is not known:
             found = [agent for agent in running.values() if isinstance(agent, cls)]
             self._last_all = running, cls, found
         return found.copy()
+
+    def entities(self, cls: type[T]) -> Mapping[str, T]:
+        """Returns the entities of this class by key. They are read-only.
+
+        An entity exists from its first handler that returns, other than a query, until `delete`.
+        """
+        return self._entities.states(cls)
+
+    def calls_to(self, method: Callable[..., object], *, refused: bool = False) -> list[Invocation]:
+        """Returns the calls of a public method that have returned, or else those that it refused.
+
+        They are sorted by key, and are in order for each entity. Queries are not recorded.
+        """
+        return self._entities.calls(method, refused)
+
+    def messages(self, method: Callable[..., object] | None = None) -> list[Invocation]:
+        """Returns the messages between entities that are in flight, or only those for a method."""
+        return self._entities.messages(method)
+
+    def timers(self, method: Callable[..., object] | None = None) -> list[Invocation]:
+        """Returns the pending timers of all entities, or only those for a method."""
+        return self._entities.timers(method)
+
+    def tasks(self, task: Callable[..., object] | None = None) -> list[Invocation]:
+        """Returns the tasks that have been started and have not ended, or only those of a function.
+
+        Such a task may already have had its effect on the outside world.
+        """
+        return self._entities.tasks(task)
 
 
 Check = Callable[[World], object]
@@ -89,7 +124,8 @@ def invariant(check: Check) -> Invariant:
     """Marks a function to run after every step.
 
     It fails by raising, or by returning a false value other than None.
-    The simulator uses all such functions in the modules of the agents' classes and base classes.
+    The simulator uses all such functions in the modules of the agents' classes and base classes,
+    and in those of an application and its entities.
     """
     if not isinstance(check, Invariant):
         return declare(Invariant(check, at_end=False))
@@ -147,6 +183,18 @@ class Caller:
         """Returns a word that occurs only once in the run."""
         self._count += 1
         return f"{self._number}.{self._count}"
+
+    def call(self, method: Callable[Concatenate[Any, P], object], key: str, /,
+             *arguments: P.args, **keywords: P.kwargs) -> bytes:
+        """Returns the request that calls a public method or a query of the entity with this key.
+
+        A workload yields it. The function `workload` in an application's module is its default::
+
+            def workload(caller: ovid.Caller) -> Iterator[bytes]:
+                yield caller.call(Stock.add, "tea", 1)
+                yield caller.call(Order.place, caller.unique(), "tea", cents=450)
+        """
+        return request_of(method, key, arguments, keywords)
 
 
 Workload = Callable[[Caller], Iterable[object]]

@@ -12,6 +12,7 @@ package_files = [
   '_describe.py',
   '_determinism.py',
   '_durable.py',
+  '_entity_view.py',
   '_errors.py',
   '_explore.py',
   '_fingerprint.py',
