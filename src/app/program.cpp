@@ -95,12 +95,13 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   };
   GrowingMemory memory(agents::ChatLog::kChunkBytesMax);  // outlives replies in the context
   sim::SeededRandom disturbing(box.seed ? *box.seed : process.random.next());
+  std::optional<TaskWorkers> workers;
   std::vector<node::Hosted> agents;
   cluster::Supervisor* supervisor = nullptr;
   if (box.grid.is_service()) {
     agents = node::alone(options.agent, kind_of(node_kinds(memory), options.agent).make({}));
-    supervisor =
-        &add_supervisor(agents, options, options.recording.wanted() ? &agent_recording : nullptr);
+    supervisor = &add_supervisor(agents, options, workers.emplace(box.kinds, stream),
+                                 options.recording.wanted() ? &agent_recording : nullptr);
   } else {
     start_recording();
     agents = agents_of(options, memory, disturbing);
@@ -132,7 +133,7 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   std::optional<ServiceBox> service;
   if (supervisor)
     service.emplace(ServiceBox::Parts{options, process.known, *supervisor, loop, context, stream,
-                                      process.log, *readiness});
+                                      process.log, *readiness, *workers});
   stream.tell(observe::NodeStarted{static_cast<int>(box.grid.boxes.size()),
                                    net::listen_address(options.mesh).port, options.door.port});
   for (const std::string& remark : options.remarks) stream.tell(observe::OptionRemark{remark});

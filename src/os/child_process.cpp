@@ -1,5 +1,6 @@
 #include "os/child_process.hpp"
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstring>
@@ -50,6 +51,15 @@ void unblock_all_signals() {
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
+}
+
+void keep_only_as_descriptor_3(int descriptor) {
+  constexpr long kCloseRange = 436;  // of Linux 5.9, which older headers lack
+  dup2(descriptor, 3);
+  fcntl(3, F_SETFD, 0);
+  if (syscall(kCloseRange, 4U, ~0U, 0U) == 0) return;
+  for (long each = std::min(sysconf(_SC_OPEN_MAX), 1L << 20); --each > 3;)
+    close(static_cast<int>(each));
 }
 
 std::vector<char*> exec_array(std::vector<std::string>& strings) {

@@ -1,5 +1,6 @@
 #pragma once
-// Starts and supervises child processes: the boxes of `ovid grid`, Graphviz, benchmark subjects.
+// Starts and supervises child processes: the boxes of `ovid grid`, task workers, Graphviz,
+// benchmark subjects.
 
 #include <chrono>
 #include <functional>
@@ -17,6 +18,8 @@ namespace ovid::app {
 pid_t fork_child();
 /// Clears the signal mask, which a child inherits even across exec.
 void unblock_all_signals();
+/// For a child before its exec. Closes all descriptors above 3.
+void keep_only_as_descriptor_3(int descriptor);
 /// Returns the null-terminated array that execve(2) takes. It points into `strings`.
 std::vector<char*> exec_array(std::vector<std::string>& strings);
 
@@ -37,8 +40,9 @@ class ChildProcess {
     std::string text;           ///< "exit status 1", "killed by signal 9 (Killed)"
   };
 
-  /// Forks and runs `body`; the caller must be single-threaded. The child exits with 0 if `body`
-  /// returns, and with 1 and a message if it throws. Throws std::system_error if fork(2) fails.
+  /// Forks and runs `body`, which may only prepare an exec if the caller has other threads. The
+  /// child exits with 0 if `body` returns, and with 1 and a message if it throws. Throws
+  /// std::system_error if fork(2) fails.
   ChildProcess(const Setup& setup, const std::function<void()>& body);
   ChildProcess(ChildProcess&& other) noexcept : pid_(std::exchange(other.pid_, -1)) {}
   ~ChildProcess();

@@ -61,7 +61,7 @@ cluster::ClockValues read_system_clocks() {
 }  // namespace
 
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
-                                    cluster::TraceSink* trace) {
+                                    TaskWorkers& workers, cluster::TraceSink* trace) {
   const BoxOptions& box = options.box;
   auto owned = cluster::make_supervisor(
       {.box = box.name(),
@@ -72,7 +72,8 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .read_clocks = read_system_clocks,
        .trace = trace,
        .program = program_hash(),
-       .release = OVID_VERSION});
+       .release = OVID_VERSION,
+       .make_relay = std::bind_front(&TaskWorkers::make_relay, &workers)});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});
@@ -128,9 +129,11 @@ ServiceBox::ServiceBox(const Parts& parts)
     probe_socket_.emplace(parts_.loop, path, [this] { return operators_.probe({}).obstacle; });
   parts_.loop.on_request(std::bind_front(&ServiceBox::serve, this));
   parts_.loop.add(*this);
+  parts_.loop.add(parts_.workers);
 }
 
 ServiceBox::~ServiceBox() {
+  parts_.loop.remove(parts_.workers);
   parts_.loop.remove(*this);
 }
 
@@ -151,6 +154,7 @@ void ServiceBox::read(const Turn& /*turn*/) {
   if (!is_terminating() || std::exchange(is_shutting_down_, true)) return;
   notify_systemd("STOPPING=1");
   gateways_.shut_down();
+  parts_.workers.stop();
   poll_at_ = {};
   parts_.supervisor.shut_down([this] { return gateways_.has_requests(); });
 }
@@ -182,6 +186,7 @@ void ServiceBox::flush(base::Time now) {
   next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);
   if (std::getenv("WATCHDOG_USEC")) notify_systemd("WATCHDOG=1");
   publish_group_figures(parts_.supervisor, parts_.options.mesh.self.value, parts_.stream);
+  parts_.workers.follow(parts_.supervisor.layout().spec, name_);
   discovery_.tick();
   if (!discovery_.is_asking()) inquiries_.reset();
   if (!gateway_errors_.empty()) update_gateways();
@@ -208,6 +213,7 @@ void ServiceBox::release_memory(base::Time now) {
 
 void ServiceBox::follow_layout() {
   const cluster::Layout& layout = parts_.supervisor.layout();
+  parts_.workers.follow(layout.spec, name_);
   if (!layout.change) trim_due_ = net::now() + kServiceTick;
   const std::set<std::string> before = std::exchange(agents_, {});
   for (const auto& [name, agent] : layout.spec.agents) agents_.insert(name);
@@ -312,7 +318,9 @@ OperatorServer::Condition ServiceBox::condition() const {
     return {{discovery_.reason()}, {}, false, discovery_.may_serve()};
   rpc::Errors warnings = gateways_.certificate_warnings();
   warnings.insert(warnings.end(), gateway_warnings_.begin(), gateway_warnings_.end());
-  return {gateway_errors_, warnings, gateways_.all_open()};
+  rpc::Errors problems = gateway_errors_;
+  parts_.workers.report(problems, warnings);
+  return {problems, warnings, gateways_.all_open() && problems.size() == gateway_errors_.size()};
 }
 
 }  // namespace ovid::app

@@ -1,7 +1,7 @@
 #pragma once
 
 // What surrounds the supervisor in a real process: it keeps the box's peers, keys and gateways in
-// line with the layout, and serves operators.
+// line with the layout, runs its task workers, and serves operators.
 
 #include <algorithm>
 #include <cstdint>
@@ -21,6 +21,7 @@
 #include "server/service/member_discovery.hpp"
 #include "server/service/probe_socket.hpp"
 #include "server/service/readiness.hpp"
+#include "server/worker/task_workers.hpp"
 
 namespace ovid::app {
 
@@ -29,9 +30,9 @@ struct InvalidSecret : base::CannotStart {
   using CannotStart::CannotStart;
 };
 
-/// Appends the supervisor to the agents of a node.
+/// Appends the supervisor to the agents of a node. It borrows the workers.
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
-                                    cluster::TraceSink* trace = nullptr);
+                                    TaskWorkers& workers, cluster::TraceSink* trace = nullptr);
 
 /// What a box knows of its grid when its node starts.
 struct GridKnowledge : KnownGrid {
@@ -54,6 +55,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
     observe::Stream& stream;
     Log& log;
     Readiness& readiness;
+    TaskWorkers& workers;
   };
 
   /// Opens the gateways, or throws base::CannotStart.

@@ -1,0 +1,54 @@
+#pragma once
+
+// The task workers of a box, one for each application that has tasks and may be placed there. They
+// start with the box, so that they load the same files, even if the box leads no shard for days.
+
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/layout/layout.hpp"
+#include "cluster/layout/relay.hpp"
+#include "core/observe/stream.hpp"
+#include "drivers/net/epoll.hpp"
+#include "drivers/net/source.hpp"
+#include "ovid/app/agent_kinds.hpp"
+
+namespace ovid::app {
+
+class TaskWorker;
+
+/// Used on the loop's thread. It borrows its arguments, and outlives the relays that it makes.
+class TaskWorkers final : public net::Source {
+ public:
+  TaskWorkers(const AgentKinds& kinds, observe::Stream& stream) : kinds_(kinds), stream_(stream) {}
+
+  /// For cluster::Settings::make_relay.
+  std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
+  /// Starts the workers that this box needs, and ends those that no relay uses any more.
+  void follow(const cluster::Spec& spec, const std::string& box);
+  /// Starts no further worker or attempt. For a box that shuts down.
+  void stop() { is_stopped_ = true; }
+  /// A worker that has never started is a problem, which halts a rollout. One that cannot start
+  /// again is only a warning, since the rollout of changed files is its remedy.
+  void report(std::vector<std::string>& problems, std::vector<std::string>& warnings) const;
+
+ private:
+  using Key = std::pair<std::string, std::string>;  // the name and the type of an agent
+
+  Wait wait(bool accepts_input) override;
+  void read(const Turn& turn) override;
+  /// Returns the worker, which is created if necessary. Its first work() starts a process.
+  std::shared_ptr<TaskWorker> worker_for(const Key& key, const AgentKind& kind);
+
+  const AgentKinds& kinds_;
+  observe::Stream& stream_;
+  net::Epoll epoll_;
+  std::map<Key, std::shared_ptr<TaskWorker>> workers_;
+  bool is_booting_ = true;  // until its first workers have started
+  bool is_stopped_ = false;
+};
+
+}  // namespace ovid::app
