@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -124,8 +125,12 @@ void TaskQueue::back_off(OutboxId id, Entry& entry) {
                     schema_.shown_task(entry.name), id.partition, id.sequence, entry.result.text));
   calls_.call(Finish{id.partition, id.sequence, entry.result},
               [](const std::optional<std::string>&) {});
+  // Without jitter, a task would always be repeated together with one that kills their worker.
+  const base::Duration delay = backoff(entry.attempts, kFirstRetryDelay, kRetryDelayMax);
+  const std::uint64_t jitter =
+      base::fnv1a(fmt::format("{}/{}/{}", entry.attempts, id.sequence, id.partition)) % 251;
   enter(id, entry, State::BackingOff,
-        box_.now() + backoff(entry.attempts, kFirstRetryDelay, kRetryDelayMax));
+        box_.now() + delay - delay * static_cast<std::int64_t>(jitter) / 1000);
 }
 
 void TaskQueue::report(OutboxId id, Entry& entry) {
