@@ -2,6 +2,7 @@ entities_files = files(
   'application.cpp',
   'call.cpp',
   'host.cpp',
+  'images.cpp',
   'inspection.cpp',
   'kind.cpp',
   'lanes.cpp',
@@ -10,6 +11,7 @@ entities_files = files(
   'relay.cpp',
   'shard_step.cpp',
   'task_queue.cpp',
+  'trace.cpp',
   'transaction.cpp',
   'workload.cpp',
 )

@@ -11,6 +11,9 @@
 #include "config/registry.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
+#include "entities/kind.hpp"
+#include "entities/requests.hpp"
+#include "entities/trace.hpp"
 #include "kvs/key_value_store.hpp"
 #include "kvs/script.hpp"
 
@@ -68,7 +71,14 @@ cluster::Kind cluster_kind(const AgentKind& kind) {
       kind.type.protocol == config::kStoreProtocol ? agents::script_obstacle : nullptr,
       kind.type.name == config::kStoreProtocol};
   // Its timer touches only the slots that the shard serves, so it may fire during a move.
-  if (kind.application) made.expires_by_timer = true;
+  if (kind.application) {
+    made.expires_by_timer = true;
+    made.internal_mark = entities::kRequestMark;
+    made.trace_step = [application = kind.application](const cluster::KeyedStep& step) {
+      return entities::trace_step(application->schema(), step);
+    };
+  }
+  if (kind.application) made.passes_pause = entities::passes_pause;
   if (made.is_store) made.order_import = agents::put_watches_first;
   for (const config::VirtualId route : kind.type.destinations) {
     std::string& shown = made.required_routes[route.value] = std::to_string(route.value);

@@ -118,6 +118,9 @@ void Router::disconnect(base::ClientId client) {
 void Router::trace(base::ClientId id, const Client& client, std::size_t position,
                    const Result* result) {
   using CallEvent = observe::AgentEvent::Kind;
+  if (const Kind* called = kind_of(client);
+      called && called->is_internal(client.calls[position].request))
+    return;
   const CallEvent kind = !result                               ? CallEvent::Invoke
                          : result->outcome == Outcome::Replied ? CallEvent::Return
                          : result->outcome == Outcome::Unknown ? CallEvent::Abandon

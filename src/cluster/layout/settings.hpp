@@ -17,9 +17,20 @@
 
 #include "cluster/layout/layout.hpp"
 #include "cluster/layout/relay.hpp"
+#include "core/observe/agent_event.hpp"
 #include "ovid/agent/agent.hpp"
 
 namespace ovid::cluster {
+
+/// A committed step or a read of a keyed agent, for its trace.
+struct KeyedStep {
+  const table::Table& table;  ///< as it was before
+  std::uint64_t id = 0;       ///< see observe::AgentEvent::step
+  std::string caller{};       ///< This and the next two are empty unless the step serves a call.
+  std::string_view request{};
+  std::string_view reply{};
+  std::vector<std::string_view> observations{};  ///< its replies to table::kObservers
+};
 
 struct Kind {
   std::function<std::unique_ptr<agent::Agent>(const std::string& name, const config::Attributes&)>
@@ -40,6 +51,16 @@ struct Kind {
   std::map<std::uint16_t, std::string> required_routes{};  ///< with their names
   /// Orders the pieces of a move so that keys may expire between any two of them.
   void (*order_import)(std::span<base::Bytes> pieces) = nullptr;
+  /// Set for a keyed agent, whose trace shows what its records stand for.
+  std::function<std::vector<observe::AgentEvent>(const KeyedStep&)> trace_step{};
+  /// Requests that begin with this byte do not come from clients, and traces leave them out.
+  std::optional<char> internal_mark{};
+
+  bool is_internal(std::string_view request) const {
+    return internal_mark && request.starts_with(*internal_mark);
+  }
+  /// Selects the logged calls that a paused group still takes. It is part of the log's meaning.
+  bool (*passes_pause)(std::string_view request) = nullptr;
 };
 /// By type. Null if the program has no such kind; otherwise valid while the supervisor lives.
 using FindKind = std::function<const Kind*(const std::string& type)>;

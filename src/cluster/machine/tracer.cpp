@@ -92,7 +92,7 @@ Tracer::Description Tracer::description_of(const agent::Agent* agent, const Inpu
 
 void Tracer::describe(const Machine& machine, const agent::Agent* agent, const Input& input,
                       const Step& step) {
-  if (!sink_.wants_steps()) return;
+  if (!sink_.wants_steps() || machine.is_keyed()) return;
   Description& description = described_[machine.state().steps];
   description = description_of(agent, input, step, true);
   if (auto* kept = sink_.kept_texts()) (*kept)[step.digest(step_id(machine))] = description;
@@ -102,6 +102,8 @@ void Tracer::read(const Machine& machine, const agent::Agent* agent, BoxNumber c
                   const Input& input, const Step& step) {
   if (!sink_.wants_steps()) return;
   is_replay_ = false;
+  if (machine.is_keyed())
+    return report_keyed(machine, 0, caller_name(latest_, caller), input, step);
   description_ = description_of(agent, input, step, false);
   const std::string contents(event_in<agent::Delivery>(input)->contents);
   events_ = {{Traced::Call, machine.wiring().layout.group_name(machine.wiring().group),
@@ -121,7 +123,30 @@ void Tracer::from_peer(const Machine& machine, const Packet& packet, const Numbe
              .id = trace_id(packet.from, packet.sender.life, message.number)};
 }
 
+void Tracer::report_keyed(const Machine& machine, std::uint64_t id, const std::string& caller,
+                          const Input& input, const Step& step) {
+  KeyedStep keyed{machine.table(), id};
+  if (const auto* call = event_in<agent::Delivery>(input)) {
+    keyed.caller = caller;
+    keyed.request = call->contents;
+  }
+  for (const Operation& each : step.operations) {
+    if (each.kind == Operation::Kind::Send) keyed.reply = each.text;
+    if (each.kind == Operation::Kind::Reply && each.id == table::kObservers.value)
+      keyed.observations.emplace_back(each.text);
+  }
+  const Wiring& wiring = machine.wiring();
+  std::vector<Event> events;
+  if (const auto& trace_step = wiring.find_kind(wiring.agent.type)->trace_step)
+    sink_.charge([&] { events = trace_step(keyed); });
+  if (!events.empty()) sink_.take(events, is_replay_);
+}
+
 void Tracer::begin(const Machine& machine, const Input& input, const Step& step) {
+  if (machine.is_keyed()) {
+    if (sink_.wants_steps()) report_keyed(machine, step_id(machine), origin_.peer, input, step);
+    return;
+  }
   const auto described = described_.extract(machine.state().steps);
   description_ = described ? std::move(described.mapped()) : Description();
   if (auto* kept = sink_.kept_texts(); kept && !described)

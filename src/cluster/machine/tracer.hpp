@@ -33,8 +33,8 @@ class TraceSink {
   virtual bool wants_steps() { return true; }
   /// Runs code of the agent that only the trace needs.
   virtual void charge(const std::function<void()>& work) { work(); }
-  /// One step, or one event of a caller. Every replica reports a step, and does so again when it
-  /// replays its log after a restart.
+  /// One step, or one event of a caller; a step of a keyed agent may appear as several. Every
+  /// replica reports a step, and does so again when it replays its log after a restart.
   virtual void take(std::span<observe::AgentEvent> events, bool is_replay) = 0;
   /// A box that crashes between logging a step and applying it reports the step in its replay,
   /// where no agent runs. A sink that survives the crash may keep the texts for that.
@@ -85,6 +85,9 @@ class Tracer {
 
   Description description_of(const agent::Agent* agent, const Input& input, const Step& step,
                              bool with_fields);
+  /// The step does not become the current one, so what the machine then reports is ignored.
+  void report_keyed(const Machine& machine, std::uint64_t id, const std::string& caller,
+                    const Input& input, const Step& step);
   void begin_with(const Machine& machine, const Input& input);
   void add(Event::Kind kind, std::string peer, std::string text, std::uint64_t id = 0);
   void add_changes();

@@ -60,13 +60,15 @@ Step Executor::step_agent(const Input& input, const Machine& machine, bool is_re
   const bool is_timed = !replays_inputs();  // or else all replicas must compute the same cost
   const base::Duration began = is_timed ? box_.clocks.own().monotonic : base::Duration();
   if (machine.is_keyed())
-    instance_.show_table({.table = &machine.table(),
-                          .is_read = is_read,
-                          .is_observed = box_.settings.observer || box_.settings.trace,
-                          .is_backlogged = box_.backlogged.contains(machine.wiring().plan.agent),
-                          .is_overdue = [this, began] {
-                            return box_.clocks.own().monotonic - began >= kStepsCostMax;
-                          }});
+    instance_.show_table(
+        {.table = &machine.table(),
+         .is_read = is_read,
+         .is_observed =
+             box_.settings.observer || (box_.settings.trace && box_.settings.trace->wants_steps()),
+         .is_backlogged = box_.backlogged.contains(machine.wiring().plan.agent),
+         .is_overdue = [this, began] {
+           return box_.clocks.own().monotonic - began >= kStepsCostMax;
+         }});
   Step step = instance_.run(input, machine.state().timestamp.time, nullptr, machine.state().steps);
   box_.quarantine.leave();
   if (is_timed)

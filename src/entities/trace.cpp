@@ -1,0 +1,197 @@
+#include "entities/trace.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include "entities/requests.hpp"
+#include "entities/transaction.hpp"
+#include <fmt/format.h>
+
+#include "core/base/text_hash.hpp"
+
+namespace ovid::entities {
+namespace {
+
+using observe::AgentEvent;
+using Traced = AgentEvent::Kind;
+using JsonItems = std::vector<std::pair<std::string_view, std::string_view>>;
+
+std::string_view without(std::string_view text, std::string_view padding) {
+  text.remove_prefix(std::min(text.find_first_not_of(padding), text.size()));
+  return text.substr(0, text.find_last_not_of(padding) + 1);
+}
+
+/// Splits a JSON object into its names and values, or an array into values without names. It
+/// accepts any bytes, and does not recurse, since a client chooses the depth.
+JsonItems items_in(std::string_view json) {
+  JsonItems items;
+  std::string_view name;
+  std::size_t begin = 0;
+  int depth = 0;
+  bool is_quoted = false;
+  for (std::size_t at = 0; at < json.size(); ++at) {
+    const char each = json[at];
+    if (is_quoted || each == '"') {
+      if (each == '"') is_quoted = !is_quoted;
+      if (each == '\\') ++at;
+    } else if (each == '[' || each == '{') {
+      if (++depth == 1) begin = at + 1;
+    } else if (each == ']' || each == '}' ? depth-- == 1
+                                          : depth == 1 && (each == ',' || each == ':')) {
+      const std::string_view text = without(json.substr(begin, at - begin), " \t\r\n");
+      begin = at + 1;
+      if (each == ':')
+        name = without(text, "\"");
+      else if (!text.empty())
+        items.emplace_back(std::exchange(name, {}), text);
+    }
+  }
+  return items;
+}
+
+std::string reply_text(const Reply& reply) {
+  return reply.status == Status::Ok ? reply.text : text_of(reply);
+}
+
+/// Collects the events of one handler.
+class HandlerTrace {
+ public:
+  HandlerTrace(const Schema& schema, const Observation& handled)
+      : schema_(schema), handled_(handled), entity_(handled.message.event.entity) {}
+
+  void add_cause(const std::string& caller) {
+    const Message& message = handled_.message;
+    const std::string text = handler(entity_, message.event.method, message.event.arguments);
+    switch (message.event.cause) {
+      case Event::Cause::Call:
+      case Event::Cause::Query:
+        return add(Traced::Call, caller, text);
+      case Event::Cause::Send:
+        return add(Traced::Deliver, name(message.from), text,
+                   id_of(message.from, message.sequence));
+      case Event::Cause::Timer:
+        return add(Traced::Timer, {}, text);
+      case Event::Cause::Result:
+        return add(Traced::Input, {}, "gets the end of a task: " + text);
+    }
+  }
+
+  void add_changes(std::string_view before) {
+    const std::string& state = handled_.outcome.state;
+    if (handled_.outcome.deletes) return add(Traced::Note, "deletes", "itself");
+    if (!state.starts_with('{')) {
+      if (state != before) add(Traced::Change, "state", state);
+      return;
+    }
+    const JsonItems items = items_in(before);
+    std::map<std::string_view, std::string_view> former(items.begin(), items.end());
+    for (const auto& [field, value] : items_in(state))
+      if (const auto known = former.extract(field); !known || known.mapped() != value)
+        add(Traced::Change, std::string(field), std::string(value));
+    for (const auto& [field, value] : former) add(Traced::Change, std::string(field), "(removed)");
+  }
+
+  void add_effects() {
+    std::uint64_t sequence = handled_.first_sequence;
+    for (const Send& send : handled_.outcome.sends)
+      add(Traced::Send, name(send.to), handler(send.to, send.method, send.arguments),
+          id_of(entity_, sequence++));
+    for (const TimerChange& timer : handled_.outcome.timers) {
+      std::string text = handler(entity_, timer.method, timer.arguments);
+      if (timer.delay)
+        text += fmt::format(" in {:g} s", std::chrono::duration<double>(*timer.delay).count());
+      add(Traced::Note, timer.delay ? "schedules" : "cancels", std::move(text));
+    }
+    for (const Task& task : handled_.outcome.tasks)
+      add(Traced::Note, "runs", invocation_text(schema_.shown_task(task.name), task.arguments));
+  }
+
+  void add(Traced kind, std::string peer, std::string text, std::uint64_t id = 0) {
+    events.push_back({kind, name(entity_), std::move(peer), std::move(text), id});
+  }
+
+  std::vector<AgentEvent> events;
+
+ private:
+  static std::uint64_t id_of(const EntityId& sender, std::uint64_t sequence) {
+    return base::text_hash(sender.key, base::text_hash(sender.type, sequence));
+  }
+  std::string name(const EntityId& entity) const { return text_of(schema_.shown(entity)); }
+  std::string handler(const EntityId& entity, std::string_view method,
+                      std::string_view arguments) const {
+    return invocation_text(schema_.shown_method(entity.type, method), arguments);
+  }
+
+  const Schema& schema_;
+  const Observation& handled_;
+  const EntityId& entity_;
+};
+
+/// For a query, a repeated reply or a rejection.
+std::vector<AgentEvent> trace_call(const cluster::KeyedStep& step) {
+  const auto parsed = parse_call(step.request);
+  const Call* call = std::get_if<Call>(&parsed);
+  const auto reply = parse_reply(step.reply);
+  if (!call || !reply || step.request.starts_with(kRequestMark)) return {};
+  std::string text = invocation_text(call->method, call->arguments);
+  if (!call->idempotency_key.empty()) text += " with the key " + call->idempotency_key;
+  const std::string entity = text_of(call->entity);
+  return {{Traced::Call, entity, step.caller, std::move(text), 0, {}, step.id},
+          {Traced::Reply, entity, step.caller, reply_text(*reply), 0, {}, step.id}};
+}
+
+}  // namespace
+
+std::string invocation_text(std::string_view name, std::string_view arguments) {
+  std::string text = std::string(name) + "(";
+  for (const auto& [parameter, value] : items_in(arguments))
+    text += fmt::format("{}{}{}{}", text.size() > name.size() + 1 ? ", " : "", parameter,
+                        parameter.empty() ? "" : "=", value);
+  return text + ")";
+}
+
+std::vector<AgentEvent> trace_handler(const Schema& schema, const Observation& handled,
+                                      std::string_view before, const std::string& caller) {
+  const Event::Cause cause = handled.message.event.cause;
+  const Outcome& outcome = handled.outcome;
+  HandlerTrace trace(schema, handled);
+  trace.add_cause(caller);
+  if (!handled.idempotency_key.empty())
+    trace.events.back().text += " with the key " + handled.idempotency_key;
+  for (const LogLine& line : outcome.log) trace.add(Traced::Note, {}, line.text);
+  if (outcome.end == Outcome::End::Returned && cause != Event::Cause::Query) {
+    trace.add_changes(before);
+    trace.add_effects();
+  }
+  if (cause == Event::Cause::Call || cause == Event::Cause::Query)
+    trace.add(Traced::Reply, caller, reply_text(reply_after(outcome)));
+  else if (outcome.end != Outcome::End::Returned)
+    trace.add(Traced::Note, "is parked:", outcome.text);
+  return std::move(trace.events);
+}
+
+std::vector<AgentEvent> trace_step(const Schema& schema, const cluster::KeyedStep& step) {
+  if (step.observations.empty()) return trace_call(step);
+  std::vector<AgentEvent> events;
+  std::map<EntityId, std::string> states;  // as of the step's latest handler
+  for (const std::string_view text : step.observations) {
+    const auto seen = cluster::decode<Observation>(text);
+    if (!seen || seen->kind != Observation::Kind::Handled) continue;
+    const Event& event = seen->message.event;
+    const auto [state, is_new] = states.try_emplace(event.entity);
+    if (is_new)
+      state->second = read_record<StoredState>(step.table, prefix_of(Space::Entity, event.entity))
+                          .value_or(StoredState{})
+                          .json;
+    const std::uint64_t id = step.id + 2 * events.size();
+    for (AgentEvent& each : trace_handler(schema, *seen, state->second, step.caller))
+      events.emplace_back(std::move(each)).step = id;
+    if (seen->outcome.end == Outcome::End::Returned)
+      state->second = seen->outcome.deletes ? "" : seen->outcome.state;
+  }
+  return events;
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,26 @@
+#pragma once
+
+// Shows the steps of an application in traces and diagrams. Each entity has a lifeline, each
+// handler is a step, and each send is an arrow. Shards, relays and records do not appear.
+
+#include <string>
+#include <vector>
+
+#include "entities/observation.hpp"
+
+#include "cluster/layout/settings.hpp"
+#include "core/observe/agent_event.hpp"
+
+namespace ovid::entities {
+
+/// Returns the step of one handler. `before` is the entity's earlier state as JSON, or empty.
+std::vector<observe::AgentEvent> trace_handler(const Schema& schema, const Observation& handled,
+                                               std::string_view before, const std::string& caller);
+
+/// Returns a step for each handler that a shard's step has run, or for a call that has run none.
+std::vector<observe::AgentEvent> trace_step(const Schema& schema, const cluster::KeyedStep& step);
+
+/// Returns "place(item="tea", cents=450)" for a name and its arguments as JSON.
+std::string invocation_text(std::string_view name, std::string_view arguments);
+
+}  // namespace ovid::entities
