@@ -31,13 +31,13 @@ _record_writers: dict[type, Callable[[Any], str]] = {}
 _skipped: ContextVar[list[str] | None] = ContextVar("skipped", default=None)
 
 
-def _json_writer() -> Callable[[Any], str]:
+def _json_writer(allow_nan: bool = True) -> Callable[[Any], str]:
     """`json` sets up its C encoder for each value, which takes longer than a short message."""
-    encoder = json.JSONEncoder(separators=(",", ":"), check_circular=False)
+    encoder = json.JSONEncoder(separators=(",", ":"), check_circular=False, allow_nan=allow_nan)
     internals: Any = json.encoder
     try:
         chunks = internals.c_make_encoder(None, encoder.default, internals.encode_basestring_ascii,
-                                          None, ":", ",", False, False, True)
+                                          None, ":", ",", False, False, allow_nan)
         sample = {"b": [1, 0.5, None], "a": "\u00e9"}
         agrees = "".join(chunks(sample, 0)) == encoder.encode(sample)
     except (AttributeError, TypeError):  # the function is private, and may change
@@ -418,7 +418,7 @@ def _reader(hint: Any) -> Reader:
     if origin is bytes:
         return lambda value: base64.b64decode(_expect(str, value), validate=True)
     if origin is typing.Literal:
-        return lambda value: arguments[arguments.index(value)]
+        return functools.partial(_read_literal, arguments)
     if isinstance(origin, enum.EnumMeta):
         return origin
     if origin in _UNIONS:
@@ -451,6 +451,12 @@ def _tuple_reader(readers: list[Reader], scalars: list[type] | None) -> Reader:
         return tuple(each(item) for each, item in zip(readers, _expect(list, value), strict=True))
 
     return read
+
+
+def _read_literal(choices: tuple[Any, ...], value: Any) -> Any:
+    if value not in choices:
+        raise ValueError(f"expected {' or '.join(map(repr, choices))}, not {value!r:.40}")
+    return choices[choices.index(value)]
 
 
 def _read_peer(value: Any) -> Peer:

@@ -1,0 +1,156 @@
+"""Checks and converts the arguments and results of handlers and tasks."""
+import inspect
+import typing
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from ._json_form import MISMATCHES, Form, from_json, object_schema, to_json
+
+
+class InvalidCall(ValueError):
+    """A call has had no effect, and repeating it would not help.
+
+    Its type or method is unknown, its key or arguments do not fit, or its idempotency key was used
+    for another call.
+    """
+
+
+class Parameter(NamedTuple):
+    name: str
+    form: Form
+    default: str | None  # as JSON, so that each call gets its own copy
+
+
+class Signature:
+    """The parameters of a function, apart from the first one, and its result.
+
+    Arguments are stored as a JSON array, so later code may rename a parameter, and may add one
+    with a default at the end. The constructor raises TypeError for an invalid declaration.
+    """
+
+    def __init__(self, function: Callable[..., Any], label: str, has_result: bool) -> None:
+        self.label = label
+        if any(test(each) for each in (function, inspect.unwrap(function)) for test in (
+                inspect.iscoroutinefunction, inspect.isgeneratorfunction,
+                inspect.isasyncgenfunction)):
+            raise TypeError(f"{label} uses async or yield, so it would never run; a handler starts "
+                            "a task for what takes time, and a task may call asyncio.run")
+        declared = list(inspect.signature(function).parameters.values())
+        if not declared or any(each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD)
+                               for each in declared):
+            raise TypeError(f"{label} needs self, or a task, as its first parameter, and cannot "
+                            "have *args or **kwargs")
+        try:
+            hints = typing.get_type_hints(function)
+        except Exception as error:
+            raise TypeError(f"cannot evaluate the annotations of {label}: {error}") from None
+        self.first_hint = hints.get(declared[0].name)
+        self.parameters = [self._parameter(each, hints) for each in declared[1:]]
+        self._names = [each.name for each in self.parameters]
+        self._positional = sum(each.kind != each.KEYWORD_ONLY for each in declared[1:])
+        try:
+            self.result = Form(hints.get("return", Any) if has_result else Any)
+        except TypeError as error:
+            raise TypeError(f"the result of {label}: {error}") from None
+
+    def _parameter(self, declared: inspect.Parameter, hints: dict[str, Any]) -> Parameter:
+        try:
+            if declared.name not in hints:
+                raise TypeError("it needs a type annotation")
+            form = Form(hints[declared.name])
+            return Parameter(declared.name, form, None if declared.default is declared.empty
+                             else to_json(form.canonical(form.write(declared.default))))
+        except MISMATCHES as error:
+            raise TypeError(f"parameter {declared.name} of {self.label}: {error}") from None
+
+    def schema(self) -> dict[str, Any]:
+        """Returns the JSON Schema of the arguments by name."""
+        return object_schema(
+            {name: form.schema if default is None else form.schema | {"default": from_json(default)}
+             for name, form, default in self.parameters},
+            [each.name for each in self.parameters if each.default is None])
+
+    def _bind(self, values: Sequence[Any], named: Mapping[str, Any], skip: int) -> dict[str, Any]:
+        """Returns the given arguments by name, for the parameters from position `skip` on."""
+        names = self._names[skip:]
+        given = dict(zip(names, values))
+        if len(values) == len(names) and not named:
+            return given
+        if len(values) > len(names):
+            problem = f"too many arguments ({skip + len(values)})"
+        elif wrong := [name for name in named if name in given or name not in names]:
+            problem = f"{'repeated' if wrong[0] in given else 'unknown'} argument {wrong[0]!r:.80}"
+        elif missing := [name for name, _, default in self.parameters[skip:]
+                         if default is None and name not in given and name not in named]:
+            problem = f"missing argument {missing[0]}"
+        else:
+            return {**given, **named}
+        raise TypeError(f"{self.label}({', '.join(self._names)}): {problem}")
+
+    def by_name(self, values: Sequence[Any], named: Mapping[str, Any],
+                skip: int = 0) -> dict[str, Any]:
+        """Returns the given arguments as parsed JSON. Raises TypeError if they do not fit."""
+        given = self._bind(values, named, skip)
+        for name, form, _ in self.parameters:
+            try:
+                if name in given:
+                    given[name] = form.write(given[name])
+            except MISMATCHES as error:
+                raise TypeError(f"argument {name} of {self.label}: {error}") from None
+        return given
+
+    def encode(self, values: Sequence[Any], named: Mapping[str, Any], skip: int = 0) -> str:
+        """Returns the arguments as a JSON array. Raises TypeError if they do not fit."""
+        given = self.by_name(values, named, skip)
+        return to_json([given[name] if name in given else from_json(default or "")
+                        for name, _, default in self.parameters[skip:]])
+
+    def encode_canonically(self, values: Sequence[Any], named: Mapping[str, Any]) -> str:
+        """Like `encode`, but equal arguments give equal text, also after a parameter is added."""
+        given = self.by_name(values, named)
+        texts = [to_json(form.canonical(given[name])) if name in given else default or ""
+                 for name, form, default in self.parameters]
+        while texts and texts[-1] == self.parameters[len(texts) - 1].default:
+            texts.pop()
+        return f"[{','.join(texts)}]"
+
+    def decode(self, arguments: str | bytes) -> list[Any]:
+        """Returns a value for each parameter, from a JSON array or object. Raises InvalidCall."""
+        try:
+            plain = from_json(arguments.decode() if isinstance(arguments, bytes) else arguments)
+            if type(plain) not in (list, dict):
+                raise ValueError(f"expected an object or an array, not {plain!r:.40}")
+        except MISMATCHES as error:
+            raise InvalidCall(f"malformed JSON arguments for {self.label}: {error}") from None
+        try:
+            given = self._bind(plain, {}, 0) if type(plain) is list else self._bind((), plain, 0)
+        except TypeError as error:
+            raise InvalidCall(str(error)) from None
+        values = []
+        for name, form, default in self.parameters:
+            value = given[name] if name in given else from_json(default or "")
+            try:
+                values.append(value if type(value) is form.exact else form.read(value))
+            except MISMATCHES as error:
+                raise InvalidCall(f"argument {name} of {self.label}: {error}") from None
+        return values
+
+    def apply(self, function: Callable[..., Any], first: object, values: list[Any]) -> Any:
+        """Calls a function of this signature with what `decode` has returned."""
+        if (count := self._positional) == len(values):
+            return function(first, *values)
+        return function(first, *values[:count], **dict(zip(self._names[count:], values[count:])))
+
+    def encode_result(self, value: object) -> str:
+        """Returns JSON. Raises TypeError if the value does not fit."""
+        try:
+            return to_json(self.result.write(value))
+        except MISMATCHES as error:
+            raise TypeError(f"the result of {self.label}: {error}") from None
+
+    def decode_result(self, text: str) -> Any:
+        """Raises ValueError if the JSON does not fit."""
+        try:
+            return self.result.read(from_json(text))
+        except MISMATCHES as error:
+            raise ValueError(f"the result of {self.label}: {error}") from None
