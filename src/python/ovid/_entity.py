@@ -1,0 +1,250 @@
+"""The classes and decorators with which an application is written."""
+import dataclasses
+import inspect
+from collections.abc import Callable
+from datetime import timedelta
+from random import Random
+from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar
+
+from ._agent import _LEVELS
+from ._entity_step import (NOW, PUBLIC, QUERY, UNIX_TIME, Choices, Handler, Step, TaskStart,
+                           check_key)
+from ._step import StepError
+from ._task import TaskFunction
+
+P = ParamSpec("P")
+R = TypeVar("R")
+E = TypeVar("E", bound="Entity")
+_Declared = TypeVar("_Declared")
+_Method = TypeVar("_Method", bound=Callable[..., object])
+NAME_BYTES_MAX = 128
+_DELAY_SECONDS_MAX = 100 * 365 * 86400
+
+
+class NotYet(Exception):
+    """A query has no answer yet: ``raise ovid.NotYet``. A caller that waits asks again."""
+
+
+def _with_access(method: _Method, access: int) -> _Method:
+    if not inspect.isfunction(method) or hasattr(method, "_ovid_access"):
+        raise TypeError("@ovid.public and @ovid.query each expect a plain method, and exclude each "
+                        f"other; got {method!r:.80}")
+    setattr(method, "_ovid_access", access)
+    return method
+
+
+def public(method: _Method, /) -> _Method:
+    """Lets clients call a method of an `Entity`. They get its result, or its `Refused`.
+
+    Entities can send to it as to any other method. No parameter may be named ``wait``.
+    """
+    return _with_access(method, PUBLIC)
+
+
+def query(method: _Method, /) -> _Method:
+    """Like `public`, for a method that only reads, and may raise `NotYet`.
+
+    It fails if it changes a field, or uses anything but `key`, `now`, `unix_time` and `log`. Only
+    clients can call it.
+    """
+    return _with_access(method, QUERY)
+
+
+@dataclasses.dataclass(frozen=True)
+class StoredName:
+    """What `stored_as` returns."""
+
+    name: str
+
+    def __call__(self, declared: _Declared, /) -> _Declared:
+        setattr(declared, "_ovid_stored_name", self.name)
+        return declared
+
+
+def stored_as(name: str, /) -> StoredName:
+    """Keeps the stored name of something that the code has renamed. Clients use the new name.
+
+    Decorate an entity class, a method or a task with ``@ovid.stored_as("old_name")``. Annotate a
+    field as ``total: Annotated[int, ovid.stored_as("cents")] = 0``.
+    """
+    if not isinstance(name, str) or not name.isidentifier() or len(name.encode()) > NAME_BYTES_MAX:
+        raise ValueError(f"stored_as expects the earlier name as a string, not {name!r:.80}")
+    return StoredName(name)
+
+
+class Started(Generic[R]):
+    """A task that `Entity.run` has started. Without `then` or `otherwise`, its end is ignored."""
+
+    def __init__(self, entity: "Entity", start: TaskStart) -> None:
+        self._entity, self._start = entity, start
+
+    def then(self, method: Callable[Concatenate[R, P], object], /, *context: P.args,
+             **named: P.kwargs) -> "Started[R]":
+        """When the task has returned, calls ``method(result, *context)`` once, in a new step.
+
+        `method` belongs to this entity, as in ``self.charged``. `context` tells open tasks apart.
+        """
+        return self._continue("then", method, context, named)
+
+    def otherwise(self, method: Callable[Concatenate[str, P], object], /, *context: P.args,
+                  **named: P.kwargs) -> "Started[R]":
+        """Like `then`, but calls ``method(reason, *context)`` if the task raises `Refused`."""
+        return self._continue("otherwise", method, context, named)
+
+    def _continue(self, action: str, method: object, context: Any, named: Any) -> "Started[R]":
+        if getattr(self._start, action):
+            raise StepError(f"a task can have only one `{action}`")
+        setattr(self._start, action,
+                self._entity._ovid.continuation(action, self._entity, method, context, named))
+        return self
+
+
+class Entity:
+    """An object for each key, whose fields, timers, messages and tasks Ovid keeps.
+
+    The entity classes that are variables of a module form the application ``python:MODULE``.
+
+    **Fields** are annotated in the class body, each with a default: ``items: list[str] = []``.
+    Each entity starts with its own copy of the defaults, so it needs no creation. Other attributes
+    and ``__init__`` are refused; constants are in upper case, or annotated with ``ClassVar``.
+
+    **Handlers** are the methods. Each call, send, timer or task result runs one of them as a step,
+    on a fresh object, and one at a time for each entity. The fields, sends, timers and tasks of a
+    step commit together; an exception discards them all. A handler must not block or reach outside
+    its entity: that is what `run` and `send` are for. Parameters need annotations, unless the
+    method's name begins with an underscore and it is only called directly. Only such helpers can be
+    inherited. To name a handler like a method of this class, append an underscore: ``cancel_`` is
+    served and stored as ``cancel``.
+
+    **Types** of fields, parameters and results are str, int, finite float, bool, bytes, None,
+    enums, ``Literal``, dataclasses, and lists, tuples, sets, dicts and unions of them. Values are
+    checked, and stored as JSON. A dataclass is an object with its fields; in a union with another
+    dataclass or a collection, that is wrapped as ``{"ClassName": {...}}``. Bytes are Base64, and a
+    dict whose keys are not strings is a list of pairs.
+
+    **Later code** may add fields, add parameters with defaults at the end, and rename parameters.
+    See `stored_as` for other renamings, and `upgrade_state` for the rest.
+    """
+
+    __slots__ = ("_ovid",)
+    _ovid: Step
+
+    def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
+        for name, member in vars(cls).items():
+            if inspect.isfunction(member) and not name.startswith("__"):
+                served = name[:-1] if name.endswith("_") and name[:-1] in RESERVED else name
+                setattr(member, "_ovid_handler", Handler(cls, served, member))
+
+    def __init__(self) -> None:
+        raise TypeError(f"Ovid constructs each {type(self).__name__} itself; reach one with send "
+                        "or ovid.Client, and test one with ovid.Sandbox")
+
+    def __repr__(self) -> str:
+        fields = "".join(f", {name}={value!r}" for name, value in vars(self).items())
+        return f"{type(self).__name__}({self.key!r}{fields})"
+
+    @property
+    def key(self) -> str:
+        """The key of this entity: 1 to 1,024 bytes of UTF-8, without control characters."""
+        return self._ovid.key
+
+    @property
+    def now(self) -> float:
+        """Elapsed seconds on the clock of this entity's timers, which never runs backwards.
+
+        It is constant during a step. Compare it only with other readings of the same entity.
+        """
+        return self._ovid.check("now", changes_state=False)(NOW, 0) / 1e9
+
+    @property
+    def unix_time(self) -> float:
+        """Seconds since 1970, for dates. It is constant during a step, and may jump."""
+        return self._ovid.check("unix_time", changes_state=False)(UNIX_TIME, 0) / 1e9
+
+    @property
+    def random(self) -> Random:
+        """A generator that repeats with a simulation's seed. Not for secrets.
+
+        `ovid explore` tries the alternatives of ``choice``, ``randrange`` and ``randint``.
+        """
+        self._ovid.check("random")
+        return Choices(self._ovid)
+
+    def log(self, text: object,
+            level: Literal["debug", "info", "warning", "error"] = "info") -> None:
+        """Writes a line to the log of the box, or to the trace of a simulation."""
+        if level not in _LEVELS:
+            raise ValueError(f"unknown level {level!r}; expected one of {', '.join(_LEVELS)}")
+        self._ovid.check("log", changes_state=False)
+        self._ovid.log.append((_LEVELS[level], str(text)))
+
+    def send(self, method: Callable[Concatenate[E, P], object], key: str, /, *args: P.args,
+             **kwargs: P.kwargs) -> None:
+        """Calls a method of the entity with this key, later: ``self.send(Stock.add, "tea", 1)``.
+
+        The message takes effect once, after this entity's earlier messages to that one. It has no
+        reply; the receiver can send one. If its handler raises, the message is parked until the
+        code changes or an operator acts.
+        """
+        handler = self._ovid.target("send", method)
+        self._ovid.sends.append((handler, check_key(key), handler.signature.encode(args, kwargs)))
+
+    def after(self, seconds: float | timedelta, method: Callable[P, object], /, *args: P.args,
+              **kwargs: P.kwargs) -> None:
+        """Calls a method of this entity once, after a delay: ``self.after(900, self.expire)``.
+
+        It replaces the pending timer that has the same method and equal arguments. The delay is
+        0 seconds to 100 years. An argument that equals its default is not stored if it is the last.
+        """
+        if isinstance(seconds, timedelta):
+            seconds = seconds.total_seconds()
+        if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
+            raise TypeError(f"after expects the seconds first, not {seconds!r:.80}")
+        if not 0 <= seconds <= _DELAY_SECONDS_MAX:
+            raise ValueError(f"the delay is {seconds!r} seconds; expected 0 seconds to 100 years")
+        if self._ovid.deletes:
+            raise StepError("a timer that is set after delete would never fire")
+        handler = self._ovid.own_target("after", self, method)
+        self._ovid.timers.append(
+            (handler, handler.signature.encode_canonically(args, kwargs), round(seconds * 10**9)))
+
+    def cancel(self, method: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Removes the timer that `after` has set with this method and equal arguments, if any."""
+        handler = self._ovid.own_target("cancel", self, method)
+        self._ovid.timers.append(
+            (handler, handler.signature.encode_canonically(args, kwargs), None))
+
+    def run(self, task: TaskFunction[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Started[R]:
+        """Starts a `task` when this step has committed: ``self.run(charge, 450).then(self.paid)``.
+
+        Meanwhile the entity handles other events.
+        """
+        self._ovid.check("run")
+        if not isinstance(task, TaskFunction):
+            raise TypeError(f"run expects a function with @ovid.task, not {task!r:.80}")
+        self._ovid.check_member(task, task.name)
+        self._ovid.tasks.append(start := TaskStart(task, task.signature.encode(args, kwargs)))
+        return Started(self, start)
+
+    def delete(self) -> None:
+        """At the end of this step, drops the fields, the timers and the results of open tasks.
+
+        Sends and tasks still take effect, also those of this step. A later event finds the
+        defaults, as for a new key.
+        """
+        self._ovid.check("delete")
+        self._ovid.deletes = True
+
+    @staticmethod
+    def upgrade_state(state: dict[str, Any], version: int) -> None:
+        """Override it to change, in place, a state that code of an earlier `version` has stored.
+
+        `state` has the fields as parsed JSON, by their stored names. The hook runs before each
+        step on such a state, until a step stores it again. The module's variable ``code_version``
+        (default 1) is the current version. So to remove a field, raise ``code_version``, and write
+        ``state.pop("field", None)`` here; a stored field that the class lacks is an error.
+        """
+
+
+RESERVED = frozenset(name for name in vars(Entity) if name[0] != "_") - {"upgrade_state"}

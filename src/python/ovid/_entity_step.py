@@ -1,0 +1,152 @@
+"""What an entity's methods and their caller share: the handlers, and the effects of one step."""
+import dataclasses
+import functools
+import random
+import re
+from collections.abc import Callable, Container, Mapping, Sequence
+from typing import Any
+
+from ._signature import Signature
+from ._step import StepError
+from ._task import TaskFunction
+
+INTERNAL, PUBLIC, QUERY = range(3)  # as in entities::Schema::Access
+NOW, UNIX_TIME, CHOOSE = range(3)  # as in application.cpp
+# It takes one of these three and a count, and returns nanoseconds or a number below the count.
+Environment = Callable[[int, int], int]
+_KEY_BYTES_MAX = 1024
+_UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
+
+
+def stored_name_of(declared: object, name: str) -> str:
+    """Returns the name that `stored_as` has given to a class or a function, or else `name`."""
+    return str(vars(declared).get("_ovid_stored_name", name))
+
+
+def check_key(key: object) -> str:
+    """Returns a valid key, and raises TypeError or ValueError for anything else."""
+    if not isinstance(key, str):
+        raise TypeError(f"the key of an entity is a str, not {key!r:.40}")
+    if not key or _UNPRINTABLE.search(key) or len(key.encode()) > _KEY_BYTES_MAX:
+        raise ValueError(f"invalid key {key!r:.40}; expected 1 to {_KEY_BYTES_MAX} bytes of UTF-8 "
+                         "without control characters")
+    return str.__str__(key)
+
+
+class Handler:
+    """A method of an entity class. Clients use `name`."""
+
+    def __init__(self, owner: type, name: str, function: Callable[..., Any]) -> None:
+        self.owner, self.name, self.function = owner, name, function
+        self.label = f"{owner.__name__}.{name}"
+        self.stored_name = stored_name_of(function, name)
+        self.access: int = getattr(function, "_ovid_access", INTERNAL)
+
+    @functools.cached_property
+    def signature(self) -> Signature:
+        """Raises TypeError for an invalid declaration. Annotations may name later classes."""
+        return Signature(self.function, self.label, has_result=self.access != INTERNAL)
+
+
+def handler_of(method: object) -> Handler:
+    """Returns the handler for an expression such as ``Order.place``, or raises TypeError."""
+    handler: Handler | None = getattr(method, "_ovid_handler", None)
+    if handler is None or handler.function is not method:
+        example = handler.label if handler else "Order.place"
+        raise TypeError(f"expected a method of an entity class, such as {example}, "
+                        f"not {method!r:.80}")
+    return handler
+
+
+Continuation = tuple[Handler, str]  # with its context, as a JSON array
+
+
+@dataclasses.dataclass
+class TaskStart:
+    task: TaskFunction[..., Any]
+    arguments: str
+    then: Continuation | None = None
+    otherwise: Continuation | None = None
+
+
+class Step:
+    """Collects the effects of one handler. Without an environment, the entity is only for reading.
+
+    `members` has the classes and tasks of the application, if there is one.
+    """
+
+    __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
+                 "tasks", "log")
+
+    def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
+                 members: Container[object] | None = None) -> None:
+        self.key, self.environment = key, environment
+        self.read_only, self.members = read_only, members
+        self.deletes = False
+        self.sends: list[tuple[Handler, str, str]] = []  # with the key and the arguments
+        self.timers: list[tuple[Handler, str, int | None]] = []  # with the delay in nanoseconds
+        self.tasks: list[TaskStart] = []
+        self.log: list[tuple[int, str]] = []
+
+    def check(self, action: str, changes_state: bool = True) -> Environment:
+        """Raises StepError unless the entity may do this now."""
+        if self.environment is None:
+            raise StepError(f"an entity can use {action} only while one of its handlers runs")
+        if changes_state and self.read_only:
+            raise StepError(f"a query cannot use {action}; declare the method with @ovid.public")
+        return self.environment
+
+    def check_member(self, member: object, name: str) -> None:
+        if self.members is not None and member not in self.members:
+            raise TypeError(f"{name} is not part of this application; import it in the "
+                            f"application's module: from {member.__module__} import {name}")
+
+    def target(self, action: str, method: object) -> Handler:
+        """Returns the handler that a send, timer or result is for."""
+        self.check(action)
+        handler = handler_of(method)
+        if handler.access == QUERY:
+            raise TypeError(f"{action} cannot call the query {handler.label}, because nobody would "
+                            "get its result; have the entity send a message back instead")
+        self.check_member(handler.owner, handler.owner.__name__)
+        return handler
+
+    def own_target(self, action: str, entity: object, method: Any) -> Handler:
+        """Like `target`, for an expression such as ``self.expire``."""
+        if getattr(method, "__self__", None) is not entity:
+            raise TypeError(f"{action} expects a method of this entity, such as self.expire, not "
+                            f"{method!r:.80}")
+        if getattr(getattr(method, "_ovid_handler", None), "owner", None) is not type(entity):
+            raise TypeError(f"{action} cannot call the inherited method {method.__name__}; call it "
+                            f"from a method that {type(entity).__name__} defines")
+        return self.target(action, method.__func__)
+
+    def continuation(self, action: str, entity: object, method: object, context: Sequence[Any],
+                     named: Mapping[str, Any]) -> Continuation:
+        handler = self.own_target(action, entity, method)
+        if not handler.signature.parameters:
+            raise TypeError(f"{handler.label} needs a parameter for what {action} passes to it: "
+                            "the task's result, even if that is None, or the reason of its refusal")
+        return handler, handler.signature.encode(context, named, skip=1)
+
+
+class Choices(random.Random):
+    """Takes each number from the environment, so that a search can try the alternatives."""
+
+    def __init__(self, step: Step) -> None:
+        super().__init__(0)
+        self._step = step
+
+    def _randbelow(self, count: int) -> int:
+        if count < 2**32:
+            return self._step.check("random")(CHOOSE, count)
+        return self.getrandbits(count.bit_length() + 64) % count
+
+    def getrandbits(self, k: int, /) -> int:
+        bits = 0
+        for done in range(0, k, 31):
+            bits |= self._randbelow(1 << min(31, k - done)) << done
+        return bits
+
+    def random(self) -> float:
+        return self._randbelow(2**31) / 2**31
