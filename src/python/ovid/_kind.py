@@ -2,6 +2,7 @@
 import difflib
 import importlib
 import importlib.machinery
+import importlib.util
 import inspect
 import sys
 import types
@@ -27,10 +28,11 @@ _HANDLERS = ("on_start", "on_message", "on_timer", "on_reach", "import_keys", "d
 
 
 class LoadError(Exception):
-    """The type names no usable class."""
+    """The type names no usable class or module."""
 
 
-def _import(name: str, wanted: str, directory: str) -> types.ModuleType:
+def import_module(name: str, wanted: str, directory: str) -> types.ModuleType:
+    """Imports a module, and does so again if it lacks the variable `wanted`."""
     top = name.partition(".")[0]
     importlib.invalidate_caches()
     beside = importlib.machinery.PathFinder.find_spec(top, [directory])
@@ -51,6 +53,24 @@ def _import(name: str, wanted: str, directory: str) -> types.ModuleType:
     except MissingGuard as error:
         raise LoadError(str(error)) from None
     return sys.modules[name]
+
+
+def names_agent(path: str, directory: str) -> bool:
+    """Whether a dotted name is that of an agent class, or else of no module."""
+    if "" in path.split("."):
+        raise LoadError("it does not name a module, or a module and a class")
+    parent, _, last = path.rpartition(".")
+    if not parent:
+        return False
+    top = path.partition(".")[0]
+    importlib.invalidate_caches()
+    beside = importlib.machinery.PathFinder.find_spec(top, [directory])
+    if parent == top and beside and beside.submodule_search_locations is None:
+        return True  # without an import, which Kind would repeat if the class is missing
+    package = import_module(parent, "__name__", directory)
+    cls = getattr(package, last, None)
+    return (isinstance(cls, type) and issubclass(cls, Agent) or not hasattr(package, "__path__")
+            or not importlib.util.find_spec(path))
 
 
 def _expanded(hint: Any, depth: int = 2) -> Any:
@@ -105,9 +125,7 @@ def _validate(cls: type[Agent]) -> None:
 class Kind:
     def __init__(self, path: str, directory: str) -> None:
         module_name, _, class_name = path.rpartition(".")
-        if not module_name or "" in path.split("."):
-            raise LoadError("it does not name a module and a class")
-        module = _import(module_name, class_name, directory)
+        module = import_module(module_name, class_name, directory)
         cls = getattr(module, class_name, None)
         if not isinstance(cls, type) or not issubclass(cls, Agent):
             raise LoadError(f"{module_name} has no subclass of ovid.Agent named {class_name}")

@@ -1,20 +1,21 @@
-"""Identifies the code of an agent class, so that boxes can tell whether they run the same."""
+"""Identifies the code of an agent class or an application, so that boxes can tell whether they run the same."""
 import ast
 import importlib.util
 import pathlib
 import sys
+import types
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 VERSION_MAX = 2**32 - 1
 
 
-def version_of(cls: type) -> int:
-    """Raises TypeError if the class has an invalid version."""
-    version = getattr(cls, "code_version", 1)
+def version_of(code: type | types.ModuleType) -> int:
+    """Raises TypeError if the class or module has an invalid version."""
+    version = getattr(code, "code_version", 1)
     if type(version) is not int or not 1 <= version <= VERSION_MAX:
-        raise TypeError(
-            f"{cls.__name__}.code_version is {version!r}; expected an int from 1 to {VERSION_MAX}")
+        raise TypeError(f"{code.__name__}.code_version is {version!r}; "
+                        f"expected an int from 1 to {VERSION_MAX}")
     return version
 
 
@@ -52,11 +53,21 @@ def _read_modules(name: str, file: pathlib.Path, sources: dict[str, bytes]) -> N
                 pass  # not a module, or one that would fail if it were ever imported
 
 
-def code_hash_of(cls: type) -> int:
-    """Returns a hash, never 0, of the modules of a class and of its base classes."""
+def sources_of(modules: Iterable[str]) -> dict[str, bytes]:
+    """Returns the source of these imported modules, and of what they import from their trees."""
     sources: dict[str, bytes] = {}
-    for base in cls.__mro__:
-        file = getattr(sys.modules.get(base.__module__), "__file__", None)
-        if file and base.__module__.partition(".")[0] not in sys.stdlib_module_names:
-            _read_modules(base.__module__, pathlib.Path(file).absolute(), sources)
+    for name in modules:
+        file = getattr(sys.modules.get(name), "__file__", None)
+        if file and name.partition(".")[0] not in sys.stdlib_module_names:
+            _read_modules(name, pathlib.Path(file).absolute(), sources)
+    return sources
+
+
+def hash_of(sources: dict[str, bytes]) -> int:
+    """Returns a hash that is never 0."""
     return zlib.crc32(b"\0".join(source for _, source in sorted(sources.items()))) or 1
+
+
+def code_hash_of(cls: type) -> int:
+    """Returns a hash of the modules of a class and of its base classes."""
+    return hash_of(sources_of(base.__module__ for base in cls.__mro__))

@@ -1,0 +1,164 @@
+"""The entity classes and tasks of a module, as application.cpp and the task worker use them."""
+import functools
+import os
+import sys
+import types
+from typing import Any
+
+from ._entity import Entity, NotYet
+from ._entity_step import CHOOSE, INTERNAL, QUERY, Continuation, Environment, Step
+from ._entity_type import by_stored_name, entity_type
+from ._errors import explain
+from ._json_form import to_json
+from ._kind import Kind, LoadError, import_module, names_agent
+from ._signature import InvalidCall
+from ._source import hash_of, sources_of, version_of
+from ._task import Refused, Task, TaskFunction
+
+RETURNED, REFUSED, NOT_YET, INVALID, FAILED = range(5)  # as in entities::Outcome::End
+TASK_RETURNED, TASK_REFUSED, TASK_FAILED = range(3)  # as in entities::TaskResult::End
+_ERROR = 4  # as in base::Severity
+
+
+def _utf8(text: str) -> bytes:
+    return text.encode(errors="backslashreplace")
+
+
+def _named(continuation: Continuation | None) -> tuple[str, str] | None:
+    return continuation and (continuation[0].stored_name, continuation[1])
+
+
+class Application:
+    """Imports the module `path`, or raises LoadError or whatever the module raises.
+
+    `directory`, that of the service file, must be on sys.path. `types` and `tasks` are by stored
+    name, like the names in the arguments of all methods.
+    """
+
+    def __init__(self, path: str, directory: str) -> None:
+        self.path, self.directory = path, directory
+        self.module = import_module(path, "__name__", directory)
+        # isinstance() would wake lazy proxies.
+        self.classes: list[type[Entity]] = list(dict.fromkeys(
+            each for each in vars(self.module).values()
+            if issubclass(type(each), type) and issubclass(each, Entity) and each is not Entity))
+        if not self.classes:
+            raise LoadError(f"module {path} has no subclass of ovid.Entity; to run an agent class, "
+                            f"write python:{path}.CLASS")
+        sources = sources_of([path, *(base.__module__ for cls in self.classes
+                                      for base in cls.__mro__)])
+        self.modules: list[types.ModuleType] = [self.module] + [
+            sys.modules[name] for name in sorted(sources) if name in sys.modules and name != path]
+        tasks: dict[TaskFunction[..., Any], None] = dict.fromkeys(
+            each for module in self.modules for each in list(vars(module).values())
+            if type(each) is TaskFunction)
+        try:
+            self.version = version_of(self.module)
+            self.types = by_stored_name(map(entity_type, self.classes), "entity classes")
+            self.tasks = by_stored_name((each for each in tasks if each.signature), "tasks")
+        except TypeError as error:
+            raise LoadError(str(error)) from None
+        self.code_hash = hash_of(sources | sources_of([each.__module__ for each in tasks]))
+        self._members = {*self.classes, *tasks}
+
+    def schema(self) -> tuple[list[Any], list[Any]]:
+        """Returns the types and the tasks, each as a tuple with the members of entities::Schema."""
+        described = []
+        for each in self.types.values():
+            methods = [(method.name, method.stored_name, method.access, "", "")
+                       if method.access == INTERNAL else
+                       (method.name, method.stored_name, method.access,
+                        to_json(method.signature.schema()), to_json(method.signature.result.schema))
+                       for method in each.handlers.values()]
+            described.append((each.name, each.stored_name, methods))
+        return described, [(task.name, task.stored_name, round(task.timeout * 1e9), task.concurrency)
+                           for task in self.tasks.values()]
+
+    def worker_command(self) -> list[bytes]:
+        return list(map(os.fsencode, [sys.executable, "-P", "-m", "ovid._worker", self.path,
+                                      self.directory]))
+
+    def _old(self, version: int) -> int | None:
+        return version if 0 < version < self.version else None
+
+    def entity(self, type_name: str, key: str, state: str | None, version: int) -> Any:
+        """Returns an object whose fields and key can be read. Raises if the state is unreadable."""
+        if type_name not in self.types:
+            raise InvalidCall(f"{self.path} has no entity class that is stored as {type_name}")
+        return self.types[type_name].decode(Step(key), state, self._old(version))
+
+    def decoding_error(self, type_name: str, key: str, state: str, version: int) -> str:
+        try:
+            self.entity(type_name, key, state, version)
+        except BaseException as error:
+            return explain(error)[0]
+        return ""
+
+    def handle(self, type_name: str, key: str, method: str, arguments: bytes, state: str | None,
+               version: int, environment: Environment) -> tuple[Any, ...]:
+        """Returns the members of an entities::Outcome. `version` is 0 if there is no state."""
+        kind = self.types.get(type_name)
+        handler = kind.handlers.get(method) if kind else None
+        step = Step(key, environment, bool(handler and handler.access == QUERY), self._members)
+        values = None
+        try:
+            if not kind or not handler:
+                missing = f"{kind.name} has no method" if kind else f"{self.path} has no class"
+                raise InvalidCall(f"{missing} {method if kind else type_name}; if it was renamed, "
+                                  "keep its stored name with @ovid.stored_as")
+            values = handler.signature.decode(arguments)
+            text, after = kind.run(handler, values, step, state, self._old(version))
+        except BaseException as error:
+            end, text = self._failure(error, step, has_begun=values is not None)
+            return end, _utf8(text), "", False, (), (), (), self._log_of(step)
+        return (RETURNED, text, after, step.deletes,
+                step.sends and [(entity_type(to.owner).stored_name, target, to.stored_name, encoded)
+                                for to, target, encoded in step.sends],
+                step.timers and [(to.stored_name, *rest) for to, *rest in step.timers],
+                step.tasks and [(each.task.stored_name, each.arguments, _named(each.then),
+                                 _named(each.otherwise)) for each in step.tasks],
+                step.log and self._log_of(step))
+
+    @staticmethod
+    def _log_of(step: Step) -> list[tuple[int, bytes]]:
+        return [(level, _utf8(text)) for level, text in step.log]
+
+    @staticmethod
+    def _failure(error: BaseException, step: Step, has_begun: bool) -> tuple[int, str]:
+        if isinstance(error, Refused):
+            return REFUSED, error.reason
+        if isinstance(error, NotYet) and step.read_only:
+            return NOT_YET, str(error)
+        if isinstance(error, NotYet):
+            return FAILED, f"{explain(error)[0]}: only a method with @ovid.query may raise it"
+        if isinstance(error, InvalidCall) and not has_begun:
+            return INVALID, str(error)
+        summary, trace = explain(error)
+        if trace.startswith("Traceback"):
+            step.log += [(_ERROR, line) for line in trace.splitlines()]
+        return FAILED, summary
+
+    def run_task(self, name: str, arguments: str, task_id: str, key: str, attempt: int,
+                 environment: Environment | None = None) -> tuple[int, str, str]:
+        """Runs one attempt in this thread, or with an environment its fake. It never raises.
+
+        Returns the members of an entities::TaskResult, and the traceback of a failure.
+        """
+        try:
+            if not (task := self.tasks.get(name)):
+                raise InvalidCall(f"{self.path} has no task {name}; if it was renamed, keep its "
+                                  "stored name with @ovid.stored_as")
+            function = (functools.partial(task.faked, functools.partial(environment, CHOOSE))
+                        if environment else task.function)
+            first = Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout)
+            result = task.signature.apply(function, first, task.signature.decode(arguments))
+            return TASK_RETURNED, task.signature.encode_result(result), ""
+        except Refused as refusal:
+            return TASK_REFUSED, to_json(refusal.reason), ""
+        except BaseException as error:
+            return TASK_FAILED, *explain(error)
+
+
+def load(path: str, directory: str) -> Kind | Application:
+    """Returns what ``python:PATH`` names."""
+    return (Kind if names_agent(path, directory) else Application)(path, directory)

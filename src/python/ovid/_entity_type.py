@@ -1,0 +1,192 @@
+"""Validates an entity class, converts its state, and runs its handlers."""
+import dataclasses
+import functools
+import inspect
+import typing
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import Any, NamedTuple, TypeVar
+
+from ._codec import DecodeError
+from ._entity import NAME_BYTES_MAX, RESERVED, Entity, StoredName
+from ._entity_step import INTERNAL, QUERY, Handler, Step, stored_name_of
+from ._json_form import MISMATCHES, Form, from_json, to_json
+from ._step import StepError
+from ._task import TaskFunction
+
+_Named = TypeVar("_Named")
+_IGNORED_METHODS = ("__init__", "__new__", "__post_init__", "__slots__")
+
+
+class Field(NamedTuple):
+    name: str
+    stored_name: str
+    form: Form
+    default: str  # as JSON, so that each entity gets its own copy
+
+
+def by_stored_name(items: Iterable[_Named], what: str) -> dict[str, _Named]:
+    """Raises TypeError unless the `name` and the `stored_name` of each item are unique."""
+    found: dict[str, Any] = {}
+    each: Any
+    for each in items:
+        for other in found.values():
+            if each.name == other.name:
+                raise TypeError(f"two {what} are named {each.name}; rename one")
+            if each.stored_name == other.stored_name:
+                raise TypeError(f"the {what} {other.name} and {each.name} are both stored as "
+                                f"{each.stored_name}; give the new one another name with stored_as")
+        if len(each.name.encode()) > NAME_BYTES_MAX:
+            raise TypeError(f"the name {each.name} has more than {NAME_BYTES_MAX} bytes")
+        found[each.stored_name] = each
+    return found
+
+
+def _field(cls: type, name: str, hint: Any) -> Field:
+    marks = [each for each in getattr(hint, "__metadata__", ()) if isinstance(each, StoredName)]
+    try:
+        default = getattr(cls, name, dataclasses.MISSING)
+        if name in RESERVED:
+            raise TypeError("ovid.Entity uses that name; choose another")
+        if default is dataclasses.MISSING or inspect.isfunction(default):
+            raise TypeError("it needs a default, and a name that no method has")
+        if isinstance(default, dataclasses.Field):
+            raise TypeError("assign the default itself; each entity gets a copy")
+        if isinstance(default, defaultdict):
+            raise TypeError("a defaultdict would be read back as a dict; use a dict or a Counter")
+        if repr(hint).count("StoredName(") > len(marks):
+            raise TypeError("write Annotated[TYPE, ovid.stored_as(...)] around its whole type")
+        form = Form(typing.get_args(hint)[0] if hasattr(hint, "__metadata__") else hint)
+        return Field(name, marks[0].name if marks else name, form, to_json(form.write(default)))
+    except MISMATCHES as error:
+        raise TypeError(f"field {cls.__name__}.{name}: {error}") from None
+
+
+def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
+    """Validates one attribute of a class, and returns its handler if it has one."""
+    base = next(each for each in cls.__mro__ if name in vars(each))
+    member, label = vars(base)[name], f"{cls.__name__}.{name}"
+    if base in Entity.__mro__ or base is typing.Generic or name in hints:
+        return None
+    if name in RESERVED:
+        raise TypeError(f"{label} hides a member of ovid.Entity; name it {name}_, which clients "
+                        f"call as {name}")
+    if name in _IGNORED_METHODS:
+        raise TypeError(f"{cls.__name__} cannot have {name}, or be a dataclass; declare its fields "
+                        "with defaults in the class body")
+    if name == "upgrade_state" and not isinstance(member, (staticmethod, classmethod)):
+        raise TypeError(f"{label} is not a @staticmethod")
+    if name == "code_version" or isinstance(member, TaskFunction):
+        raise TypeError(f"{label} belongs at the top level of the module")
+    if not inspect.isfunction(member):
+        if hasattr(getattr(member, "fget", getattr(member, "__wrapped__", None)), "_ovid_access"):
+            raise TypeError(f"{label} must be a plain method, so that clients can call it")
+        if not (name.startswith(("__", "_abc_")) or name.isupper() or callable(member)
+                or hasattr(member, "__get__")):
+            raise TypeError(f"{label} has no annotation, so it would not be stored; write "
+                            f"`{name}: TYPE = ...` for a field, or use upper case for a constant")
+        return None
+    is_helper = name.startswith("_") and not hasattr(member, "_ovid_access")
+    if base is not cls and not is_helper:
+        raise TypeError(f"{cls.__name__} inherits the handler {name} from {base.__name__}, so "
+                        f"{label} would name the wrong class; define it in {cls.__name__}, and "
+                        "share code in a function, or in a method whose name begins with _")
+    handler: Handler | None = getattr(member, "_ovid_handler", None)
+    if base is not cls or name.startswith("__"):
+        return None
+    if not handler or handler.owner is not cls or handler.name not in (name, name[:-1]):
+        raise TypeError(f"{label} is a function that is also used elsewhere, or was assigned "
+                        "later; define each handler with a def of its own")
+    if not is_helper:
+        names = [each.name for each in handler.signature.parameters]
+        if "wait" in names and handler.access != INTERNAL:
+            raise TypeError(f"{label} has a parameter named wait, which is reserved for the time "
+                            "that a caller waits; rename it")
+    return handler
+
+
+class EntityType:
+    """Get one from `entity_type`. `fields` and `handlers` are by stored name."""
+
+    def __init__(self, cls: type[Entity]) -> None:
+        self.cls, self.name = cls, cls.__name__
+        self.stored_name = stored_name_of(cls, self.name)
+        try:
+            hints = typing.get_type_hints(cls, include_extras=True)
+        except Exception as error:
+            raise TypeError(f"cannot evaluate the annotations of {self.name}: {error}") from None
+        self.fields = by_stored_name(
+            (_field(cls, name, hint) for name, hint in hints.items() if name != "_ovid"
+             and (typing.get_origin(hint) or hint) not in (typing.ClassVar, typing.Final)),
+            f"fields of {self.name}")
+        names = dict.fromkeys([*vars(cls), *dir(cls)])  # in the order of their definition
+        self.handlers = by_stored_name(filter(None, (_handler(cls, each, hints) for each in names)),
+                                       f"methods of {self.name}")
+        self._names = {each.name for each in self.fields.values()}
+
+    def decode(self, step: Step, state: str | None, old_version: int | None = None) -> Any:
+        """Returns a fresh object. `old_version` is that of the state, if it needs an upgrade.
+
+        Raises DecodeError, or whatever the upgrade raises.
+        """
+        stored = {} if state is None else from_json(state)
+        if old_version is not None:
+            hook: Any = self.cls.upgrade_state
+            if (returned := hook(stored, old_version)) is not None and returned is not stored:
+                raise TypeError(f"{self.name}.upgrade_state must change its argument in place")
+        entity = object.__new__(self.cls)
+        object.__setattr__(entity, "_ovid", step)
+        values = vars(entity)
+        for name, stored_name, form, default in self.fields.values():
+            plain = stored.pop(stored_name) if stored_name in stored else from_json(default)
+            try:
+                values[name] = plain if type(plain) is form.exact else form.read(plain)
+            except MISMATCHES as error:
+                raise DecodeError(f"cannot decode the stored field {self.name}.{name}: {error}; "
+                                  "raise code_version, and convert it in upgrade_state") from None
+        if stored:
+            raise DecodeError(f"{self.name} lacks the stored field {next(iter(stored))}; name it "
+                              "in stored_as, or raise code_version and remove it in upgrade_state")
+        return entity
+
+    def encode(self, entity: Entity) -> str:
+        """Returns the state as JSON. Raises TypeError if the attributes do not fit the fields."""
+        values = vars(entity)
+        if values.keys() != self._names:
+            name = min(values.keys() ^ self._names)
+            raise TypeError(f"field {self.name}.{name} was deleted" if name in self._names else
+                            f"{self.name}.{name} is not a field, so it cannot be stored; declare "
+                            f"it in the class body as `{name}: TYPE = DEFAULT`")
+        stored = {}
+        for name, stored_name, form, _ in self.fields.values():
+            try:
+                stored[stored_name] = form.write(values[name])
+            except MISMATCHES as error:
+                raise TypeError(f"cannot store {self.name}.{name}: {error}") from None
+        return to_json(stored)
+
+    def run(self, handler: Handler, values: list[Any], step: Step, state: str | None,
+            old_version: int | None = None) -> tuple[str, str]:
+        """Runs a handler with decoded arguments, and returns its result and the state as JSON."""
+        try:
+            entity = self.decode(step, state, old_version)
+            result = handler.signature.apply(handler.function, entity, values)
+        finally:
+            step.environment = None
+        after = self.encode(entity)
+        if handler.access == QUERY and after != state:
+            old, new = from_json(self.encode(self.decode(step, state, old_version))), from_json(after)
+            for name, stored_name, _, _ in self.fields.values():
+                if old[stored_name] != new[stored_name]:
+                    raise StepError(f"the query {handler.label} has changed the field {name}; "
+                                    "declare the method with @ovid.public")
+        is_served = handler.access != INTERNAL
+        return handler.signature.encode_result(result) if is_served else "null", after
+
+
+@functools.cache
+def entity_type(cls: type[Entity]) -> EntityType:
+    """Raises TypeError with the reason why a class is invalid."""
+    if not isinstance(cls, type) or not issubclass(cls, Entity) or cls is Entity:
+        raise TypeError(f"expected a subclass of ovid.Entity, not {cls!r}")
+    return EntityType(cls)
