@@ -1,21 +1,30 @@
 """Distributed services from deterministic agents: run, simulate, replicate and shard them.
 
-Subclass `Agent`, name the class in a service file as ``type = "python:module.Class"``, test it with
+For an application, subclass `Entity` in a module, and name that in a service file as
+``type = "python:module"``. `Sandbox` tests one entity, and `Client.application` calls them.
+
+For a protocol, subclass `Agent`, name the class as ``type = "python:module.Class"``, test it with
 `simulate`, start it with ``ovid grid FILE``, and call it with `Client`.
 """
 from ._agent import Agent, Keys, Message, Saved, ShardedAgent
-from ._client import CallError, Client, NotExecuted, OutcomeUnknown
+from ._call_errors import CallError, NotExecuted, OutcomeUnknown
+from ._client import Client
 from ._cluster import Cluster, cluster
 from ._codec import DecodeError, Payload
 from ._durable import Durable
 from ._entity_view import Invocation
+from ._entity import Entity, NotYet, Started, public, query, stored_as
+from ._entity_client import ApplicationClient, HandlerFailed
 from ._explore import Exploration, explore
 from ._handlers import on
 from ._native import VERSION
 from ._peer import Peer
+from ._sandbox import Sandbox
 from ._search import constraint, leads_to, sometimes
+from ._signature import InvalidCall
 from ._simulate import SimulationFailure, simulate
 from ._step import StepError
+from ._task import Refused, Task, TaskFunction, task
 from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
                      invariant)
 
@@ -26,4 +35,6 @@ __all__ = [
     "NotExecuted", "Operation", "OutcomeUnknown", "Payload", "Saved", "ShardedAgent",
     "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "eventually",
     "Invocation", "invariant", "leads_to", "simulate", "Durable",
+    "ApplicationClient", "Entity", "HandlerFailed", "InvalidCall", "NotYet", "Refused", "Sandbox",
+    "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
 ]

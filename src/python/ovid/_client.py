@@ -1,23 +1,14 @@
 """Calls the agents of a running service."""
+import functools
 import math
 import os
 from collections.abc import Callable
 
 from . import _native
+from ._call_errors import NotExecuted, OutcomeUnknown
 from ._codec import Payload, received
+from ._entity_client import ApplicationClient
 from ._step import encode_at_most
-
-
-class CallError(Exception):
-    """A call got no reply."""
-
-
-class NotExecuted(CallError):
-    """The request has had no effect and never will, so it is safe to retry."""
-
-
-class OutcomeUnknown(CallError):
-    """The request may have taken effect, or may still do so."""
 
 
 class Client:
@@ -51,6 +42,10 @@ class Client:
         if not replied:
             raise (OutcomeUnknown if unknown else NotExecuted)(data.decode(errors="replace"))
         return received(data)
+
+    def application(self, name: str) -> ApplicationClient:
+        """Returns an object that calls the entities of the application with this agent name."""
+        return ApplicationClient(functools.partial(self.call, name))
 
     def close(self) -> None:
         """Closes the connections."""

@@ -1,0 +1,146 @@
+"""Calls the public methods of an application. The texts are those of entities/call.hpp."""
+import dataclasses
+import json
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Concatenate, ParamSpec, TypeVar
+from urllib.parse import quote
+
+from ._call_errors import NotExecuted, OutcomeUnknown
+from ._codec import Payload
+from ._entity import E, NotYet
+from ._entity_step import INTERNAL, check_key, handler_of
+from ._json_form import MISMATCHES, from_json
+from ._signature import InvalidCall
+from ._task import Refused
+
+P = ParamSpec("P")
+R = TypeVar("R")
+_IDEMPOTENCY_KEY_BYTES_MAX = 255
+_POLL_SECONDS_MIN, _POLL_SECONDS_MAX = 0.005, 0.2
+
+
+class HandlerFailed(Exception):
+    """The handler of a call has raised an exception, so the call has changed nothing."""
+
+
+_ERRORS: dict[str, type[Exception]] = {
+    "refused": Refused, "not-yet": NotYet, "invalid": InvalidCall, "not-found": InvalidCall,
+    "conflict": InvalidCall, "unavailable": NotExecuted, "failed": HandlerFailed}
+
+
+def request_by_name(type_name: str, key: str, method: str, arguments: Mapping[str, Any],
+                    idempotency_key: str | None = None) -> str:
+    """Returns the text of a call. `arguments` is parsed JSON. Raises InvalidCall."""
+    try:
+        target = "/".join(quote(each, safe="") for each in (type_name, check_key(key), method))
+        # A retry must repeat the bytes, whichever client sends it.
+        text = json.dumps(arguments, separators=(",", ":"), sort_keys=True, ensure_ascii=False,
+                          allow_nan=False)
+        text.encode()
+    except MISMATCHES as error:
+        raise InvalidCall(f"cannot call {type_name}.{method}: {error}") from None
+    if idempotency_key is not None:
+        target += f"?idempotency_key={quote(idempotency_key, safe='')}"
+    return f"{target} {text}" if arguments else target
+
+
+def request_of(method: object, key: str, args: Sequence[Any], kwargs: Mapping[str, Any],
+               idempotency_key: str | None = None) -> str:
+    """Like `request_by_name`, for an expression such as ``Order.place``."""
+    handler = handler_of(method)
+    if handler.access == INTERNAL:
+        raise InvalidCall(f"{handler.label} is internal; declare it with @ovid.public")
+    try:
+        arguments = handler.signature.by_name(args, kwargs)
+    except TypeError as error:
+        raise InvalidCall(str(error)) from None
+    return request_by_name(handler.owner.__name__, key, handler.name, arguments, idempotency_key)
+
+
+def result_of(reply: str) -> str:
+    """Returns the JSON in a reply, or raises the exception that stands for its status."""
+    status, _, text = reply.partition(" ")
+    if status == "ok":
+        return text
+    if status not in _ERRORS:
+        raise OutcomeUnknown(f"the agent is not an application; it has replied {reply!r:.80}")
+    raise _ERRORS[status](text)
+
+
+@dataclasses.dataclass(frozen=True)
+class ApplicationClient:
+    """Calls the public methods and queries of one application. `Client.application` returns it."""
+
+    _call: Callable[..., Payload]
+    _idempotency_key: str | None = None
+    _wait: float = 0
+    _timeout: float = 10
+
+    def with_options(self, *, idempotency_key: str | None = None, wait: float | None = None,
+                     timeout: float | None = None) -> "ApplicationClient":
+        """Returns a copy whose calls use these options: ``shop.with_options(wait=30).call(...)``.
+
+        Args:
+            idempotency_key: 1 to 255 bytes that name one call to one entity. Repeating that call,
+                by default within an hour, repeats its result or refusal without running it again.
+                So the client retries by itself if the outcome is unknown, until the timeout.
+            wait: The seconds for which a query that raises `NotYet` is repeated; at first 0.
+            timeout: The seconds to wait for a reply, up to 3600; at first 10.
+        """
+        if idempotency_key is not None and not (
+                isinstance(idempotency_key, str)
+                and 1 <= len(idempotency_key.encode()) <= _IDEMPOTENCY_KEY_BYTES_MAX):
+            raise ValueError(f"idempotency_key is {idempotency_key!r:.40}; expected a str of 1 to "
+                             f"{_IDEMPOTENCY_KEY_BYTES_MAX} bytes")
+        if wait is not None and not wait >= 0:
+            raise ValueError(f"wait is {wait!r}; expected 0 or more seconds")
+        return ApplicationClient(self._call, idempotency_key or self._idempotency_key,
+                                 self._wait if wait is None else wait,
+                                 self._timeout if timeout is None else timeout)
+
+    def call(self, method: Callable[Concatenate[E, P], R], key: str, /, *args: P.args,
+             **kwargs: P.kwargs) -> R:
+        """Returns the result of a public method or a query: ``shop.call(Stock.add, "tea", 5)``.
+
+        After `Refused`, `NotYet`, `InvalidCall`, `HandlerFailed` or `NotExecuted`, the call has
+        changed nothing. After `OutcomeUnknown`, it may have taken effect, or may still do so.
+        """
+        text = self._execute(request_of(method, key, args, kwargs, self._idempotency_key))
+        result: R = handler_of(method).signature.decode_result(text)
+        return result
+
+    def call_by_name(self, entity_type: str, key: str, method: str, /, **arguments: Any) -> Any:
+        """Like `call`, without the application's code: the arguments and result are parsed JSON.
+
+        For example: ``shop.call_by_name("Stock", "tea", "add", count=5)``.
+        """
+        return from_json(self._execute(
+            request_by_name(entity_type, key, method, arguments, self._idempotency_key)))
+
+    def _execute(self, request: str) -> str:
+        deadline, pause = time.monotonic() + self._wait, _POLL_SECONDS_MIN
+        while True:
+            try:
+                return self._retried(request)
+            except NotYet:
+                if (left := deadline - time.monotonic()) <= 0:
+                    raise
+            time.sleep(min(pause, left))
+            pause = min(2 * pause, _POLL_SECONDS_MAX)
+
+    def _retried(self, request: str) -> str:
+        deadline, left = time.monotonic() + self._timeout, self._timeout
+        unknown: OutcomeUnknown | None = None
+        while True:
+            try:
+                return result_of(self._call(request, timeout=left).data.decode(errors="replace"))
+            except OutcomeUnknown as error:
+                unknown = error
+            except NotExecuted:
+                if not unknown:  # Otherwise an earlier attempt may have been executed.
+                    raise
+            left = deadline - time.monotonic() - _POLL_SECONDS_MAX
+            if self._idempotency_key is None or left <= 0:
+                raise unknown
+            time.sleep(_POLL_SECONDS_MAX)

@@ -1,0 +1,129 @@
+"""Runs the handlers of one entity in a unit test."""
+import random
+from collections.abc import Callable
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+
+from ._entity import E
+from ._entity_step import (CHOOSE, NOW, QUERY, Handler, Step, TaskStart, check_key, handler_of)
+from ._entity_type import entity_type
+from ._json_form import to_json
+from ._task import Refused, TaskFunction
+
+P = ParamSpec("P")
+R = TypeVar("R")
+_UNIX_TIME_NS = 1_700_000_000 * 10**9
+
+
+class Sandbox(Generic[E]):
+    """One entity without a service: ``order = ovid.Sandbox(Order, "17", status="reserving")``.
+
+    `fields` replace defaults. Steps check types as a service does. An exception reaches the test,
+    and discards its step. Messages are only recorded, and tasks do not run. `now` starts at 0 and
+    `unix_time` at 1,700,000,000, and `random` repeats from run to run.
+
+    Attributes:
+        sends: A tuple ``(Stock.reserve, key, *arguments)`` for each message so far. Arguments are
+            by position and include defaults, also in `timers` and `tasks`.
+        log: The lines that `Entity.log` has written so far.
+    """
+
+    def __init__(self, cls: type[E], key: str, /, **fields: Any) -> None:
+        self.sends: list[tuple[Any, ...]] = []
+        self.log: list[str] = []
+        self._type, self._key = entity_type(cls), check_key(key)
+        self._state: str | None = None
+        self._now_ns = 0
+        self._random = random.Random(key)
+        self._timers: dict[tuple[Handler, str], int] = {}  # the deadlines
+        self._tasks: list[TaskStart] = []
+        if fields:
+            vars(entity := self.state).update(fields)
+            self._state = self._type.encode(entity)
+
+    @property
+    def state(self) -> E:
+        """A copy of the entity, for reading its fields."""
+        entity: E = self._type.decode(Step(self._key), self._state)
+        return entity
+
+    @property
+    def exists(self) -> bool:
+        """Whether a state is stored. None is before the first step, and after `Entity.delete`."""
+        return self._state is not None
+
+    @property
+    def timers(self) -> list[tuple[Any, ...]]:
+        """A tuple ``(seconds_left, Order.expire, *arguments)`` for each timer, earliest first."""
+        return [((deadline - self._now_ns) / 1e9, handler.function,
+                 *handler.signature.decode(arguments)) for (handler, arguments), deadline
+                in sorted(self._timers.items(), key=lambda each: each[1])]
+
+    @property
+    def tasks(self) -> list[tuple[Any, ...]]:
+        """A tuple ``(charge, *arguments)`` for each open task, oldest first."""
+        return [(each.task, *each.task.signature.decode(each.arguments)) for each in self._tasks]
+
+    def call(self, method: Callable[Concatenate[E, P], R], /, *args: P.args,
+             **kwargs: P.kwargs) -> R:
+        """Runs any handler as one step: ``order.call(Order.place, "tea", 450)``.
+
+        Returns the result of a public method or a query, and None for an internal method.
+        """
+        handler = handler_of(method)
+        if handler.owner is not self._type.cls:
+            raise TypeError(f"{handler.label} is not a method of {self._type.name}")
+        result: R = self._step(handler, handler.signature.encode(args, kwargs))
+        return result
+
+    def advance(self, seconds: float) -> None:
+        """Lets time pass, and fires each timer when it is due."""
+        if not seconds >= 0:
+            raise ValueError(f"cannot advance by {seconds!r} seconds")
+        end = self._now_ns + round(seconds * 10**9)
+        while self._timers and (deadline := min(self._timers.values())) <= end:
+            timer = min(self._timers, key=self._timers.__getitem__)
+            self._now_ns = deadline
+            del self._timers[timer]
+            self._step(*timer)
+        self._now_ns = end
+
+    def finish(self, task: TaskFunction[..., R], result: R | Refused, /, index: int = 0) -> None:
+        """Ends an open task with a result or ``ovid.Refused("reason")``, and runs its callback.
+
+        `index` selects among the open tasks of this function; 0 is the oldest.
+        """
+        positions = [at for at, each in enumerate(self._tasks) if each.task is task]
+        if not 0 <= index < len(positions):
+            raise ValueError(f"{task!r} has {len(positions)} open runs, so none has index {index}")
+        text = (to_json(result.reason) if isinstance(result, Refused)
+                else task.signature.encode_result(result))
+        start = self._tasks.pop(positions[index])
+        if continuation := start.otherwise if isinstance(result, Refused) else start.then:
+            handler, context = continuation
+            self._step(handler, f"[{text}]" if context == "[]" else f"[{text},{context[1:]}")
+
+    def _environment(self, question: int, count: int) -> int:
+        if question == CHOOSE:
+            return self._random.randrange(count)
+        return self._now_ns if question == NOW else self._now_ns + _UNIX_TIME_NS
+
+    def _step(self, handler: Handler, arguments: str) -> Any:
+        step = Step(self._key, self._environment, handler.access == QUERY)
+        try:
+            text, state = self._type.run(handler, handler.signature.decode(arguments), step,
+                                         self._state)
+        finally:
+            self.log += [line for _, line in step.log]
+        self.sends += [(to.function, key, *to.signature.decode(encoded))
+                       for to, key, encoded in step.sends]
+        self._tasks += step.tasks
+        for to, encoded, delay in step.timers:
+            self._timers.pop((to, encoded), None)
+            if delay is not None:
+                self._timers[to, encoded] = self._now_ns + delay
+        if step.deletes:
+            self._state, self._timers = None, {}
+            self._tasks = [TaskStart(each.task, each.arguments) for each in self._tasks]
+        elif not step.read_only:
+            self._state = state
+        return handler.signature.decode_result(text)
