@@ -18,11 +18,12 @@ constexpr std::string_view kIdempotencyOption = "idempotency_key=";
 constexpr std::array<std::string_view, 8> kStatusNames{
     "ok", "refused", "not-yet", "invalid", "not-found", "conflict", "unavailable", "failed"};
 
-std::string percent_encoded(std::string_view text) {
+std::string percent_encoded(std::string_view text, std::string_view also = {}) {
   std::string encoded;
   for (const char each : text) {
     const auto byte = static_cast<unsigned char>(each);
-    if (byte <= ' ' || std::string_view("%/?@\x7f").find(each) != std::string_view::npos)
+    if (byte <= ' ' || std::string_view("%/?\x7f").find(each) != std::string_view::npos ||
+        also.find(each) != std::string_view::npos)
       encoded += fmt::format("%{:02X}", byte);
     else
       encoded += each;
@@ -47,9 +48,12 @@ bool percent_decode(std::string_view text, std::string& decoded) {
 
 }  // namespace
 
+std::string path_of(const EntityId& entity) {
+  return percent_encoded(entity.type, "@") + "/" + percent_encoded(entity.key);
+}
+
 std::string text_of(const Call& call) {
-  std::string text = fmt::format("{}/{}/{}", percent_encoded(call.entity.type),
-                                 percent_encoded(call.entity.key), percent_encoded(call.method));
+  std::string text = path_of(call.entity) + "/" + percent_encoded(call.method);
   if (!call.idempotency_key.empty())
     text += fmt::format("?{}{}", kIdempotencyOption, percent_encoded(call.idempotency_key));
   return call.arguments == "{}" ? text : text + " " + call.arguments;

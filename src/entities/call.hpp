@@ -31,6 +31,8 @@ struct Call {
   bool operator==(const Call&) const = default;
 };
 std::string text_of(const Call& call);
+/// Returns TYPE/KEY, as a call spells them.
+std::string path_of(const EntityId& entity);
 /// Accepts any bytes. Returns the call, or why the text is none.
 std::variant<Call, std::string> parse_call(std::string_view text);
 

@@ -68,6 +68,14 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
               .error = progress.error};
 }
 
+/// The code may have lost a type of which entities or parked events remain.
+bool has_records_of(const table::Table& table, const std::string& type) {
+  for (std::size_t each = 0; each < kPartitions; ++each)
+    for (const Space space : {Space::Entity, Space::Parked})
+      if (table.first(prefix_of(space, static_cast<Partition>(each)) + type + '\0')) return true;
+  return false;
+}
+
 class Visitor {
  public:
   Visitor(ShardStep& step, const Visit& visit)
@@ -174,6 +182,11 @@ Reply visit_records(ShardStep& step, const Visit& visit) {
                             : (visit.subject == Subject::Parked && visit.action <= Action::Drop) ||
                                   (visit.subject == Subject::Tasks && visit.action == Action::Drop);
   if (!is_valid) return {Status::Invalid, "this action does not apply to these records"};
+  const Schema& schema = step.host.application->schema();
+  // Other shards may have records of a removed type, so a wider visit just finds nothing here.
+  if (!visit.key.empty() && !schema.type_named(visit.type) && !schema.stored_type(visit.type) &&
+      !has_records_of(step.records.table(), visit.type))
+    return std::get<Reply>(event_of({{visit.type, visit.key}}, schema));
   return {Status::Ok, cluster::encode(Visitor(step, visit).run())};
 }
 

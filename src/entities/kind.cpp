@@ -53,6 +53,11 @@ std::vector<config::WiringError> check_isolation(const config::Configuration& gr
 
 }  // namespace
 
+bool passes_pause(std::string_view request) {
+  const auto parsed = parse_request(request);
+  return parsed && std::holds_alternative<Visit>(*parsed);
+}
+
 app::AgentKind kind_of(const std::string& type, std::shared_ptr<Application> application,
                        std::uint32_t version, std::uint32_t code_hash) {
   app::AgentKind kind{

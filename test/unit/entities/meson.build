@@ -1,6 +1,7 @@
 unit_entities = files(
   'call_test.cpp',
   'host_test.cpp',
+  'images_test.cpp',
   'relay_test.cpp',
   'table_test.cpp',
 )

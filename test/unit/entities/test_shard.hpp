@@ -65,7 +65,7 @@ class TestShard final : public agent::AsValues, public table::Access {
 
   void start(std::uint32_t version = 1, std::uint32_t code_hash = 1) {
     host = std::make_unique<Host>(application, version, code_hash, attributes);
-    run([&] { host->step(agent::Start{.incarnation = {++starts_}}, *this); });
+    run([&] { host->step(agent::Start{{}, 1, {}, {++starts_}}, *this); });
   }
   std::string request(std::string_view text) {
     run([&] { host->step(agent::Delivery{{agent::kFirstCallPort}, text}, *this); });

@@ -1,0 +1,216 @@
+#include "entities/images.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <set>
+
+#include "entities/transaction.hpp"
+#include <fmt/format.h>
+
+#include "core/base/check.hpp"
+#include "core/base/counted.hpp"
+
+namespace ovid::entities {
+namespace {
+
+using Record = table::Table::Entry;
+
+bool has_slot(const cluster::SlotSet& slots, std::uint16_t slot) {
+  return cluster::covers(slots, {slot, static_cast<std::uint16_t>(slot + 1)});
+}
+
+Space space_in(std::string_view key) {
+  return static_cast<Space>(table::space_of(key));
+}
+
+/// Rebuilds the header and the indexes of one partition from its other records.
+class PartitionRepair {
+ public:
+  PartitionRepair(table::Table& table, Partition partition, const agent::StepTime& time)
+      : table_(table), before_(table), partition_(partition), time_(time) {}
+
+  void run() {
+    const std::string key = prefix_of(Space::Header, partition_);
+    const auto stored = read_record<PartitionHeader>(before_, key);
+    header_ = stored.value_or(PartitionHeader{});
+    repair_timers(!stored);
+    repair_outbox();
+    repair_replies();
+    for_each(Space::Parked, [this](Record parked) { note_sequence(sequence_in(parked.key)); });
+    if (stored || has_records_) table_.put(key, cluster::encode(header_));
+  }
+
+ private:
+  template <typename Visit>
+  void for_each(Space space, const Visit& visit) {
+    before_.scan(prefix_of(space, partition_), {}, [&](Record record) {
+      has_records_ = true;
+      visit(record);
+      return true;
+    });
+  }
+  void note_sequence(std::uint64_t sequence) {
+    header_.sequence = std::max(header_.sequence, sequence);
+  }
+
+  void repair_timers(bool lacks_clock) {
+    for_each(Space::Timer, [&](Record record) {
+      const auto timer = cluster::decode_stored<StoredTimer>(record.value);
+      // A timer has its deadline on both clocks, which gives the time of the partition.
+      if (std::exchange(lacks_clock, false))
+        header_.clock_offset = timer.deadline - (timer.unix_time - time_.unix_time) - time_.elapsed;
+      table_.put(index_key(Space::TimerIndex, record.key, timer.deadline), "");
+    });
+  }
+
+  void repair_outbox() {
+    for_each(Space::TaskIndex, [this](Record index) {
+      if (!before_.find(outbox_key(partition_, sequence_in(index.key))))
+        table_.put(index.key, std::nullopt);
+    });
+    for_each(Space::Outbox, [this](Record record) {
+      note_sequence(sequence_in(record.key));
+      const auto outgoing = cluster::decode_stored<Outgoing>(record.value);
+      const auto* open = std::get_if<OpenTask>(&outgoing);
+      if (!open) return;
+      const std::string index = task_key(open->entity, sequence_in(record.key));
+      if (!before_.find(index)) table_.put(index, cluster::encode(TaskProgress{}));
+    });
+  }
+
+  void repair_replies() {
+    std::set<std::string, std::less<>> indexed;
+    for_each(Space::ReplyIndex,
+             [&](Record index) { indexed.insert(indexed_key(Space::Reply, index.key)); });
+    const base::Duration deadline = time_.elapsed + header_.clock_offset + std::chrono::hours(1);
+    for_each(Space::Reply, [&](Record reply) {
+      if (!indexed.contains(reply.key))
+        table_.put(index_key(Space::ReplyIndex, reply.key, deadline), "");
+    });
+  }
+
+  table::Table& table_;
+  const table::Table before_;
+  const Partition partition_;
+  const agent::StepTime time_;
+  PartitionHeader header_;
+  bool has_records_ = false;
+};
+
+/// The messages that remain close ranks, so that the receiver finds no gap among them.
+void repair_lane(LaneAudit::LaneId id, const LaneAudit::Lane& lane, table::Table& sender,
+                 table::Table& receiver) {
+  const auto [from, to] = id;
+  std::uint64_t number = lane.received + lane.lost();
+  receiver.put(lane_key(Space::Received, to, from), cluster::encode(number));
+  for (auto each = lane.outbox.upper_bound(lane.received); each != lane.outbox.end(); ++each) {
+    const std::string key = outbox_key(from, each->second);
+    Outgoing outgoing = *read_record<Outgoing>(sender, key);
+    std::get<Message>(outgoing).number = ++number;
+    sender.put(key, cluster::encode(outgoing));
+  }
+  base::check(number == std::max(lane.sent, lane.received), "a repair only raises counters");
+  sender.put(lane_key(Space::Sent, from, to), cluster::encode(number));
+}
+
+}  // namespace
+
+std::uint64_t LaneAudit::Lane::lost() const {
+  if (received >= sent) return 0;
+  return sent - received -
+         static_cast<std::uint64_t>(std::distance(outbox.upper_bound(received), outbox.end()));
+}
+
+void LaneAudit::add(std::string_view page, const cluster::SlotSet& slots) {
+  table::Table::scan_page(page, [&](Record record) {
+    if (!has_slot(slots, table::slot_of(record.key))) return true;
+    const Space space = space_in(record.key);
+    const Partition own = partition_in(record.key);
+    const auto other = static_cast<Partition>(record.key.back());
+    if (space == Space::Received) {
+      lanes_[{other, own}].received = cluster::decode_stored<std::uint64_t>(record.value);
+    } else if (space == Space::Sent) {
+      Lane& lane = lanes_[{own, other}];
+      lane.sent = std::max(lane.sent, cluster::decode_stored<std::uint64_t>(record.value));
+    } else if (space == Space::Outbox) {
+      const auto outgoing = cluster::decode_stored<Outgoing>(record.value);
+      if (const auto* message = std::get_if<Message>(&outgoing)) {
+        Lane& lane = lanes_[{own, partition_of(message->event.entity.key)}];
+        lane.outbox[message->number] = sequence_in(record.key);
+        lane.sent = std::max(lane.sent, message->number);  // Damage may have taken the counter.
+      }
+    }
+    return true;
+  });
+}
+
+void LaneAudit::add(const std::vector<cluster::Image>& images) {
+  for (const cluster::Image& image : images)
+    for (const base::Bytes& page : image.values) add(page.view(), image.slots);
+}
+
+std::string LaneAudit::objection() const {
+  std::uint64_t lost = 0;
+  std::uint64_t repeatable = 0;
+  for (const auto& [id, lane] : lanes_) {
+    lost += lane.lost();
+    repeatable += lane.repeatable();
+  }
+  if (lost + repeatable == 0) return {};
+  return fmt::format("the shards do not fit together: {} would be lost, and {} could be repeated",
+                     base::counted(lost, "send"), repeatable);
+}
+
+std::vector<std::string> repair_images(std::vector<cluster::Image>& images) {
+  LaneAudit audit;
+  audit.add(images);
+  std::vector<table::Table> tables;
+  for (const cluster::Image& image : images) tables.emplace_back(image.values);
+  const auto owner_of = [&](Partition partition) {
+    const auto found = std::ranges::find_if(images, [&](const cluster::Image& each) {
+      return has_slot(each.slots, slot_of(partition));
+    });
+    base::check(found != images.end(), "the images cover all slots");
+    return static_cast<std::size_t>(found - images.begin());
+  };
+  for (std::size_t each = 0; each < kPartitions; ++each) {
+    const auto partition = static_cast<Partition>(each);
+    const std::size_t owner = owner_of(partition);
+    PartitionRepair(tables[owner], partition, images[owner].time).run();
+  }
+  std::vector<std::string> warnings;
+  for (const auto& [id, lane] : audit.lanes()) {
+    repair_lane(id, lane, tables[owner_of(id.first)], tables[owner_of(id.second)]);
+    if (lane.lost() + lane.repeatable() == 0) continue;
+    warnings.push_back(fmt::format(
+        "from partition {} to {}: {}", id.first, id.second,
+        lane.lost() > 0 ? base::counted(lane.lost(), "send") + " lost"
+                        : base::counted(lane.repeatable(), "send") + " possibly repeated"));
+  }
+  for (std::size_t i = 0; i < images.size(); ++i) images[i].values = tables[i].pages();
+  return warnings;
+}
+
+std::string decoding_objection(const std::vector<cluster::Image>& images,
+                               Application& application) {
+  std::uint64_t failures = 0;
+  std::string first;
+  for (const cluster::Image& image : images)
+    for (const base::Bytes& page : image.values)
+      table::Table::scan_page(page.view(), [&](Record record) {
+        if (space_in(record.key) != Space::Entity ||
+            !has_slot(image.slots, table::slot_of(record.key)))
+          return true;
+        const EntityId entity = entity_in(record.key);
+        const std::string error =
+            application.decoding_error(entity, cluster::decode_stored<StoredState>(record.value));
+        if (!error.empty() && failures++ == 0)
+          first = text_of(application.schema().shown(entity)) + ": " + error;
+        return true;
+      });
+  if (failures == 0) return {};
+  return fmt::format("this code cannot read {} of the entities, such as {}", failures, first);
+}
+
+}  // namespace ovid::entities
