@@ -12,6 +12,7 @@
 #include "cluster/layout/planner.hpp"
 #include "cluster/layout/upgrade.hpp"
 #include "core/base/cannot_start.hpp"
+#include "operator/applications.hpp"
 
 namespace ovid::app {
 namespace {
@@ -219,6 +220,21 @@ void raise_level(OperatorSession& session, const cluster::Layout& compared, clus
   begin_change(session, compared, token, submit, [&session, ended](const cluster::Layout& begun) {
     follow_change(session, begun, ended);
   });
+}
+
+void resume_agent(OperatorSession& session, const cluster::Layout& compared,
+                  const std::string& agent, const OnSurvey& resumed) {
+  const auto submit = [&session, agent, version = compared.version, token = compared.token](
+                          const Survey& survey, const std::string& box, const OnAttempt& done) {
+    if (survey.layout.version < version) return done("the reachable boxes are out of date");
+    if (survey.layout.token != token || survey.layout.change) refuse_on({kChangeInProgress});
+    send_change(session, box, rpc::Resume{agent, survey.layout.version}, done);
+  };
+  const auto is_running = [agent, version = compared.version](const Survey& survey) {
+    return survey.layout.version > version && !awaits_resumption(survey.layout, agent);
+  };
+  submit_until(session, submit, is_running,
+               [&session, resumed](const cluster::Layout&) { settle(session, resumed); });
 }
 
 void abort_change(OperatorSession& session, const cluster::Layout& running, const OnSurvey& ended) {

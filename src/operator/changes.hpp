@@ -54,6 +54,10 @@ std::optional<cluster::Level> upgrade_target(const Survey& survey);
 void raise_level(OperatorSession& session, const cluster::Layout& compared, cluster::Level level,
                  const OnSurvey& ended);
 
+/// Ends the pause of an application, unless another change has begun since `compared`.
+void resume_agent(OperatorSession& session, const cluster::Layout& compared,
+                  const std::string& agent, const OnSurvey& resumed);
+
 /// Also rebuilds a lost controller. The change may still complete first.
 void abort_change(OperatorSession& session, const cluster::Layout& running, const OnSurvey& ended);
 

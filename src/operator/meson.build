@@ -1,4 +1,5 @@
 operator_files = files(
+  'applications.cpp',
   'backup.cpp',
   'changes.cpp',
   'discovery.cpp',

@@ -219,6 +219,11 @@ std::string OperatorServer::execute(const rpc::Upgrade& upgrade, const Sender&) 
                                             : rpc::Errors{});
 }
 
+std::string OperatorServer::execute(const rpc::Resume& resume, const Sender&) {
+  const bool applies = is_coordinator() && supervisor_.layout().version == resume.seen;
+  return rpc::success<rpc::Resume>(applies ? supervisor_.resume(resume.agent) : rpc::Errors{});
+}
+
 bool OperatorServer::is_coordinator() const {
   const auto box = health().coordinator();
   return box && supervisor_.layout().box_name(*box) == host_.box;

@@ -78,6 +78,7 @@ class OperatorServer {
   std::string execute(const rpc::Apply& apply, const Sender& sender);
   std::string execute(const rpc::Abort& abort, const Sender& sender);
   std::string execute(const rpc::Upgrade& upgrade, const Sender& sender);
+  std::string execute(const rpc::Resume& resume, const Sender& sender);
 
   std::string dispatch(std::string_view request, const Sender& sender);
   GridHealth health() const { return {supervisor_.layout(), supervisor_.reports()}; }

@@ -172,8 +172,17 @@ struct Upgrade {
   static auto fields(auto& self) { return std::tie(self.level, self.seen, self.token); }
 };
 
+struct Resume {
+  static constexpr std::string_view kName = "resume";
+  using Reply = Errors;
+  std::string agent{};
+  cluster::Version seen = 0;  ///< so that a late copy does not end the pause of a later restore
+
+  static auto fields(auto& self) { return std::tie(self.agent, self.seen); }
+};
+
 using Command = std::variant<Join, Probe, Status, Call, BeginBackup, Download, Upload, Restore,
-                             Apply, Abort, Upgrade>;
+                             Apply, Abort, Upgrade, Resume>;
 
 /// It names its recipient, because another box may have taken over the address.
 struct Request {

@@ -41,6 +41,7 @@ class Box final : public Supervisor, private Context {
   void backup(GroupId group, std::function<void(std::optional<Capture>)> done) override;
   Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) override;
   Refusal abort() override;
+  Refusal resume(const std::string& agent) override;
   Refusal upgrade(Level level, std::uint64_t token) override;
   Refusal restore(const AgentImages& data, bool delete_data, std::uint64_t token) override;
 

@@ -1,4 +1,4 @@
-// The members of Box that serve an operator's requests: backup, apply, abort, upgrade and restore.
+// The members of Box that serve an operator's requests: a backup, or a change of the layout.
 
 #include "cluster/box/box.hpp"
 #include "cluster/layout/controller.hpp"
@@ -49,6 +49,14 @@ Box::Refusal Box::abort() {
   if (!latest.change) return {"no change is running"};
   term->configure(abort_change(latest));
   return {};
+}
+
+Box::Refusal Box::resume(const std::string& agent) {
+  Refusal refusal;
+  Term* term = controller(refusal);
+  if (term && latest.change) return {kChangeRunning};
+  if (term) term->configure(resumed(latest, agent));
+  return refusal;
 }
 
 Box::Refusal Box::upgrade(Level level, std::uint64_t token) {

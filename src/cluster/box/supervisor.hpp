@@ -65,6 +65,8 @@ class Supervisor : public agent::Agent {
   virtual Refusal apply(const Spec& target, Version seen, bool delete_data,
                         std::uint64_t token) = 0;
   virtual Refusal abort() = 0;
+  /// Lets a paused application run. The layout then shows that, and no token.
+  virtual Refusal resume(const std::string& agent) = 0;
   /// Raises the level of the grid.
   virtual Refusal upgrade(Level level, std::uint64_t token) = 0;
   /// Replaces the data of all these agents, or of none. The images of each must cover each slot

@@ -424,6 +424,10 @@ Layout begin_restore(Layout layout, const AgentImages& data, const Voters& found
   const bool pauses = data.size() > 1;
   base::check(!pauses || layout.level >= kPauseLevel, "every box knows how to pause a group");
   const auto is_replaced = [&](const auto& group) { return data.contains(group.second.agent); };
+  // An application may repeat what it did after its backup, so an operator resumes it.
+  const auto stays_paused = [&](const std::string& agent) {
+    return layout.spec.agents.at(agent).logging == Logging::Keyed;
+  };
   GroupPlans restored;
   for (const auto& [agent, images] : data) {
     std::uint16_t shard = 0;
@@ -436,7 +440,7 @@ Layout begin_restore(Layout layout, const AgentImages& data, const Voters& found
                                        .created = layout.version + 1,
                                        .founders = founder,
                                        .restored = true,
-                                       .paused = pauses};
+                                       .paused = pauses || stays_paused(agent)};
   }
   Layout replaced = layout;
   std::erase_if(replaced.groups, is_replaced);
@@ -449,7 +453,7 @@ Layout begin_restore(Layout layout, const AgentImages& data, const Voters& found
   change.delete_data = delete_data;
   for (const auto& [agent, images] : data) {
     fence_agent(layout, agent, layout.version + 1);
-    if (pauses) change.resumes.insert(agent);
+    if (pauses && !stays_paused(agent)) change.resumes.insert(agent);
   }
   for (const auto& group : layout.groups)
     if (!is_replaced(group)) change.goals.insert(group);
@@ -461,6 +465,14 @@ Layout begin_restore(Layout layout, const AgentImages& data, const Voters& found
   }
   layout.groups.merge(restored);
   return begin_change(std::move(layout), std::move(change), token);
+}
+
+Layout resumed(Layout layout, const std::string& agent) {
+  base::check(!layout.change, "the goals of a change would keep the pause");
+  ++layout.version;
+  for (auto& [id, plan] : layout.groups)
+    if (plan.agent == agent) plan.paused = false;
+  return layout;
 }
 
 std::vector<std::string> rebuild_objections(const Layout& layout, const Reports& reports) {

@@ -27,6 +27,9 @@ Layout abort_change(Layout layout);
 Layout begin_restore(Layout layout, const AgentImages& data, const Voters& founder,
                      bool delete_data, std::uint64_t token);
 
+/// Ends the pause in which a restore has left an application. No change may be running.
+Layout resumed(Layout layout, const std::string& agent);
+
 /// Why a controller group that has lost its data cannot be replaced now; empty if it can.
 std::vector<std::string> rebuild_objections(const Layout& layout, const Reports& reports);
 /// Replaces a controller group that has lost its data. All boxes must be up.

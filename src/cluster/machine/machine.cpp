@@ -46,6 +46,11 @@ Rules rules_of(Level level) {
           .first_start_ends_sessions = false};
 }
 
+bool passes_pause(const Wiring& wiring, std::string_view request) {
+  const auto passes = wiring.find_kind(wiring.agent.type)->passes_pause;
+  return passes && passes(request);
+}
+
 /// Operators type these names, so every release must compute them alike.
 std::uint64_t hash_of(std::initializer_list<std::uint64_t> numbers) {
   std::uint64_t hash = 0;
@@ -152,7 +157,7 @@ void Machine::deliver_call(BoxNumber box, const Request& call) {
   CallTable& calls = state_.calls;
   if (auto result = refusal(call))
     return calls.finish(box, call.number, *std::move(result), results());
-  if (wiring_->plan.paused)
+  if (wiring_->plan.paused && !passes_pause(*wiring_, call.text))
     return calls.finish(
         box, call.number,
         {Outcome::NotExecuted, wiring_->plan.agent + " is paused; see `ovid status`"}, results());

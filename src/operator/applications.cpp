@@ -1,0 +1,109 @@
+#include "operator/applications.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+#include "entities/limits.hpp"
+#include "entities/requests.hpp"
+#include <fmt/format.h>
+
+#include "core/base/counted.hpp"
+#include "operator/sizes.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr std::int64_t kOldTaskSeconds = 60;
+constexpr std::uint32_t kFreezeTimeoutMs = 3000;
+
+std::string consequence_of(const std::string& limit, const cluster::KeyedStatus& status,
+                           const std::string& agent) {
+  using entities::Limits;
+  if (limit == Limits::kBacklog)
+    return fmt::format(
+        "{} of messages and tasks are waiting, so all shards refuse the writes of clients; look "
+        "for "
+        "a shard without a leader, see `ovid entities FILE {} tasks`, or",
+        format_size(status.backlog_bytes), agent);
+  if (limit == Limits::kParked)
+    return "whatever fails next holds back the messages behind it; resolve the parked events, or";
+  if (limit == Limits::kReplies)
+    return "it refuses new idempotency keys; wait for some to expire, or";
+  return "it refuses calls, messages and timers that would make it grow; add shards, or";
+}
+
+void freeze_from(OperatorSession& session, const std::string& box, const std::string& agent,
+                 entities::Freeze freeze, const std::function<void(const std::string&)>& done) {
+  const auto on_response = [=, &session](const rpc::Response<rpc::Call>& response) {
+    if (!response.reply) return done(response.error);
+    const auto reply = response.reply->outcome == cluster::Outcome::Replied
+                           ? entities::parse_reply(response.reply->text)
+                           : std::nullopt;
+    const auto page = reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
+    if (!page) return done(response.reply->text);
+    if (!page->partition) return done({});
+    freeze_from(session, box, agent, {*page->partition, freeze.duration}, done);
+  };
+  session.ask(box, rpc::Call{agent, entities::text_of(entities::Request(freeze)), kFreezeTimeoutMs},
+              on_response, std::chrono::milliseconds(2 * kFreezeTimeoutMs));
+}
+
+}  // namespace
+
+bool is_application(const cluster::Layout& layout, const std::string& agent) {
+  const auto found = layout.spec.agents.find(agent);
+  return found != layout.spec.agents.end() && found->second.logging == cluster::Logging::Keyed;
+}
+
+bool awaits_resumption(const cluster::Layout& layout, const std::string& agent) {
+  return is_application(layout, agent) && std::ranges::any_of(layout.groups, [&](const auto& each) {
+           return each.second.agent == agent && each.second.paused && !each.second.restored;
+         });
+}
+
+std::optional<cluster::KeyedStatus> keyed_status(const GridHealth& health, cluster::GroupId group) {
+  const auto leader = cluster::leader_of(health.reports, group);
+  return leader ? cluster::status_of(health.reports, *leader, group)->keyed : std::nullopt;
+}
+
+std::int64_t oldest_task_seconds(const cluster::KeyedStatus& status, base::Duration unix_now) {
+  if (status.oldest_task == base::Duration() || status.oldest_task > unix_now) return 0;
+  return std::chrono::floor<std::chrono::seconds>(unix_now - status.oldest_task).count();
+}
+
+void review_applications(const GridHealth& health, base::Duration unix_now, rpc::Errors& problems,
+                         rpc::Errors& warnings) {
+  for (const auto& [agent, spec] : health.layout.spec.agents) {
+    if (awaits_resumption(health.layout, agent))
+      problems.push_back(fmt::format(
+          "{0} is paused since its restore; inspect it, and then run `ovid resume FILE {0}`",
+          agent));
+    std::uint64_t parked = 0;
+    std::int64_t task_age = 0;
+    for (const auto& [group, plan] : health.layout.groups) {
+      const auto status = plan.agent == agent ? keyed_status(health, group) : std::nullopt;
+      if (!status) continue;
+      parked += status->parked;
+      task_age = std::max(task_age, oldest_task_seconds(*status, unix_now));
+      for (const std::string& limit : status->exhausted)
+        problems.push_back(fmt::format(
+            "{} has reached its {}: {} raise that attribute with `ovid apply`",
+            health.layout.group_name(group), limit, consequence_of(limit, *status, agent)));
+    }
+    // These are warnings, because their remedy may be a rollout that waits for a healthy grid.
+    if (parked > 0)
+      warnings.push_back(fmt::format("{0} has {1}; see `ovid entities FILE {0} parked`", agent,
+                                     base::counted(parked, "parked event")));
+    if (task_age >= kOldTaskSeconds)
+      warnings.push_back(
+          fmt::format("a task of {0} has been open for {1} s; see `ovid entities FILE {0} tasks`",
+                      agent, task_age));
+  }
+}
+
+void freeze_shards(OperatorSession& session, const std::string& box, const std::string& agent,
+                   base::Duration duration, const std::function<void(const std::string&)>& done) {
+  freeze_from(session, box, agent, {0, duration}, done);
+}
+
+}  // namespace ovid::app
