@@ -6,9 +6,11 @@
 #include <set>
 #include <utility>
 
+#include "entities/images.hpp"
 #include <fmt/format.h>
 
 #include "core/base/cannot_start.hpp"
+#include "operator/applications.hpp"
 #include "operator/changes.hpp"
 #include "operator/image_chunks.hpp"
 #include "operator/sizes.hpp"
@@ -18,6 +20,8 @@ namespace {
 
 constexpr std::chrono::seconds kBackupRetryLimit{40};
 constexpr std::chrono::seconds kBackupKeepAliveInterval{5};
+/// An application stays frozen for at most this long, should the command die.
+constexpr std::chrono::seconds kFreezeLease{5};
 
 /// Kept alive by its open request or timer, of which it has one at a time.
 class BackupRun : public std::enable_shared_from_this<BackupRun> {
@@ -73,7 +77,13 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
     ++transfer_.attempt;
     if (const std::string error = find_leaders(survey); !error.empty()) return retry(error);
     spec_ = survey.layout.spec;
-    take_image(0);
+    is_application_ = is_application(survey.layout, agent_);
+    freezes_ = is_application_ && shards_.size() > 1 && !awaits_resumption(survey.layout, agent_);
+    if (!freezes_) return take_image(0);
+    freeze_shards(session_, shards_[0].box, agent_, kFreezeLease,
+                  [self = shared_from_this()](const std::string& error) {
+                    error.empty() ? self->take_image(0) : self->retry(0, error);
+                  });
   }
 
   void retry(const std::string& error) {
@@ -88,6 +98,10 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
 
   /// All images are taken before the first is downloaded, so that they are close in time.
   void take_image(std::size_t at) {
+    if (at == shards_.size() && freezes_)
+      return freeze_shards(
+          session_, shards_[0].box, agent_, {},
+          [self = shared_from_this()](const std::string&) { self->begin_download(); });
     if (at == shards_.size()) return begin_download();
     session_.ask(shards_[at].box, rpc::BeginBackup{transfer_, shards_[at].group},
                  [self = shared_from_this(), at](const rpc::Response<rpc::BeginBackup>& response) {
@@ -108,13 +122,19 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
     for (const Shard& shard : shards_) summary_.bytes += shard.image.bytes;
     downloaded_ = 0;
     verifier_ = {};
+    lanes_ = {};
+    page_.clear();
     kept_alive_ = session_.now();
     output_.begin(spec_);
     download(0, 0);
   }
 
   void download(std::size_t at, std::uint64_t index) {
-    if (at == shards_.size()) return output_.commit(summary_);
+    if (at == shards_.size()) {
+      // A failover, a move or the end of the lease may have ended the freeze early.
+      const std::string objection = lanes_.objection();
+      return objection.empty() ? output_.commit(summary_) : retry(objection);
+    }
     keep_alive();
     session_.ask(shards_[at].box,
                  rpc::Download{transfer_, shards_[at].group, index, shards_[at].slots},
@@ -124,11 +144,20 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
   }
 
   void store(std::size_t at, std::uint64_t index, const std::string& chunk) {
-    if (!verifier_.add(chunk)) return retry(at, "a chunk is damaged or out of order");
+    const std::optional<ImageChunk> contents = verifier_.add(chunk);
+    if (!contents) return retry(at, "a chunk is damaged or out of order");
+    if (is_application_) audit(*contents);
     output_.append(chunk);
     downloaded_ += chunk.size();
     session_.transport().show(format_progress("downloading", downloaded_, summary_.bytes));
     verifier_.is_inside_image() ? download(at, index + 1) : download(at + 1, 0);
+  }
+
+  void audit(const ImageChunk& chunk) {
+    for (const ValueFragment& fragment : chunk.fragments) {
+      page_ += fragment.bytes;
+      if (fragment.ends_value) lanes_.add(std::exchange(page_, {}), chunk.slots);
+    }
   }
 
   /// For the images that wait for their turn.
@@ -152,6 +181,10 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
   std::vector<Shard> shards_;
   BackupSummary summary_;
   ChunkVerifier verifier_;
+  bool is_application_ = false;
+  bool freezes_ = false;
+  entities::LaneAudit lanes_;
+  std::string page_;  // the beginning of one that spans chunks
   std::uint64_t downloaded_ = 0;
   base::Time kept_alive_{};
 };

@@ -9,11 +9,14 @@
 #include <span>
 #include <utility>
 
+#include "entities/images.hpp"
+
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/restore_refusal.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "kvs/salvage.hpp"
+#include "operator/applications.hpp"
 #include "operator/changes.hpp"
 #include "operator/image_chunks.hpp"
 #include "operator/sizes.hpp"
@@ -43,6 +46,12 @@ std::string early_refusal(const Survey& survey, const RestoreOrder& order) {
   std::string why = health.restore_objection(request_for(order, 0));
   // The box would refuse only after the upload, and one of an earlier release without the remedy.
   if (why.empty()) why = cluster::restore_refusal(survey.layout, images_of(order));
+  for (const RestoredAgent& each : order.agents)
+    if (why.empty() && is_application(survey.layout, each.agent)) {
+      entities::LaneAudit lanes;
+      lanes.add(each.images);
+      why = lanes.objection();
+    }
   if (why.empty() && !health.coordinator()) why = health.group_outage(survey.layout.controller());
   return why;
 }

@@ -58,6 +58,11 @@ class ImageChunks {
       image.values = owned(mended.pieces);
       return image;
     }
+    if (runs.size() > 1 && remainder == Remainder::Pages) {
+      report.drop_keys(what, 0, false);
+      image.values = joined(runs);
+      return image;
+    }
     if (runs.size() > 1 && (remainder == Remainder::Nothing || runs[0].empty())) {
       report.warnings.push_back(what + ", and cannot be used");
       return std::nullopt;

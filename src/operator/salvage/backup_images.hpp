@@ -12,7 +12,7 @@
 namespace ovid::salvage {
 
 /// What an agent can start from if some values of its image are lost.
-enum class Remainder : std::uint8_t { Nothing, Prefix, Keys };
+enum class Remainder : std::uint8_t { Nothing, Prefix, Keys, Pages };
 
 struct FoundChunk {
   app::ImageChunk chunk;

@@ -14,13 +14,15 @@ namespace {
 
 using OperationKind = cluster::Operation::Kind;
 
+void read_steps(std::string_view transcript, std::vector<cluster::Step>& steps) {
+  base::FieldReader from(transcript);
+  while (from.more()) cluster::codec::take(from, steps.emplace_back());
+  if (!from.ok()) throw std::runtime_error("malformed step in a log");
+}
+
 std::vector<cluster::Step> steps_in(const Batch& batch) {
   std::vector<cluster::Step> steps;
-  for (const std::string_view transcript : batch.transcripts) {
-    base::FieldReader from(transcript);
-    while (from.more()) cluster::codec::take(from, steps.emplace_back());
-    if (!from.ok()) throw std::runtime_error("malformed step in a log");
-  }
+  for (const std::string_view transcript : batch.transcripts) read_steps(transcript, steps);
   return steps;
 }
 
@@ -54,6 +56,7 @@ class ImageContext {
     for (const cluster::Step& step : steps_in(batch)) shard_.image.uses_time |= step.asked_time;
   }
 
+  const cluster::SlotSet& slots() const { return shard_.image.slots; }
   Shard take() { return std::move(shard_); }
 
  private:
@@ -84,7 +87,42 @@ class ImageContext {
   const cluster::Version imported_;
 };
 
+/// `held` are the group's slots after the batch.
+void apply_changes(const Batch& batch, const cluster::SlotSet& held, table::Table& table) {
+  for (std::size_t i = 0; i < batch.entries.size(); ++i) {
+    std::vector<cluster::Step> steps;
+    read_steps(batch.transcripts.at(i), steps);
+    // An import that the group has not wanted has no step.
+    const auto* import = std::get_if<cluster::Import>(&batch.entries[i]);
+    if (import && !steps.empty()) {
+      if (import->first)  // What the table has of other slots is from earlier moves.
+        for (const agent::SlotRange slots : cluster::without(cluster::SlotSet(1), held))
+          table.drop(slots);
+      for (const std::string_view page : import->pieces) table.merge(page);
+    }
+    for (const cluster::Step& step : steps)
+      for (const cluster::Operation& each : step.operations)
+        if (each.kind == OperationKind::Put || each.kind == OperationKind::Erase)
+          each.write_to(table);
+  }
+}
+
 }  // namespace
+
+Shard resume_table(const Rebuilding& task, const cluster::Applier& applier,
+                   std::span<const Batch> batches) {
+  base::check(applier.machine().is_keyed(), "the log has the changes to a table");
+  table::Table table = applier.machine().table();
+  ImageContext context(task, applier);
+  for (const Batch& batch : batches) {
+    if (batch.is_cut) continue;
+    context.follow(batch);
+    apply_changes(batch, context.slots(), table);
+  }
+  Shard shard = context.take();
+  shard.image.values = table.pages();
+  return shard;
+}
 
 std::optional<Resumed> resume_at_checkpoint(const Rebuilding& task, const cluster::Applier& applier,
                                             std::span<const Batch> batches) {

@@ -22,4 +22,9 @@ struct Resumed {
 std::optional<Resumed> resume_at_checkpoint(const Rebuilding& task, const cluster::Applier& applier,
                                             std::span<const Batch> batches);
 
+/// The same for Logging::Keyed. Each logged change holds a whole record, so all that the batches
+/// have are applied, whatever is lost between them.
+Shard resume_table(const Rebuilding& task, const cluster::Applier& applier,
+                   std::span<const Batch> batches);
+
 }  // namespace ovid::salvage

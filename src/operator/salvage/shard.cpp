@@ -64,6 +64,9 @@ class ShardBuilder {
     // In intact directories, a snapshot with gaps is merely unfinished or obsolete.
     if (is_store_ && task_.grid.is_damaged && !latest.is_whole() && !is_reached(latest))
       return from_mended(latest);
+    if (plan.logging == cluster::Logging::Keyed && task_.grid.is_damaged && !latest.is_whole() &&
+        !is_reached(latest))
+      return from_pages(latest);
     resumes_ = task_.grid.is_damaged && plan.logging == cluster::Logging::Effects;
     std::optional<Shard> whole = from_whole();
     std::optional<Shard> later = resumes_ ? from_prefix() : std::nullopt;
@@ -148,6 +151,16 @@ class ShardBuilder {
       return std::move(done.shard);
     }
     return std::nullopt;
+  }
+
+  /// From the intact pages of a table. The log's steps do not depend on those that are lost.
+  Shard from_pages(const Snapshot& damaged) {
+    Shard shard = replay(damaged.header, joined(damaged.runs), false, kEndOfLog).shard;
+    shard.report.drop_keys(task_.name +
+                               ": no replica has an intact snapshot of the latest state, "
+                               "so entities and their pending work may be missing",
+                           0, false);
+    return shard;
   }
 
   /// The other snapshots are brought as close to this one as the log allows, and give it the keys
@@ -269,6 +282,11 @@ class ShardBuilder {
       done.shard = left.empty() ? shard_of(applier) : replay_calls(task_, applier, log);
       return "their writes are lost, and later calls may have had other results than their clients "
              "saw";
+    }
+    if (applier.machine().is_keyed() && task_.grid.is_damaged) {
+      done.shard = resume_table(task_, applier, left);
+      return "their changes are lost: an entity may be out of date, and a timer or the result of a "
+             "task may be missing or come twice";
     }
     auto resumed = resumes_ ? resume_at_checkpoint(task_, applier, left) : std::nullopt;
     done.has_resumed = resumed.has_value();

@@ -129,6 +129,12 @@ void RunCollector::skip_gap(bool next_begins_value) {
   runs.emplace_back();
 }
 
+base::Rope joined(const Runs& runs) {
+  base::Rope values;
+  for (const base::Rope& run : runs) values.insert(values.end(), run.begin(), run.end());
+  return owned(values);
+}
+
 base::Rope owned(const base::Rope& values) {
   base::Rope copies;
   for (const base::Bytes& value : values)

@@ -32,6 +32,8 @@ class RunCollector {
 
 /// Copies the bytes.
 base::Rope owned(const base::Rope& values);
+/// Copies the values of all runs. The pages of a table make sense without their neighbors.
+base::Rope joined(const Runs& runs);
 
 /// Borrows the bytes of the store.
 struct Snapshot {

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "entities/images.hpp"
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
@@ -28,8 +29,11 @@ void rehearse_restore(const Backup& backup, const OperatorOptions& options) {
   const auto file = read_configuration(options.file, options.kinds);
   const auto* service = std::get_if<config::Configuration>(&file);
   if (!service) throw base::CannotStart("cannot use " + options.file);
-  const std::string failure = cluster::rehearse_start(
-      spec_of(*service, options.kinds), options.agent, backup.images, kind_finder(options.kinds));
+  std::string failure = cluster::rehearse_start(spec_of(*service, options.kinds), options.agent,
+                                                backup.images, kind_finder(options.kinds));
+  if (const auto application = target_application(backup.header.type, options);
+      application && failure.empty())
+    failure = entities::decoding_objection(backup.images, *application);
   if (!failure.empty()) throw base::CannotStart("cannot restore from this source: " + failure);
 }
 
@@ -76,6 +80,11 @@ void rehearse_with_grid(RestoreOrder order, const OperatorOptions& options) {
     print_error(fmt::format("warning: the restore would be refused: {}\n", as_given));
 }
 
+OperatorOptions restoring(const std::string& agent, OperatorOptions options) {
+  options.agent = agent;
+  return options;
+}
+
 bool has_run_scripts(const std::vector<cluster::Image>& images) {
   return std::ranges::any_of(images, [](const cluster::Image& each) {
     return each.level > cluster::kFirstLevel && !each.scripts_off;
@@ -94,7 +103,13 @@ int run_restore(const OperatorOptions& options) {
   std::vector<std::string> had_scripts;
   for (const RestoredAgent& each : order.agents) {
     summary += fmt::format("restored {}: {}\n", each.agent, format_size(bytes_in(each.images)));
-    if (has_run_scripts(each.images)) had_scripts.push_back(each.agent);
+    if (target_application(each.type, restoring(each.agent, options)))
+      summary += with_complete_commands(
+          fmt::format("{0} is paused; inspect it, and then run `ovid resume FILE {0}`\n",
+                      each.agent),
+          options);
+    else if (has_run_scripts(each.images))
+      had_scripts.push_back(each.agent);
   }
   GridClient grid(options.file, options.key, ProgressLog());
   const bool resharded = grid.await<bool>(

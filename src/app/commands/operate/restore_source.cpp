@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "entities/images.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -15,6 +16,8 @@
 #include "app/commands/operate/fatal_call.hpp"
 #include "cli/results.hpp"
 #include "compat/json/interface.hpp"
+#include "config/kind_loader.hpp"
+#include "config/registry.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
@@ -132,8 +135,26 @@ salvage::Remainder remainder_of(const std::string& type, const OperatorOptions& 
   if (type == config::kStoreProtocol) return Remainder::Keys;
   const auto file = read_configuration(options.file, options.kinds);
   const cluster::Spec spec = spec_of(std::get<config::Configuration>(file), options.kinds);
-  return spec.agents.at(options.agent).logging == cluster::Logging::Effects ? Remainder::Prefix
-                                                                            : Remainder::Nothing;
+  const cluster::Logging logging = spec.agents.at(options.agent).logging;
+  if (logging == cluster::Logging::Keyed) return Remainder::Pages;
+  return logging == cluster::Logging::Effects ? Remainder::Prefix : Remainder::Nothing;
+}
+
+/// The shards of an application must agree on what they have sent each other.
+void reconcile_shards(Backup& backup, const OperatorOptions& options) try {
+  entities::LaneAudit lanes;
+  lanes.add(backup.images);
+  const std::string objection = lanes.objection();
+  if (!objection.empty() && !options.salvage)
+    throw base::CannotStart(objection + "; use a backup, or accept that with --salvage");
+  if (objection.empty() && !backup.is_salvaged) return;
+  for (const std::string& each : entities::repair_images(backup.images)) warn_of_loss(each);
+  if (!objection.empty()) warn_of_loss(objection);
+  backup.is_salvaged = true;
+} catch (const base::CannotStart&) {
+  throw;
+} catch (const std::runtime_error& error) {
+  throw base::CannotStart(std::string("the data is not that of an application: ") + error.what());
 }
 
 Backup read_or_salvage(const std::string& path, const OperatorOptions& options) try {
@@ -263,12 +284,24 @@ Backup read_restore_source(const OperatorOptions& options) {
   }
   all.is_salvaged |= all.report.has_losses() || !options.skipped_calls.empty();
   if (all.is_salvaged) warn_of_loss(all.report.summary());
+  if (target_application(all.header.type, options)) reconcile_shards(all, options);
   if (directories.empty()) return all;
   warn_of_loss(
       fmt::format("{} may be missing the latest acknowledged writes, and may contain writes that "
                   "were never acknowledged",
                   directories.size() == 1 ? "a single replica" : "these directories"));
   return all;
+}
+
+std::shared_ptr<entities::Application> target_application(const std::string& type,
+                                                          const OperatorOptions& options) {
+  if (!loader_of(options.kinds, type)) return nullptr;
+  const auto file = read_configuration(options.file, options.kinds);
+  if (const auto* service = std::get_if<config::Configuration>(&file))
+    for (const auto& [id, plan] : service->agents)
+      if (plan.name == options.agent && plan.type == type)
+        return kind_of(options.kinds, plan).application;
+  return nullptr;
 }
 
 void require_target_type(const Backup& backup, const OperatorOptions& options) {

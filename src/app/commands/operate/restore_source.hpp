@@ -15,4 +15,8 @@ Backup read_restore_source(const OperatorOptions& options);
 /// Throws base::CannotStart unless the service file gives the agent the type of the data.
 void require_target_type(const Backup& backup, const OperatorOptions& options);
 
+/// Returns the code of the agent that is to be restored, if that is an application of this type.
+std::shared_ptr<entities::Application> target_application(const std::string& type,
+                                                          const OperatorOptions& options);
+
 }  // namespace ovid::app
