@@ -110,10 +110,16 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
     return operator_options_of(typed, surroundings.kinds);
   };
   return {
-      command("call",
-              {"FILE AGENT TEXT [options]", "send a request to an agent", "--box --timeout --key",
-               "examples/store.toml kv 'get colour'"},
-              declare_call, options),
+      command(
+          "call",
+          {"FILE AGENT TEXT [JSON] [options]", "send a request to an agent",
+           "--idempotency-key --wait --box --timeout --key", "examples/store.toml kv 'get colour'"},
+          declare_call, options),
+      command("entities",
+              {"FILE AGENT {keys|show|parked|tasks|retry|drop} [WHAT] [options]",
+               "inspect an application, and resolve its parked work", "--all --json --yes --key",
+               "shop.toml shop show Order/17"},
+              declare_entities, options),
       command("status",
               {"FILE [options]", "show the health of a running service",
                "--json --wait --box --probe --key", "examples/store.toml"},
@@ -136,6 +142,9 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
                "--from-agent --delete-data --salvage --skip-call --dry-run --key",
                "examples/store.toml kv kv.backup"},
               declare_restore, options),
+      command("resume",
+              {"FILE AGENT [options]", "let a restored application run", "--key", "shop.toml shop"},
+              declare_resume, options),
   };
 }
 

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "drivers/net/now.hpp"
+#include "operator/applications.hpp"
 #include "server/service/grid_client.hpp"
 
 namespace ovid::app {
@@ -48,6 +49,17 @@ cluster::Result CallClient::call(const std::string& agent, const std::string& re
         net::now() > began + kCallRetryWindow)
       return result;
   }
+}
+
+std::variant<bool, std::string> CallClient::is_application(const std::string& agent) {
+  for (const auto& [id, plan] : grid_->service().agents)
+    if (plan.name == agent && plan.type.find(':') == std::string::npos) return false;
+  if (std::string error = choose_box(agent, net::now() + kChooseBoxTimeout); !error.empty())
+    return error;
+  const auto [reply, error] = grid_->ask(box_, rpc::Status{}, kStatusTimeout);
+  if (!reply) return fmt::format("box {}: {}", box_, error);
+  box_valid_until_ = net::now() + kChosenBoxLifetime;
+  return app::is_application(reply->layout, agent);
 }
 
 /// Probes all boxes concurrently until one can reach the agent, so that no request is entrusted to

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <variant>
 
 #include "cluster/layout/calls.hpp"
 
@@ -23,6 +24,9 @@ class CallClient {
   /// limits how long an available agent may take to reply.
   cluster::Result call(const std::string& agent, const std::string& request,
                        base::Duration timeout = cluster::Calls::kReplyTimeout);
+  /// Returns whether the agent is an application, or why no box can say. It asks a box only about
+  /// types of a language binding.
+  std::variant<bool, std::string> is_application(const std::string& agent);
 
  private:
   std::string choose_box(const std::string& agent, base::Time deadline);

@@ -6,7 +6,7 @@ if python_package.length() > 0
   }
   package_runner = ['-B', files('run.py')]
   foreach name : ['boxes', 'checks', 'codec', 'durable', 'examples', 'handover', 'loading', 'mistakes',
-      'network', 'peers', 'readme', 'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial',
+      'network', 'operating_entities', 'peers', 'readme', 'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial',
       'versions'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],

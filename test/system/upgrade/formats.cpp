@@ -14,6 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "entities/observation.hpp"
+#include "entities/requests.hpp"
 #include <cxxabi.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -145,6 +147,11 @@ void print_records() {
   schema.each<cluster::BoxIdentity, cluster::Manifest, cluster::ChunkLabel, cluster::SnapshotHeader,
               cluster::Part, cluster::Step, cluster::MoveHeader, app::rpc::Request, app::ImageChunk,
               app::BackupHeader>("root");
+  schema.describe<entities::Request>("request to an application");
+  schema.describe<entities::Outgoing>("outgoing");
+  schema.each<entities::Space, entities::PartitionHeader, entities::StoredState,
+              entities::StoredTimer, entities::TaskProgress, entities::Parked,
+              entities::RecordedReply, entities::Page, entities::Observation>("application");
 }
 
 /// The layers below the records, which have encodings of their own.

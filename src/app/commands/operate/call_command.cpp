@@ -1,30 +1,119 @@
 #include "app/commands/operate/call_command.hpp"
 
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <variant>
+
+#include "entities/call.hpp"
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 #include <unistd.h>
 
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
 #include "core/base/shown.hpp"
+#include "drivers/net/now.hpp"
 #include "server/service/call_client.hpp"
 
 namespace ovid::app {
+namespace {
+
+constexpr int kExitBadRequest = 2;
+constexpr int kExitOutcomeUnknown = 3;
+constexpr int kExitRefused = 4;
+constexpr int kExitNotYet = 5;
+constexpr std::chrono::milliseconds kQueryPollInterval{50};
+
+int fail_call(int status, std::string_view verdict, std::string_view reason) {
+  print_error(fmt::format("ovid: {}{}{}\n", verdict, reason.empty() ? "" : ": ",
+                          base::printable_lines(reason)));
+  return status;
+}
+
+int report_result(const cluster::Result& result) {
+  if (result.outcome == cluster::Outcome::Unknown)
+    return fail_call(kExitOutcomeUnknown, "outcome unknown, the request may still take effect",
+                     result.text);
+  if (result.outcome != cluster::Outcome::Replied)
+    return fail_call(1, "request not executed", result.text);
+  print_result((isatty(STDOUT_FILENO) != 0 ? base::printable_lines(result.text) : result.text) +
+               "\n");
+  return 0;
+}
+
+int report_reply(const entities::Reply& reply) {
+  switch (reply.status) {
+    case entities::Status::Ok:
+      return report_result({cluster::Outcome::Replied, reply.text});
+    case entities::Status::Refused:
+      return fail_call(kExitRefused, "refused", reply.text);
+    case entities::Status::NotYet:
+      return fail_call(kExitNotYet, "no result yet", reply.text);
+    case entities::Status::Invalid:
+    case entities::Status::NotFound:
+    case entities::Status::Conflict:
+      return fail_call(kExitBadRequest, "bad request", reply.text);
+    case entities::Status::Unavailable:
+      return report_result({cluster::Outcome::NotExecuted, reply.text});
+    case entities::Status::Failed:
+      break;
+  }
+  return fail_call(1, "the method failed, and changed nothing", reply.text);
+}
+
+/// Sorts the names and removes white space, so that a retry matches its idempotency key. Returns an
+/// empty string unless the text is a JSON object or array.
+std::string normalized_arguments(const std::string& text) {
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  if (!json.is_structured()) return {};
+  // The parser would round an integer that exceeds 64 bits.
+  const auto is_digit = [](char each, int) { return each >= '0' && each <= '9'; };
+  return std::search_n(text.begin(), text.end(), 19, 0, is_digit) == text.end() ? json.dump()
+                                                                                : text;
+}
+
+int call_application(CallClient& client, const OperatorOptions& options) {
+  auto parsed = entities::parse_call(options.text +
+                                     (options.arguments.empty() ? "" : " " + options.arguments));
+  if (const auto* why = std::get_if<std::string>(&parsed))
+    return report_reply({entities::Status::Invalid, *why});
+  auto& call = std::get<entities::Call>(parsed);
+  call.arguments = normalized_arguments(call.arguments);
+  if (call.arguments.empty())
+    return report_reply({entities::Status::Invalid,
+                         R"(the arguments are not a JSON object, such as '{"count": 3}')"});
+  if (!options.idempotency_key.empty()) call.idempotency_key = options.idempotency_key;
+  for (const base::Time end = net::now() + from_seconds(options.wait_seconds);;
+       std::this_thread::sleep_for(kQueryPollInterval)) {
+    const cluster::Result result =
+        client.call(options.agent, text_of(call), from_seconds(options.timeout_seconds));
+    const auto reply = result.outcome == cluster::Outcome::Replied
+                           ? entities::parse_reply(result.text)
+                           : std::nullopt;
+    const bool may_repeat = reply ? reply->status == entities::Status::NotYet
+                                  : result.outcome == cluster::Outcome::NotExecuted;
+    if (!may_repeat || net::now() >= end)
+      return reply ? report_reply(*reply) : report_result(result);
+  }
+}
+
+}  // namespace
 
 int run_call(const OperatorOptions& options) {
-  constexpr int kExitOutcomeUnknown = 3;
   CallClient client(options.file, options.key, options.box);
-  const auto [outcome, text] =
-      client.call(options.agent, options.text, from_seconds(options.timeout_seconds));
-  if (outcome == cluster::Outcome::Replied) {
-    print_result((isatty(STDOUT_FILENO) != 0 ? base::printable_lines(text) : text) + "\n");
-    return 0;
-  }
-  const bool unknown = outcome == cluster::Outcome::Unknown;
-  print_error(fmt::format(
-      "ovid: {}: {}\n",
-      unknown ? "outcome unknown, the request may still take effect" : "request not executed",
-      base::printable_lines(text)));
-  return unknown ? kExitOutcomeUnknown : 1;
+  const auto kind = client.is_application(options.agent);
+  if (const auto* error = std::get_if<std::string>(&kind))
+    return report_result({cluster::Outcome::NotExecuted, *error});
+  if (std::get<bool>(kind)) return call_application(client, options);
+  if (!options.arguments.empty() || !options.idempotency_key.empty() || options.wait_seconds > 0)
+    return fail_call(
+        kExitBadRequest, "bad request",
+        options.agent +
+            " is not an application, so it takes one TEXT, in quotes if it has spaces, "
+            "and neither --idempotency-key nor --wait");
+  return report_result(
+      client.call(options.agent, options.text, from_seconds(options.timeout_seconds)));
 }
 
 }  // namespace ovid::app

@@ -9,7 +9,9 @@
 #include "app/commands/operate/apply_command.hpp"
 #include "app/commands/operate/backup_command.hpp"
 #include "app/commands/operate/call_command.hpp"
+#include "app/commands/operate/entities_command.hpp"
 #include "app/commands/operate/restore_command.hpp"
+#include "app/commands/operate/resume_command.hpp"
 #include "app/commands/operate/status_command.hpp"
 #include "app/commands/operate/upgrade_command.hpp"
 #include "core/base/cannot_start.hpp"
@@ -58,10 +60,41 @@ std::string parse_restored(OperatorOptions& options) {
 void declare_call(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_call);
   add_text(command, "agent", "AGENT", options.agent, "agent to call").required();
-  add_text(command, "text", "TEXT", options.text, "the request").required();
+  add_text(command, "text", "TEXT", options.text,
+           "the request; for an application, TYPE/KEY/METHOD")
+      .required();
+  add_text(command, "arguments", "JSON", options.arguments, "the arguments of a method, by name");
+  add_text(command, "--idempotency-key", "KEY", options.idempotency_key,
+           "a retry with this key repeats the reply instead of the method");
+  add_real(command, "--wait", options.wait_seconds, 0, kOperatorSecondsMax,
+           "seconds to wait for the result of a query");
   add_text(command, "--box", "BOX", options.box, "call through this box (default: any)");
   add_real(command, "--timeout", options.timeout_seconds, 0.001, kOperatorSecondsMax,
            "seconds that the agent may take to reply");
+}
+
+void declare_entities(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_entities);
+  add_text(command, "agent", "AGENT", options.agent, "the application").required();
+  add(command, "action", "ACTION",
+      take_choice(options.action, {{"keys", EntitiesAction::Keys},
+                                   {"show", EntitiesAction::Show},
+                                   {"parked", EntitiesAction::Parked},
+                                   {"tasks", EntitiesAction::Tasks},
+                                   {"retry", EntitiesAction::Retry},
+                                   {"drop", EntitiesAction::Drop}}),
+      "list keys, parked or tasks; show an entity; retry or drop what is parked")
+      .required();
+  add_text(command, "subject", "WHAT", options.subject,
+           "TYPE, TYPE/KEY, or the id of a parked event or a task");
+  add_flag(command, "--all", options.all, "retry or drop all parked events");
+  add_flag(command, "--json", options.json, "print JSON");
+  add_flag(command, "-y,--yes", options.yes, "do not ask for confirmation");
+}
+
+void declare_resume(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_resume);
+  add_text(command, "agent", "AGENT", options.agent, "the application").required();
 }
 
 void declare_status(CLI::App& command, OperatorOptions& options) {
@@ -130,6 +163,8 @@ std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions o
   }
   if (options.run == run_restore)
     if (std::string error = parse_restored(options); !error.empty()) return error;
+  if (options.run == run_entities)
+    if (std::string error = entities_usage_error(options); !error.empty()) return error;
   options.kinds = kinds;
   return options;
 }
@@ -142,14 +177,16 @@ int run_operator(const OperatorOptions& options) try {
 
 std::string with_complete_commands(std::string text, const OperatorOptions& options) {
   const std::string key = options.key.empty() ? "" : " --key " + shell_word(options.key);
-  for (const char* command : {"status", "upgrade", "apply", "apply --abort", "apply --dry-run"}) {
-    const std::string partial = fmt::format("`ovid {}`", command);
-    const std::string complete =
-        fmt::format("`{} {} {}{}`", own_program(), command, shell_word(options.file), key);
-    for (auto at = text.find(partial); at != text.npos;
-         at = text.find(partial, at + complete.size()))
-      text.replace(at, partial.size(), complete);
-  }
+  const auto complete = [&](const char* command, const char* given_end, char end) {
+    const std::string partial = fmt::format("`ovid {}{}", command, given_end);
+    const std::string whole =
+        fmt::format("`{} {} {}{}{}", own_program(), command, shell_word(options.file), key, end);
+    for (auto at = text.find(partial); at != text.npos; at = text.find(partial, at + whole.size()))
+      text.replace(at, partial.size(), whole);
+  };
+  for (const char* command : {"status", "upgrade", "apply", "apply --abort", "apply --dry-run"})
+    complete(command, "`", '`');
+  for (const char* command : {"entities", "resume"}) complete(command, " FILE ", ' ');
   return text;
 }
 

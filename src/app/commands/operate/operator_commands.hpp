@@ -14,6 +14,7 @@
 namespace ovid::app {
 
 enum class ProbeKind : std::uint8_t { None, Live, Ready };
+enum class EntitiesAction : std::uint8_t { Keys, Show, Parked, Tasks, Retry, Drop };
 
 /// What a restore takes the data of one agent from.
 struct AgentSources {
@@ -31,7 +32,13 @@ struct OperatorOptions {
   std::string box{};
   // call
   std::string text{};
+  std::string arguments{};
+  std::string idempotency_key{};
   double timeout_seconds = 10;
+  // entities
+  EntitiesAction action = EntitiesAction::Keys;
+  std::string subject{};
+  bool all = false;
   // status
   bool json = false;
   double wait_seconds = 0;
@@ -52,6 +59,8 @@ struct OperatorOptions {
 };
 
 void declare_call(CLI::App& command, OperatorOptions& options);
+void declare_entities(CLI::App& command, OperatorOptions& options);
+void declare_resume(CLI::App& command, OperatorOptions& options);
 void declare_status(CLI::App& command, OperatorOptions& options);
 void declare_apply(CLI::App& command, OperatorOptions& options);
 void declare_upgrade(CLI::App& command, OperatorOptions& options);

@@ -1,6 +1,7 @@
 #include "app/commands/operate/status_command.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <set>
 #include <thread>
 
@@ -17,6 +18,7 @@
 #include "config/topology.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
+#include "operator/applications.hpp"
 #include "server/service/grid_client.hpp"
 
 namespace ovid::app {
@@ -80,6 +82,23 @@ StatusJson replica_status(const GridHealth& health, cluster::GroupId group, clus
           {"problem", replica.problem.empty() ? StatusJson() : StatusJson(replica.problem)}};
 }
 
+base::Duration wall_clock() {
+  return std::chrono::system_clock::now().time_since_epoch();
+}
+
+StatusJson application_status(const GridHealth& health, cluster::GroupId group) {
+  const auto status = keyed_status(health, group);
+  if (!status) return {};
+  return {{"entities", status->entities},
+          {"timers", status->timers},
+          {"sends", status->messages},
+          {"tasks", status->tasks},
+          {"parked", status->parked},
+          {"backlog_bytes", status->backlog_bytes},
+          {"oldest_task_seconds", oldest_task_seconds(*status, wall_clock())},
+          {"limits_reached", status->exhausted}};
+}
+
 StatusJson group_status(const GridHealth& health, cluster::GroupId group, rpc::Errors& problems) {
   const cluster::GroupPlan& plan = health.layout.groups.at(group);
   const auto* latest = cluster::most_advanced(health.reports, group);
@@ -106,6 +125,7 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group, rpc::E
           {"version", latest ? StatusJson(latest->code.logged) : StatusJson()},
           {"max_version", max_version ? StatusJson(*max_version) : StatusJson()},
           {"failing", failure.empty() ? StatusJson() : StatusJson(failure)},
+          {"application", application_status(health, group)},
           {"replicas", replicas}};
 }
 
@@ -138,6 +158,7 @@ StatusJson grid_status(GridClient& grid) {
   for (const auto& [agent, spec] : layout.spec.agents)
     if (std::string pause = survey.health().agent_pause(agent); !pause.empty())
       problems.push_back(std::move(pause));
+  review_applications(survey.health(), wall_clock(), problems, warnings);
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));
@@ -202,6 +223,19 @@ StatusTable replica_table(const StatusJson& groups) {
   return rows;
 }
 
+StatusTable application_table(const StatusJson& groups) {
+  StatusTable rows{{"GROUP", "ENTITIES", "TIMERS", "SENDS", "TASKS", "PARKED", "BACKLOG"}};
+  for (const StatusJson& group : groups) {
+    const StatusJson& held = group["application"];
+    if (held.is_null()) continue;
+    std::vector<std::string>& row = rows.emplace_back(1, status_cell(group["name"]));
+    for (const char* count : {"entities", "timers", "sends", "tasks", "parked"})
+      row.push_back(status_cell(held[count]));
+    row.push_back(format_size(held["backlog_bytes"]));
+  }
+  return rows;
+}
+
 void print_status(const StatusJson& status, const OperatorOptions& options) {
   const auto advise = [&](const std::string& line) {
     print_result(with_complete_commands(line, options));
@@ -232,6 +266,8 @@ void print_status(const StatusJson& status, const OperatorOptions& options) {
   }
   print_status_table(boxes);
   if (founded) print_status_table(replica_table(status["groups"]));
+  if (const StatusTable rows = application_table(status["groups"]); rows.size() > 1)
+    print_status_table(rows);
 }
 
 int probe_box(GridClient& grid, const OperatorOptions& options, base::Time deadline) {

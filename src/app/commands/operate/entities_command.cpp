@@ -1,0 +1,306 @@
+#include "app/commands/operate/entities_command.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <ctime>
+#include <functional>
+#include <map>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "entities/requests.hpp"
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "app/commands/operate/progress.hpp"
+#include "cli/results.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/counted.hpp"
+#include "core/base/numbers.hpp"
+#include "core/base/shown.hpp"
+#include "core/base/words.hpp"
+#include "drivers/net/now.hpp"
+#include "server/service/call_client.hpp"
+
+namespace ovid::app {
+namespace {
+
+using entities::Item;
+using entities::Visit;
+using ItemJson = nlohmann::ordered_json;
+
+constexpr std::chrono::seconds kRetryPatience{10};
+constexpr std::chrono::milliseconds kRetryPollInterval{50};
+
+/// Reads an id such as 17-4, TYPE/KEY, TYPE, or nothing. Returns the filter, or a usage error.
+std::variant<Visit, std::string> filter_of(const std::string& subject) {
+  const auto [partition, sequence] = base::halves_of(subject, '-');
+  if (const auto first = base::numbers::whole<entities::Partition>(partition))
+    if (const auto second = base::numbers::whole<std::uint64_t>(sequence); second && *second > 0)
+      return Visit{.partition = *first, .sequence = *second};
+  if (subject.find('/') == std::string::npos) return Visit{.type = subject};
+  const auto parsed = entities::parse_call(subject + "/method");
+  const auto* call = std::get_if<entities::Call>(&parsed);
+  if (!call || call->entity.type.empty() || call->method != "method")
+    return fmt::format("`{}` is not TYPE/KEY; in a key, write %2F for a slash and %20 for a space",
+                       base::shown(subject));
+  return Visit{.partition = entities::partition_of(call->entity.key),
+               .type = call->entity.type,
+               .key = call->entity.key};
+}
+
+std::string id_of(const Item& item) {
+  return fmt::format("{}-{}", entities::partition_of(item.entity.key), item.sequence);
+}
+
+std::string date_of(base::Duration unix_time) {
+  const std::time_t seconds = std::chrono::floor<std::chrono::seconds>(unix_time).count();
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(seconds));
+}
+
+std::string cause_of(const Item& parked) {
+  using Cause = entities::Event::Cause;
+  return parked.cause == Cause::Send ? "send" : parked.cause == Cause::Timer ? "timer" : "result";
+}
+
+ItemJson text_or_null(const std::string& text) {
+  return text.empty() ? ItemJson() : ItemJson(text);
+}
+
+ItemJson json_of(const entities::EntityId& entity) {
+  return {{"type", entity.type}, {"key", entity.key}};
+}
+
+ItemJson json_of(Visit::Subject subject, const Item& item) {
+  if (subject == Visit::Subject::Entities) return json_of(item.entity);
+  ItemJson json = ItemJson::object();
+  if (subject != Visit::Subject::Timers) json["id"] = id_of(item);
+  json["entity"] = json_of(item.entity);
+  json[subject == Visit::Subject::Tasks ? "task" : "method"] = item.method;
+  json["arguments"] = item.json;
+  if (subject == Visit::Subject::Timers) json["due"] = date_of(item.unix_time);
+  if (subject == Visit::Subject::Messages) json["to"] = json_of(item.peer);
+  if (subject == Visit::Subject::Tasks)
+    json.update({{"task_id", item.task_id}, {"failures", item.failures}});
+  if (subject == Visit::Subject::Parked)
+    json.update(
+        {{"cause", cause_of(item)},
+         {"from", item.cause == entities::Event::Cause::Send ? json_of(item.peer) : ItemJson()}});
+  if (subject == Visit::Subject::Tasks || subject == Visit::Subject::Parked)
+    json.update({{"since", date_of(item.unix_time)}, {"error", text_or_null(item.error)}});
+  return json;
+}
+
+std::string line_of(Visit::Subject subject, const Item& item) {
+  const std::string entity = entities::path_of(item.entity);
+  const std::string date = date_of(item.unix_time);
+  switch (subject) {
+    case Visit::Subject::Entities:
+      return entity;
+    case Visit::Subject::Timers:
+      return fmt::format("{} {}, due {}", item.method, item.json, date);
+    case Visit::Subject::Messages:
+      return fmt::format("{}/{} {}", entities::path_of(item.peer), item.method, item.json);
+    case Visit::Subject::Tasks:
+      return fmt::format(
+          "{}  {} {} of {}, since {}{}", id_of(item), item.method, item.json, entity, date,
+          item.failures == 0
+              ? ""
+              : fmt::format(", after {}: {}", base::counted(item.failures, "attempt"), item.error));
+    case Visit::Subject::Parked:
+      break;
+  }
+  const bool is_send = item.cause == entities::Event::Cause::Send;
+  return fmt::format("{}  {}/{} {}, a {}{}, since {}: {}", id_of(item), entity, item.method,
+                     item.json, cause_of(item),
+                     is_send ? " from " + entities::path_of(item.peer) : "", date,
+                     item.error.empty() ? "waits behind an earlier one" : item.error);
+}
+
+std::string dumped(const ItemJson& json) {
+  return json.dump(-1, ' ', false, ItemJson::error_handler_t::replace);
+}
+
+/// Returns whether a parked event is about to run, because it is released and first in its queue.
+bool has_runnable(const std::vector<Item>& parked) {
+  for (std::size_t i = 0; i < parked.size(); ++i) {
+    const Item& item = parked[i];
+    const bool follows =
+        i > 0 && item.cause == entities::Event::Cause::Send &&
+        std::tie(item.cause, item.entity, item.peer) ==
+            std::tie(parked[i - 1].cause, parked[i - 1].entity, parked[i - 1].peer);
+    if (item.is_pending && !follows) return true;
+  }
+  return false;
+}
+
+class EntitiesCommand {
+ public:
+  explicit EntitiesCommand(const OperatorOptions& options)
+      : options_(options),
+        client_(options.file, options.key),
+        filter_(std::get<Visit>(filter_of(options.subject))) {
+    const auto kind = client_.is_application(options.agent);
+    if (const auto* error = std::get_if<std::string>(&kind)) throw base::CannotStart(*error);
+    if (!std::get<bool>(kind)) throw base::CannotStart(options.agent + " is not an application");
+  }
+
+  int run() {
+    switch (options_.action) {
+      case EntitiesAction::Keys:
+        return list(Visit::Subject::Entities);
+      case EntitiesAction::Parked:
+        return list(Visit::Subject::Parked);
+      case EntitiesAction::Tasks:
+        return list(Visit::Subject::Tasks);
+      case EntitiesAction::Retry:
+        return retry();
+      case EntitiesAction::Drop:
+        return drop();
+      case EntitiesAction::Show:
+        break;
+    }
+    return show();
+  }
+
+ private:
+  void visit(Visit::Subject subject, Visit::Action action, const std::function<void(Item&)>& take) {
+    Visit request = filter_;
+    request.subject = subject;
+    request.action = action;
+    for (;;) {
+      const auto [outcome, text] =
+          client_.call(options_.agent, entities::text_of(entities::Request(request)));
+      const auto reply =
+          outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
+      if (reply && reply->status != entities::Status::Ok) throw base::CannotStart(reply->text);
+      auto page = reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
+      if (!page)
+        throw base::CannotStart((action == Visit::Action::List ? "the list is incomplete: "
+                                                               : "the work may be incomplete: ") +
+                                base::on_one_line(text));
+      for (Item& item : page->items) take(item);
+      if (!page->partition) return;
+      request.partition = *page->partition;
+      request.from = std::move(page->from);
+    }
+  }
+
+  std::vector<Item> items(Visit::Subject subject, Visit::Action action = Visit::Action::List) {
+    std::vector<Item> all;
+    visit(subject, action, [&](Item& item) { all.push_back(std::move(item)); });
+    return all;
+  }
+
+  /// Prints the items as they arrive, because there may be millions.
+  int list(Visit::Subject subject) {
+    std::size_t count = 0;
+    visit(subject, Visit::Action::List, [&](const Item& item) {
+      print_result(options_.json ? (count == 0 ? "[\n" : ",\n") + dumped(json_of(subject, item))
+                                 : base::on_one_line(line_of(subject, item)) + "\n");
+      ++count;
+    });
+    if (options_.json) print_result(count == 0 ? "[]\n" : "\n]\n");
+    return 0;
+  }
+
+  int show() {
+    const std::vector<Item> stored = items(Visit::Subject::Entities);
+    const std::string state = stored.empty() ? "null" : stored[0].json;
+    ItemJson json = json_of({filter_.type, filter_.key});
+    json["version"] = stored.empty() ? ItemJson() : ItemJson(stored[0].version);
+    std::string text = stored.empty() ? "" : "state: " + base::on_one_line(state) + "\n";
+    for (const auto& [subject, list, label] :
+         {std::tuple(Visit::Subject::Timers, "timers", "timer"),
+          std::tuple(Visit::Subject::Messages, "sends", "send"),
+          std::tuple(Visit::Subject::Tasks, "tasks", "task"),
+          std::tuple(Visit::Subject::Parked, "parked", "parked")}) {
+      json[list] = ItemJson::array();
+      for (const Item& item : items(subject)) {
+        json[list].push_back(json_of(subject, item));
+        text += fmt::format("{}: {}\n", label, base::on_one_line(line_of(subject, item)));
+      }
+    }
+    if (text.empty()) throw base::CannotStart(base::shown(options_.subject) + " does not exist");
+    // The state is not parsed, which would round large integers.
+    if (options_.json) text = dumped(json).insert(1, "\"state\":" + state + ",") + "\n";
+    print_result(text);
+    return 0;
+  }
+
+  int retry() {
+    const std::size_t released = items(Visit::Subject::Parked, Visit::Action::Retry).size();
+    if (released == 0 && !options_.all) throw base::CannotStart(nothing_found());
+    std::vector<Item> left = items(Visit::Subject::Parked);
+    for (const base::Time end = net::now() + kRetryPatience; has_runnable(left) && net::now() < end;
+         left = items(Visit::Subject::Parked))
+      std::this_thread::sleep_for(kRetryPollInterval);
+    ItemJson json{{"retried", released}, {"parked", ItemJson::array()}};
+    std::string text;
+    for (const Item& item : left) {
+      json["parked"].push_back(json_of(Visit::Subject::Parked, item));
+      text += base::on_one_line(line_of(Visit::Subject::Parked, item)) + "\n";
+    }
+    text += fmt::format("retried {}; {} still parked{}\n", base::counted(released, "event"),
+                        left.size(), has_runnable(left) ? ", of which some have yet to run" : "");
+    print_result(options_.json ? dumped(json) + "\n" : text);
+    return left.empty() ? 0 : 1;
+  }
+
+  int drop() {
+    std::vector<Visit::Subject> subjects{Visit::Subject::Parked};
+    if (filter_.sequence != 0) {
+      subjects.push_back(Visit::Subject::Tasks);
+    } else if (!options_.yes) {
+      if (const std::size_t count = items(Visit::Subject::Parked).size(); count > 0)
+        require_confirmation(
+            fmt::format("Drop {} for good?", base::counted(count, "parked event")));
+    }
+    ItemJson json = ItemJson::array();
+    for (const Visit::Subject subject : subjects)
+      visit(subject, Visit::Action::Drop, [&](const Item& item) {
+        json.push_back(json_of(subject, item));
+        if (!options_.json)
+          print_result("dropped " + base::on_one_line(line_of(subject, item)) + "\n");
+      });
+    if (json.empty() && !options_.all) throw base::CannotStart(nothing_found());
+    if (options_.json) print_result(dumped(json) + "\n");
+    return 0;
+  }
+
+  std::string nothing_found() const {
+    const bool may_be_task = options_.action == EntitiesAction::Drop && filter_.sequence != 0;
+    return fmt::format("no parked event {}matches {}", may_be_task ? "or task " : "",
+                       base::shown(options_.subject));
+  }
+
+  const OperatorOptions& options_;
+  CallClient client_;
+  const Visit filter_;
+};
+
+}  // namespace
+
+std::string entities_usage_error(const OperatorOptions& options) {
+  const auto parsed = filter_of(options.subject);
+  if (const auto* error = std::get_if<std::string>(&parsed)) return *error;
+  const Visit& filter = std::get<Visit>(parsed);
+  const bool changes =
+      options.action == EntitiesAction::Retry || options.action == EntitiesAction::Drop;
+  if (changes && options.all == !options.subject.empty())
+    return "name an id, TYPE/KEY or TYPE, or else pass --all";
+  if (!changes && options.all) return "--all applies only to retry and drop";
+  if (options.action == EntitiesAction::Show && filter.key.empty()) return "show needs TYPE/KEY";
+  if (options.action == EntitiesAction::Keys && filter.sequence != 0) return "keys takes a TYPE";
+  return {};
+}
+
+int run_entities(const OperatorOptions& options) {
+  return EntitiesCommand(options).run();
+}
+
+}  // namespace ovid::app

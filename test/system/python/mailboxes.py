@@ -1,0 +1,48 @@
+"""An application whose work gets stuck on request, for the tests of its operation."""
+import os
+
+import ovid
+
+
+@ovid.task(timeout=1, fake=[1])
+def wait_for(task: ovid.Task, path: str) -> int:
+    return os.stat(path).st_size
+
+
+class Mailbox(ovid.Entity):
+    letters: list[str] = []
+    size: int = -1
+
+    @ovid.public
+    def post(self, to: str, text: str) -> int:
+        if not text:
+            raise ovid.Refused("empty letter")
+        self.letters.append("sent " + text)
+        self.send(Mailbox.receive, to, text)
+        return len(self.letters)
+
+    def receive(self, text: str) -> None:
+        assert text != "bad" or os.path.exists("repaired"), "a bad letter"
+        self.letters.append(text)
+
+    @ovid.public
+    def remind(self, seconds: float, text: str) -> None:
+        self.after(seconds, self.receive, text)
+
+    @ovid.public
+    def measure(self, path: str) -> None:
+        self.run(wait_for, path).then(self.measured)
+
+    def measured(self, size: int) -> None:
+        self.size = size
+
+    @ovid.public
+    def crash(self) -> None:
+        self.letters.append("never")
+        raise RuntimeError("boom")
+
+    @ovid.query
+    def read(self, at_least: int = 0) -> list[str]:
+        if len(self.letters) < at_least:
+            raise ovid.NotYet
+        return self.letters

@@ -1,0 +1,161 @@
+"""Operates an application on real boxes: calls, stuck work, backups, restores and salvages."""
+import json
+import pathlib
+import shutil
+
+import pytest
+from support import wait_until
+
+
+class Operator:
+    def __init__(self, service):
+        self.service = service
+        self.source = service.directory / "mailboxes.py"
+
+    def run(self, command, *arguments):
+        return self.service.run(command, self.service.file, "it", *arguments)
+
+    def call(self, path, *options, **arguments):
+        result = self.run("call", "Mailbox/" + path, json.dumps(arguments), *options)
+        assert result.returncode == 0, result
+        return json.loads(result.stdout)
+
+    def read(self, key, at_least=0):
+        return self.call(key + "/read", "--wait", "60", at_least=at_least)
+
+    def entities(self, *arguments):
+        result = self.run("entities", *arguments, "--json")
+        assert result.returncode == 0, result
+        return json.loads(result.stdout)
+
+    def fails(self, status, text, *arguments):
+        result = self.run(*arguments)
+        assert result.returncode == status and text in result.stderr, result
+
+    def total(self, field):
+        return sum(group["application"][field] for group in self.service.status()["groups"]
+                   if group["application"])
+
+    def edit(self, old, new):
+        self.source.write_text(self.source.read_text().replace(old, new))
+
+
+@pytest.fixture
+def operator(service):
+    shutil.copy(pathlib.Path(__file__).with_name("mailboxes.py"), service.directory)
+    service.configure({"name": "test",
+                       "boxes": {box: f"127.0.0.1:{port}" for port, box in enumerate("abc", 5401)},
+                       "agents": {"it": {"type": "python:mailboxes", "replicas": 3, "shards": 2}}})
+    service.start_all()
+    return Operator(service)
+
+
+def test_a_call_says_how_it_ended(operator):
+    post = "call", "Mailbox/a%2Fb%20c/post"
+    key = "--idempotency-key", "k"
+    assert operator.run(*post, '{"to": "b", "text": "hi"}', *key).stdout == "1\n"
+    assert operator.run(*post, '{"text":"hi","to":"b"}', *key).stdout == "1\n"
+    operator.fails(2, "idempotency key", *post, '{"to": "b", "text": "other"}', *key)
+    operator.fails(4, "refused: empty letter", *post, '{"to": "b", "text": ""}')
+    operator.fails(2, "text", *post, '{"to": "b", "text": 5}')
+    operator.fails(2, "not a JSON object", *post, "to=b")
+    operator.fails(2, "TYPE/KEY/METHOD", "call", "post")
+    operator.fails(2, "no public method", "call", "Mailbox/a/receive", '{"text": "x"}')
+    operator.fails(2, "the application has Mailbox", "call", "Postbox/a/read")
+    operator.fails(1, "boom", "call", "Mailbox/a/crash")
+    operator.fails(5, "no result yet", "call", "Mailbox/a/read", '{"at_least": 1}')
+    assert operator.read("b", 1) == ["hi"]
+    assert sorted(operator.run("entities", "keys").stdout.split()) == \
+        ["Mailbox/a%2Fb%20c", "Mailbox/b"]
+    assert operator.entities("show", "Mailbox/a%2Fb%20c")["state"]["letters"] == ["sent hi"]
+    operator.fails(1, "does not exist", "entities", "show", "Mailbox/a")
+    operator.fails(2, "--all", "entities", "drop")
+
+
+def test_stuck_work_is_reported_and_can_be_retried_or_dropped(operator):
+    service = operator.service
+    for sender, to, text in ("a", "x", "bad"), ("a", "x", "next"), ("b", "x", "other"), \
+            ("a", "y", "bad"), ("a", "y", "next"):
+        operator.call(sender + "/post", to=to, text=text)
+    operator.call("x/measure", path="absent")
+    operator.call("x/remind", seconds=3600, text="later")
+    wait_until(lambda: operator.total("parked") == 4, "four parked events")
+    assert operator.read("x", 1) == ["other"]
+    status = service.check("status", service.file)
+    assert f"entities {service.file} it parked`" in status and "PARKED" in status
+
+    wait_until(lambda: operator.entities("tasks")[0]["failures"], "a failed attempt")
+    shown = operator.entities("show", "Mailbox/x")
+    assert [each["method"] for each in shown["timers"]] == ["receive"]
+    assert "a bad letter" in shown["parked"][0]["error"] and shown["parked"][1]["error"] is None
+    assert "absent" in shown["tasks"][0]["error"]
+    assert operator.run("entities", "retry", "--all").returncode == 1
+
+    for kind in "parked", "tasks":
+        assert operator.entities("drop", shown[kind][0]["id"])[0]["id"] == shown[kind][0]["id"]
+    assert operator.read("x", 2) == ["other", "next"]
+    assert operator.entities("tasks") == []
+    (service.directory / "repaired").touch()
+    assert operator.entities("retry", "Mailbox/y") == {"retried": 2, "parked": []}
+    assert operator.read("y") == ["bad", "next"]
+
+
+def test_a_restored_application_is_paused_until_it_is_resumed(operator):
+    service = operator.service
+    operator.call("a/post", to="b", text="early")
+    operator.call("a/measure", path="absent")
+    operator.read("b", 1)
+    operator.call("c/remind", seconds=2, text="ring")
+    assert operator.run("backup", "-o", "it.backup").returncode == 0
+    operator.call("a/post", to="b", text="late")
+
+    operator.edit("letters: list[str]", "letters: list[int]")
+    operator.fails(1, "cannot read", "restore", "it.backup", "--dry-run")
+    operator.edit("letters: list[int]", "letters: list[str]")
+    restored = operator.run("restore", "it.backup", "--delete-data")
+    assert restored.returncode == 0 and f"resume {service.file} it`" in restored.stdout, restored
+    service.kill("a", "b", "c")
+    service.start("a", "b", "c")
+    assert operator.read("b") == ["early"]
+    assert "paused" in " ".join(service.status()["problems"])
+    operator.fails(1, "paused", "call", "Mailbox/a/post", '{"to": "b", "text": "no"}')
+    assert len(operator.entities("drop", operator.entities("tasks")[0]["id"])) == 1
+
+    assert operator.run("resume").stdout == "resumed it\n"
+    assert operator.run("resume").stdout == "it is not paused\n"
+    service.wait_healthy()
+    operator.call("a/post", to="b", text="again")
+    assert operator.read("b", 2) == ["early", "again"]
+    assert operator.read("c", 1) == ["ring"]
+
+
+def test_shards_of_different_moments_need_a_salvage(operator):
+    service = operator.service
+    settings = service.settings()
+    settings["agents"]["it"].update(replicas=1, boxes=["a", "b"])
+    service.configure(settings)
+    service.check("apply", service.file, "--yes")
+    keys = [f"key{number}" for number in range(8)]
+
+    def post_to_all(text):
+        for sender, to in zip(keys, keys[1:] + keys[:1]):
+            operator.call(sender + "/post", to=to, text=text)
+        wait_until(lambda: all(text in operator.read(key) for key in keys)
+                   and operator.total("sends") == 0, "the acknowledgements")
+
+    def save(box, name):
+        service.stop(box)
+        shutil.copytree(service.data(box), service.directory / name)
+        service.start_all()
+
+    post_to_all("first")
+    save("a", "early")
+    post_to_all("second")
+    save("b", "late")
+    restore = "restore", "early", "late", "--delete-data"
+    operator.fails(1, "--salvage", *restore)
+    salvaged = operator.run(*restore, "--salvage")
+    assert salvaged.returncode == 0, salvaged
+    assert "send lost" in salvaged.stderr and "send possibly repeated" in salvaged.stderr
+    operator.run("resume")
+    post_to_all("third")
