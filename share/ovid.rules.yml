@@ -66,6 +66,51 @@ groups:
             the wall clocks, so absolute deadlines pass early. If the clocks are right, wait that
             long, or run `ovid backup` and then `ovid restore`
 
+      - alert: WorkParked
+        expr: max without (node) (ovid_parked_events) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Group {{ $labels.group }} has parked events; see `ovid entities FILE AGENT parked`
+
+      - alert: TaskOld
+        expr: max without (node) (ovid_oldest_task_seconds) > 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            A task of group {{ $labels.group }} does not end; see `ovid entities FILE AGENT tasks`
+
+      - alert: BacklogHigh
+        expr: max without (node) (ovid_backlog_bytes) > 16 * 1024 * 1024
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Sends and tasks are piling up in group {{ $labels.group }}; see `ovid status`
+
+      - alert: LimitReached
+        expr: max without (node) (ovid_limits_reached) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Group {{ $labels.group }} has reached a capacity, and refuses work; see `ovid status`
+
+      - alert: Paused
+        expr: max without (node) (ovid_is_paused) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Group {{ $labels.group }} is paused since a restore; see `ovid status`
+
       - alert: CertificateExpires
         expr: ovid_certificate_expiry_timestamp_seconds - time() < 21 * 86400
         labels:

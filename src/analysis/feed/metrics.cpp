@@ -201,9 +201,10 @@ Family Metrics::certificates() const {
 
 void Metrics::add_groups(std::vector<Family>& families) const {
   using observe::GroupFigures;
-  const auto add = [&](Family family, const auto& value) {
+  const auto add = [&](Family family, const auto& value, bool is_of_entities = false) {
     for (const auto& [id, node] : nodes_)
       for (const auto& [name, group] : node.groups) {
+        if (is_of_entities && !group.now.hosts_entities) continue;
         Histogram commits{.count = group.now.commits};
         std::ranges::copy(group.now.within, commits.up_to.begin());
         family.series.push_back(
@@ -228,6 +229,18 @@ void Metrics::add_groups(std::vector<Family>& families) const {
       &GroupFigures::failed_steps);
   add({"ovid_time_ahead_seconds", "How far the group's Unix time is ahead of its wall clocks"},
       &GroupFigures::time_ahead_s);
+  add({"ovid_is_paused", "1 if a restore has paused the group"}, &GroupFigures::paused);
+  add({"ovid_entities", "Entities of the shard"}, &GroupFigures::entities, true);
+  add({"ovid_entity_timers", "Pending timers of those entities"}, &GroupFigures::timers, true);
+  add({"ovid_open_tasks", "Tasks without a result"}, &GroupFigures::tasks, true);
+  add({"ovid_oldest_task_seconds", "Age of the oldest open task"}, &GroupFigures::oldest_task_s,
+      true);
+  add({"ovid_parked_events", "Sends, timers and results whose handler has failed"},
+      &GroupFigures::parked, true);
+  add({"ovid_backlog_bytes", "Size of the unacknowledged sends and the open tasks"},
+      &GroupFigures::backlog_bytes, true);
+  add({"ovid_limits_reached", "Capacities of the application that the shard has reached"},
+      &GroupFigures::limits_reached, true);
   add({"ovid_leader_changes_total", "Leader changes that the replica has seen",
        MetricType::Counter},
       &GroupFigures::leader_changes);

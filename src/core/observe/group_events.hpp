@@ -32,6 +32,15 @@ struct GroupFigures {
   bool failing = false;            ///< `ovid status` reports a problem of the agent
   std::uint64_t failed_steps = 0;  ///< while it has led
   std::uint64_t time_ahead_s = 0;  ///< of the group's Unix time, against its voters' wall clocks
+  bool paused = false;
+  bool hosts_entities = false;  ///< It leads a running shard of an application, and has the rest.
+  std::uint64_t entities = 0;
+  std::uint64_t timers = 0;
+  std::uint64_t tasks = 0;
+  std::uint64_t parked = 0;
+  std::uint64_t backlog_bytes = 0;
+  std::uint64_t oldest_task_s = 0;
+  std::uint64_t limits_reached = 0;
 
   std::string_view role() const { return leads ? "leader" : votes ? "follower" : "learner"; }
   template <typename F>
@@ -43,7 +52,10 @@ struct GroupFigures {
     f("within_10ms", within[3]), f("within_25ms", within[4]), f("within_100ms", within[5]);
     f("within_250ms", within[6]), f("within_1s", within[7]), f("disk", disk);
     f("failing", failing), f("failed_steps", failed_steps);
-    f("time_ahead_s", time_ahead_s);
+    f("time_ahead_s", time_ahead_s), f("paused", paused), f("hosts_entities", hosts_entities);
+    f("entities", entities), f("timers", timers), f("tasks", tasks), f("parked", parked);
+    f("backlog_bytes", backlog_bytes), f("oldest_task_s", oldest_task_s);
+    f("limits_reached", limits_reached);
   }
   bool operator==(const GroupFigures&) const = default;
 };

@@ -1,7 +1,10 @@
 #include "server/service/group_figures.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
+
+#include "operator/applications.hpp"
 
 namespace ovid::app {
 
@@ -18,6 +21,9 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
   for (const auto& [group, metrics] : supervisor.metrics()) {
     const cluster::ReplicaStatus* replica = cluster::status_of(reports, self, group);
     if (!replica || !supervisor.layout().groups.contains(group)) continue;
+    const cluster::KeyedStatus keyed = replica->keyed.value_or(cluster::KeyedStatus{});
+    const auto task_age = static_cast<std::uint64_t>(
+        oldest_task_seconds(keyed, std::chrono::system_clock::now().time_since_epoch()));
     stream.tell(observe::GroupFigures{.group = supervisor.layout().group_name(group),
                                       .leads = replica->leads,
                                       .has_leader = replica->leads || replica->follows,
@@ -32,7 +38,16 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
                                       .disk = static_cast<std::uint64_t>(reports.at(self).disk),
                                       .failing = replica->is_failing(),
                                       .failed_steps = metrics.failed_steps,
-                                      .time_ahead_s = seconds_ahead(reports, group)});
+                                      .time_ahead_s = seconds_ahead(reports, group),
+                                      .paused = supervisor.layout().groups.at(group).paused,
+                                      .hosts_entities = replica->keyed.has_value(),
+                                      .entities = keyed.entities,
+                                      .timers = keyed.timers,
+                                      .tasks = keyed.tasks,
+                                      .parked = keyed.parked,
+                                      .backlog_bytes = keyed.backlog_bytes,
+                                      .oldest_task_s = task_age,
+                                      .limits_reached = keyed.exhausted.size()});
   }
 }
 

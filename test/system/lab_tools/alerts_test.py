@@ -87,6 +87,15 @@ class AlertsTest(unittest.TestCase):
                      for box in "abc"]
             self.assert_firing(grid() + ahead, *alerts)
 
+    def test_the_stuck_work_of_an_application_is_reported(self):
+        for metric, calm, high, alert in (("ovid_parked_events", 0, 1, "WorkParked"),
+                                          ("ovid_oldest_task_seconds", 20, 400, "TaskOld"),
+                                          ("ovid_backlog_bytes", 5000, 2**25, "BacklogHigh"),
+                                          ("ovid_limits_reached", 0, 1, "LimitReached"),
+                                          ("ovid_is_paused", 0, 1, "Paused")):
+            self.assert_firing(grid() + [series(metric, f"{calm}x10", node="a", group="shop")])
+            self.assert_firing(grid() + [series(metric, f"{high}x10", node="a", group="shop")], alert)
+
     def test_a_certificate_is_reported_from_three_weeks_before_it_expires(self):
         for days, alerts in ((22, ()), (20, ("CertificateExpires",)), (0, ("CertificateExpires",))):
             expiry = series("ovid_certificate_expiry_timestamp_seconds", f"{days * 86400}x10",
