@@ -34,7 +34,7 @@ std::string as_python_type(std::string_view text) {
   if (name.empty() || name.starts_with('.')) return "python:module.Class";
   if (name.ends_with(".py")) return "python:" + name.substr(0, name.size() - 2) + "<class>";
   if (const std::size_t at = name.find(".py."); at != std::string::npos) name.erase(at, 3);
-  return "python:" + name + (name.find('.') == std::string::npos ? ".<class>" : "");
+  return "python:" + name;
 }
 
 std::string as_exec_type(std::string_view text) {
@@ -68,8 +68,10 @@ std::string type_advice(std::string_view type) {
       rest.remove_prefix(end + 1);
   }
   if (rest.ends_with(".py"))
-    return fmt::format("{} for a subclass of ovid.Agent, or {} for a program",
-                       quoted(as_python_type(rest)), quoted(as_exec_type(rest)));
+    return fmt::format("{} for a subclass of ovid.Agent, {} for entities, or {} for a program",
+                       quoted(as_python_type(rest)),
+                       quoted(as_python_type(rest.substr(0, rest.size() - 3))),
+                       quoted(as_exec_type(rest)));
   if (rest != type || names_python_class(rest)) return quoted(as_python_type(rest));
   return rest.find('/') == std::string_view::npos ? "" : quoted(as_exec_type(rest));
 }

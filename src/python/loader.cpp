@@ -6,6 +6,7 @@
 #include <tuple>
 #include <vector>
 
+#include "python/application.hpp"
 #include "python/exploration.hpp"
 #include "python/hosted_agent.hpp"
 #include "python/simulation.hpp"
@@ -13,6 +14,7 @@
 #include "app/commands/sim/interpreter.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "entities/kind.hpp"
 #include "maelstrom/exec_kind.hpp"
 #include "os/invocation.hpp"
 
@@ -76,16 +78,12 @@ class Loader final : public app::Interpreter, public PythonLanguage {
     const Gil gil;
     const Reference loaded = hold(runtime_->attr("load")(py::bytes(type)));
     if (py::isinstance<py::str>(*loaded)) throw base::CannotStart(loaded->cast<std::string>());
-    app::AgentKind kind{.type = type_of(type, loaded),
-                        .restless = loaded->attr("has_timers").cast<bool>(),
-                        .version = loaded->attr("version").cast<std::uint32_t>(),
-                        .code_hash = loaded->attr("code_hash").cast<std::uint32_t>()};
-    kind.make = [this, loaded](const config::Attributes& attributes) {
-      const Gil inner;
-      return make_hosted_agent(runtime_->attr("make")(*loaded, attributes.all()), watchdog_);
-    };
-    if (loaded->attr("scoped").cast<bool>())
-      kind.traits.scope = [loaded](std::string_view message) { return scope_of(*loaded, message); };
+    const auto version = loaded->attr("version").cast<std::uint32_t>();
+    const auto code_hash = loaded->attr("code_hash").cast<std::uint32_t>();
+    app::AgentKind kind =
+        py::hasattr(*loaded, "schema")
+            ? entities::kind_of(type, make_application(*loaded, watchdog_), version, code_hash)
+            : agent_kind(type, loaded, version, code_hash);
     add_python_checks(kind, runtime_);
     return kinds_.emplace(type, std::move(kind)).first->second;
   }
@@ -135,6 +133,21 @@ class Loader final : public app::Interpreter, public PythonLanguage {
   }
 
  private:
+  app::AgentKind agent_kind(const std::string& type, const Reference& loaded, std::uint32_t version,
+                            std::uint32_t code_hash) {
+    app::AgentKind kind{.type = type_of(type, loaded),
+                        .restless = loaded->attr("has_timers").cast<bool>(),
+                        .version = version,
+                        .code_hash = code_hash};
+    kind.make = [this, loaded](const config::Attributes& attributes) {
+      const Gil gil;
+      return make_hosted_agent(runtime_->attr("make")(*loaded, attributes.all()), watchdog_);
+    };
+    if (loaded->attr("scoped").cast<bool>())
+      kind.traits.scope = [loaded](std::string_view message) { return scope_of(*loaded, message); };
+    return kind;
+  }
+
   static py::cpp_function fails(const Run& run) {
     return {[&run] { return run().has_value(); }};
   }

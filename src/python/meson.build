@@ -20,6 +20,7 @@ endif
 python_args = ['-DOVID_PYTHON="@0@"'.format(package_python.full_path()),
   '-DOVID_PYTHON_VERSION="@0@"'.format(package_python.language_version())]
 python_files = files(
+  'application.cpp',
   'exploration.cpp',
   'fields.cpp',
   'hosted_agent.cpp',

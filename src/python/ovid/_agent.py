@@ -16,7 +16,6 @@ from ._step import Context, StepError, encode_at_most
 if TYPE_CHECKING:
     from ._world import Caller
 
-_LEVELS = {"debug": 1, "info": 2, "warning": 3, "error": 4}
 
 
 class Message(Payload):
@@ -268,9 +267,7 @@ class Agent:
     def log(self, text: object,
             level: Literal["debug", "info", "warning", "error"] = "info") -> None:
         """Writes a line to the log of the box, or to the trace of a simulation."""
-        if level not in _LEVELS:
-            raise ValueError(f"unknown level {level!r}; expected one of {', '.join(_LEVELS)}")
-        self._ovid.current(False).append((_step.LOG, encode(str(text)), _LEVELS[level]))
+        self._ovid.current(False).append((_step.LOG, encode(str(text)), _step.severity_of(level)))
 
     def count_state(self, name: str) -> None:
         """Counts a visit to a rare state, for ``ovid sim --coverage``."""

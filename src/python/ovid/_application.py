@@ -13,11 +13,11 @@ from ._json_form import to_json
 from ._kind import Kind, LoadError, import_module, names_agent
 from ._signature import InvalidCall
 from ._source import hash_of, sources_of, version_of
+from ._step import severity_of
 from ._task import Refused, Task, TaskFunction
 
 RETURNED, REFUSED, NOT_YET, INVALID, FAILED = range(5)  # as in entities::Outcome::End
 TASK_RETURNED, TASK_REFUSED, TASK_FAILED = range(3)  # as in entities::TaskResult::End
-_ERROR = 4  # as in base::Severity
 
 
 def _utf8(text: str) -> bytes:
@@ -75,8 +75,8 @@ class Application:
                            for task in self.tasks.values()]
 
     def worker_command(self) -> list[bytes]:
-        return list(map(os.fsencode, [sys.executable, "-P", "-m", "ovid._worker", self.path,
-                                      self.directory]))
+        return list(map(os.fsencode, [sys.executable, "-P", "-m", "ovid._worker", self.directory,
+                                      self.path]))
 
     def _old(self, version: int) -> int | None:
         return version if 0 < version < self.version else None
@@ -135,7 +135,7 @@ class Application:
             return INVALID, str(error)
         summary, trace = explain(error)
         if trace.startswith("Traceback"):
-            step.log += [(_ERROR, line) for line in trace.splitlines()]
+            step.log += [(severity_of("error"), line) for line in trace.splitlines()]
         return FAILED, summary
 
     def run_task(self, name: str, arguments: str, task_id: str, key: str, attempt: int,

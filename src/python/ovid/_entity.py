@@ -6,10 +6,9 @@ from datetime import timedelta
 from random import Random
 from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar
 
-from ._agent import _LEVELS
 from ._entity_step import (NOW, PUBLIC, QUERY, UNIX_TIME, Choices, Handler, Step, TaskStart,
                            check_key)
-from ._step import StepError
+from ._step import StepError, severity_of
 from ._task import TaskFunction
 
 P = ParamSpec("P")
@@ -174,10 +173,8 @@ class Entity:
     def log(self, text: object,
             level: Literal["debug", "info", "warning", "error"] = "info") -> None:
         """Writes a line to the log of the box, or to the trace of a simulation."""
-        if level not in _LEVELS:
-            raise ValueError(f"unknown level {level!r}; expected one of {', '.join(_LEVELS)}")
         self._ovid.check("log", changes_state=False)
-        self._ovid.log.append((_LEVELS[level], str(text)))
+        self._ovid.log.append((severity_of(level), str(text)))
 
     def send(self, method: Callable[Concatenate[E, P], object], key: str, /, *args: P.args,
              **kwargs: P.kwargs) -> None:

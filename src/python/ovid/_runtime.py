@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+from ._application import Application, load
 from ._checks import Checks
 from ._codec import remember_decoded
 from ._declarations import redirect_declarations
@@ -49,6 +50,7 @@ class Runtime:
         self.has_test_code = bool(self._test.checks or self._test.workloads)
         self._directory = "."
         self._kinds: dict[str, Kind] = {}
+        self._applications: dict[str, Application] = {}
         self._logged: set[str] = set()
         self._steps: list[Step] | None = None
         self._rerun = False
@@ -61,17 +63,21 @@ class Runtime:
     def search_beside(self, file: bytes) -> None:
         self._directory = os.path.dirname(os.path.abspath(os.fsdecode(file)))
 
-    def load(self, raw_type: bytes) -> Kind | str:
-        """Returns the kind, or why there is none."""
+    def load(self, raw_type: bytes) -> Kind | Application | str:
+        """Returns the kind or the application, or why there is none."""
         name = raw_type.decode(errors="replace")
         if self._directory not in sys.path:
             sys.path.insert(0, self._directory)
         redirect_declarations(None)
         try:
-            self._kinds[name] = Kind(name.removeprefix("python:"), self._directory)
+            loaded = load(name.removeprefix("python:"), self._directory)
+            if isinstance(loaded, Kind):
+                self._kinds[name] = loaded
+            else:
+                self._applications[name] = loaded
             if self.simulating:
                 self._checks = Checks(self._kinds.values(), self._test, self._exploring)
-            return self._kinds[name]
+            return loaded
         except LoadError as error:
             # A running box loads the types that `ovid apply` adds, and shows no reason itself.
             summary = str(error).encode(errors="backslashreplace").decode()

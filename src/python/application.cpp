@@ -1,0 +1,155 @@
+#include "python/application.hpp"
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace ovid::python {
+namespace {
+
+/// As in ovid/_entity_step.py.
+enum class Question : std::uint8_t { Now, UnixTime, Choose };
+
+thread_local entities::Environment* current_environment = nullptr;
+
+/// Lends an environment to the Python code that runs on this thread.
+class LentEnvironment {
+ public:
+  explicit LentEnvironment(entities::Environment& environment)
+      : outer_(std::exchange(current_environment, &environment)) {}
+  ~LentEnvironment() { current_environment = outer_; }
+  LentEnvironment(const LentEnvironment&) = delete;
+  LentEnvironment& operator=(const LentEnvironment&) = delete;
+
+ private:
+  entities::Environment* const outer_;
+};
+
+std::int64_t ask_environment(int question, std::uint32_t count) {
+  if (!current_environment) throw std::logic_error("an entity can act only in its handler's thread");
+  switch (static_cast<Question>(question)) {
+    case Question::Now:
+      return current_environment->now().count();
+    case Question::UnixTime:
+      return current_environment->unix_time().count();
+    case Question::Choose:
+      break;
+  }
+  return current_environment->choose(count);
+}
+
+entities::Schema schema_from(const py::object& application) {
+  using Method = std::tuple<std::string, std::string, int, std::string, std::string>;
+  using Type = std::tuple<std::string, std::string, std::vector<Method>>;
+  using Task = std::tuple<std::string, std::string, std::int64_t, std::uint32_t>;
+  const auto [types, tasks] =
+      application.attr("schema")().cast<std::pair<std::vector<Type>, std::vector<Task>>>();
+  entities::Schema schema;
+  for (const auto& [type, stored_type, methods] : types) {
+    schema.types.push_back({type, stored_type});
+    for (const auto& [name, stored_name, access, parameters, result] : methods)
+      schema.types.back().methods.push_back(
+          {name, stored_name, static_cast<entities::Schema::Access>(access), parameters, result});
+  }
+  for (const auto& [name, stored_name, timeout, concurrency] : tasks)
+    schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency});
+  return schema;
+}
+
+entities::Outcome outcome_from(const py::tuple& members) {
+  using Next = std::optional<std::pair<std::string, std::string>>;
+  const auto continuation = [](const Next& next) {
+    return next ? std::optional(entities::Continuation{next->first, next->second}) : std::nullopt;
+  };
+  entities::Outcome outcome{.end = static_cast<entities::Outcome::End>(members[0].cast<int>()),
+                            .text = members[1].cast<std::string>(),
+                            .state = members[2].cast<std::string>(),
+                            .deletes = members[3].cast<bool>()};
+  for (auto& [type, key, method, arguments] :
+       members[4].cast<std::vector<std::array<std::string, 4>>>())
+    outcome.sends.push_back({{type, key}, method, std::move(arguments)});
+  using Timer = std::tuple<std::string, std::string, std::optional<std::int64_t>>;
+  for (auto& [method, arguments, delay] : members[5].cast<std::vector<Timer>>())
+    outcome.timers.push_back(
+        {method, std::move(arguments), delay ? std::optional(base::Duration(*delay)) : std::nullopt});
+  for (auto& [name, arguments, then, otherwise] :
+       members[6].cast<std::vector<std::tuple<std::string, std::string, Next, Next>>>())
+    outcome.tasks.push_back(
+        {name, std::move(arguments), continuation(then), continuation(otherwise)});
+  for (auto& [severity, text] : members[7].cast<std::vector<std::pair<int, std::string>>>())
+    outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
+  return outcome;
+}
+
+class PythonApplication final : public entities::Application {
+ public:
+  PythonApplication(const py::object& application, Watchdog& watchdog)
+      : application_(hold(application)),
+        handle_(hold(application.attr("handle"))),
+        ask_(hold(py::cpp_function(ask_environment))),
+        schema_(schema_from(application)),
+        label_("python:" + application.attr("path").cast<std::string>()),
+        watchdog_(watchdog) {}
+
+  const entities::Schema& schema() const override { return schema_; }
+
+  entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
+                           entities::Environment& environment) override {
+    const std::string handler =
+        entities::text_of(schema_.shown(event.entity)) + "/" +
+        schema_.shown_method(event.entity.type, event.method);
+    const Gil gil;
+    const Watchdog::Watch watch(watchdog_, label_, handler.c_str());
+    const LentEnvironment lent(environment);
+    const py::object json = state ? py::object(py::str(state->json)) : py::object(py::none());
+    return outcome_from((*handle_)(event.entity.type, event.entity.key, event.method,
+                                   py::bytes(event.arguments), json, state ? state->version : 0,
+                                   *ask_));
+  }
+
+  std::string decoding_error(const entities::EntityId& entity,
+                             const entities::StoredState& state) override {
+    const Gil gil;
+    return application_->attr("decoding_error")(entity.type, entity.key, state.json, state.version)
+        .cast<std::string>();
+  }
+
+  entities::TaskResult fake(const entities::TaskAttempt& attempt,
+                            entities::Environment& environment) override {
+    const std::string name = "the fake of " + schema_.shown_task(attempt.name);
+    const Gil gil;
+    const Watchdog::Watch watch(watchdog_, label_, name.c_str());
+    const LentEnvironment lent(environment);
+    const py::tuple result = application_->attr("run_task")(
+        attempt.name, attempt.arguments, attempt.id, attempt.entity.key, attempt.number, *ask_);
+    return {static_cast<entities::TaskResult::End>(result[0].cast<int>()),
+            result[1].cast<std::string>()};
+  }
+
+  std::vector<std::string> worker_command() const override {
+    const Gil gil;
+    return application_->attr("worker_command")().cast<std::vector<std::string>>();
+  }
+
+ private:
+  const Reference application_;
+  const Reference handle_;
+  const Reference ask_;
+  const entities::Schema schema_;
+  const std::string label_;
+  Watchdog& watchdog_;
+};
+
+}  // namespace
+
+std::shared_ptr<entities::Application> make_application(const py::object& application,
+                                                        Watchdog& watchdog) {
+  return std::make_shared<PythonApplication>(application, watchdog);
+}
+
+}  // namespace ovid::python

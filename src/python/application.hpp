@@ -1,0 +1,18 @@
+#pragma once
+
+// Adapts an ovid._application.Application to the interface through which entities run.
+
+#include <memory>
+
+#include "python/reference.hpp"
+#include "python/watchdog.hpp"
+
+#include "entities/application.hpp"
+
+namespace ovid::python {
+
+/// Call it with the GIL. The watchdog must outlive every step of the application.
+std::shared_ptr<entities::Application> make_application(const py::object& application,
+                                                        Watchdog& watchdog);
+
+}  // namespace ovid::python
