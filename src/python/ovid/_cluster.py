@@ -4,22 +4,27 @@ import json
 import os
 import shutil
 import tempfile
+import types
 import weakref
 from typing import Any
 
 from ._agent import Agent
 from ._handlers import Handlers
-from ._launch import module_of
+from ._launch import importable_name, module_of
 
 _FIRST_PORT = 5401
 
 
 @dataclasses.dataclass(frozen=True)
 class _Role:
-    cls: type[Agent]
+    code: type[Agent] | types.ModuleType  # the module of an application
     name: str
-    instances: int
+    instances: int  # or the boxes of an application
     table: str
+
+    @property
+    def is_application(self) -> bool:
+        return isinstance(self.code, types.ModuleType)
 
 
 class Cluster(os.PathLike[str]):
@@ -45,15 +50,18 @@ class Cluster(os.PathLike[str]):
             names = [f"{role.name}{number + 1}" for number in range(role.instances)]
             for name in names:
                 boxes += f'{_toml(name)} = "127.0.0.1:{_FIRST_PORT + len(boxes.splitlines())}"\n'
-            others = [each.name for each in self._roles if each is not role]
-            tables += f"\n{role.table}boxes = {_toml(names)}\nconnect = {_toml(others)}\n"
+            tables += f"\n{role.table}boxes = {_toml(names)}\n"
+            if not role.is_application:
+                others = [each.name for each in self._roles
+                          if each is not role and not each.is_application]
+                tables += f"connect = {_toml(others)}\n"
         return f'name = "cluster"\n\n[boxes]\n{boxes}{tables}'
 
     @property
     def takes_calls(self) -> bool:
         """Whether a simulation calls one of its agents without being given a workload."""
-        return any(role.cls.workload is not Agent.workload or b"" in Handlers(role.cls).by_name
-                   for role in self._roles)
+        return any(isinstance(role.code, types.ModuleType) or role.code.workload is not Agent.workload
+                   or b"" in Handlers(role.code).by_name for role in self._roles)
 
     def __fspath__(self) -> str:
         """A temporary file that lasts as long as this object."""
@@ -64,27 +72,35 @@ class Cluster(os.PathLike[str]):
         return self._file
 
     def __repr__(self) -> str:
-        return " + ".join(f"cluster({role.cls.__name__}, n={role.instances})"
+        return " + ".join(f"cluster({role.code.__name__}, n={role.instances})"
                           for role in self._roles)
 
 
-def cluster(cls: type[Agent], /, n: int = 3, *, name: str | None = None, replicas: int = 1,
-            attrs: dict[str, Any] | None = None, **attributes: Any) -> Cluster:
+def cluster(cls: type[Agent] | types.ModuleType, /, n: int = 3, *, name: str | None = None,
+            replicas: int = 1, attrs: dict[str, Any] | None = None, **attributes: Any) -> Cluster:
     """Returns `n` instances of a class, for any function that takes a service file.
 
+    Given the module of an application, it returns that application on `n` boxes, and also takes
+    ``shards``: ``ovid.cluster(shop, replicas=3, shards=2)``.
+
     Args:
-        name: The name of the set; by default that of the class, in lower case.
+        name: The name of the set; by default that of the class or module, in lower case.
         replicas: Of each instance.
         attrs: Attributes that are named like a parameter of this function.
-        attributes: The arguments of ``__init__``.
+        attributes: The arguments of ``__init__``, or the attributes of an application.
     """
-    if not isinstance(cls, type) or not issubclass(cls, Agent):
-        raise TypeError(f"expected a subclass of ovid.Agent, not {cls!r}")
+    if isinstance(cls, types.ModuleType):
+        path, count = importable_name(cls.__name__), f"shards = {_toml(attributes.pop('shards', 1))}"
+    elif isinstance(cls, type) and issubclass(cls, Agent):
+        path, count = f"{module_of(cls)}.{cls.__name__}", f"instances = {n}"
+    else:
+        raise TypeError("expected a subclass of ovid.Agent, or the module of an application, "
+                        f"not {cls!r}")
     if type(n) is not int or not 1 <= n <= 64:
         raise ValueError(f"n must be an integer from 1 to 64, not {n!r}")
-    name = cls.__name__.lower().strip("_") if name is None else name
-    table = (f"[agents.{_toml(name)}]\ntype = {_toml(f'python:{module_of(cls)}.{cls.__name__}')}\n"
-             f"instances = {n}\nreplicas = {_toml(replicas)}\n")
+    name = path.rpartition(".")[2].lower().strip("_") if name is None else name
+    table = (f"[agents.{_toml(name)}]\ntype = {_toml(f'python:{path}')}\n"
+             f"{count}\nreplicas = {_toml(replicas)}\n")
     for key, value in ((attrs or {}) | attributes).items():
         if value is not None:
             table += f"attrs.{_toml(key)} = {_toml(value)}\n"

@@ -30,16 +30,21 @@ class MissingGuard(BaseException):
 
 def module_of(cls: type) -> str:
     """Returns the name under which another process can import the module of a class."""
-    name, script = cls.__module__, sys.modules["__main__"]
     if "<locals>" in cls.__qualname__:
         raise TypeError(f"define class {cls.__name__} at the top level of a module")
+    return importable_name(cls.__module__, f"class {cls.__name__}")
+
+
+def importable_name(name: str, what: str = "the application") -> str:
+    """Returns the name under which another process can import the module that defines `what`."""
+    script = sys.modules["__main__"]
     if name != "__main__":
         return name
     if script.__spec__:
         return script.__spec__.name
     name, suffix = os.path.splitext(os.path.basename(getattr(script, "__file__", "")))
     if suffix != ".py" or "." in name or name == "ovid" or name in sys.stdlib_module_names:
-        raise TypeError(f"other processes must import class {cls.__name__}; define it in a file "
+        raise TypeError(f"other processes must import {what}; define it in a file "
                         "NAME.py, where NAME has no dot and is not that of a library module")
     return name
 
