@@ -41,6 +41,7 @@ package_files = [
   '_source.py',
   '_step.py',
   '_task.py',
+  '_worker.py',
   '_world.py',
   'py.typed',
 ]
