@@ -1,0 +1,183 @@
+"""The task workers of real boxes, and what stuck work does to unrelated entities."""
+import contextlib
+import itertools
+import json
+import os
+import pathlib
+import shutil
+import signal
+
+import ovid
+import pytest
+from chores import Chore
+from support import TIMEOUT, wait_until
+from support.processes import processes_with, runs
+from support.service import Service
+
+_keys = map(str, itertools.count())
+
+
+class Chores(Service):
+    def __init__(self, boxes="a", **agent):
+        super().__init__({
+            "name": "test", "boxes": {box: f"127.0.0.1:{5401 + i}" for i, box in enumerate(boxes)},
+            "agents": {"it": {"type": "python:chores", **agent}}})
+        shutil.copy(pathlib.Path(__file__).with_name("chores.py"), self.directory)
+        self.client = self.enter_context(ovid.Client(self.directory / self.file))
+        self.it = self.client.application("it").with_options(wait=TIMEOUT)
+
+    def begin(self, expression):
+        self.it.call(Chore.start, key := next(_keys), expression)
+        return key
+
+    def result(self, key):
+        [result] = self.it.call(Chore.noted, key, 1)
+        return result
+
+    def evaluate(self, expression):
+        return self.result(self.begin(expression))
+
+    def worker(self):
+        return int(self.evaluate("os.getpid()"))
+
+    def workers(self):
+        return processes_with(f"{self.directory}\0chores\0")
+
+    def serves(self, key):
+        try:
+            return self.it.with_options(timeout=0.5).call(Chore.noted, key, 0) == []
+        except ovid.CallError:
+            return False
+
+    def edit(self, old, new):
+        module = self.directory / "chores.py"
+        assert old in module.read_text()
+        module.write_text(module.read_text().replace(old, new))
+
+    def await_log(self, text, name="a"):
+        wait_until(lambda: text in self.log(name), f"{text!r} in the log")
+
+
+@pytest.fixture
+def box():
+    with Chores() as made:
+        made.start_all()
+        yield made
+
+
+def test_tasks_may_print_fail_refuse_and_be_large(box):
+    assert box.evaluate("print('hello', end=' '), print('\\ud800', file=sys.stderr), 7") == \
+        "(None, None, 7)"
+    box.await_log("it: task worker: hello \\ud800")
+    assert box.evaluate("os.write(1, b'x' * 300000 + b'\\n')") == "300001"
+    assert box.evaluate("refuse('sold out')") == "refused: sold out"
+    assert box.evaluate("open_descriptors()") == "[0, 1, 2, 3]"
+    assert box.evaluate(repr(text := "é\n" * 150000)) == text
+    worker = box.worker()
+    assert box.evaluate("[lambda: 1 / 0, sys.exit, input, os.getpid][task.attempt - 1]()") == \
+        str(worker)
+    box.await_log("task worker: ZeroDivisionError: division by zero")
+    assert "task worker:     return str(eval(expression))" in box.log("a")
+
+
+@pytest.mark.parametrize("expression, logged", [
+    ("os._exit(9)", "has ended (exit status 9)"),
+    ("os._exit(0) if os.fork() else time.sleep(600)", "has ended (exit status 0)"),
+    ("os.write(3, b'nonsense\\n'), time.sleep(600)", "has sent a malformed reply: nonsense")])
+def test_a_worker_that_ends_is_restarted_and_its_tasks_run_again(box, expression, logged):
+    bystander = box.begin("wait_for('go'), task.attempt")
+    first = box.worker()
+    second = int(box.evaluate(f"os.getpid() if task.attempt > 1 else ({expression})"))
+    (box.directory / "go").touch()
+    assert first != second and box.result(bystander) == "(None, 2)"
+    assert logged in box.log("a")
+    wait_until(lambda: box.workers() == [second], "the end of the first worker's processes")
+
+
+@pytest.mark.parametrize("command, how", [("run", signal.SIGKILL), ("run", signal.SIGINT),
+                                          ("grid", signal.SIGINT)])
+def test_no_worker_outlives_its_box(command, how):
+    with Chores() as service:
+        with open(service.directory / "a.stderr", "wb") as log:
+            process = service.enter_context(contextlib.closing(service.popen(
+                "a", command, service.file, *["a"][:command == "run"], stderr=log,
+                start_new_session=True)))
+        service.wait_healthy()
+        worker = service.worker()
+        service.begin("print('busy'), sum(range(10**15))")  # It keeps the interpreter lock.
+        service.await_log("busy")
+        os.killpg(process.pid, how)  # A terminal does this at Ctrl-C.
+        assert process.wait(TIMEOUT) == (0 if how == signal.SIGINT else -how)
+        wait_until(lambda: not runs(worker), "the end of the worker")
+        assert service.log("a").count("task worker") == 1
+
+
+def test_hung_tasks_neither_accumulate_nor_starve_others(box):
+    first = box.worker()
+    slow = box.begin("wait_for('go'), os.getpid(), task.attempt")
+    box.it.call(Chore.start_hanging, "stuck", "time.sleep(600)", 70)
+    wait_until(lambda: box.log("a").count("have timed out, and is replaced") >= 3, "replacements")
+    assert box.worker() != first
+    wait_until(lambda: len(box.workers()) <= 2, "the end of the retired workers")
+    (box.directory / "go").touch()
+    assert box.result(slow) == f"(None, {first}, 1)"
+    wait_until(lambda: not runs(first), "the end of the first worker")
+
+
+def test_a_task_that_blocks_its_whole_worker_starves_no_other(box):
+    first = box.worker()
+    box.it.call(Chore.start_hanging, "stuck",
+                f"os.getpid() == {first} and os.kill({first}, {signal.SIGSTOP:d})", 1)
+    box.await_log("has not responded")
+    assert box.worker() != first
+    wait_until(lambda: not runs(first), "the end of the first worker")
+
+
+def test_no_task_runs_under_other_code_than_that_of_its_box(box):
+    box.edit('"first"', '"second"')
+    assert box.evaluate("EDITION") == "first"
+    os.kill(box.worker(), signal.SIGKILL)
+    [warning] = wait_until(lambda: box.status()["warnings"], "the warning")
+    assert "the task worker of it has found other code" in warning and "restart the box" in warning
+    assert box.healthy()
+    key = box.begin("EDITION")
+    wait_until(lambda: "restart the box" in box.check("entities", box.file, "it", "tasks"),
+               "the remedy in the list of tasks")
+    box.stop("a")
+    box.start_all()
+    assert box.result(key) == "second" and not box.status()["warnings"]
+
+
+def test_a_box_whose_worker_cannot_start_halts_a_rollout():
+    with Chores() as service:
+        service.edit('EDITION = "first"', 'assert "run" in sys.argv or "status" in sys.argv, "no"')
+        service.start("a")
+        service.await_log("task worker: AssertionError: no")
+        wait_until(lambda: "box a: the task worker of it has ended (exit status 1)"
+                   in service.status()["problems"], "the problem")
+
+
+def test_stuck_work_delays_no_unrelated_entity():
+    with Chores("abc", shards=3) as service:
+        service.start_all()
+        it = service.it
+        service.kill("c")
+        keys = [f"key{number}" for number in range(20)]
+        lost = [key for key in keys if not service.serves(key)]
+        sender, victim, stuck, *others = [key for key in keys if key not in lost]
+        it.call(Chore.start, stuck, "wait_for('go')")
+        it.call(Chore.tell, sender, [victim], "poison")
+        it.call(Chore.tell, sender, [*lost, victim, *others], "sent")
+        for key in others:
+            assert it.call(Chore.noted, key, 1) == ["sent"]
+            it.call(Chore.start, key, "6 * 7")
+        for key in others:
+            assert it.call(Chore.noted, key, 2) == ["sent", "42"]
+        it.call(Chore.tell, stuck, [victim], "from another sender")
+        assert it.call(Chore.noted, victim, 1) == ["from another sender"]
+        assert "send: " in service.check("entities", service.file, "it", "show", f"Chore/{sender}")
+        service.start_all()
+        assert lost and all(it.call(Chore.noted, key, 1) == ["sent"] for key in lost)
+        parked = json.loads(service.check("entities", service.file, "it", "parked", "--json"))
+        assert [each["arguments"] for each in parked] == ['["poison"]', '["sent"]']
+        assert it.call(Chore.noted, stuck, 0) == []
