@@ -7,13 +7,13 @@ if python_package.length() > 0
   package_runner = ['-B', files('run.py')]
   foreach name : ['boxes', 'checks', 'codec', 'durable', 'examples', 'handover', 'loading', 'mistakes',
       'network', 'operating_entities', 'peers', 'readme', 'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial',
-      'versions'] + (
+      'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], timeout: 300,
       suite: name in ['aliases', 'codec', 'handover'] ? quick_system : 'system')
   endforeach
-  foreach name : ['examples', 'pip']
+  foreach name : ['examples', 'pip', 'transfers']
     test('package ' + name + ' long', package_python,
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},
       depends: [python_package, ovid, libovid], suite: 'long', timeout: 3600)
