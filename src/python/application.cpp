@@ -31,7 +31,8 @@ class LentEnvironment {
 };
 
 std::int64_t ask_environment(int question, std::uint32_t count) {
-  if (!current_environment) throw std::logic_error("an entity can act only in its handler's thread");
+  if (!current_environment)
+    throw std::logic_error("an entity can act only in its handler's thread");
   switch (static_cast<Question>(question)) {
     case Question::Now:
       return current_environment->now().count();
@@ -75,8 +76,8 @@ entities::Outcome outcome_from(const py::tuple& members) {
     outcome.sends.push_back({{type, key}, method, std::move(arguments)});
   using Timer = std::tuple<std::string, std::string, std::optional<std::int64_t>>;
   for (auto& [method, arguments, delay] : members[5].cast<std::vector<Timer>>())
-    outcome.timers.push_back(
-        {method, std::move(arguments), delay ? std::optional(base::Duration(*delay)) : std::nullopt});
+    outcome.timers.push_back({method, std::move(arguments),
+                              delay ? std::optional(base::Duration(*delay)) : std::nullopt});
   for (auto& [name, arguments, then, otherwise] :
        members[6].cast<std::vector<std::tuple<std::string, std::string, Next, Next>>>())
     outcome.tasks.push_back(
@@ -100,9 +101,8 @@ class PythonApplication final : public entities::Application {
 
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
-    const std::string handler =
-        entities::text_of(schema_.shown(event.entity)) + "/" +
-        schema_.shown_method(event.entity.type, event.method);
+    const std::string handler = entities::text_of(schema_.shown(event.entity)) + "/" +
+                                schema_.shown_method(event.entity.type, event.method);
     const Gil gil;
     const Watchdog::Watch watch(watchdog_, label_, handler.c_str());
     const LentEnvironment lent(environment);

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <vector>
 
+#include "entities/kind.hpp"
 #include "python/application.hpp"
 #include "python/exploration.hpp"
 #include "python/hosted_agent.hpp"
@@ -14,7 +15,6 @@
 #include "app/commands/sim/interpreter.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "entities/kind.hpp"
 #include "maelstrom/exec_kind.hpp"
 #include "os/invocation.hpp"
 

@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from ._world import Caller
 
 
-
 class Message(Payload):
     """A payload and the `port` on which it arrived."""
 

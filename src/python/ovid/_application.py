@@ -71,8 +71,8 @@ class Application:
                         to_json(method.signature.schema()), to_json(method.signature.result.schema))
                        for method in each.handlers.values()]
             described.append((each.name, each.stored_name, methods))
-        return described, [(task.name, task.stored_name, round(task.timeout * 1e9), task.concurrency)
-                           for task in self.tasks.values()]
+        return described, [(each.name, each.stored_name, round(each.timeout * 1e9),
+                            each.concurrency) for each in self.tasks.values()]
 
     def worker_command(self) -> list[bytes]:
         return list(map(os.fsencode, [sys.executable, "-P", "-m", "ovid._worker", self.directory,
@@ -111,13 +111,14 @@ class Application:
         except BaseException as error:
             end, text = self._failure(error, step, has_begun=values is not None)
             return end, _utf8(text), "", False, (), (), (), self._log_of(step)
+        if not (step.sends or step.timers or step.tasks or step.log):
+            return RETURNED, text, after, step.deletes, (), (), (), ()
         return (RETURNED, text, after, step.deletes,
-                step.sends and [(entity_type(to.owner).stored_name, target, to.stored_name, encoded)
-                                for to, target, encoded in step.sends],
-                step.timers and [(to.stored_name, *rest) for to, *rest in step.timers],
-                step.tasks and [(each.task.stored_name, each.arguments, _named(each.then),
-                                 _named(each.otherwise)) for each in step.tasks],
-                step.log and self._log_of(step))
+                [(entity_type(to.owner).stored_name, target, to.stored_name, encoded)
+                 for to, target, encoded in step.sends],
+                [(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
+                [(each.task.stored_name, each.arguments, _named(each.then), _named(each.otherwise))
+                 for each in step.tasks], self._log_of(step))
 
     @staticmethod
     def _log_of(step: Step) -> list[tuple[int, bytes]]:
@@ -148,8 +149,9 @@ class Application:
             if not (task := self.tasks.get(name)):
                 raise InvalidCall(f"{self.path} has no task {name}; if it was renamed, keep its "
                                   "stored name with @ovid.stored_as")
-            function = (functools.partial(task.faked, functools.partial(environment, CHOOSE))
-                        if environment else task.function)
+            function = task.function
+            if environment:
+                function = functools.partial(task.faked, functools.partial(environment, CHOOSE))
             first = Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout)
             result = task.signature.apply(function, first, task.signature.decode(arguments))
             return TASK_RETURNED, task.signature.encode_result(result), ""
@@ -161,4 +163,4 @@ class Application:
 
 def load(path: str, directory: str) -> Kind | Application:
     """Returns what ``python:PATH`` names."""
-    return (Kind if names_agent(path, directory) else Application)(path, directory)
+    return Kind(path, directory) if names_agent(path, directory) else Application(path, directory)

@@ -60,8 +60,8 @@ class Cluster(os.PathLike[str]):
     @property
     def takes_calls(self) -> bool:
         """Whether a simulation calls one of its agents without being given a workload."""
-        return any(isinstance(role.code, types.ModuleType) or role.code.workload is not Agent.workload
-                   or b"" in Handlers(role.code).by_name for role in self._roles)
+        return any(isinstance(code, types.ModuleType) or code.workload is not Agent.workload
+                   or b"" in Handlers(code).by_name for code in (each.code for each in self._roles))
 
     def __fspath__(self) -> str:
         """A temporary file that lasts as long as this object."""
@@ -90,7 +90,8 @@ def cluster(cls: type[Agent] | types.ModuleType, /, n: int = 3, *, name: str | N
         attributes: The arguments of ``__init__``, or the attributes of an application.
     """
     if isinstance(cls, types.ModuleType):
-        path, count = importable_name(cls.__name__), f"shards = {_toml(attributes.pop('shards', 1))}"
+        path = importable_name(cls.__name__)
+        count = f"shards = {_toml(attributes.pop('shards', 1))}"
     elif isinstance(cls, type) and issubclass(cls, Agent):
         path, count = f"{module_of(cls)}.{cls.__name__}", f"instances = {n}"
     else:

@@ -4,7 +4,7 @@ import inspect
 from collections.abc import Callable
 from datetime import timedelta
 from random import Random
-from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar
+from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, cast
 
 from ._entity_step import (NOW, PUBLIC, QUERY, UNIX_TIME, Choices, Handler, Step, TaskStart,
                            check_key)
@@ -25,7 +25,7 @@ class NotYet(Exception):
 
 
 def _with_access(method: _Method, access: int) -> _Method:
-    if not inspect.isfunction(method) or hasattr(method, "_ovid_access"):
+    if not inspect.isfunction(cast(object, method)) or hasattr(method, "_ovid_access"):
         raise TypeError("@ovid.public and @ovid.query each expect a plain method, and exclude each "
                         f"other; got {method!r:.80}")
     setattr(method, "_ovid_access", access)

@@ -1,6 +1,5 @@
 """Validates an entity class, converts its state, and runs its handlers."""
 import dataclasses
-import functools
 import inspect
 import typing
 from collections import defaultdict
@@ -66,7 +65,7 @@ def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
     """Validates one attribute of a class, and returns its handler if it has one."""
     base = next(each for each in cls.__mro__ if name in vars(each))
     member, label = vars(base)[name], f"{cls.__name__}.{name}"
-    if base in Entity.__mro__ or base is typing.Generic or name in hints:
+    if base in (Entity, object, typing.Generic) or name in hints:
         return None
     if name in RESERVED:
         raise TypeError(f"{label} hides a member of ovid.Entity; name it {name}_, which clients "
@@ -81,7 +80,7 @@ def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
     if not inspect.isfunction(member):
         if hasattr(getattr(member, "fget", getattr(member, "__wrapped__", None)), "_ovid_access"):
             raise TypeError(f"{label} must be a plain method, so that clients can call it")
-        if not (name.startswith(("__", "_abc_")) or name.isupper() or callable(member)
+        if not (name.startswith(("__", "_abc_", "_ovid")) or name.isupper() or callable(member)
                 or hasattr(member, "__get__")):
             raise TypeError(f"{label} has no annotation, so it would not be stored; write "
                             f"`{name}: TYPE = ...` for a field, or use upper case for a constant")
@@ -175,7 +174,8 @@ class EntityType:
             step.environment = None
         after = self.encode(entity)
         if handler.access == QUERY and after != state:
-            old, new = from_json(self.encode(self.decode(step, state, old_version))), from_json(after)
+            old = from_json(self.encode(self.decode(step, state, old_version)))
+            new = from_json(after)
             for name, stored_name, _, _ in self.fields.values():
                 if old[stored_name] != new[stored_name]:
                     raise StepError(f"the query {handler.label} has changed the field {name}; "
@@ -184,9 +184,11 @@ class EntityType:
         return handler.signature.encode_result(result) if is_served else "null", after
 
 
-@functools.cache
-def entity_type(cls: type[Entity]) -> EntityType:
+_types: dict[type, EntityType] = {}
+
+
+def entity_type(cls: type) -> EntityType:
     """Raises TypeError with the reason why a class is invalid."""
     if not isinstance(cls, type) or not issubclass(cls, Entity) or cls is Entity:
         raise TypeError(f"expected a subclass of ovid.Entity, not {cls!r}")
-    return EntityType(cls)
+    return _types.get(cls) or _types.setdefault(cls, EntityType(cls))

@@ -83,7 +83,7 @@ def _sort_dicts(value: Any) -> None:
                 value[key] = value.pop(key)
         value = list(value.values())
     elif dataclasses.is_dataclass(value):
-        value = [getattr(value, name) for name in _fields(type(value))]
+        value = [getattr(value, name) for name in _fields(value.__class__)]
     for each in value if isinstance(value, (list, tuple)) else ():
         _sort_dicts(each)
 

@@ -1,4 +1,4 @@
-"""Identifies the code of an agent class or an application, so that boxes can tell whether they run the same."""
+"""Identifies the code of an agent class or an application, so that boxes can compare theirs."""
 import ast
 import importlib.util
 import pathlib

@@ -91,7 +91,7 @@ class TaskFunction(Generic[P, R]):
             options = list(options(task, *args, **kwargs))
         elif callable(options):
             options = [options(task, *args, **kwargs)]
-        elif options is None and self.signature.result.hint is type(None):
+        elif options is None and self.signature.result.schema == {"type": "null"}:
             options = [None]
         if not options:
             raise TypeError(f"task {self.name} has no fake result, so it cannot be simulated; "
