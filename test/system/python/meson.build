@@ -5,13 +5,14 @@ if python_package.length() > 0
     'PYTHONPATH': meson.project_build_root() / 'src/python',
   }
   package_runner = ['-B', files('run.py')]
-  foreach name : ['boxes', 'checks', 'codec', 'durable', 'examples', 'handover', 'loading', 'mistakes',
+  foreach name : ['boxes', 'checks', 'codec', 'durable', 'entity_api', 'entity_client',
+      'examples', 'handover', 'loading', 'mistakes',
       'network', 'operating_entities', 'peers', 'readme', 'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial',
       'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], timeout: 300,
-      suite: name in ['aliases', 'codec', 'handover'] ? quick_system : 'system')
+      suite: name in ['aliases', 'codec', 'entity_api', 'handover'] ? quick_system : 'system')
   endforeach
   foreach name : ['examples', 'pip', 'transfers']
     test('package ' + name + ' long', package_python,

@@ -1,0 +1,524 @@
+"""The Python API of entities, in this process."""
+import collections
+import dataclasses
+import datetime
+import enum
+import functools
+import importlib
+import json
+import sys
+import textwrap
+from typing import Annotated, Any, ClassVar, Literal, NamedTuple
+
+import ovid
+import pytest
+from ovid import _application
+from ovid._application import FAILED, INVALID, NOT_YET, REFUSED, RETURNED, Application
+from ovid._json_form import Form
+from ovid._kind import Kind, LoadError
+
+
+@dataclasses.dataclass
+class Line:
+    item: str
+    count: int = 1
+
+
+@dataclasses.dataclass
+class Gift:
+    lines: list[Line]
+    inner: "Gift | None" = None
+
+
+class Pair(NamedTuple):
+    line: Line
+    weight: float
+
+
+class Color(enum.Enum):
+    RED = "red"
+
+
+@ovid.task(timeout=5, fake=[True, ovid.Refused("blocked")])
+def charge(task: ovid.Task, cents: int) -> bool:
+    return cents < 100
+
+
+def undeclared(task: ovid.Task) -> None: ...
+
+
+class Shelf(ovid.Entity):
+    @ovid.public
+    def take(self, line: Line, urgent: bool = False, *, note: str = "") -> None: ...
+
+    @ovid.query
+    def count(self) -> int:
+        return 0
+
+
+ACTION = None  # What Cart.act, Cart.look and Cart.answer do with their entity.
+
+
+class Cart(ovid.Entity):
+    LIMIT = 3
+    label: ClassVar[str] = "cart"
+    lines: list[Line] = []
+    price: float = 0
+    events: list[str] = []
+
+    @ovid.public
+    def act(self) -> None:
+        ACTION(self)
+
+    @ovid.query
+    def look(self) -> None:
+        ACTION(self)
+
+    @ovid.public
+    def answer(self) -> int:
+        return ACTION(self)
+
+    @ovid.public
+    def cancel_(self, seen: list[str] = []) -> list[str]:
+        seen.append("once")
+        return seen
+
+    def remind(self, about: dict[int, float], loudly: bool = False) -> None:
+        self.events.append(f"reminded at {self.now}")
+
+    def paid(self, ok: bool, number: int) -> None:
+        self.events.append(f"{number}: {ok}")
+
+    def _declined(self, reason: str) -> None:
+        self.events.append(reason)
+
+    def _helper(self, anything):
+        return anything
+
+
+def run(cart, action, method=Cart.act):
+    global ACTION
+    ACTION = action
+    return cart.call(method)
+
+
+@pytest.fixture
+def cart():
+    return ovid.Sandbox(Cart, "7")
+
+
+def test_a_sandbox_shows_the_fields_sends_timers_and_tasks(cart):
+    def action(self):
+        self.lines.append(Line(self.key))
+        self.send(Shelf.take, "top", Line("tea"), note="fragile")
+        self.after(datetime.timedelta(minutes=1), self.remind, {})
+        self.run(charge, cents=5)
+        self.log(self.unix_time)
+
+    assert not cart.exists
+    run(cart, action)
+    assert cart.exists and cart.state.lines == [Line("7")]
+    assert cart.sends == [(Shelf.take, "top", Line("tea"), False, "fragile")]
+    assert cart.timers == [(60, Cart.remind, {}, False)]
+    assert (cart.tasks, cart.log) == ([(charge, 5)], ["1700000000.0"])
+
+
+def test_nothing_leaks_from_a_default_or_a_failed_step(cart):
+    def action(self):
+        self.lines.append(Line("tea"))
+        self.send(Shelf.take, "top", Line("tea"))
+        raise ovid.Refused("no")
+
+    with pytest.raises(ovid.Refused, match="no"):
+        run(cart, action)
+    assert (cart.state.lines, cart.sends, Cart.lines) == ([], [], [])
+    assert cart.call(Cart.cancel_) == cart.call(Cart.cancel_) == ["once"]
+
+
+def test_a_timer_with_equal_arguments_is_replaced_and_cancelled(cart):
+    run(cart, lambda self: self.after(5, self.remind, {1: 1, 2: 2.0}))
+    run(cart, lambda self: self.after(9, self.remind, loudly=False, about={2: 2, 1: 1.0}))
+    run(cart, lambda self: self.after(7, self.remind, {1: 1, 2: 2.0}, True))
+    assert [each[0] for each in cart.timers] == [7, 9]
+    run(cart, lambda self: self.cancel(self.remind, {2: 2, 1: 1}, loudly=True))
+    cart.advance(8)
+    assert cart.state.events == []
+    cart.advance(100)
+    assert (cart.state.events, cart.timers) == (["reminded at 9.0"], [])
+
+
+def test_callbacks_get_the_end_of_their_task_unless_the_entity_was_deleted(cart):
+    for number in range(3):
+        run(cart, lambda it: it.run(charge, 5).then(it.paid, number).otherwise(it._declined))
+    cart.finish(charge, True, index=1)
+    cart.finish(charge, ovid.Refused("blocked"))
+    assert cart.state.events == ["1: True", "blocked"]
+    run(cart, lambda self: (self.after(1, self.remind, {}), self.delete()))
+    cart.finish(charge, True)
+    assert not cart.exists and cart.timers == cart.tasks == []
+
+
+def test_random_repeats_and_stays_in_range():
+    def draws():
+        found = []
+        run(ovid.Sandbox(Cart, "7"), lambda self: found.extend(
+            [self.random.randrange(10**30), self.random.random(), self.random.choice("ab")]))
+        return found
+
+    large, fraction, letter = first = draws()
+    assert first == draws() and 2**32 < large < 10**30 and 0 < fraction < 1 and letter in "ab"
+
+
+@pytest.mark.parametrize("action, error", [
+    (lambda self: setattr(self, "price", "1"), "cannot store Cart.price: expected float"),
+    (lambda self: setattr(self, "price", float("nan")), "Cart.price: nan is not a finite"),
+    (lambda self: self.lines.append(Line("tea", True)), "Cart.lines: .*Line.count: expected int"),
+    (lambda self: setattr(self, "prize", 1), "Cart.prize is not a field"),
+    (lambda self: delattr(self, "price"), "Cart.price was deleted"),
+    (lambda self: self.send(Shelf.take, "top"), r"take\(line, urgent, note\): missing argument"),
+    (lambda self: self.send(Shelf.take, "top", "tea"), "argument line of Shelf.take"),
+    (lambda self: self.send(Shelf.take, "top", Line("a"), nte=""), "unknown argument 'nte'"),
+    (lambda self: self.send(Shelf.take, "top", Line("a"), line=Line("a")), "repeated argument"),
+    (lambda self: self.send(Shelf.take, 17, Line("a")), "key of an entity is a str, not 17"),
+    (lambda self: self.send(Shelf.take, "", Line("a")), "invalid key"),
+    (lambda self: self.send(Shelf.take, "é" * 513, Line("a")), "invalid key"),
+    (lambda self: self.send(Shelf.count, "top"), "cannot call the query Shelf.count"),
+    (lambda self: self.send(self.act, "8"), "such as Cart.act"),
+    (lambda self: self.after(1, Cart.act), "such as self.expire"),
+    (lambda self: self.after(self.act, 1), "expects the seconds first"),
+    (lambda self: self.after(-1, self.act), "delay is -1 seconds"),
+    (lambda self: self.after(float("nan"), self.act), "delay is nan seconds"),
+    (lambda self: self.after(1, self.remind, {1: float("inf")}), "argument about of Cart.remind"),
+    (lambda self: self.after(1, self._helper, 1), "anything of Cart._helper: it needs a type"),
+    (lambda self: (self.delete(), self.after(1, self.act)), "after delete"),
+    (lambda self: self.run(undeclared), "a function with @ovid.task"),
+    (lambda self: self.run(charge, 1.5), "argument cents of task charge"),
+    (lambda self: self.run(charge, 1).then(self.act), "Cart.act needs a parameter"),
+    (lambda self: self.run(charge, 1).then(self.paid), "missing argument number"),
+    (lambda self: self.run(charge, 1).then(self.paid, 1).then(self.paid, 2), "only one `then`"),
+    (lambda self: Shelf(), "Ovid constructs each Shelf itself"),
+])
+def test_a_slip_in_a_handler_is_explained_and_changes_nothing(cart, action, error):
+    with pytest.raises((TypeError, ValueError, ovid.StepError), match=error):
+        run(cart, action)
+    assert not cart.exists and cart.sends == cart.timers == cart.tasks == []
+
+
+@pytest.mark.parametrize("action, error", [
+    (lambda self: self.lines.append(Line("tea")), "query Cart.look has changed the field lines"),
+    (lambda self: self.send(Cart.act, "8"), "a query cannot use send"),
+    (lambda self: self.cancel(self.act), "a query cannot use cancel"),
+    (lambda self: self.delete(), "a query cannot use delete"),
+    (lambda self: self.random, "a query cannot use random"),
+])
+def test_a_query_only_reads(cart, action, error):
+    with pytest.raises(ovid.StepError, match=error):
+        run(cart, action, Cart.look)
+
+
+def test_a_result_must_fit_and_an_entity_cannot_outlive_its_step(cart):
+    kept = []
+    with pytest.raises(TypeError, match="the result of Cart.answer: expected int, not None"):
+        run(cart, kept.append, Cart.answer)
+    with pytest.raises(ovid.StepError, match="only while one of its handlers runs"):
+        kept[0].send(Cart.act, "8")
+
+
+TEA = {"item": "tea", "count": 1}
+
+
+@pytest.mark.parametrize("hint, value, plain", [
+    (Line | None, Line("tea"), TEA),
+    (Line | Gift, Gift([Line("tea")]), {"Gift": {"lines": [TEA], "inner": None}}),
+    (Line | list[int], [1], [1]),
+    (Gift, Gift([], Gift([Line("tea")])), {"lines": [], "inner": {"lines": [TEA], "inner": None}}),
+    (dict[str, list[Line]], {"Line": [Line("tea")]}, {"Line": [TEA]}),
+    (dict[int, Line], {1: Line("tea")}, [[1, TEA]]),
+    (tuple[Line, ...], (Line("tea"),), [TEA]),
+    (Pair, Pair(Line("tea"), 0.5), [TEA, 0.5]),
+    (tuple[bytes, Color, set[int]], (b"\xff", Color.RED, {2, 1}), ["/w==", "red", [1, 2]]),
+    (collections.Counter[str], collections.Counter("aa"), {"a": 2}),
+    (Any, {"a": [None]}, {"a": [None]}),
+])
+def test_values_have_plain_json(hint, value, plain):
+    assert Form(hint).write(value) == plain and Form(hint).read(plain) == value
+
+
+@pytest.mark.parametrize("hint, plain", [
+    (Line, {"Line": TEA}), (Line, [TEA]), (Line, {}), (Line | Gift, TEA), (Pair, [TEA]),
+    (Pair, [TEA, 1, 2]), (dict[int, Line], [TEA]), (list[Line], TEA), (Literal["a"], "b"),
+    (int, True), (int, 1.0),
+])
+def test_other_json_is_refused(hint, plain):
+    with pytest.raises(ValueError):
+        Form(hint).read(plain)
+
+
+@pytest.fixture
+def load(tmp_path, monkeypatch):
+    """Writes and loads the module `app`, which has the imports of this file."""
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+
+    def forget():
+        for name in [each for each in sys.modules if each.startswith("app")
+                     and str(tmp_path) in repr(sys.modules[each])]:
+            del sys.modules[name]
+
+    def write_and_load(source, path="app", **others):
+        forget()
+        for name, text in {path.replace(".", "/"): source, **others}.items():
+            (tmp_path / name).parent.mkdir(exist_ok=True)
+            (tmp_path / f"{name}.py").write_text(
+                "import collections, dataclasses, datetime, ovid\nfrom typing import *\n"
+                + textwrap.dedent(text))
+        importlib.invalidate_caches()
+        return _application.load(path, str(tmp_path))
+
+    yield write_and_load
+    forget()
+
+
+def entity(*lines):
+    return "class A(ovid.Entity):\n" + "".join(f"    {line}\n" for line in lines)
+
+
+TASK = entity("pass") + "@ovid.task({})\n{}def t({}) -> int: ..."
+
+
+@pytest.mark.parametrize("source, error", [
+    ("", "has no subclass of ovid.Entity; to run an agent class, write python:app.CLASS"),
+    ("code_version = 0\n" + entity("pass"), "app.code_version is 0"),
+    (entity("code_version = 2"), "A.code_version belongs at the top level"),
+    (entity("x: int"), "field A.x: it needs a default"),
+    (entity("x: int = None"), "field A.x: expected int, not None"),
+    (entity("x: list[float] = [float('nan')]"), "field A.x: Out of range float"),
+    (entity("x: 'Nowhere' = 0"), "annotations of A: name 'Nowhere'"),
+    (entity("x: datetime.date | None = None"), "field A.x: date has no JSON form"),
+    (entity("x: list[int] = dataclasses.field(default_factory=list)"), "assign the default itself"),
+    (entity("x: dict[str, int] = collections.defaultdict(int)"), "a defaultdict would be"),
+    (entity("key: str = ''"), "field A.key: ovid.Entity uses that name"),
+    (entity("seen = []"), "A.seen has no annotation"),
+    (entity("def __init__(self): ..."), "A cannot have __init__"),
+    ("@dataclasses.dataclass\n" + entity("x: int = 0"), "or be a dataclass"),
+    (entity("def cancel(self): ..."), "name it cancel_"),
+    (entity("async def f(self): ..."), "A.f uses async"),
+    (entity("def f(self): yield"), "A.f uses async or yield"),
+    (entity("def f(self, x): ..."), "parameter x of A.f: it needs a type annotation"),
+    (entity("def f(self, x: int = None): ..."), "parameter x of A.f: expected int"),
+    (entity("def f(self, *x: int): ..."), r"cannot have \*args"),
+    (entity("@ovid.query", "def f(self, wait: int): ..."), "parameter named wait"),
+    (entity("@ovid.public", "def f(self) -> complex: ..."), "the result of A.f: complex"),
+    (entity("@property", "@ovid.query", "def f(self): ..."), "A.f must be a plain method"),
+    (entity("def f(self): ...", "g = f"), "a def of its own"),
+    (entity("def f(self): ...") + "class B(A): ...", "B inherits the handler f from A"),
+    (entity("def upgrade_state(self, state, version): ..."), "is not a @staticmethod"),
+    (entity("x: int = 0", "y: Annotated[int, ovid.stored_as('x')] = 0"), "both stored as x"),
+    (entity("y: Annotated[int, ovid.stored_as('x')] | None = 0"), "around its whole type"),
+    (TASK.format("timeout=1", "", "x: int"), "must be `task: ovid.Task`"),
+    (TASK.format("timeout=1", "async ", "task: ovid.Task"), "task t uses async"),
+    (TASK.format("timeout=1, fake=['1']", "", "task: ovid.Task"), "fake '1' cannot be the result"),
+])
+def test_a_slip_in_a_declaration_is_explained_at_load_time(load, source, error):
+    with pytest.raises(LoadError, match=error):
+        load(source)
+
+
+@pytest.mark.parametrize("declare, error", [
+    (lambda: ovid.task(undeclared), "missing 1 required keyword-only argument: 'timeout'"),
+    (lambda: ovid.task(timeout=0), "timeout is 0"),
+    (lambda: ovid.task(timeout=1, concurrency=0), "concurrency is 0"),
+    (lambda: ovid.task(timeout=1, fake="paid"), "expected a list of possible results"),
+    (lambda: ovid.query(Cart.act), "exclude each other"),
+    (lambda: ovid.public(functools.cache(undeclared)), "a plain method"),
+    (lambda: ovid.stored_as(undeclared), "expects the earlier name"),
+])
+def test_decorators_check_their_arguments(declare, error):
+    with pytest.raises((TypeError, ValueError), match=error):
+        declare()
+
+
+def handle(application, method, arguments="[]", state=None, version=1, type_name="A"):
+    end, text, *rest = application.handle(type_name, "k", method, arguments.encode(), state,
+                                          version if state else 0, lambda question, count: 0)
+    return end, text if isinstance(text, str) else text.decode(), *rest
+
+
+OLD = """
+    @ovid.task(timeout=1)
+    def mail(task: ovid.Task, to: str) -> None: ...
+
+    class A(ovid.Entity):
+        cents: int = 5
+        unused: str = ""
+
+        def begin(self) -> None:
+            self.send(A.add, "other", 2)
+            self.after(1, self.add, 2)
+            self.run(mail, "me").otherwise(self.begin_again)
+
+        def add(self, count: int) -> None: ...
+        def begin_again(self, reason: str) -> None: ...
+"""
+NEW = """
+    code_version = 2
+
+    @ovid.stored_as("mail")
+    @ovid.task(timeout=1)
+    def notify(task: ovid.Task, to: str, subject: str = "none") -> str:
+        return f"{task.id} {task.key} {to} {subject}"
+
+    @ovid.stored_as("A")
+    class B(ovid.Entity):
+        total: Annotated[int, ovid.stored_as("cents")] = 0
+        added: bool = True
+
+        @staticmethod
+        def upgrade_state(state: dict[str, Any], version: int) -> None:
+            del state["unused"]
+
+        @ovid.public
+        @ovid.stored_as("add")
+        def increase(self, amount: int, times: int = 10) -> int:
+            self.total += amount * times
+            self.cancel(self.increase, amount)
+            self.send(B.increase, "other", 1)
+            return self.total
+"""
+
+
+def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(load):
+    _, _, state, _, [send], [timer], [task], _ = handle(load(OLD), "begin")
+    assert task == ("mail", '["me"]', None, ("begin_again", "[]"))
+    new = load(NEW)
+    end, result, upgraded, _, [answer], [cancelled], _, _ = handle(new, *send[2:], state)
+    assert (end, result, upgraded) == (RETURNED, "25", '{"cents":25,"added":true}')
+    assert cancelled == (*timer[:2], None) and answer[:3] == send[:3] == ("A", "other", "add")
+    assert handle(new, "add", '{"amount": 1}', upgraded, version=2)[1] == "35"
+    assert new.run_task(*task[:2], "id", "k", 1) == (0, '"id k me none"', "")
+    [(name, stored_name, [method])], tasks = new.schema()
+    assert (name, stored_name, method[:3]) == ("B", "A", ("increase", "add", 1))
+    assert tasks == [("notify", "mail", 10**9, 256)]
+    assert "has no method begin; if it was renamed" in handle(new, "begin")[1]
+    assert "B lacks the stored field unused" in new.decoding_error("A", "k", state, 2)
+    assert "stored field B.total: expected int" in new.decoding_error("A", "k", '{"cents":""}', 2)
+    assert "stored as Gone" in new.decoding_error("Gone", "k", state, 1)
+    assert new.decoding_error("A", "k", state, 1) == ""
+
+
+ENDS = """
+    import app_other
+
+    @dataclasses.dataclass
+    class Line:
+        item: Literal["tea"]
+        count: int = 1
+
+    class A(ovid.Entity):
+        @ovid.query
+        def get(self, x: float, line: Line | None = None) -> list[str]:
+            raise [ovid.Refused("no"), ovid.NotYet, SystemExit("\\ud800")][int(x)]
+
+        def stray(self) -> None:
+            self.send(app_other.Other.f, "k")
+"""
+OTHER = "class Other(ovid.Entity):\n    def f(self): ..."
+
+
+@pytest.mark.parametrize("method, arguments, end, text", [
+    ("get", ' {"x": 0} ', REFUSED, "no"),
+    ("get", "[1]", NOT_YET, ""),
+    ("get", "[2]", FAILED, "SystemExit: \\ud800 (app.py:"),
+    ("get", "{}", INVALID, "A.get(x, line): missing argument x"),
+    ("get", "[0, null, 0]", INVALID, "too many arguments (3)"),
+    ("get", '{"x": "0"}', INVALID, "argument x of A.get: expected float, not '0'"),
+    ("get", '[0, {"item": "ale"}]', INVALID, "expected 'tea', not 'ale'"),
+    ("get", "[NaN]", INVALID, "not a finite number"),
+    ("get", "[1e999]", INVALID, "not a finite number"),
+    ("get", "7", INVALID, "expected an object or an array"),
+    pytest.param("get", "[" * 100_000, INVALID, "malformed JSON", id="nested"),
+    ("stray", "[]", FAILED, "from app_other import Other"),
+])
+def test_the_receiver_tells_the_ends_of_a_step_apart(load, method, arguments, end, text):
+    outcome = handle(load(ENDS, app_other=OTHER), method, arguments)
+    assert outcome[0] == end and text in outcome[1]
+    assert any(b"app.py" in line for _, line in outcome[-1]) == (end == FAILED)  # the traceback
+
+
+def test_public_methods_have_json_schemas(load):
+    [(_, _, [get, stray])], _ = load(ENDS, app_other=OTHER).schema()
+    line = {"type": "object", "required": ["item"], "additionalProperties": False,
+            "properties": {"item": {"enum": ["tea"]}, "count": {"type": "integer"}}}
+    assert json.loads(get[3]) == {
+        "type": "object", "required": ["x"], "additionalProperties": False, "properties": {
+            "x": {"type": "number"}, "line": {"anyOf": [line, {"type": "null"}], "default": None}}}
+    assert json.loads(get[4]) == {"type": "array", "items": {"type": "string"}}
+    assert stray == ("stray", "stray", 0, "", "")
+
+
+@pytest.mark.parametrize("fake, result, ends", [
+    ("[1, ovid.Refused('no')]", "int", [(0, "1"), (1, '"no"')]),
+    ("lambda task, x: 2 * x", "int", [(0, "6"), (0, "6")]),
+    ("lambda task, x: (yield from (x, -x))", "int", [(0, "3"), (0, "-3")]),
+    ("None", "None", [(0, "null"), (0, "null")]),
+    ("None", "int", [(2, "TypeError: task t has no fake")] * 2),
+    ("lambda task, x: 'a'", "int", [(2, "TypeError: the result of task")] * 2),
+])
+def test_a_fake_stands_in_for_its_task(load, fake, result, ends):
+    application = load(entity("pass") + f"@ovid.task(timeout=1, fake={fake})\n"
+                       f"def t(task: ovid.Task, x: int) -> {result}: raise SystemExit")
+    faked = [application.run_task("t", "[3]", "id", "k", 1, lambda *_: choice) for choice in (0, 1)]
+    assert [(end, text[:29]) for end, text, _ in faked] == ends
+    assert application.run_task("t", "[3]", "id", "k", 1)[0] == 2
+
+
+def test_tasks_and_the_code_hash_come_from_all_modules_of_the_application(load):
+    tasks = "@ovid.task(timeout={})\ndef t(task: ovid.Task) -> None: ..."
+    source = "import app_tasks\n" + entity("pass")
+    first, same, changed = (load(source, app_tasks=tasks.format(each)) for each in (1, 1, 2))
+    assert list(first.tasks) == ["t"] and first.code_hash == same.code_hash != changed.code_hash
+
+
+def test_an_agent_class_wins_over_a_module_of_its_name(load):
+    assert isinstance(load(entity("pass"), "app.shop", **{"app/__init__": ""}), Application)
+    assert isinstance(load(entity("pass"), "app.shop",
+                           **{"app/__init__": "class shop(ovid.Agent): ..."}), Kind)
+
+
+def test_a_field_can_keep_an_earlier_name_in_a_sandbox():
+    class Renamed(ovid.Entity):
+        total: Annotated[int, ovid.stored_as("cents")] = 0
+
+    assert repr(ovid.Sandbox(Renamed, "1", total=3).state) == "Renamed('1', total=3)"
+    with pytest.raises(TypeError, match="Renamed.cents is not a field"):
+        ovid.Sandbox(Renamed, "1", cents=3)
+
+
+def scripted(*replies):
+    """Returns a client whose calls end in these ways, and the list of its requests."""
+    requests, left = [], list(replies)
+
+    def call(request, timeout):
+        requests.append(request)
+        if isinstance(reply := left.pop(0) if left[1:] else left[0], Exception):
+            raise reply
+        return ovid.Payload(reply)
+
+    return ovid.ApplicationClient(call), requests
+
+
+def test_a_client_retries_only_with_an_idempotency_key():
+    client, requests = scripted(ovid.OutcomeUnknown())
+    with pytest.raises(ovid.OutcomeUnknown):
+        client.call(Cart.answer, "a/b")
+    assert requests == ["Cart/a%2Fb/answer"]
+    client, requests = scripted(ovid.OutcomeUnknown(), b"ok null")
+    client.with_options(idempotency_key="a b").call(Shelf.take, "1", note="é", line=Line("tea"))
+    assert requests == 2 * [
+        'Shelf/1/take?idempotency_key=a%20b {"line":{"count":1,"item":"tea"},"note":"é"}']
+
+
+def test_a_retry_that_is_not_executed_leaves_the_outcome_unknown():
+    client, requests = scripted(ovid.OutcomeUnknown(), b"unavailable full")
+    with pytest.raises(ovid.OutcomeUnknown):
+        client.with_options(idempotency_key="k", timeout=0.7).call(Cart.answer, "1")

@@ -1,0 +1,130 @@
+"""An application in Python, as the `ovid` command, ovid.Client and mypy see it."""
+import importlib.util
+import os
+import shutil
+import subprocess
+import sys
+
+import ovid
+import pytest
+from support import ROOT
+
+SHOP = ROOT / "examples/shop"
+TALLY = '''
+import dataclasses
+import ovid
+
+@dataclasses.dataclass
+class Total:
+    count: int
+
+class Tally(ovid.Entity):
+    count: int = 0
+
+    @ovid.public
+    def add(self, count: int) -> Total:
+        if count < 0:
+            raise ovid.Refused("negative")
+        self.count += count * count // count
+        return Total(self.count)
+
+    @ovid.public
+    def send_(self, to: str) -> None:
+        self.after(self.random.choice([0.2, 0.3]), self.forward, to)
+        self.log(f"at {self.now} and {self.unix_time}")
+
+    def forward(self, to: str) -> None:
+        self.send(Tally.add, to, 1)
+
+    @ovid.query
+    def nonzero(self) -> int:
+        if not self.count:
+            raise ovid.NotYet
+        return self.count
+'''
+
+
+@pytest.fixture
+def tally(service, monkeypatch):
+    (service.directory / "tally.py").write_text(TALLY)
+    spec = importlib.util.spec_from_file_location("tally", service.directory / "tally.py")
+    monkeypatch.setitem(sys.modules, "tally", module := importlib.util.module_from_spec(spec))
+    spec.loader.exec_module(module)
+    return module
+
+
+def test_a_client_calls_public_methods(service, tally):
+    service.configure(ovid.cluster(tally, n=1, shards=2).toml)
+    service.start_all()
+    Tally = tally.Tally
+    with ovid.Client(service.directory / service.file) as client:
+        it = client.application("tally")
+        once = it.with_options(idempotency_key="first try")
+        assert once.call(Tally.add, "a/é ?", 2) == tally.Total(2)
+        assert once.call_by_name("Tally", "a/é ?", "add", count=2) == {"count": 2}
+        for error, text, call in [
+            (ovid.Refused, "^negative$", lambda: it.call(Tally.add, "b", -1)),
+            (ovid.NotYet, "^$", lambda: it.call(Tally.nonzero, "b")),
+            (ovid.HandlerFailed, "ZeroDivision.*tally.py", lambda: it.call(Tally.add, "b", 0)),
+            (ovid.InvalidCall, "idempotency key", lambda: once.call(Tally.add, "a/é ?", 3)),
+            (ovid.InvalidCall, "is internal", lambda: it.call(Tally.forward, "b", "c")),
+            (ovid.InvalidCall, "no public", lambda: it.call_by_name("Tally", "b", "forward")),
+            (ovid.InvalidCall, "count", lambda: it.call_by_name("Tally", "b", "add", count="1")),
+        ]:
+            with pytest.raises(error, match=text):
+                call()
+        it.call_by_name("Tally", "a", "send", to="b")
+        assert it.with_options(wait=30).call(Tally.nonzero, "b") == 1
+
+
+def test_check_explains_an_invalid_application(service):
+    (service.directory / "tally.py").write_text(TALLY.replace("count: int = 0", "count = 0"))
+    service.configure({"name": "test", "boxes": {"a": "127.0.0.1:5401"},
+                       "agents": {"it": {"type": "python:tally"}}})
+    result = service.run("check", service.file)
+    assert result.returncode == 1 and "Tally.count has no annotation" in result.stderr
+    assert "<class>" not in result.stderr
+
+
+CORRECT = '''
+import ovid
+from shop import Order, Stock, charge
+
+def use(client: ovid.ApplicationClient, order: ovid.Sandbox[Order]) -> str:
+    order.call(Order.place, "tea", cents=450)
+    order.finish(charge, True)
+    return client.with_options(wait=1).call(Order.result, "17") + order.state.status
+
+class Other(ovid.Entity):
+    def tick(self, count: int) -> None: ...
+    def done(self, ok: bool, count: int) -> None: ...
+    def text(self, text: str) -> None: ...
+
+    def use(self, client: ovid.ApplicationClient, order: ovid.Sandbox[Order]) -> None:
+        self.run(charge, "17", cents=1).then(self.done, 1).otherwise(self.text)
+'''
+MISTAKES = [
+    'self.send(Stock.ad, "tea", 1)', 'self.send(Stock.add, "tea", "1")',
+    'self.send(Stock.add, "tea")', 'self.send(Stock.add, "tea", cont=1)',
+    'self.send(Stock.add, 17, 1)', 'self.send(self.tick, "tea")',
+    'self.after(1, self.tick)', 'self.after(1, self.tock, 1)', 'self.cancel(self.tick, "1")',
+    'self.run(charge, 17, 450)', 'self.run(use, order)',
+    'self.run(charge, "17", 1).then(self.text)',
+    'self.run(charge, "17", 1).then(self.done)', 'self.run(charge, "17", 1).then(self.done, "1")',
+    'self.run(charge, "17", 1).otherwise(self.tick)', 'self.key = "1"',
+    'client.call(Order.place, "17", "tea")', 'self.tick(client.call(Order.result, "17"))',
+    'order.call(Stock.add, 1)',
+]
+
+
+@pytest.mark.skipif(not shutil.which("mypy"), reason="mypy is not installed")
+def test_mypy_passes_the_example_and_rejects_each_mistake(tmp_path):
+    (tmp_path / "uses.py").write_text(CORRECT + "".join(f"        {each}\n" for each in MISTAKES))
+    result = subprocess.run(
+        ["mypy", "--strict", "--follow-imports=silent", "--no-error-summary", "--cache-dir",
+         os.devnull, "uses.py", SHOP / "shop.py"], cwd=tmp_path, capture_output=True, text=True,
+        env={**os.environ, "MYPYPATH": f"{ROOT}/src/python:{SHOP}", "PYTHONPATH": ""})
+    places = {line.partition(": error:")[0] for line in result.stdout.splitlines()
+              if ": error:" in line}
+    first = CORRECT.count("\n") + 1
+    assert places == {f"uses.py:{first + index}" for index in range(len(MISTAKES))}, result
