@@ -1,0 +1,352 @@
+#include "harness/checkers/entity_model.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <ranges>
+#include <set>
+
+#include "entities/transaction.hpp"
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
+
+namespace ovid::harness {
+namespace {
+
+using entities::Observation;
+using entities::Partition;
+using entities::Space;
+using Cause = entities::Event::Cause;
+
+/// Faults may stop a group's time, so a timer may need its whole delay after they have ended.
+constexpr base::Duration kAwaitedDelayMax = std::chrono::seconds(10);
+
+template <typename... Arguments>
+[[noreturn]] void violate(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
+  throw EntityModel::Violation(fmt::format(text, std::forward<Arguments>(arguments)...));
+}
+
+bool has_returned(const Observation& seen) {
+  return seen.outcome.end == entities::Outcome::End::Returned;
+}
+
+bool has_partition(const cluster::SlotSet& slots, Partition partition) {
+  const std::uint16_t slot = entities::slot_of(partition);
+  return cluster::covers(slots, {slot, static_cast<std::uint16_t>(slot + 1)});
+}
+
+std::uint64_t digest_of(const std::set<std::string>& facts) {
+  std::uint64_t digest = 0;
+  for (const std::string& fact : facts) digest = base::text_hash(fact, digest);
+  return digest;
+}
+
+std::string send_text(const entities::Message& send) {
+  return fmt::format("the send {} from {}", event_text(send.event), text_of(send.from));
+}
+
+/// Calls visit(partition, table, elapsed time) with the image of each partition.
+template <typename Visit>
+void for_each_partition(const EntityModel::Images& images, const Visit& visit) {
+  for (const cluster::Image& image : images) {
+    const table::Table table(image.values);
+    for (std::size_t each = 0; each < entities::kPartitions; ++each)
+      if (const auto partition = static_cast<Partition>(each);
+          has_partition(image.slots, partition))
+        visit(partition, table, image.time.elapsed);
+  }
+}
+
+/// Returns the sends of the images that have yet to take effect, those of each pair in order.
+std::vector<entities::Message> sends_in(const EntityModel::Images& images) {
+  std::map<std::pair<Partition, Partition>, std::uint64_t> sent;
+  std::map<std::pair<Partition, Partition>, std::uint64_t> reached;
+  std::vector<entities::Message> sends;
+  for_each_partition(images, [&](Partition own, const table::Table& table, base::Duration) {
+    for (const auto& [to, last] : read_lanes(table, own, Space::Sent)) sent[{own, to}] = last;
+    for (const auto& [from, last] : read_lanes(table, own, Space::Received))
+      reached[{from, own}] = last;
+    for (entities::Message& each : read_sends(table, own, Space::Parked))
+      sends.push_back(std::move(each));
+  });
+  for_each_partition(images, [&](Partition own, const table::Table& table, base::Duration) {
+    for (entities::Message& each : read_sends(table, own, Space::Outbox)) {
+      std::uint64_t& last = reached[{own, entities::partition_of(each.event.entity.key)}];
+      if (each.number != last + 1) continue;
+      last = each.number;
+      sends.push_back(std::move(each));
+    }
+  });
+  for (const auto& [lane, last] : reached) sent[lane];
+  for (const auto& [lane, last] : sent)
+    if (reached[lane] != last)
+      violate("a backup would {} a send from partition {} to {}",
+              reached[lane] < last ? "lose" : "repeat", lane.first, lane.second);
+  return sends;
+}
+
+}  // namespace
+
+void EntityModel::follow(const Step& step) {
+  std::set<Partition> touched;
+  std::size_t outgoing = 0;
+  for (const Observation& seen : step.observations) {
+    if (seen.kind != Observation::Kind::Handled) {
+      touched.insert(entities::partition_of(seen.message.from.key));
+      end_task(seen.message, step);
+      continue;
+    }
+    const entities::Event& event = seen.message.event;
+    touched.insert(entities::partition_of(event.entity.key));
+    base::Duration& time = partition_of(event.entity).time;
+    if (seen.now && *seen.now < std::exchange(time, *seen.now))
+      violate("the time went backwards for {}", event_text(event));
+    const base::Time caused = take_cause(seen, step);
+    if (!has_returned(seen) || event.cause == Cause::Query) continue;
+    add_outgoing(seen, step);
+    apply(seen, step, caused);
+    outgoing += seen.outcome.sends.size() + seen.outcome.tasks.size();
+  }
+  const auto is_outgoing = [](std::string_view key) {
+    return static_cast<Space>(table::space_of(key)) == Space::Outbox;
+  };
+  if (std::cmp_greater(std::ranges::count_if(step.written, is_outgoing), outgoing))
+    violate("a step has stored a send or a task that no handler has made");
+  for (const auto* keys : {&step.written, &step.erased})
+    for (const std::string_view key : *keys) touched.insert(entities::partition_in(key));
+  for (const Partition partition : touched)
+    history_[partition].emplace_back(step.now, compare(step.table, partition));
+}
+
+base::Time EntityModel::take_cause(const Observation& seen, const Step& step) {
+  switch (seen.message.event.cause) {
+    case Cause::Send:
+      return take_send(seen, step);
+    case Cause::Timer:
+      return take_timer(seen, step);
+    case Cause::Result:
+      return take_result(seen);
+    case Cause::Call:
+    case Cause::Query:
+      break;
+  }
+  return step.called;
+}
+
+base::Time EntityModel::take_send(const Observation& seen, const Step& step) {
+  const entities::Message& send = seen.message;
+  const auto queue = queues_.find({send.from, send.event.entity});
+  const auto is_it = [&](const EntityPartition::Message& each) {
+    return each.message.sequence == send.sequence && each.message.event == send.event;
+  };
+  if (queue == queues_.end() || std::ranges::none_of(queue->second, is_it))
+    violate("{} has arrived twice, or before its sender's step had committed", send_text(send));
+  const EntityPartition::Message first = queue->second.front();
+  if (!is_it(first)) violate("{} has overtaken {}", send_text(send), send_text(first.message));
+  if (step.version < first.message.version)
+    violate("version {} has received {}, which version {} has made", step.version, send_text(send),
+            first.message.version);
+  if (has_returned(seen)) queue->second.pop_front();
+  if (queue->second.empty()) queues_.erase(queue);
+  return first.not_before;
+}
+
+base::Time EntityModel::take_timer(const Observation& seen, const Step& step) {
+  const entities::Event& event = seen.message.event;
+  auto& timers = partition_of(event.entity).timers;
+  const auto found = timers.find(event);
+  if (found == timers.end())
+    violate("the timer {} has fired twice, or after it was cancelled", event_text(event));
+  const EntityPartition::Timer timer = found->second;
+  if (seen.now < timer.deadline)
+    violate("the timer {} has fired before its deadline", event_text(event));
+  if (const base::Duration early = timer.not_before - step.now; early > step.tolerance)
+    violate("the timer {} has fired {:.3f} ms early", event_text(event), base::in_ms(early));
+  found->second.is_parked = true;
+  if (has_returned(seen)) timers.erase(found);
+  return timer.not_before;
+}
+
+base::Time EntityModel::take_result(const Observation& seen) {
+  const entities::Event& event = seen.message.event;
+  auto& results = partition_of(event.entity).results;
+  const auto found = results.find(seen.message.sequence);
+  if (found == results.end() || found->second.message.event != event)
+    violate("{} is not the one result of a task that its entity waits for", event_text(event));
+  const base::Time started = found->second.not_before;
+  if (has_returned(seen)) results.erase(found);
+  return started;
+}
+
+void EntityModel::end_task(const entities::Message& ended, const Step& step) {
+  EntityPartition& partition = partition_of(ended.from);
+  const auto found = partition.tasks.extract(ended.sequence);
+  if (!found) violate("a task of {} has ended twice", text_of(ended.from));
+  const EntityPartition::Task& task = found.mapped();
+  const entities::TaskResult* result = result_of_(task.open.id);
+  if (!result)
+    violate("the task {} of {} has ended, although no attempt has returned", task.open.task.name,
+            text_of(ended.from));
+  if (const auto event = event_after(ended.from, task.open.task, *result); event && !task.is_orphan)
+    partition.results[ended.sequence] = {{task.not_before, step.now < end_}, {*event}};
+}
+
+void EntityModel::add_outgoing(const Observation& seen, const Step& step) {
+  const entities::EntityId& entity = seen.message.event.entity;
+  const Work work{step.now, step.now < end_};
+  std::uint64_t sequence = seen.first_sequence;
+  const auto stored = [&]<typename Record>(Record missing) {
+    const auto outgoing = entities::read_record<entities::Outgoing>(
+        step.table, entities::outbox_key(entities::partition_of(entity.key), sequence));
+    return outgoing && std::holds_alternative<Record>(*outgoing) ? std::get<Record>(*outgoing)
+                                                                 : missing;
+  };
+  for (const entities::Send& each : seen.outcome.sends) {
+    const entities::Message send{
+        {Cause::Send, each.to, each.method, each.arguments}, entity, sequence, 0, step.version};
+    if (stored(entities::Message()).event != send.event)
+      violate("{} has not committed with its step", send_text(send));
+    queues_[{entity, each.to}].push_back({work, send});
+    ++sequence;
+  }
+  for (const entities::Task& each : seen.outcome.tasks) {
+    const entities::OpenTask open{entity, each, stored(entities::OpenTask()).id};
+    if (!started_.emplace(open.id, open).second) violate("the task id {} is used twice", open.id);
+    partition_of(entity).tasks[sequence++] = {work, open};
+  }
+}
+
+void EntityModel::apply(const Observation& seen, const Step& step, base::Time caused) {
+  const entities::EntityId& entity = seen.message.event.entity;
+  EntityPartition& partition = partition_of(entity);
+  if (seen.outcome.deletes) {
+    partition.states.erase(entity);
+    std::erase_if(partition.timers, [&](const auto& each) { return each.first.entity == entity; });
+    std::erase_if(partition.results,
+                  [&](const auto& each) { return each.second.message.event.entity == entity; });
+    for (auto& [sequence, task] : partition.tasks) task.is_orphan |= task.open.entity == entity;
+    return;
+  }
+  partition.states[entity] = {step.version, seen.outcome.state};
+  for (const entities::TimerChange& timer : seen.outcome.timers) {
+    const entities::Event event{Cause::Timer, entity, timer.method, timer.arguments};
+    partition.timers.erase(event);
+    if (!timer.delay) continue;
+    const base::Duration delay = *timer.delay;
+    partition.timers[event] = {
+        {caused + delay, delay <= kAwaitedDelayMax && step.now + delay < end_},
+        seen.now.value_or(base::Duration()) + delay};
+  }
+}
+
+std::uint64_t EntityModel::compare(const table::Table& table, Partition partition) {
+  const std::set<std::string> expected = partitions_[partition].facts();
+  const std::set<std::string> stored = read_partition(table, partition).facts();
+  for (const std::string& fact : expected)
+    if (!stored.contains(fact))
+      violate("the table does not show that {}", base::truncated(fact, 300));
+  for (const std::string& fact : stored)
+    if (!expected.contains(fact))
+      violate("the table shows wrongly that {}", base::truncated(fact, 300));
+  return digest_of(stored);
+}
+
+void EntityModel::check_table(const table::Table& table, const cluster::SlotSet& slots) {
+  for (const auto& [partition, contents] : partitions_)
+    if (has_partition(slots, partition)) compare(table, partition);
+}
+
+void EntityModel::check_reply(const Step& step, const entities::Event& call, const std::string& key,
+                              const entities::Reply& reply, base::Duration lifetime) {
+  using entities::Status;
+  const bool has_run = !step.observations.empty();
+  if (has_run && reply != reply_after(step.observations.front().outcome))
+    violate("the reply to {} is not that of its handler", event_text(call));
+  const base::Duration now =
+      time_of(step.table, entities::partition_of(call.entity.key), step.elapsed);
+  const std::uint64_t request = base::text_hash(call.arguments, base::text_hash(call.method));
+  auto& replies = partition_of(call.entity).replies;
+  const std::string record = prefix_of(Space::Reply, call.entity) + key;
+  const auto found = replies.find(record);
+  // A record may stay for a while after its deadline.
+  if (found != replies.end() &&
+      (now < found->second.deadline || (!has_run && reply.status != Status::Unavailable))) {
+    const entities::RecordedReply& first = found->second.reply;
+    if (has_run) violate("{} has run twice with the idempotency key {}", event_text(call), key);
+    if (first.request == request ? reply != entities::Reply{first.status, first.text}
+                                 : reply.status != Status::Conflict)
+      violate("{} with the used idempotency key {} got the reply {}", event_text(call), key,
+              base::shown(text_of(reply)));
+  } else if (!has_run && reply.status != Status::Unavailable) {
+    violate("{} got the reply {} without running", event_text(call), base::shown(text_of(reply)));
+  } else if (!key.empty() && (reply.status == Status::Ok || reply.status == Status::Refused)) {
+    replies[record] = {{request, reply.status, reply.text}, now + lifetime};
+  }
+}
+
+void EntityModel::check_attempt(const entities::TaskAttempt& attempt) const {
+  const auto found = started_.find(attempt.id);
+  if (found == started_.end() || found->second.entity != attempt.entity ||
+      found->second.task.name != attempt.name || found->second.task.arguments != attempt.arguments)
+    violate("the task {} of {} runs, although no committed step has started it", attempt.name,
+            text_of(attempt.entity));
+}
+
+void EntityModel::check_backup(const Images& images, base::Time began) const {
+  sends_in(images);
+  for_each_partition(images, [&](Partition partition, const table::Table& table, base::Duration) {
+    const std::uint64_t digest = digest_of(read_partition(table, partition).facts());
+    bool was_empty = true;  // at some moment since the backup began
+    if (const auto history = history_.find(partition); history != history_.end())
+      for (const auto& [since, had] : std::views::reverse(history->second)) {
+        if (had == digest) return;
+        was_empty = since >= began;
+        if (!was_empty) break;
+      }
+    if (!was_empty || digest != digest_of({}))
+      violate("a backup has a state of partition {} that did not exist while it ran", partition);
+  });
+}
+
+void EntityModel::restore(const Images& images, base::Time now) {
+  partitions_.clear();
+  queues_.clear();
+  for (const entities::Message& send : sends_in(images))
+    queues_[{send.from, send.event.entity}].push_back({{}, send});
+  for_each_partition(images, [&](Partition at, const table::Table& table, base::Duration elapsed) {
+    EntityPartition partition = read_partition(table, at);
+    read_replies(table, at, partition);
+    for (auto& [event, timer] : partition.timers)
+      timer.is_awaited = timer.deadline <= time_of(table, at, elapsed) + kAwaitedDelayMax;
+    if (!history_.contains(at)) return;  // No handler has run in it, so no backup has anything.
+    history_[at].emplace_back(now, digest_of(partition.facts()));
+    partitions_[at] = std::move(partition);
+  });
+}
+
+std::map<entities::EntityId, entities::StoredState> EntityModel::states() const {
+  std::map<entities::EntityId, entities::StoredState> all;
+  for (const auto& [number, partition] : partitions_)
+    all.insert(partition.states.begin(), partition.states.end());
+  return all;
+}
+
+std::optional<std::string> EntityModel::pending() const {
+  for (const auto& [pair, queue] : queues_)
+    if (queue.front().is_awaited) return send_text(queue.front().message) + " has not taken effect";
+  for (const auto& [number, partition] : partitions_) {
+    for (const auto& [event, timer] : partition.timers)
+      if (timer.is_awaited) return "the timer " + event_text(event) + " has not taken effect";
+    for (const auto& [sequence, task] : partition.tasks)
+      if (task.is_awaited)
+        return fmt::format("the task {} of {} has not ended", task.open.task.name,
+                           text_of(task.open.entity));
+    for (const auto& [sequence, result] : partition.results)
+      if (result.is_awaited)
+        return "the result " + event_text(result.message.event) + " has not taken effect";
+  }
+  return std::nullopt;
+}
+
+}  // namespace ovid::harness

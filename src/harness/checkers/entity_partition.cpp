@@ -1,0 +1,115 @@
+#include "harness/checkers/entity_partition.hpp"
+
+#include <utility>
+
+#include "entities/trace.hpp"
+#include "entities/transaction.hpp"
+#include <fmt/format.h>
+
+namespace ovid::harness {
+namespace {
+
+using entities::Space;
+using Cause = entities::Event::Cause;
+
+template <typename Record, typename Visit>
+void scan_records(const table::Table& table, entities::Partition partition, Space space,
+                  const Visit& visit) {
+  table.scan(prefix_of(space, partition), {}, [&](table::Table::Entry entry) {
+    visit(entry.key, cluster::decode_stored<Record>(entry.value));
+    return true;
+  });
+}
+
+}  // namespace
+
+std::string event_text(const entities::Event& event) {
+  return text_of(event.entity) + " " + entities::invocation_text(event.method, event.arguments);
+}
+
+std::set<std::string> EntityPartition::facts() const {
+  std::set<std::string> all;
+  for (const auto& [entity, state] : states)
+    all.insert(
+        fmt::format("version {} gave {} the state {}", state.version, text_of(entity), state.json));
+  for (const auto& [event, timer] : timers)
+    all.insert(fmt::format("the timer {} is {}", event_text(event),
+                           timer.is_parked ? "parked" : "pending"));
+  for (const auto& [sequence, task] : tasks)
+    all.insert(fmt::format("{} {} for task {}, {}", text_of(task.open.entity),
+                           task.is_orphan ? "no longer waits" : "waits", sequence,
+                           cluster::encode(task.open.task)));
+  for (const auto& [sequence, result] : results)
+    all.insert(
+        fmt::format("task {} has ended with {}", sequence, event_text(result.message.event)));
+  return all;
+}
+
+EntityPartition read_partition(const table::Table& table, entities::Partition partition) {
+  EntityPartition read;
+  scan_records<entities::StoredState>(table, partition, Space::Entity, [&](auto key, auto state) {
+    read.states[entities::entity_in(key)] = std::move(state);
+  });
+  scan_records<entities::StoredTimer>(table, partition, Space::Timer, [&](auto key, auto timer) {
+    read.timers[entities::timer_in(key)].deadline = timer.deadline;
+  });
+  scan_records<entities::Outgoing>(table, partition, Space::Outbox, [&](auto key, auto outgoing) {
+    const auto* open = std::get_if<entities::OpenTask>(&outgoing);
+    if (!open) return;
+    const std::uint64_t sequence = entities::sequence_in(key);
+    const auto progress =
+        entities::read_record<entities::TaskProgress>(table, task_key(open->entity, sequence));
+    read.tasks[sequence] = {{}, *open, progress && progress->is_orphan};
+  });
+  scan_records<entities::Parked>(table, partition, Space::Parked, [&](auto /*key*/, auto parked) {
+    const entities::Message& message = parked.message;
+    if (message.event.cause == Cause::Timer)
+      read.timers[message.event] = {{}, base::Duration::min(), true};
+    if (message.event.cause == Cause::Result) read.results[message.sequence] = {{}, message};
+  });
+  return read;
+}
+
+void read_replies(const table::Table& table, entities::Partition partition, EntityPartition& into) {
+  table.scan(prefix_of(Space::ReplyIndex, partition), {}, [&](table::Table::Entry index) {
+    const std::string key = indexed_key(Space::Reply, index.key);
+    if (const auto reply = entities::read_record<entities::RecordedReply>(table, key))
+      into.replies[key] = {*reply, entities::deadline_in(index.key)};
+    return true;
+  });
+}
+
+std::vector<entities::Message> read_sends(const table::Table& table, entities::Partition partition,
+                                          Space space) {
+  std::vector<entities::Message> sends;
+  const auto add = [&](const entities::Message* message) {
+    if (message && message->event.cause == Cause::Send) sends.push_back(*message);
+  };
+  if (space == Space::Parked)
+    scan_records<entities::Parked>(table, partition, space,
+                                   [&](auto /*key*/, auto parked) { add(&parked.message); });
+  else
+    scan_records<entities::Outgoing>(table, partition, space, [&](auto /*key*/, auto outgoing) {
+      add(std::get_if<entities::Message>(&outgoing));
+    });
+  return sends;
+}
+
+std::map<entities::Partition, std::uint64_t> read_lanes(const table::Table& table,
+                                                        entities::Partition partition,
+                                                        Space space) {
+  std::map<entities::Partition, std::uint64_t> counters;
+  scan_records<std::uint64_t>(table, partition, space, [&](auto key, std::uint64_t number) {
+    counters[static_cast<entities::Partition>(key.back())] = number;
+  });
+  return counters;
+}
+
+base::Duration time_of(const table::Table& table, entities::Partition partition,
+                       base::Duration elapsed) {
+  const auto header =
+      entities::read_record<entities::PartitionHeader>(table, prefix_of(Space::Header, partition));
+  return header ? elapsed + header->clock_offset : elapsed;
+}
+
+}  // namespace ovid::harness

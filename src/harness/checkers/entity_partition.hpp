@@ -1,0 +1,67 @@
+#pragma once
+
+// The contents of one partition of an application, in the terms of its guarantees. The model
+// (entity_model.hpp) derives them from what handlers have done, and they are also read from tables.
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "entities/records.hpp"
+
+namespace ovid::harness {
+
+struct EntityPartition {
+  /// Something that has yet to take effect.
+  struct Work {
+    base::Time not_before{};  ///< in true time
+    bool is_awaited = true;   ///< The run must not end before it has.
+  };
+  struct Timer : Work {
+    base::Duration deadline{};  ///< in the time of the partition
+    bool is_parked = false;
+  };
+  struct Task : Work {
+    entities::OpenTask open{};
+    bool is_orphan = false;
+  };
+  /// A send, or the end of a task.
+  struct Message : Work {
+    entities::Message message{};
+  };
+  struct Reply {
+    entities::RecordedReply reply{};
+    base::Duration deadline{};
+  };
+
+  /// Returns one sentence for each state, timer, task and result.
+  std::set<std::string> facts() const;
+
+  std::map<entities::EntityId, entities::StoredState> states{};
+  std::map<entities::Event, Timer> timers{};
+  std::map<std::uint64_t, Task> tasks{};        ///< by sequence
+  std::map<std::uint64_t, Message> results{};   ///< by the sequence of their task
+  std::map<std::string, Reply> replies{};       ///< by the key of their record
+  base::Duration time = base::Duration::min();  ///< the latest that a handler has seen
+};
+
+/// Leaves out the replies, which are many.
+EntityPartition read_partition(const table::Table& table, entities::Partition partition);
+void read_replies(const table::Table& table, entities::Partition partition, EntityPartition& into);
+/// Returns the sends in a partition's outbox, or else those that are parked in it. Those of each
+/// pair of entities are in order.
+std::vector<entities::Message> read_sends(const table::Table& table, entities::Partition partition,
+                                          entities::Space space);
+/// Returns the counters of a partition in Space::Sent or Space::Received, by the other partition.
+std::map<entities::Partition, std::uint64_t> read_lanes(const table::Table& table,
+                                                        entities::Partition partition,
+                                                        entities::Space space);
+base::Duration time_of(const table::Table& table, entities::Partition partition,
+                       base::Duration elapsed);
+
+/// Returns "Order/17 place(item="tea")", with the stored names.
+std::string event_text(const entities::Event& event);
+
+}  // namespace ovid::harness
