@@ -9,6 +9,7 @@
 #include "core/base/text_hash.hpp"
 #include "harness/agent_trace.hpp"
 #include "harness/box_services.hpp"
+#include "harness/checkers/entity_checker.hpp"
 #include "harness/checkers/expiry_checker.hpp"
 #include "harness/checkers/message_checker.hpp"
 #include "harness/checkers/progress_checker.hpp"
@@ -22,12 +23,12 @@
 #include "harness/faults/agent_releases.hpp"
 #include "harness/faults/change_stress.hpp"
 #include "harness/faults/disk_losses.hpp"
+#include "harness/faults/fake_tasks.hpp"
 #include "harness/faults/planned_restarts.hpp"
 #include "harness/faults/scriptless_boxes.hpp"
 #include "harness/faults/upgrades.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "harness/judged.hpp"
-#include "kinds/service_spec.hpp"
 #include "labs/chatroom/chatroom.hpp"
 
 namespace ovid::harness {
@@ -61,6 +62,8 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_agent_releases(*this));
   if (scenario.mix == sim::Mix::Features) plugins_.push_back(make_scriptless_boxes(*this));
   plugins_.push_back(make_wrong_clocks(*this));
+  plugins_.push_back(std::make_unique<FakeTasks>(*this));
+  plugins_.push_back(std::make_unique<EntityChecker>(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
   plugins_.push_back(make_redis_waiters(*this));
@@ -87,8 +90,7 @@ bool ServiceRun::try_inject(const sim::Action& fault) {
 void ServiceRun::add_kind(const std::string& type, const app::AgentKind& kind) {
   if (kind.type.protocol != config::kStoreProtocol)  // whose rare states are those of JSON files
     for (const std::string& name : kind.rare_states) coverage.states[name];
-  cluster::Kind& added = cluster_kinds_[type] = app::cluster_kind(kind);
-  added.bypasses_channels = scenario.is_unreliable;
+  cluster::Kind& added = cluster_kinds_[type] = simulated_kind(*this, kind);
   if (!kind.talks_to_person) return;
   added.make = [this, make = added.make](const std::string& name,
                                          const config::Attributes& attributes) {
@@ -136,6 +138,7 @@ std::vector<node::Hosted> ServiceRun::make_box(const sim::Birth& birth) {
 void ServiceRun::check_invariants(const std::string& name, const agent::Event& event,
                                   const cluster::Step& step) {
   const config::PhysicalId id = id_of(name);
+  if (kind_of(id).application) return;  // Its invariants see handlers; see EntityChecker.
   const auto invariants = invariants_of(id);
   if (invariants && !kind_of(id).talks_to_person)  // those are instrumented
     box::show_step(*invariants, id, event, step);
@@ -147,11 +150,12 @@ void ServiceRun::check_invariants(const std::string& name, const agent::Event& e
   if (const auto what = inspection_.check()) fail(name + ": " + *what);
 }
 
-/// Not those of other languages, nor those that the harness wraps in a terminal client.
+/// Not applications, those of other languages, or those that the harness wraps in a terminal
+/// client.
 bool ServiceRun::is_inspected(const std::string& agent) const {
   if (inspection_.empty() || !ids_.contains(agent)) return false;
   const app::AgentKind& kind = kind_of(id_of(agent));
-  return !kind.talks_to_person && !app::loader_of(*kinds, kind.type.name);
+  return !kind.application && !kind.talks_to_person && !app::loader_of(*kinds, kind.type.name);
 }
 
 bool ServiceRun::permit_wipe(base::NodeId box) {

@@ -55,6 +55,7 @@ class ServiceRun final : public Run {
       if (auto* found = dynamic_cast<Type*>(each.get())) return found;
     return nullptr;
   }
+  using Run::invariants_of;
   std::string describe() const override;
   /// Permits a wipe, and remembers it, if the grid survives it.
   bool permit_redundant_wipe(cluster::BoxNumber box);

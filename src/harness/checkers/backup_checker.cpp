@@ -18,6 +18,7 @@ constexpr std::int64_t kOperatorClient = 1000;
 
 std::vector<history::Operation> BackupChecker::contents(const std::string& store,
                                                         const Images& images, std::int64_t began) {
+  if (run_.kind_of(run_.id_of(store)).application) return {};  // see EntityChecker
   const std::string suffix = " of " + store;
   std::set<std::string> keys;
   for (const history::Operation& each : callers_.history.history().operations)

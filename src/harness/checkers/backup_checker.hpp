@@ -1,7 +1,8 @@
 #pragma once
 
 // Checks backups and restores of key-value stores as operations of the clients' history. A backup
-// reads every key at some moment of its command, and a restore writes every key.
+// reads every key at some moment of its command, and a restore writes every key. Of applications,
+// it checks only that restores replace their groups.
 
 #include <cstdint>
 #include <map>

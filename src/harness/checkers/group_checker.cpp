@@ -69,14 +69,15 @@ void GroupChecker::returned(const std::string& agent, const std::string& request
 void GroupChecker::check_delivery(const cluster::Wiring& wiring, const agent::Delivery& delivery,
                                   const cluster::Step& step, bool is_read) {
   const std::string& name = wiring.plan.agent;
-  const agent::Scope scope =
-      cluster::scope_of(wiring.find_kind(wiring.agent.type), delivery.contents);
+  const cluster::Kind* kind = wiring.find_kind(wiring.agent.type);
+  const agent::Scope scope = cluster::scope_of(kind, delivery.contents);
   if (scope.split != agent::Split::Never) return;  // it may be a part of what was sent
-  Text& text = texts_[{name, std::string(delivery.contents)}];
-  text.delivered = true;
   if (!cluster::covers(wiring.plan.slots, scope.slots))
     broken(fmt::format("{} got \"{}\" for a slot that it does not own",
                        wiring.layout.group_name(wiring.group), base::shown(delivery.contents)));
+  if (kind->is_internal(delivery.contents)) return;  // No client has sent it.
+  Text& text = texts_[{name, std::string(delivery.contents)}];
+  text.delivered = true;
   if (!scope.read_only && --text.undelivered < 0)
     broken(fmt::format("{} got \"{}\" more often than it was sent", name,
                        base::shown(delivery.contents)));

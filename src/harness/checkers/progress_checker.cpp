@@ -143,7 +143,8 @@ std::optional<int> ProgressChecker::unhealthy_minority(cluster::BoxNumber box,
 
 void ProgressChecker::returned(SimulatedBox& box, const std::string& agent, base::Time called,
                                const cluster::Result& result) {
-  if (!enabled_ || !is_checked_store(run_, run_.id_of(agent))) return;
+  const config::PhysicalId id = run_.id_of(agent);
+  if (!enabled_ || !(is_checked_store(run_, id) || run_.kind_of(id).application)) return;
   const base::Time since = called - kRecoveryGrace;
   const cluster::Layout& layout = run_.groups.layout();
   if (outside_at_[box.number] >= since || last_fault(box.number) >= since || !box.serves(agent) ||

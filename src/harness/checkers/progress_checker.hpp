@@ -1,8 +1,8 @@
 #pragma once
 
-// Checks that no minority stalls a store: a request that enters at a healthy box is answered within
-// 3 s, across a failover too, if that box is connected to a healthy majority of every shard. During
-// a change, that is required only while all boxes are healthy.
+// Checks that no minority stalls a store or an application: a request that enters at a healthy box
+// is answered within 3 s, across a failover too, if that box is connected to a healthy majority of
+// every shard. During a change, that is required only while all boxes are healthy.
 //
 // Scheduled faults are mostly too short to stall anything, so each seed also gives one box a long
 // one. Enabled by `ovid sim --progress`.

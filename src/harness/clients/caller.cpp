@@ -6,10 +6,12 @@
 #include <deque>
 #include <utility>
 
+#include "entities/call.hpp"
 #include <fmt/format.h>
 
 #include "config/topology.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
 #include "harness/clients/checked_calls.hpp"
 #include "kinds/service_spec.hpp"
@@ -19,6 +21,7 @@ namespace ovid::harness {
 namespace {
 
 constexpr base::Duration kSlotLatenessMax = std::chrono::milliseconds(500);
+constexpr int kCallRetriesMax = 3;
 
 bool has_callers(const Run& run, config::PhysicalId agent) {
   return app::has_callers(run.grid, agent, run.kind_of(agent));
@@ -50,9 +53,18 @@ class Callers::Caller final : public Client {
       workload_ = kind.calls ? kind.calls(context_) : app::TerminalWorkload{context_.unique};
   }
   Caller(const Caller&) = delete;
-  ~Caller() override { calls_.detach(); }
+  ~Caller() override {
+    calls_.detach();
+    for (const Open& each : open_) retry_later(each);
+  }
 
   void tick() override {
+    if (auto& due = all_.retries_[agent_]; !due.empty() && is_free() && !run_.world().idle()) {
+      const Retry retry = std::move(due.front());
+      due.pop_front();
+      ++run_.coverage.states["call repeated with its idempotency key"];
+      return call_alone(retry.request, retry.further);
+    }
     if (!is_free() || (planned_ && !run_.world().idle())) return;
     gateway_.run();  // ends the session
     failed_ = false;
@@ -90,6 +102,7 @@ class Callers::Caller final : public Client {
     std::string request;
     std::string expected;                    // if no earlier call of the pipeline has failed
     std::optional<std::size_t> operation{};  // in the history
+    int retries = 0;
   };
 
   bool is_free() const { return open_.empty() && box_.serves(agent_); }
@@ -116,12 +129,35 @@ class Callers::Caller final : public Client {
     for (; planned_->requests <= id.request; ++planned_->requests)
       if (!(request = workload_->next())) return;
     if (!request) return;
+    const bool has_key = add_idempotency_key(*request, slot);
     run_.coverage.usage.calls.push_back(
         {id, now, fmt::format("call {}: {}", agent_, base::shown(*request))});
+    call_alone(*request, has_key ? kCallRetriesMax : 0);
+  }
+
+  /// Returns whether the request has a key afterwards. That does not depend on the faults.
+  bool add_idempotency_key(std::string& request, std::size_t slot) const {
+    if (!run_.kind_of(run_.id_of(agent_)).application) return false;
+    auto parsed = entities::parse_call(request);
+    auto* const call = std::get_if<entities::Call>(&parsed);
+    if (!call) return false;
+    if (!call->idempotency_key.empty()) return true;
+    if (base::text_hash("idempotency", run_.seed + slot) % 4 == 0) return false;
+    call->idempotency_key = fmt::format("k{}", slot);
+    request = text_of(*call);
+    return true;
+  }
+
+  void call_alone(const std::string& request, int retries) {
     gateway_.run();  // ends the session
-    call(*request);
+    call(request);
+    open_.back().retries = retries;
     gateway_.run();
     read_replies();
+  }
+
+  void retry_later(const Open& done) {
+    if (done.retries > 0) all_.retries_[agent_].push_back({done.request, done.retries - 1});
   }
 
   void report_unanswered(const std::string& request) {
@@ -189,6 +225,7 @@ class Callers::Caller final : public Client {
       run_.fail(fmt::format("{} reordered pipelined calls: \"{}\" returned \"{}\"", agent_,
                             done.request, result.text));
     if (replied) ++run_.coverage.operations;
+    if (done.retries > 0 && (!replied || run_.random(8) == 0)) retry_later(done);
     if (planned_ && result.outcome == cluster::Outcome::Unknown) report_unanswered(done.request);
     if (!workload_->next && (replied || !workload_->awaits_replies))
       std::erase(workload_->final_lines, done.request);

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -21,7 +22,8 @@ namespace ovid::harness {
 bool is_checked_store(const Run& run, config::PhysicalId agent);
 
 /// Gives every box a client for each agent that takes calls, and checks that the calls to key-value
-/// stores are linearizable.
+/// stores are linearizable. Most calls to an application get an idempotency key, and those that
+/// fail, and a few others, are repeated at any box.
 class Callers final : public Plugin {
  public:
   explicit Callers(ServiceRun& run);
@@ -45,8 +47,13 @@ class Callers final : public Plugin {
     std::optional<app::WorkloadContext> context{};  // which the workload may refer to
     std::optional<app::TerminalWorkload> workload{};
   };
+  struct Retry {
+    std::string request;
+    int further = 0;  // the retries that may follow it
+  };
 
   ServiceRun& run_;
+  std::map<std::string, std::deque<Retry>> retries_;  // by agent
   std::map<std::pair<cluster::BoxNumber, config::PhysicalId>, Planned> planned_;
   std::map<std::string, std::vector<std::string>> final_reads_;  // by store: of keys used only once
 };

@@ -16,7 +16,9 @@
 #include "core/base/cannot_start.hpp"
 #include "harness/box_services.hpp"
 #include "harness/checkers/backup_checker.hpp"
+#include "harness/checkers/entity_checker.hpp"
 #include "harness/faults/upgrades.hpp"
+#include "operator/applications.hpp"
 #include "operator/backup.hpp"
 #include "operator/changes.hpp"
 #include "operator/restore.hpp"
@@ -35,6 +37,7 @@ constexpr std::uint64_t kKillOdds = 150;
 constexpr std::uint64_t kLossOdds = 80;
 constexpr std::uint64_t kSlowDonorOdds = 15;
 constexpr std::uint64_t kRetryOdds = 3;
+constexpr std::uint64_t kResumeOdds = 15;
 
 constexpr std::array kStoreRareStates{"backup completed", "data replaced by a restore",
                                       "lost majority restored"};
@@ -93,18 +96,21 @@ class Operator final : public Plugin {
         specs_(run.scenario.specs),
         boxes_(*run.find<BoxServices>()),
         upgrades_(*run.find<Upgrades>()),
+        entities_(*run.find<EntityChecker>()),
         checker_(run, *run.find<Callers>()) {
     boxes_.on_turn = [this] { return turn(); };
     changes_left_ = specs_.size() > 2 ? 2 + run.random(4) : specs_.size() - 1;
     choose_change({});
     for (const auto& [id, plan] : run.grid.agents)
-      if (is_checked_store(run, id)) stores_.push_back(plan.name);
+      if (is_checked_store(run, id) || run.kind_of(id).application) stores_.push_back(plan.name);
     if (stores_.empty() || !run.scenario.randomize) return;
     for (const char* name : kStoreRareStates) run.coverage.states[name];
     backs_up_ = one_in(2);
-    // A restore is a disruption, and would break a user's invariants of the store.
+    // A restore is a disruption, and would break a user's invariants unless they are told of it.
     const auto has_invariants = [&run](const std::string& store) {
-      return run.kind_of(run.id_of(store)).promises != nullptr;
+      const auto invariants = run.invariants_of(run.id_of(store));
+      return invariants && !(run.kind_of(run.id_of(store)).application &&
+                             dynamic_cast<entities::Observer*>(invariants.get()));
     };
     restores_ =
         one_in(3) && !run.scenario.faults.empty() && std::ranges::none_of(stores_, has_invariants);
@@ -123,6 +129,9 @@ class Operator final : public Plugin {
     for (const auto& [name, command] : commands_)
       return "`ovid " + name + "` has not ended (" + command->progress + ")";
     if (checker_.has_lost()) return "a lost majority is not restored (" + last_error_ + ")";
+    for (const std::string& store : stores_)
+      if (app::awaits_resumption(run_.groups.layout(), store))
+        return store + " is still paused (" + last_error_ + ")";
     if (changes_left_ > 0) return "the change has not begun (" + last_error_ + ")";
     return std::nullopt;
   }
@@ -174,6 +183,10 @@ class Operator final : public Plugin {
     const bool is_idle = run_.world().idle();
     for (const std::string& store : stores_)
       if (checker_.is_lost(store) && one_in(kRetryOdds)) restore(store, one_in(2));
+    for (const std::string& store : stores_)
+      if (app::awaits_resumption(layout, store) && !layout.change &&
+          (is_idle || one_in(kResumeOdds)))
+        resume(store);
     if (changes_left_ > 0 && !layout.change && !checker_.has_lost() &&
         (is_idle || run_.world().now() >= change_due_) && one_in(kRetryOdds))
       apply(specs_[next_spec_]);
@@ -294,6 +307,21 @@ class Operator final : public Plugin {
     });
   }
 
+  void resume(const std::string& agent) {
+    start("resume", {}, [this, agent](CommandProcess& process) {
+      process.on_send = [this, agent](const app::rpc::Command& command) {
+        if (std::holds_alternative<app::rpc::Resume>(command)) entities_.resuming(agent);
+      };
+      app::find_grid(process.session, [this, &process, agent](const app::Survey& survey) {
+        app::resume_agent(process.session, survey.layout, agent, [this, &process](const auto&) {
+          ++run_.coverage.states["application resumed"];
+          run_.world().note_progress();
+          process.has_ended = true;
+        });
+      });
+    });
+  }
+
   void abort(const cluster::Layout& running) {
     start("apply --abort", {}, [this, running](CommandProcess& process) {
       ++run_.coverage.states["abort requested"];
@@ -305,8 +333,8 @@ class Operator final : public Plugin {
   void back_up(const std::string& store) {
     start("backup", {}, [this, store](CommandProcess& process) {
       const auto chunks = std::make_shared<std::vector<std::string>>();
-      const auto commit = [this, &process, store, chunks,
-                           began = checker_.moment()](const app::BackupSummary&) {
+      const auto commit = [this, &process, store, chunks, began = checker_.moment(),
+                           began_at = run_.world().now()](const app::BackupSummary&) {
         process.has_ended = true;
         app::ImageAssembler file;
         if (!std::ranges::all_of(*chunks, [&](const auto& chunk) { return file.add(chunk); }) ||
@@ -315,6 +343,7 @@ class Operator final : public Plugin {
         ++run_.coverage.states["backup completed"];
         if (run_.groups.layout().move) ++run_.coverage.states["backup during a resharding"];
         checker_.backed_up(store, file.images(), began);
+        entities_.backed_up(store, file.images(), began_at);
         backups_[store] = file.images();
       };
       app::back_up(process.session, store,
@@ -376,8 +405,9 @@ class Operator final : public Plugin {
   const std::vector<cluster::Spec>& specs_;
   BoxServices& boxes_;
   Upgrades& upgrades_;
+  EntityChecker& entities_;
   BackupChecker checker_;
-  std::vector<std::string> stores_;  // whose history is checked
+  std::vector<std::string> stores_;  // those whose history is checked, and applications
   // What this seed draws:
   bool backs_up_ = false;
   bool restores_ = false;

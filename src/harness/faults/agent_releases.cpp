@@ -13,8 +13,7 @@
 #include <fmt/format.h>
 
 #include "cluster/layout/agent_versions.hpp"
-#include "harness/service_run.hpp"
-#include "kinds/service_spec.hpp"
+#include "harness/checkers/entity_checker.hpp"
 
 namespace ovid::harness {
 namespace {
@@ -103,9 +102,8 @@ class AgentReleases final : public Plugin {
   void add_releases(const std::string& type, const app::AgentKind& current) {
     std::vector<cluster::Kind> all;
     const auto add = [&](const app::AgentKind& kind) {
-      all.push_back(app::cluster_kind(kind));
+      all.push_back(simulated_kind(run_, kind));
       all.back().code_hash = all.size();
-      all.back().bypasses_channels = run_.scenario.is_unreliable;
     };
     const app::AgentKinds& kinds = *run_.scenario.kinds;
     for (;;) {

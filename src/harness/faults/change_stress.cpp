@@ -1,5 +1,6 @@
 #include "harness/faults/change_stress.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -27,7 +28,8 @@ class ChangeStress final : public Plugin {
     std::size_t least = 4;
     for (const auto& [id, plan] : run.grid.agents) {
       if (plan.type != plan.protocol) return;
-      if (plan.protocol == config::kStoreProtocol) least = 128;
+      if (plan.protocol == config::kStoreProtocol) least = std::max<std::size_t>(least, 128);
+      if (run.kind_of(id).application) least = 1024;
     }
     if (run.random(2) == 0) move_bytes_ = least << run.random(3);
   }

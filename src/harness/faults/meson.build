@@ -3,6 +3,7 @@ harness_faults_files = files(
   'agent_releases.cpp',
   'change_stress.cpp',
   'disk_losses.cpp',
+  'fake_tasks.cpp',
   'message_faults.cpp',
   'planned_restarts.cpp',
   'scriptless_boxes.cpp',

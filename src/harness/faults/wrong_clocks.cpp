@@ -126,6 +126,13 @@ class WrongClocks final : public Plugin {
     return unprotected_.contains(agent) ? ovid::agent::kTimerMax : base::Duration();
   }
 
+  base::Time earliest(const std::string& agent, const cluster::Input& input) const {
+    const auto* call = std::get_if<agent::Delivery>(std::get_if<agent::Event>(&input));
+    if (!call || call->port.value < agent::kFirstCallPort) return {};
+    const auto found = first_called_.find({agent, std::string(call->contents)});
+    return found == first_called_.end() ? base::Time() : found->second;
+  }
+
  private:
   /// Shows the state of the faulty clock in the trace, once an agent uses the time.
   struct Reporter final : Client {
@@ -146,14 +153,6 @@ class WrongClocks final : public Plugin {
     /// a client would count its deadline.
     base::Duration origin = base::Duration::max();
   };
-
-  /// A lower bound for when the input arose.
-  base::Time earliest(const std::string& agent, const cluster::Input& input) const {
-    const auto* call = std::get_if<agent::Delivery>(std::get_if<agent::Event>(&input));
-    if (!call || call->port.value < agent::kFirstCallPort) return {};
-    const auto found = first_called_.find({agent, std::string(call->contents)});
-    return found == first_called_.end() ? base::Time() : found->second;
-  }
 
   void check_not_early(const std::string& name, Group& group, agent::StepTime time,
                        base::Time since) {
@@ -183,6 +182,11 @@ std::unique_ptr<Plugin> make_wrong_clocks(ServiceRun& run) {
 
 base::Duration deadline_tolerance(const ServiceRun& run, const std::string& agent) {
   return run.find<WrongClocks>()->tolerance(agent);
+}
+
+base::Time earliest_time(const ServiceRun& run, const std::string& agent,
+                         const cluster::Input& input) {
+  return run.find<WrongClocks>()->earliest(agent, input);
 }
 
 }  // namespace ovid::harness

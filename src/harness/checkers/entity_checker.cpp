@@ -1,0 +1,285 @@
+#include "harness/checkers/entity_checker.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "entities/kind.hpp"
+#include "entities/limits.hpp"
+#include "entities/requests.hpp"
+#include "entities/trace.hpp"
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+#include "harness/faults/fake_tasks.hpp"
+#include "harness/faults/wrong_clocks.hpp"
+#include "kinds/service_spec.hpp"
+#include "operator/applications.hpp"
+
+namespace ovid::harness {
+namespace {
+
+std::string handler_text(const entities::Schema& schema, entities::Event event) {
+  event.method = schema.shown_method(event.entity.type, event.method);
+  event.entity = schema.shown(std::move(event.entity));
+  return event_text(event);
+}
+
+/// Gives a second run of a handler the choices of the first.
+class RepeatedChoices final : public entities::Environment {
+ public:
+  explicit RepeatedChoices(entities::Environment& real) : real_(real) {}
+  void rewind() { next_ = 0; }
+
+  base::Duration now() override { return real_.now(); }
+  base::Duration unix_time() override { return real_.unix_time(); }
+  std::uint32_t choose(std::uint32_t count) override {
+    if (next_ == choices_.size()) choices_.push_back(real_.choose(count));
+    return choices_[next_++] % count;
+  }
+
+ private:
+  entities::Environment& real_;
+  std::vector<std::uint32_t> choices_;
+  std::size_t next_ = 0;
+};
+
+/// Returns how two outcomes differ; empty if only their logs or the texts of their errors do.
+std::string difference_of(const entities::Outcome& one, const entities::Outcome& other) {
+  using End = entities::Outcome::End;
+  const auto both = [](const char* what, std::string_view first, std::string_view second) {
+    return fmt::format("{} {}, and then {}", what, base::shown(first), base::shown(second));
+  };
+  if (one.end != other.end || (one.end <= End::Refused && one.text != other.text))
+    return both("the reply", text_of(reply_after(one)), text_of(reply_after(other)));
+  if (one.deletes != other.deletes || one.state != other.state)
+    return both("the state", one.state, other.state);
+  if (one.sends != other.sends) return "different sends";
+  if (one.timers != other.timers) return "different timers";
+  return one.tasks != other.tasks ? "different tasks" : "";
+}
+
+/// Only a leader runs handlers, so no replica would notice that one is not deterministic.
+class RunTwice final : public entities::Application {
+ public:
+  RunTwice(ServiceRun& run, std::shared_ptr<entities::Application> code)
+      : run_(run), code_(std::move(code)) {}
+
+  entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
+                           entities::Environment& environment) override {
+    RepeatedChoices choices(environment);
+    entities::Outcome first = run_handler(*code_, event, state, choices);
+    choices.rewind();
+    if (const std::string how = difference_of(first, run_handler(*code_, event, state, choices));
+        !how.empty())
+      run_.fail(fmt::format("{} is not deterministic: from the same state, it had {}",
+                            handler_text(schema(), event), how));
+    return first;
+  }
+
+  const entities::Schema& schema() const override { return code_->schema(); }
+  std::string decoding_error(const entities::EntityId& entity,
+                             const entities::StoredState& state) override {
+    return code_->decoding_error(entity, state);
+  }
+  entities::TaskResult fake(const entities::TaskAttempt& attempt,
+                            entities::Environment& environment) override {
+    return code_->fake(attempt, environment);
+  }
+  std::vector<std::string> worker_command() const override { return code_->worker_command(); }
+
+ private:
+  ServiceRun& run_;
+  const std::shared_ptr<entities::Application> code_;
+};
+
+EntityModel::Step committed_step(const cluster::Machine& machine, const cluster::Step& step) {
+  using Kind = cluster::Operation::Kind;
+  EntityModel::Step done{.table = machine.table(),
+                         .version = machine.state().version,
+                         .elapsed = machine.state().timestamp.time.elapsed};
+  for (const cluster::Operation& each : step.operations) {
+    if (each.kind == Kind::Reply && each.id == table::kObservers.value)
+      done.observations.push_back(cluster::decode_stored<entities::Observation>(each.text));
+    if (each.kind == Kind::Put)
+      done.written.push_back(std::string_view(each.text).substr(0, each.id));
+    if (each.kind == Kind::Erase) done.erased.emplace_back(each.text);
+    if (each.kind == Kind::Put || each.kind == Kind::Erase) each.write_to(done.table);
+  }
+  return done;
+}
+
+}  // namespace
+
+cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind) {
+  cluster::Kind simulated = app::cluster_kind(kind);
+  simulated.bypasses_channels = run.scenario.is_unreliable;
+  if (kind.application)
+    simulated.make =
+        app::cluster_kind(entities::kind_of(kind.type.name,
+                                            std::make_shared<RunTwice>(run, kind.application),
+                                            simulated.version, kind.code_hash))
+            .make;
+  return simulated;
+}
+
+EntityChecker::EntityChecker(ServiceRun& run) : run_(run) {
+  FakeTasks& tasks = *run.find<FakeTasks>();
+  for (const auto& [id, plan] : run.grid.agents)
+    if (const auto& application = run.kind_of(id).application)
+      applications_.emplace(plan.name,
+                            Checked{{base::Time(run.scenario.length),
+                                     std::bind_front(&FakeTasks::result_of, &tasks, plan.name)},
+                                    application->schema(),
+                                    run.invariants_of(id)});
+  // A box that has not heard of a restore may go on with the tasks of the replaced shards.
+  tasks.on_attempt = [this](SimulatedBox& box, const std::string& agent, const auto& attempt) {
+    guard(agent, [&](const Checked& application) {
+      if (app::awaits_resumption(box.supervisor().layout(), agent))
+        throw EntityModel::Violation("a task runs while the application is paused");
+      application.model.check_attempt(attempt);
+    });
+  };
+}
+
+template <typename Check>
+void EntityChecker::guard(const std::string& agent, const Check& check) try {
+  const auto found = applications_.find(agent);
+  if (found == applications_.end() || run_.groups.violation()) return;
+  check(found->second);
+  if (const auto& invariants = found->second.invariants; invariants && invariants->violation())
+    run_.fail(agent + ": " + *invariants->violation());
+} catch (const EntityModel::Violation& violation) {
+  run_.fail(agent + ": " + violation.what());
+}
+
+void EntityChecker::stepped(SimulatedBox& /*box*/, const cluster::Machine& machine,
+                            const cluster::Input& input, const cluster::Step& step, bool is_read) {
+  const cluster::Wiring& wiring = machine.wiring();
+  guard(wiring.plan.agent, [&](Checked& application) {
+    if (step.end != cluster::Step::End::Normal)
+      throw EntityModel::Violation("a step of the host has failed: " + step.failure);
+    std::uint64_t& seen = groups_[wiring.group].steps;
+    if (is_read) {
+      const auto& call = std::get<agent::Delivery>(std::get<agent::Event>(input));
+      check_call(application, wiring, call.contents, step, nullptr);
+    } else if (machine.state().steps > seen) {
+      seen = machine.state().steps;
+      if (std::holds_alternative<agent::Event>(input)) follow(application, machine, input, step);
+    }
+  });
+}
+
+void EntityChecker::follow(Checked& application, const cluster::Machine& machine,
+                           const cluster::Input& input, const cluster::Step& step) {
+  using entities::Event;
+  const cluster::Wiring& wiring = machine.wiring();
+  EntityModel::Step done = committed_step(machine, step);
+  done.now = run_.world().now();
+  done.called = earliest_time(run_, wiring.plan.agent, input);
+  done.tolerance = deadline_tolerance(run_, wiring.plan.agent);
+  if (!done.observations.empty() && (application.is_paused || wiring.plan.restored))
+    throw EntityModel::Violation("a handler runs after a restore, before `ovid resume`");
+  application.model.follow(done);
+  if (const auto* call = std::get_if<agent::Delivery>(&std::get<agent::Event>(input)))
+    check_call(application, wiring, call->contents, step, &done);
+  auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
+  for (const entities::Observation& seen : done.observations) {
+    const Event& event = seen.message.event;
+    if (seen.outcome.end != entities::Outcome::End::Returned && event.cause != Event::Cause::Call &&
+        event.cause != Event::Cause::Query) {
+      if (!seen.outcome.text.ends_with(kExpectedException))
+        throw EntityModel::Violation(fmt::format(
+            "{} would be parked: {}", handler_text(application.schema, event),
+            seen.outcome.end == entities::Outcome::End::Refused ? "refused: " + seen.outcome.text
+                                                                : seen.outcome.text));
+      ++run_.coverage.states["event parked"];
+    }
+    if (!observer || application.invariants->violation()) continue;
+    application.invariants->turn_of(run_.id_of(wiring.plan.agent).value);
+    observer->observed(seen, done.version);
+  }
+}
+
+/// `logged` is null for a read.
+void EntityChecker::check_call(Checked& application, const cluster::Wiring& wiring,
+                               std::string_view request, const cluster::Step& step,
+                               const EntityModel::Step* logged) {
+  using entities::Status;
+  if (request.starts_with(entities::kRequestMark)) return;
+  const auto sent =
+      std::ranges::find(step.operations, cluster::Operation::Kind::Send, &cluster::Operation::kind);
+  const auto reply =
+      sent == step.operations.end() ? std::nullopt : entities::parse_reply(sent->text);
+  if (!reply) throw EntityModel::Violation("a call got no reply: " + base::shown(request));
+  if (reply->status == Status::Failed && !reply->text.ends_with(kExpectedException))
+    throw EntityModel::Violation(
+        fmt::format("the call {} failed: {}", base::shown(request), reply->text));
+  if (reply->status == Status::Invalid || reply->status == Status::NotFound) {
+    run_.coverage.warnings[base::warning(
+        "rejected-calls",
+        fmt::format("{} rejected a call of the workload: {}", wiring.plan.agent, reply->text))] = 1;
+    return;
+  }
+  if (!logged) return;
+  const auto call = std::get<entities::Call>(entities::parse_call(request));
+  const auto resolved = event_of(call, application.schema);
+  if (const auto* event = std::get_if<entities::Event>(&resolved);
+      event && event->cause == entities::Event::Cause::Call)
+    application.model.check_reply(*logged, *event, call.idempotency_key, *reply,
+                                  entities::Limits(wiring.agent.attributes).reply_lifetime);
+}
+
+/// A shard that gains or loses slots, or is resumed, must have all that the model has.
+void EntityChecker::applied(const cluster::Machine& machine) {
+  const cluster::Wiring& wiring = machine.wiring();
+  if (!machine.is_keyed()) return;
+  Frontier& frontier = groups_[wiring.group];
+  if (machine.state().steps < frontier.steps || wiring.layout.version <= frontier.layout) return;
+  frontier.layout = wiring.layout.version;
+  if (machine.state().phase == cluster::Phase::New || wiring.plan.fenced || wiring.plan.paused ||
+      wiring.plan.restored)
+    return;
+  guard(wiring.plan.agent, [&](Checked& application) {
+    application.model.check_table(machine.table(), wiring.served_slots);
+  });
+}
+
+void EntityChecker::backed_up(const std::string& agent, const EntityModel::Images& images,
+                              base::Time began) {
+  guard(agent, [&](const Checked& application) { application.model.check_backup(images, began); });
+}
+
+void EntityChecker::restored(const std::string& agent, std::uint64_t /*token*/,
+                             const EntityModel::Images& images) {
+  guard(agent, [&](Checked& application) {
+    application.is_paused = true;
+    application.model.restore(images, run_.world().now());
+    if (run_.world().traces_agents()) {
+      observe::AgentEvent event{.kind = observe::AgentEvent::Kind::Fault,
+                                .text = agent + " is restored from a backup"};
+      run_.world().trace_agents({&event, 1});
+    }
+    if (auto* observer = dynamic_cast<entities::Observer*>(application.invariants.get())) {
+      application.invariants->turn_of(run_.id_of(agent).value);
+      observer->restored(application.model.states());
+    }
+  });
+}
+
+std::optional<std::string> EntityChecker::pending() const {
+  for (const auto& [agent, application] : applications_)
+    if (const auto what = application.model.pending();
+        what && run_.groups.layout().spec.agents.contains(agent))
+      return agent + ": " + *what;
+  return std::nullopt;
+}
+
+std::string EntityChecker::describe() const {
+  if (applications_.empty()) return {};
+  return "checked: handlers are deterministic and do not fail; sends, timers and results of tasks "
+         "take effect once\n";
+}
+
+}  // namespace ovid::harness

@@ -1,0 +1,65 @@
+#pragma once
+
+// Checks the guarantees of every application against a model (entity_model.hpp), and shows the
+// committed handlers to the application's own invariants. A handler that fails ends the run, unless
+// its error ends with kExpectedException.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/checkers/entity_model.hpp"
+#include "harness/service_run.hpp"
+
+namespace ovid::harness {
+
+/// Returns the kind as simulated boxes get it. An application runs each handler twice, and fails
+/// the run if the outcomes differ.
+cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind);
+
+/// Needs the plugin FakeTasks.
+class EntityChecker final : public Plugin {
+ public:
+  explicit EntityChecker(ServiceRun& run);
+
+  void backed_up(const std::string& agent, const EntityModel::Images& images, base::Time began);
+  /// From now on, the application may run again after its restore.
+  void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }
+
+  void stepped(SimulatedBox& box, const cluster::Machine& machine, const cluster::Input& input,
+               const cluster::Step& step, bool is_read) override;
+  void applied(const cluster::Machine& machine) override;
+  void restored(const std::string& agent, std::uint64_t token,
+                const EntityModel::Images& images) override;
+  std::optional<std::string> pending() const override;
+  std::string describe() const override;
+
+ private:
+  struct Checked {
+    EntityModel model;
+    const entities::Schema& schema;  // of the current release
+    std::shared_ptr<agent::Promises> invariants;
+    bool is_paused = false;
+  };
+  /// How far any replica of a group has come.
+  struct Frontier {
+    std::uint64_t steps = 0;
+    cluster::Version layout = 0;
+  };
+
+  /// Fails the run if `check` throws a violation, or the application's invariants have one.
+  template <typename Check>
+  void guard(const std::string& agent, const Check& check);
+  void follow(Checked& application, const cluster::Machine& machine, const cluster::Input& input,
+              const cluster::Step& step);
+  void check_call(Checked& application, const cluster::Wiring& wiring, std::string_view request,
+                  const cluster::Step& step, const EntityModel::Step* logged);
+
+  ServiceRun& run_;
+  std::map<std::string, Checked> applications_;  // by agent
+  std::map<cluster::GroupId, Frontier> groups_;
+};
+
+}  // namespace ovid::harness
