@@ -98,6 +98,10 @@ bool Term::configure(const Layout& layout) {
   return true;
 }
 
+const Machine& Term::committed() const {
+  return applier_.machine();
+}
+
 base::Time Term::next_timer() const {
   return std::min(timekeeper_.deadline(), pauses_timers() ? base::kNever : applier_.next_timer());
 }

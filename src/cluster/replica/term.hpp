@@ -36,7 +36,7 @@ class Term {
   void receive(const Packet& packet, std::string_view message);
   void receive(const Chunk& chunk) { importer_.receive(chunk); }
   void receive(BoxNumber from, const Listen& listen);
-  const Machine& committed() const { return applier_.machine(); }
+  const Machine& committed() const;
   ReadQueue& reads() { return reads_; }
   const ReadQueue& reads() const { return reads_; }
   const Timekeeper& timekeeper() const { return timekeeper_; }

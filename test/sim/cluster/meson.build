@@ -5,7 +5,7 @@ election = executable('election', meson.project_source_root() / 'examples/electi
 stream = executable('stream', 'stream_main.cpp',
   override_options: cold, link_args: test_linker, dependencies: app_dep)
 simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next': ovid_next,
-  'versions': stream}
+  'versions': stream, 'bank': stream}
 campaigns = []
 foreach line : import('fs').read('campaigns.ini').split('\n')
   if line.startswith('[')
@@ -13,7 +13,7 @@ foreach line : import('fs').read('campaigns.ini').split('\n')
     word = name.split()[0]
     simulator = simulators.get(word, ovid)
     test('campaign ' + name, python, args: ['-B', files('campaign_test.py'), simulator, name],
-      suite: word in ['next', 'two'] ? 'sim' : ['sim', 'quick'], timeout: 600)
+      suite: word in ['next', 'two'] or name == 'bank progress' ? 'sim' : ['sim', 'quick'], timeout: 600)
     campaigns += [simulator, name]
   endif
 endforeach
@@ -22,7 +22,7 @@ test('fresh seeds', python, args: ['-B', files('fresh_seeds.py'), ovid, campaign
 test('fresh seeds runner', python, args: ['-B', files('fresh_seeds_test.py')], suite: 'sim')
 
 # The libraries that may hold bugs of planted.txt. Only those that do are compiled again.
-plantable = [core_sources, cluster_sources, kvs_files,
+plantable = [core_sources, cluster_sources, kvs_files, entities_files,
   [gateways_files, gateways_protocol_files], operator_sources]
 planted_units = ['planted_table.cpp']
 plant_arguments = ['@INPUT@', '@OUTPUT0@']

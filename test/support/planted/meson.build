@@ -6,7 +6,7 @@ planted_settings = {
   'cpp_args': '-w',
   'override_options': cold,
   'link_args': test_linker,
-  'dependencies': [app_dep, scripting, xxhash],
+  'dependencies': [app_dep, nlohmann_json, scripting, xxhash],
 }
 planted_search = static_library('planted_search', 'planted.cpp',
   override_options: test_options, dependencies: core_dep, build_by_default: false)

@@ -1,0 +1,226 @@
+#pragma once
+
+// An application whose accounts pass money around, directly or through escrows with a timer and a
+// task. No money is made or lost, so all balances add up to 0. Version 1 fails at some amounts,
+// which parks the event until version 2 runs it; only version 2 knows the method `refund`.
+
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "entities/kind.hpp"
+#include "entities/limits.hpp"
+#include "entities/observation.hpp"
+#include <fmt/format.h>
+
+#include "harness/checkers/group_checker.hpp"
+#include "ovid/agent/liveness.hpp"
+
+namespace ovid::test::bank {
+
+using entities::Event;
+using entities::Outcome;
+using Numbers = std::vector<std::int64_t>;
+
+/// All of the bank's JSON consists of integers.
+inline Numbers numbers_in(std::string_view json) {
+  Numbers numbers;
+  for (const char* at = json.data(); at < json.data() + json.size(); ++at)
+    if (std::int64_t number = 0; *at == '-' || (*at >= '0' && *at <= '9')) {
+      at = std::from_chars(at, json.data() + json.size(), number).ptr;
+      numbers.push_back(number);
+    }
+  return numbers;
+}
+
+struct Holdings {
+  explicit Holdings(const entities::StoredState* state) {
+    if (!state) return;
+    const Numbers numbers = numbers_in(state->json);
+    cents = numbers.at(0);
+    clearing = numbers.at(1);
+  }
+  std::int64_t cents = 0;
+  std::int64_t clearing = 0;  ///< of an escrow, with its tasks
+};
+
+class Bank final : public entities::Application {
+ public:
+  explicit Bank(std::uint32_t version) : version_(version) {}
+
+  const entities::Schema& schema() const override { return schema_; }
+
+  Outcome handle(const Event& event, const entities::StoredState* state,
+                 entities::Environment& environment) override {
+    Holdings own(state);
+    Outcome outcome{.text = "null"};
+    if (event.entity.type == "Account")
+      handle_account(event, own, environment, outcome);
+    else
+      handle_escrow(event, own, environment, outcome);
+    outcome.state = fmt::format(R"({{"cents":{},"clearing":{}}})", own.cents, own.clearing);
+    return outcome;
+  }
+
+  entities::TaskResult fake(const entities::TaskAttempt& /*attempt*/,
+                            entities::Environment& environment) override {
+    using End = entities::TaskResult::End;
+    return {environment.choose(4) == 0 ? End::Refused : End::Returned,
+            std::to_string(environment.choose(1000))};
+  }
+  std::string decoding_error(const entities::EntityId&, const entities::StoredState&) override {
+    return {};
+  }
+  std::vector<std::string> worker_command() const override { return {}; }
+
+ private:
+  using Access = entities::Schema::Access;
+
+  static std::string list(std::int64_t number) { return fmt::format("[{}]", number); }
+  static base::Duration some_time(entities::Environment& environment) {
+    return std::chrono::milliseconds(environment.choose(3000));
+  }
+  void fail_early_version_at(std::int64_t cents) const {
+    if (version_ == 1 && cents % 23 == 0) throw std::runtime_error(harness::kExpectedException);
+  }
+
+  void handle_account(const Event& event, Holdings& own, entities::Environment& environment,
+                      Outcome& outcome) const {
+    const Numbers arguments = numbers_in(event.arguments);
+    const std::string& method = event.method;
+    const std::string to = std::to_string(arguments.empty() ? 0 : arguments[0]);
+    if (method == "transfer" || method == "deposit") {
+      const std::int64_t cents = arguments.at(1);
+      if (cents % 31 == 0) throw std::runtime_error(harness::kExpectedException);
+      if (own.cents < -150) outcome.end = Outcome::End::Refused;
+      outcome.text = std::to_string(own.cents -= cents);
+      if (method == "deposit") {
+        outcome.sends = {{{"Escrow", to}, "hold", list(cents)}};
+        outcome.timers = {{"remind", "[]"}};
+        return;
+      }
+      outcome.sends = {{{"Account", to}, "credit", list(cents / 2)},
+                       {{"Account", to}, "credit", list(cents - cents / 2)}};
+      outcome.timers = {{"remind", "[]", some_time(environment)}};
+    } else if (method == "close") {
+      outcome.sends = {{{"Account", to}, "credit", list(own.cents)}};
+      outcome.deletes = true;
+    } else if (method == "credit" || (method == "refund" && version_ > 1)) {
+      fail_early_version_at(arguments.at(0));
+      own.cents += arguments.at(0);
+    } else if (method == "remind") {
+      outcome.tasks = {{"notify", list(own.cents), entities::Continuation{"notified", "[]"}}};
+    } else if (method == "balance" || method == "clock") {
+      outcome.text = std::to_string(method == "clock" ? environment.now().count() : own.cents);
+    } else if (method != "notified") {
+      outcome.end = Outcome::End::Invalid;
+    }
+  }
+
+  void handle_escrow(const Event& event, Holdings& own, entities::Environment& environment,
+                     Outcome& outcome) const {
+    const Numbers arguments = numbers_in(event.arguments);
+    if (event.method == "hold") {
+      own.cents += arguments.at(0);
+      outcome.timers = {{"release", "[]", some_time(environment)}};
+    } else if (event.method == "release") {
+      fail_early_version_at(own.cents + 1);
+      const entities::Continuation cleared{"cleared", list(own.cents)};
+      outcome.tasks = {{"clear", list(own.cents), cleared, cleared}};
+      own.clearing += std::exchange(own.cents, 0);
+    } else {
+      const std::int64_t cents = arguments.at(1);
+      fail_early_version_at(cents + 2);
+      own.clearing -= cents;
+      outcome.sends = {
+          {{"Account", event.entity.key}, version_ > 1 ? "refund" : "credit", list(cents)}};
+      outcome.deletes = own.cents == 0 && own.clearing == 0;
+    }
+  }
+
+  const std::uint32_t version_;
+  const entities::Schema schema_{{{"Account",
+                                   "Account",
+                                   {{"transfer", "transfer", Access::Public},
+                                    {"deposit", "deposit", Access::Public},
+                                    {"close", "close", Access::Public},
+                                    {"balance", "balance", Access::Query},
+                                    {"clock", "clock", Access::Query}}},
+                                  {"Escrow", "Escrow"}},
+                                 {{"notify", "notify", std::chrono::milliseconds(700), 2},
+                                  {"clear", "clear", std::chrono::milliseconds(1500), 4}}};
+};
+
+class Conservation final : public agent::Promises,
+                           public agent::Liveness,
+                           public entities::Observer {
+  void event(const agent::Event&) override { broken("the invariants have seen a shard's event"); }
+  void effect(const agent::Effect&) override {}
+  void stepped() override {}
+
+  void observed(const entities::Observation& seen, std::uint32_t version) override {
+    const Event& event = seen.message.event;
+    if (seen.kind != entities::Observation::Kind::Handled || event.cause == Event::Cause::Query ||
+        seen.outcome.end != Outcome::End::Returned)
+      return;
+    if (seen.outcome.deletes)
+      states_.erase(event.entity);
+    else
+      states_[event.entity] = {version, seen.outcome.state};
+  }
+  void restored(const std::map<entities::EntityId, entities::StoredState>& states) override {
+    states_ = states;
+  }
+
+  std::string liveness_names() const override { return "the money is conserved"; }
+  std::optional<std::string> eventually() override {
+    std::int64_t sum = 0;
+    for (const auto& [entity, state] : states_)
+      sum += Holdings(&state).cents + Holdings(&state).clearing;
+    return sum == 0 ? std::nullopt : std::optional(fmt::format("the balances add up to {}", sum));
+  }
+
+  std::map<entities::EntityId, entities::StoredState> states_;
+};
+
+/// A few calls share their idempotency keys, and so conflict.
+inline std::string draw_call(const app::RandomBelow& random) {
+  constexpr std::uint64_t kAccounts = 10;
+  constexpr std::array kMethods{"transfer", "transfer", "transfer", "transfer", "deposit",
+                                "deposit",  "deposit",  "close",    "balance",  "clock"};
+  const std::uint64_t from = random(kAccounts);
+  const char* const method = kMethods.at(random(kMethods.size()));
+  const char* const key = random(10) == 0 ? "?idempotency_key=shared" : "";
+  const std::uint64_t to = random(kAccounts);
+  return fmt::format("Account/{}/{}{} [{},{}]", from, method, key, to, 1 + random(99));
+}
+
+inline void add_kinds(app::AgentKinds& kinds) {
+  kinds.push_back(entities::kind_of("bank@1", std::make_shared<Bank>(1), 1, 1));
+  app::AgentKind current = entities::kind_of("bank", std::make_shared<Bank>(2), 2, 2);
+  current.set_invariants([](const auto&) { return std::make_unique<Conservation>(); });
+  current.calls = [](const app::WorkloadContext& context) {
+    return app::TerminalWorkload{
+        [random = context.random] { return draw_call(random); }, {"Account/0/balance"}, true};
+  };
+  current.randomize = [](config::Configuration& grid, config::PhysicalId id,
+                         const app::RandomBelow& random) {
+    config::Attributes& attributes = grid.agents.at(id).attributes;
+    if (random(2) == 0) attributes.set(entities::Limits::kReplyLifetime, std::int64_t{3});
+    if (random(4) == 0) attributes.set(entities::Limits::kBacklog, std::int64_t{1500});
+    if (random(4) == 0) attributes.set(entities::Limits::kParked, std::int64_t{1000});
+  };
+  kinds.push_back(current);
+  // Without an earlier version, no box is restarted for an upgrade.
+  current.type.name = current.type.protocol = "stable_bank";
+  kinds.push_back(std::move(current));
+}
+
+}  // namespace ovid::test::bank
