@@ -22,9 +22,8 @@ class ValueSampler {
   std::string arguments() { return object(root_.is_object() ? root_ : Json::object(), 0).dump(); }
 
  private:
-  /// From this depth on, containers are empty and options are null, so that recursive types end.
+  /// From this depth on, containers are as empty as they may be.
   static constexpr int kDepthSmall = 4;
-  static constexpr int kDepthMax = 32;
   static constexpr std::uint64_t kNumbers = 3;
   static constexpr std::uint64_t kItemsMax = 2;
 
@@ -32,19 +31,18 @@ class ValueSampler {
   std::string key() { return std::string(kWorkloadKeys.at(below(kWorkloadKeys.size()))); }
 
   static Json member(const Json& schema, const char* name) { return schema.value(name, Json()); }
+  /// Such a schema may stand for a type that contains itself, so the sampler avoids it.
+  static bool is_any(const Json& schema) { return !schema.is_object() || schema.empty(); }
 
   Json value(const Json& schema, int depth) {
-    if (depth > kDepthMax) return nullptr;
     if (!schema.is_object()) return below(kNumbers);
-    if (const Json target = member(schema, "$ref"); target.is_string())
-      return value(root_.value(Json::json_pointer(target.get<std::string>().substr(1)), Json()),
-                   depth + 1);
     if (schema.contains("const")) return schema["const"];
     if (const Json all = member(schema, "enum"); !all.empty()) return all[below(all.size())];
     for (const char* name : {"anyOf", "oneOf"})
       if (const Json all = member(schema, name); !all.empty()) {
-        if (depth >= kDepthSmall && std::ranges::count(all, Json{{"type", "null"}}) > 0) return {};
-        return value(all[below(all.size())], depth);
+        const auto typed = std::find_if_not(all.begin(), all.end(), is_any);
+        const Json& drawn = all[below(all.size())];
+        return value(is_any(drawn) && typed != all.end() ? *typed : drawn, depth);
       }
     Json type = member(schema, "type");
     if (type.is_array() && !type.empty()) type = Json(type[below(type.size())]);
@@ -76,7 +74,7 @@ class ValueSampler {
     for (const Json& item : member(schema, "prefixItems")) items.push_back(value(item, depth));
     const std::size_t least = std::max(items.size(), schema.value("minItems", std::size_t{0}));
     std::size_t most = std::min(least + kItemsMax, schema.value("maxItems", least + kItemsMax));
-    if (depth >= kDepthSmall || member(schema, "items") == false || most < least) most = least;
+    if (depth >= kDepthSmall || is_any(member(schema, "items")) || most < least) most = least;
     for (std::size_t left = least + below(most - least + 1) - items.size(); left > 0; --left)
       if (Json item = value(member(schema, "items"), depth);
           member(schema, "uniqueItems") != true || std::ranges::count(items, item) == 0)
@@ -93,13 +91,10 @@ class ValueSampler {
           (depth < kDepthSmall && below(2) == 1))
         members[name] = value(each, depth);
     const Json others = member(schema, "additionalProperties");
-    if (!others.is_object() || depth >= kDepthSmall) return members;
+    if (is_any(others) || depth >= kDepthSmall) return members;
     const Json names = member(schema, "propertyNames");
     for (std::size_t left = below(kItemsMax + 1); left > 0; --left) {
-      // The only pattern that bindings use for names is that of integers.
-      const Json name = names.contains("pattern") ? number(names)
-                        : names.is_object()       ? value(names, depth)
-                                                  : Json(key());
+      const Json name = names.is_object() ? value(names, depth) : Json(key());
       members[name.is_string() ? name.get<std::string>() : name.dump()] = value(others, depth);
     }
     return members;

@@ -23,8 +23,6 @@ constexpr std::array kTaskFaultStates{"task attempt failed", "task attempt lost 
 
 /// Later attempts have no faults, since their back-off would outlast the run.
 constexpr std::uint32_t kFaultyAttemptsMax = 4;
-/// A fake may fail on purpose, so it gets this many tries before it fails the run.
-constexpr std::uint32_t kFakeTries = 40;
 /// An attempt hangs only if its timeout passes within this time after the faults have ended.
 constexpr base::Duration kHangOverrunMax = std::chrono::seconds(10);
 
@@ -93,23 +91,20 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
     return static_cast<TaskFault>(drawn);
   }
 
-  entities::TaskResult execute(entities::TaskAttempt attempt) {
+  entities::TaskResult execute(const entities::TaskAttempt& attempt) {
     if (const entities::TaskResult* known = all_.result_of(agent_, attempt.id)) {
       ++run_.coverage.states["task run twice"];
       return *known;
     }
     entities::TaskResult result;
-    for (std::uint32_t left = kFakeTries; left > 0; --left, ++attempt.number) {
-      try {
-        result = application_->fake(attempt, *this);
-      } catch (const std::exception& error) {
-        result = {entities::TaskResult::End::Failed, error.what()};
-      }
-      if (result.end != entities::TaskResult::End::Failed)
-        return all_.results_[{agent_, attempt.id}] = result;
+    try {
+      result = application_->fake(attempt, *this);
+    } catch (const std::exception& error) {
+      result = {entities::TaskResult::End::Failed, error.what()};
     }
-    run_.fail(
-        fmt::format("{}: the task {} keeps failing: {}", agent_, describe(attempt), result.text));
+    if (result.end != entities::TaskResult::End::Failed)
+      return all_.results_[{agent_, attempt.id}] = result;
+    run_.fail(fmt::format("{}: the fake of {} failed: {}", agent_, describe(attempt), result.text));
     return result;
   }
 

@@ -6,6 +6,7 @@ if python_package.length() > 0
   }
   package_runner = ['-B', files('run.py')]
   foreach name : ['boxes', 'checks', 'codec', 'durable', 'entity_api', 'entity_client',
+      'entity_sim',
       'examples', 'handover', 'loading', 'mistakes',
       'network', 'operating_entities', 'peers', 'readme', 'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial',
       'transfers', 'versions', 'workers'] + (

@@ -4,4 +4,5 @@ unit_entities = files(
   'images_test.cpp',
   'relay_test.cpp',
   'table_test.cpp',
+  'workload_test.cpp',
 )

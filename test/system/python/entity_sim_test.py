@@ -1,0 +1,103 @@
+"""What `ovid sim` checks of every application, and how it shows one."""
+import json
+import re
+import subprocess
+
+import pytest
+from support import TIMEOUT
+
+APPLICATION = """import ovid
+
+steps = []
+
+@ovid.task(timeout=1, fake=FAKE)
+def weigh(task: ovid.Task, count: int) -> int:
+    raise SystemExit("a simulation must not run this")
+
+class Shelf(ovid.Entity):
+    items: int = 0
+
+    def put(self, count: int) -> None:
+        self.items += count
+        ON_SEND
+        self.after(0.5, self.check)
+
+    def check(self) -> None:
+        ON_TIMER
+        self.run(weigh, self.items).then(self.weighed)
+
+    def weighed(self, grams: int) -> None:
+        ON_RESULT
+
+class Cart(ovid.Entity):
+    @ovid.public
+    def unload(self, shelf: str, count: int) -> int:
+        ON_CALL
+        self.send(Shelf.put, shelf, count)
+        return self.random.randrange(100)
+
+    @ovid.query
+    def size(self) -> int:
+        ON_QUERY
+        return 0
+"""
+
+
+def sim(directory, options, **parts):
+    parts = {"FAKE": "[5, 7]", **parts}
+    (directory / "app.py").write_text(
+        re.sub(r"FAKE|ON_[A-Z]+", lambda found: parts.get(found[0], "pass"), APPLICATION))
+    (directory / "s.toml").write_text(
+        'name = "test"\n[boxes]\na = "127.0.0.1:5401"\nb = "127.0.0.1:5402"\nc = "127.0.0.1:5403"\n'
+        '[agents.app]\ntype = "python:app"\nreplicas = 3\nshards = 2\n')
+    return run(directory, f"sim s.toml {options}")
+
+
+def run(directory, arguments):
+    return subprocess.run(["ovid", *arguments.split()], cwd=directory, text=True,
+                          capture_output=True, timeout=10 * TIMEOUT)
+
+
+def test_an_application_without_a_workload_passes_under_all_faults(tmp_path):
+    done = sim(tmp_path, "--seeds 1..4 --seconds 14 --coverage")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "warning" not in done.stdout + done.stderr
+    assert "checked: handlers are deterministic" in done.stdout
+    for state in ("task run twice", "recorded reply repeated"):
+        assert re.search(rf"(?m)^ +[1-9]\d*  {state}$", done.stdout)
+
+
+@pytest.mark.parametrize("parts, finding, cause", [
+    ({"ON_SEND": "1 // 0"}, r"Shelf/[ab] put\(\d\) would be parked", "ZeroDivisionError"),
+    ({"ON_TIMER": "raise ovid.Refused('no')"}, r"check\(\) would be parked", "refused: no"),
+    ({"ON_RESULT": "{}[grams]"}, r"weighed\([57]\) would be parked", "KeyError"),
+    ({"ON_CALL": "1 // 0"}, r"the call Cart/[ab]/unload.* failed", "ZeroDivisionError"),
+    ({"ON_QUERY": "1 // 0"}, r"the call Cart/[ab]/size.* failed", "ZeroDivisionError"),
+    ({"ON_SEND": "steps.append(1); self.items = len(steps)"},
+     r"Shelf/[ab] put\(\d\) is not deterministic", "the state"),
+    ({"FAKE": "None"}, r"the fake of weigh\(\d+\) of Shelf/[ab] failed", "fake"),
+])
+def test_a_mistake_fails_the_run_and_is_named(tmp_path, parts, finding, cause):
+    done = sim(tmp_path, "--seeds 1..1 --seconds 8 --faults none --no-shrink", **parts)
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert re.search(finding, done.stdout) and cause in done.stdout, done.stdout
+
+
+def test_calls_that_the_application_rejects_are_a_warning(tmp_path):
+    done = sim(tmp_path, "--seeds 1..1 --seconds 8 --faults none --json",
+               ON_QUERY="return 1\ndef workload(caller):\n    yield b'Cart/a/missing'\n    if 0:")
+    assert "rejected-calls" in [each["kind"] for each in json.loads(done.stdout)["findings"]]
+
+
+def test_traces_and_diagrams_have_a_lane_for_each_entity_and_no_records(tmp_path):
+    trace = sim(tmp_path, "--seed 1 --seconds 9 --faults none --trace --record r.ovr").stdout
+    for line in (r'client@[abc] -> Cart/[ab] unload\(count=\d, shelf="[ab]"\)',
+                 r"  sends put\(\d\) to Shelf/[ab]", r"Cart/[ab] -> Shelf/[ab] put\(\d\)$",
+                 r"  items = \d+", r"  schedules check\(\) in 0.5 s", r"Shelf/[ab] timer check\(\)",
+                 r"  runs weigh\(\d+\)", r"Shelf/[ab] gets the end of a task: weighed\([57]\)"):
+        assert re.search(line, trace, re.MULTILINE), line
+    assert not re.search(r"@deliver|@acknowledge|@finish|\\x", trace)
+    assert run(tmp_path, "draw r.ovr -o r.html").returncode == 0
+    page = (tmp_path / "r.html").read_text()
+    assert all(f">{lane}<" in page for lane in ("Cart/a", "Cart/b", "Shelf/a", "Shelf/b"))
+    assert "app/shard" not in page and "@deliver" not in page
