@@ -40,6 +40,8 @@ class Cart(ovid.Entity):
     def size(self) -> int:
         ON_QUERY
         return 0
+
+ON_IMPORT
 """
 
 
@@ -85,7 +87,7 @@ def test_a_mistake_fails_the_run_and_is_named(tmp_path, parts, finding, cause):
 
 def test_calls_that_the_application_rejects_are_a_warning(tmp_path):
     done = sim(tmp_path, "--seeds 1..1 --seconds 8 --faults none --json",
-               ON_QUERY="return 1\ndef workload(caller):\n    yield b'Cart/a/missing'\n    if 0:")
+               ON_IMPORT="def workload(caller):\n    yield b'Cart/a/missing'")
     assert "rejected-calls" in [each["kind"] for each in json.loads(done.stdout)["findings"]]
 
 
