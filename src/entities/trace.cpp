@@ -144,6 +144,10 @@ std::vector<AgentEvent> trace_call(const cluster::KeyedStep& step) {
 
 }  // namespace
 
+JsonItems fields_in(std::string_view state) {
+  return state.starts_with('{') ? items_in(state) : JsonItems{{"state", state}};
+}
+
 std::string invocation_text(std::string_view name, std::string_view arguments) {
   std::string text = std::string(name) + "(";
   for (const auto& [parameter, value] : items_in(arguments))

@@ -4,6 +4,8 @@
 // handler is a step, and each send is an arrow. Shards, relays and records do not appear.
 
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "entities/observation.hpp"
@@ -19,6 +21,9 @@ std::vector<observe::AgentEvent> trace_handler(const Schema& schema, const Obser
 
 /// Returns a step for each handler that a shard's step has run, or for a call that has run none.
 std::vector<observe::AgentEvent> trace_step(const Schema& schema, const cluster::KeyedStep& step);
+
+/// Returns the names and values of an entity's fields. Both borrow from the state.
+std::vector<std::pair<std::string_view, std::string_view>> fields_in(std::string_view state);
 
 /// Returns "place(item="tea", cents=450)" for a name and its arguments as JSON.
 std::string invocation_text(std::string_view name, std::string_view arguments);

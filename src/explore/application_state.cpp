@@ -1,0 +1,152 @@
+#include "explore/application_state.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ovid::explore {
+namespace {
+
+/// As for agents, a timer without a delay must not stop the clock.
+constexpr base::Duration kEntityDelayMin = std::chrono::milliseconds(1);
+
+bool precedes(const ApplicationState::Item& one, const ApplicationState::Item& other) {
+  using Kind = ApplicationState::Kind;
+  if (one.kind == Kind::Task || one.kind == Kind::Timer)
+    return ApplicationState::Item::fields(one) < ApplicationState::Item::fields(other);
+  return std::tie(one.kind, one.entity, one.sender) <
+         std::tie(other.kind, other.entity, other.sender);
+}
+
+}  // namespace
+
+bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item& other) {
+  return one.kind == ApplicationState::Kind::Message && other.kind == one.kind &&
+         one.entity == other.entity && one.sender == other.sender;
+}
+
+void ApplicationState::add(Item item) {
+  const auto at = std::upper_bound(
+      items_.begin(), items_.end(), item,
+      [](const Item& added, const auto& other) { return precedes(added, *other); });
+  items_.insert(at, std::make_shared<const Item>(std::move(item)));
+}
+
+void ApplicationState::remove_first(const auto& matches) {
+  const auto end = items_.end() - std::ssize(items(Kind::Call));
+  const auto found =
+      std::find_if(items_.begin(), end, [&](const auto& each) { return matches(*each); });
+  if (found != end) items_.erase(found);
+}
+
+void ApplicationState::remove_timer(const entities::EntityId& entity, const std::string& method,
+                                    const std::string& arguments) {
+  remove_first([&](const Item& each) {
+    return each.kind == Kind::Timer && each.entity == entity && each.name == method &&
+           each.json == arguments;
+  });
+}
+
+void ApplicationState::apply(const entities::Observation& observation, std::uint32_t version) {
+  using Cause = entities::Event::Cause;
+  using End = entities::Outcome::End;
+  const entities::Message& message = observation.message;
+  const entities::Event& event = message.event;
+  const entities::Outcome& outcome = observation.outcome;
+  const bool has_run = observation.kind == entities::Observation::Kind::Handled;
+  if (has_run && event.cause == Cause::Call &&
+      (outcome.end == End::Returned || outcome.end == End::Refused))
+    add({.kind = Kind::Call,
+         .entity = event.entity,
+         .name = event.method,
+         .json = event.arguments,
+         .reply = text_of(entities::reply_after(outcome)),
+         .idempotency_key = observation.idempotency_key});
+  if (has_run && (outcome.end != End::Returned || event.cause == Cause::Query)) return;
+
+  if (event.cause == Cause::Timer)
+    remove_timer(event.entity, event.method, event.arguments);
+  else if (!has_run || event.cause == Cause::Send)
+    remove_first([&](const Item& each) {
+      return each.sequence == message.sequence &&
+             ((each.kind == Kind::Message && each.sender == message.from) ||
+              (each.kind == Kind::Task && each.entity == message.from));
+    });
+  if (!has_run) return;
+  add_effects(observation);
+  if (outcome.deletes) return remove_entity(event.entity);
+  const Item* const before = state_of(event.entity);
+  if (before && before->json == outcome.state && before->version == version) return;
+  remove_first([&](const Item& each) { return &each == before; });
+  add({.entity = event.entity, .json = outcome.state, .version = version});
+}
+
+void ApplicationState::add_effects(const entities::Observation& handled) {
+  const entities::EntityId& own = handled.message.event.entity;
+  std::uint64_t sequence = handled.first_sequence;
+  for (const auto& [to, method, arguments] : handled.outcome.sends)
+    add({.kind = Kind::Message,
+         .entity = to,
+         .name = method,
+         .json = arguments,
+         .sender = own,
+         .sequence = sequence++});
+  for (const auto& [name, arguments, then, otherwise] : handled.outcome.tasks)
+    add({.kind = Kind::Task,
+         .entity = own,
+         .name = name,
+         .json = arguments,
+         .then = then,
+         .otherwise = otherwise,
+         .sequence = sequence++});
+  for (const auto& [method, arguments, delay] : handled.outcome.timers) {
+    remove_timer(own, method, arguments);
+    if (!delay) continue;
+    add({.kind = Kind::Timer,
+         .entity = own,
+         .name = method,
+         .json = arguments,
+         .sequence = sequence++,
+         .due = handled.now.value_or(base::Duration()) + std::max(*delay, kEntityDelayMin)});
+  }
+}
+
+void ApplicationState::remove_entity(const entities::EntityId& entity) {
+  std::vector<Item> orphans;
+  for (const auto& task : items(Kind::Task))
+    if (task->entity == entity)
+      orphans.push_back({.kind = Kind::Task,
+                         .entity = entity,
+                         .name = task->name,
+                         .json = task->json,
+                         .sequence = task->sequence});
+  std::erase_if(items_, [&](const auto& each) {
+    return each->kind != Kind::Message && each->kind != Kind::Call && each->entity == entity;
+  });
+  for (Item& each : orphans) add(std::move(each));
+}
+
+ApplicationState::Items ApplicationState::items(Kind kind) const {
+  const auto found =
+      std::ranges::equal_range(items_, kind, {}, [](const auto& each) { return each->kind; });
+  return {found.begin(), found.end()};
+}
+
+const ApplicationState::Item* ApplicationState::state_of(const entities::EntityId& entity) const {
+  const Items states = items(Kind::Entity);
+  const auto found =
+      std::ranges::partition_point(states, [&](const auto& each) { return each->entity < entity; });
+  return found != states.end() && (*found)->entity == entity ? found->get() : nullptr;
+}
+
+std::uint32_t ApplicationState::longest_queue() const {
+  const Items messages = items(Kind::Message);
+  std::uint32_t longest = 0;
+  for (std::uint32_t i = 0, length = 0; i < messages.size(); ++i) {
+    length = i > 0 && share_queue(*messages[i - 1], *messages[i]) ? length + 1 : 1;
+    longest = std::max(longest, length);
+  }
+  return longest;
+}
+
+}  // namespace ovid::explore

@@ -1,0 +1,80 @@
+#pragma once
+
+// An application as its checks see it: the states of its entities, their pending work, and the
+// calls so far. It has no shards, lanes or relays. The explorer steps one, and a checker of a
+// simulation rebuilds one from observations.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "entities/observation.hpp"
+
+namespace ovid::explore {
+
+/// A value. Copies share their items, which never change.
+class ApplicationState {
+ public:
+  /// ovid/_entity_view.py knows these numbers.
+  enum class Kind : std::uint8_t { Entity, Message, Task, Timer, Call };
+
+  /// All names are stored names.
+  struct Item {
+    Kind kind = Kind::Entity;
+    entities::EntityId entity{};  ///< the receiver or the owner
+    std::string name{};           ///< of the method or the task
+    std::string json{};           ///< the arguments, or the state of an entity
+    entities::EntityId sender{};  ///< of a message
+    /// A task loses both of these when its entity is deleted.
+    std::optional<entities::Continuation> then{};
+    std::optional<entities::Continuation> otherwise{};
+    std::string reply{};  ///< to a call, as entities::text_of() writes it
+    std::string idempotency_key{};
+    std::uint32_t version = 0;  ///< of an entity's state
+
+    // The remaining members depend on the schedule, and are not compared.
+    std::uint64_t sequence = 0;
+    base::Duration due{};  ///< of a timer
+    /// Handlers::number_of() and Handlers::name_of() keep their results here.
+    mutable std::uint32_t number = 0;
+    mutable std::string move_name{};
+
+    static auto fields(auto& self) {
+      return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,
+                      self.otherwise, self.reply, self.idempotency_key, self.version);
+    }
+  };
+  using Items = std::span<const std::shared_ptr<const Item>>;
+
+  /// Performs an observed step. A handler that has not returned changes nothing, except that the
+  /// refusal of a call is recorded. Timers get the sequence numbers after those of the tasks.
+  void apply(const entities::Observation& observation, std::uint32_t version);
+
+  /// The order is by kind and entity. The messages of one pair of entities, and the calls of one
+  /// entity, are oldest first. Nothing else in the order depends on the schedule.
+  Items items() const { return items_; }
+  Items items(Kind kind) const;
+  /// Returns null if the entity has no state.
+  const Item* state_of(const entities::EntityId& entity) const;
+  /// Returns the most messages that one entity has in flight to another.
+  std::uint32_t longest_queue() const;
+
+ private:
+  void add(Item item);
+  void remove_first(const auto& matches);
+  void remove_timer(const entities::EntityId& entity, const std::string& method,
+                    const std::string& arguments);
+  void add_effects(const entities::Observation& handled);
+  void remove_entity(const entities::EntityId& entity);
+
+  std::vector<std::shared_ptr<const Item>> items_;
+};
+
+/// Returns whether both items are messages, from one entity to one other.
+bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item& other);
+
+}  // namespace ovid::explore

@@ -1,0 +1,82 @@
+#pragma once
+
+// The code of an application, as all schedules of one exploration share it. A handler is a function
+// of its entity's state and its event, so most steps are lookups.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "explore/application_state.hpp"
+
+namespace ovid::explore {
+
+/// Owned by a Model, and used on its thread.
+class Handlers {
+ public:
+  using Item = ApplicationState::Item;
+
+  /// Borrows `nondeterminism`, in which it describes the first case that it finds.
+  Handlers(std::shared_ptr<entities::Application> application, std::uint32_t code_version,
+           std::string& nondeterminism);
+
+  /// Derives default_calls and default_queries from the application's schema.
+  void use_default_workload();
+  const entities::Schema& schema() const { return application_->schema(); }
+
+  /// Runs a handler, or recalls its outcome. The first use of an outcome, and ever fewer later
+  /// ones, run the handler again; if the two differ, it fails.
+  entities::Outcome run(const entities::Event& event, const Item* state,
+                        entities::Environment& environment);
+  /// Returns the distinct ends that a task's fake can have, or else one failure. An entity cannot
+  /// observe failed, repeated or late attempts, but only the one result that counts.
+  std::vector<entities::TaskResult> results_of(const Item& task,
+                                               entities::Environment& environment);
+
+  /// Returns a positive number that is equal exactly for items with equal fields.
+  std::uint32_t number_of(const Item& item);
+  /// Names a message, timer or task in schedules: `Order/a -> Stock/b reserve("a")`.
+  const std::string& name_of(const Item& item) const;
+  /// These return the parts of that name: "Stock/b" and `reserve("a")`.
+  std::string entity_text(const entities::EntityId& entity) const;
+  std::string invocation_text(const Item& item) const;
+  std::string invocation_text(const entities::Event& event) const;
+
+  const std::uint32_t version;
+  /// If false, each step runs its handler exactly once, as a debugger needs it.
+  bool is_cached = true;
+  bool has_default_workload = false;
+  /// A search tries each of these requests, instead of one sequence of them.
+  std::vector<std::string> default_calls;
+  bool has_all_default_calls = true;  ///< Otherwise they are a sample.
+  /// Each of these runs whenever its entity has taken a step, and does not count as a call.
+  std::vector<entities::Event> default_queries;
+  /// A handler or a fake has had a choice with too many options to try them all.
+  bool has_sampled = false;
+
+ private:
+  struct Known {
+    std::optional<entities::Outcome> outcome{};  // unless it depends on the time or on choices
+    std::uint64_t uses = 0;
+    std::uint64_t next_check = 1;
+  };
+
+  std::vector<entities::TaskResult> enumerate_results(const Item& task,
+                                                      entities::Environment& environment);
+  std::string note_difference(const std::string& subject, const std::string& first,
+                              const std::string& second);
+
+  const std::shared_ptr<entities::Application> application_;
+  std::string& nondeterminism_;
+  std::unordered_map<std::string, Known> known_;                        // by event and state
+  std::size_t known_bytes_ = 0;                                         // roughly, with results_
+  std::map<std::uint32_t, std::vector<entities::TaskResult>> results_;  // by task
+  std::unordered_map<std::string, std::uint32_t> numbers_;              // by item
+};
+
+}  // namespace ovid::explore
