@@ -35,7 +35,8 @@ Execution::Execution(const Model& model, std::uint64_t seed, bool traced, const 
       random_(seed),
       fields_(model.agents.size()) {
   for (Index agent = 0; agent < model.agents.size(); ++agent)
-    processes_.emplace_back(model, agent, seed);
+    if (Process& added = processes_.emplace_back(model, agent, seed); traced && added.application())
+      added.trace_to(events_);
 }
 
 bool Execution::take(const Step& step) {
@@ -45,12 +46,14 @@ bool Execution::take(const Step& step) {
       return take(reading);
   const auto move = find_move(step);
   if (!move) return false;
-  const bool substitutes = traced_ && is_message(step.action) && !is_exact(step);
+  const bool substitutes =
+      traced_ && (is_message(step.action) || is_work(step.action)) && !is_exact(step);
   if (step.action == Action::Crash && state_.left.crashes == 0 && !state_.has_crashed(step.subject))
     state_.left.crashes = 1;  // The bound applies only to random schedulers.
-  if (!make(*move, &step.choices, step.id,
-            step.action == Action::Call && step.id == 0 ? &step.text : nullptr))
-    return false;
+  // A default workload has no order to keep, so its calls stay the same while others are removed.
+  const bool is_literal =
+      step.action == Action::Call && (step.id == 0 || model_.has_default_workload(step.subject));
+  if (!make(*move, &step.choices, step.id, is_literal ? &step.text : nullptr)) return false;
   substitutions_ += substitutes || step.choices != choices_.options() ? 1 : 0;
   return true;
 }
@@ -68,10 +71,15 @@ std::optional<Move> Execution::find_move(const Step& step) const {
     const auto found = find_message(step);
     if (!found) return std::nullopt;
     move.subject = *found;
-  } else if (step.action == Action::Timer) {
+  } else if (is_pending(step.action)) {
     const std::vector<Timer>& all = processes_[step.subject].timers();
-    move.timer =
-        static_cast<std::uint32_t>(std::ranges::find(all, step.text, &Timer::name) - all.begin());
+    auto found = std::ranges::find(all, step.text, &Timer::name);
+    if (found == all.end() && is_work(step.action))  // Other arguments may stand in.
+      found = std::ranges::find_if(all, [&](const Timer& each) {
+        return each.action == step.action &&
+               each.name.starts_with(step.text.substr(0, step.text.find('(')) + '(');
+      });
+    move.timer = static_cast<std::uint32_t>(found - all.begin());
   }
   return move;
 }
@@ -160,7 +168,7 @@ Step Execution::described(const Move& move) {
 std::vector<Step> Execution::enabled() {
   std::vector<Move> moves;
   if (violation_) return {};
-  add_moves(moves);
+  Rules::add_moves(state_, moves);
   if (model_.network == sim::Delivery::Unreliable)
     for (const MessageId id : state_.messages) moves.push_back({Action::Lose, id});
   std::vector<Step> steps;
@@ -247,19 +255,28 @@ bool Execution::is_orphan(MessageId id) const {
 const Rules::Output* Execution::run(State& state, Index agent, const Input& input) {
   if (violation_) return nullptr;
   const std::string& name = model_.agents[agent].name;
-  if (traced_ && input.kind != Input::Kind::Reach) trace_input(agent, input);
+  const bool is_application = processes_[agent].application() != nullptr;
+  if (traced_ &&
+      (is_application ? input.kind == Input::Kind::Start : input.kind != Input::Kind::Reach))
+    trace_input(agent, input);
+  const std::size_t first_event = events_.size();
   const std::size_t first_choice = choices_.options().size();
   const Performed performed = perform(processes_[agent], input, state.now, choices_);
   if (invariants_.inspect()) show_agents();
   digest_ = performed.step.digest(digest_);
   output_ = output_of(performed);
-  if (traced_ && !performed.stops) trace_effects(performed, input, first_choice);
-  if (performed.failed()) {
+  if (traced_ && is_application)
+    name_caller(first_event);
+  else if (traced_ && !performed.stops)
+    trace_effects(performed, input, first_choice);
+  if (performed.failed() && is_application) {
+    fail(name + ": " + performed.step.failure, {});
+  } else if (performed.failed()) {
     fail(fmt::format("agent {} at \"{}\": {}", name, describe(agent, input),
                      performed.step.failure.empty() ? "crashed" : performed.step.failure),
          name);
   } else if (const auto why = invariants_.observe(performed)) {
-    fail(name + ": " + *why, name);
+    fail(name + ": " + *why, is_application ? "" : name);
   }
   return violation_ ? nullptr : &output_;
 }
@@ -286,6 +303,13 @@ void Execution::trace_message(Event::Kind kind, MessageId id) {
               id + std::uint64_t{1}};
   if (kind == Event::Kind::Send) std::swap(event.agent, event.peer);
   events_.push_back(std::move(event));
+}
+
+void Execution::name_caller(std::size_t first_event) {
+  const Step& step = schedule_.steps.back();
+  for (Event& each : std::span(events_).subspan(first_event))
+    if (each.kind == Event::Kind::Call || each.kind == Event::Kind::Reply)
+      each.peer = step.action == Action::Call ? caller_name(step.subject) : "caller";
 }
 
 void Execution::trace_link(const Move& move) {
@@ -353,8 +377,8 @@ void Execution::trace_timer(const Move& move) {
   const Timer& fired = processes_[move.subject].timers()[move.timer];
   for (Index agent = 0; agent < processes_.size(); ++agent)
     for (const Timer& other : processes_[agent].timers())
-      if (early_timer_.empty() && !(model_.orders_timers && agent == move.subject) &&
-          other.latest < fired.earliest)
+      if (early_timer_.empty() && other.action == Action::Timer &&
+          !(model_.orders_timers && agent == move.subject) && other.latest < fired.earliest)
         early_timer_ =
             fmt::format("timer {} of {} fires early: timer {} of {} is due before it", fired.name,
                         model_.agents[move.subject].name, other.name, model_.agents[agent].name);

@@ -45,7 +45,7 @@ class Execution final : public Rules {
   std::vector<CheckStatus> statuses() const { return invariants_.statuses(); }
 
   // Random schedulers work with moves instead of steps, which saves formatting and matching text.
-  void add_moves(std::vector<Move>& moves) { Rules::add_moves(state_, moves); }
+  void add_moves(std::vector<Move>& moves) { Rules::add_moves(state_, moves, false); }
   /// Makes the move, or returns false if it is disabled. Without `options`, choices are random.
   bool make(const Move& move, const Options* options = nullptr) {
     return make(move, options, 0, nullptr);
@@ -100,6 +100,8 @@ class Execution final : public Rules {
   MessageId add_message(Message message) override;
   void sent(MessageId id, bool lost) override;
 
+  /// Completes the events that an application has added.
+  void name_caller(std::size_t first_event);
   void trace_link(const Move& move);
   void trace_input(Index agent, const Input& input);
   void trace_effects(const Performed& performed, const Input& input, std::size_t first_choice);

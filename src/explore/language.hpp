@@ -17,7 +17,9 @@
 
 namespace ovid::explore {
 
+class ApplicationState;
 class Model;
+class Process;
 struct Performed;
 
 /// Maps each reason, a sentence for the report, to the agents to which it applies, if any.
@@ -68,6 +70,8 @@ class MixedChecks {
   virtual ~MixedChecks() = default;
   /// Announces that the agent has crashed permanently.
   virtual void remove_agent(std::uint16_t agent) = 0;
+  /// Runs the checks after a step of an application.
+  virtual void application_stepped(std::uint16_t agent, const ApplicationState& state) = 0;
   /// Evaluates all checks for display. No step may follow.
   virtual std::vector<CheckStatus> statuses() = 0;
   /// Drops the final checks whose setting for further calls differs from this one.
@@ -83,6 +87,8 @@ class Language {
   virtual void watch_sometimes(const Model& model) = 0;
   /// Reads the agent's fields, or returns false for an agent of another language.
   virtual bool read_fields(const agent::Agent& agent, std::vector<Field>& fields) = 0;
+  /// Returns whether the user has written a workload for this application.
+  virtual bool has_workload(const Model& model, std::uint32_t agent) = 0;
 
   // The remaining functions serve the exhaustive search.
   /// Forgets any earlier search, and turns searching on.
@@ -94,9 +100,10 @@ class Language {
   virtual bool hosts(const agent::Agent& agent) const = 0;
   /// Returns the agent's comparable state, or nullopt if it has none or is of another language.
   virtual std::optional<std::string> state_of(const agent::Agent& agent) = 0;
-  /// Registers an agent's state under the next id, counting from 0. The agent may be null; it stays
-  /// alive and unchanged if has_checks().
-  virtual void add_state(const agent::Agent* agent) = 0;
+  /// Registers an agent's state under the next id, counting from 0. The process may be null; it
+  /// stays alive and unchanged if has_checks(). A check that reads the calls of an application sets
+  /// Model::compares_calls.
+  virtual void add_state(const Process* process) = 0;
   /// Runs the invariants on these states, one for each agent. `call` is the step if it has received
   /// or answered a call, and otherwise null.
   virtual Judgement judge(std::uint32_t memory, std::span<const std::uint32_t> states,

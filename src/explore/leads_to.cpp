@@ -63,14 +63,14 @@ class FairActions {
   /// Returns nullopt for a move that is not fair.
   std::optional<Index> action_of(const State& state, const Move& move) {
     const bool is_fair =
-        move.action == Action::Timer || move.action == Action::Connect ||
+        is_pending(move.action) || move.action == Action::Connect ||
         (move.action == Action::Deliver && !is_lossy_) ||
         (move.action == Action::Disconnect && state.links[move.subject] == Link::Stale);
     if (!is_fair) return std::nullopt;
     const auto [at, is_new] = numbers_.try_emplace(
         {move.action,
          move.action == Action::Deliver ? space_.rules().channel_of(move.subject) : move.subject,
-         move.action == Action::Timer ? space_.step_for(state, move).text : ""},
+         is_pending(move.action) ? space_.step_for(state, move).text : ""},
         static_cast<Index>(steps_.size()));
     if (is_new) steps_.push_back(space_.step_for(state, move));
     return at->second;

@@ -1,8 +1,11 @@
 explore_files = files(
+  'application_process.cpp',
+  'application_state.cpp',
   'deadlines.cpp',
   'execution.cpp',
   'fairness.cpp',
   'guide.cpp',
+  'handlers.cpp',
   'leads_to.cpp',
   'model.cpp',
   'novelty.cpp',

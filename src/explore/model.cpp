@@ -8,6 +8,7 @@
 
 #include "config/kind_loader.hpp"
 #include "config/registry.hpp"
+#include "explore/handlers.hpp"
 #include "kinds/service_spec.hpp"
 #include "sim/network/seeded_random.hpp"
 
@@ -20,6 +21,7 @@ void Coverage::add(const Coverage& other) {
   has_called |= other.has_called;
   has_replied |= other.has_replied;
   if (needed_calls.empty()) needed_calls = other.needed_calls;
+  if (nondeterminism.empty()) nondeterminism = other.nondeterminism;
   warnings.insert(other.warnings.begin(), other.warnings.end());
 }
 
@@ -51,7 +53,14 @@ Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery
         actor.reserved_ports.insert(route);
         agents[to].reserved_ports.insert(target.port);
       }
-    const int count = actor.kind->talks_to_person                     ? 1
+    if (actor.kind->application) {
+      actor.handlers = std::make_shared<Handlers>(actor.kind->application, actor.kind->version,
+                                                  coverage.nondeterminism);
+      if (!language || !language->has_workload(*this, from)) actor.handlers->use_default_workload();
+    }
+    // One caller of the default workload can make every sequence of calls.
+    const bool is_default = actor.handlers && actor.handlers->has_default_workload;
+    const int count = actor.kind->talks_to_person || is_default       ? 1
                       : app::has_callers(grid, actor.id, *actor.kind) ? callers_per_agent
                                                                       : 0;
     for (int i = 0; i < count; ++i) {
@@ -70,6 +79,15 @@ Index Model::channel_between(Index from, Index to) const {
   for (const Index channel : agents[from].channels)
     if (channels[channel].to == to) return channel;
   return kNone;
+}
+
+bool Model::has_only_applications() const {
+  return std::ranges::all_of(agents, [](const Actor& each) { return each.handlers != nullptr; });
+}
+
+bool Model::has_default_workload(Index caller) const {
+  const auto& handlers = agents[callers[caller]].handlers;
+  return handlers && handlers->has_default_workload;
 }
 
 void Model::watch_sometimes() const {

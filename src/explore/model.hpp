@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,6 +21,8 @@
 #include "sim/campaign.hpp"
 
 namespace ovid::explore {
+
+class Handlers;
 
 /// The index of an agent, a channel or a caller in its Model.
 using Index = std::uint32_t;
@@ -48,6 +51,7 @@ struct Actor {
   std::vector<Index> channels{};             ///< the outgoing channels
   std::set<std::uint16_t> reserved_ports{};  ///< Routes use these, so calls must not.
   std::vector<Index> callers{};
+  std::shared_ptr<Handlers> handlers{};  ///< only of an application
 };
 
 /// What the schedules of a model have shown so far.
@@ -61,10 +65,11 @@ struct Coverage {
   bool has_acted = false;  ///< an agent has got a message, a call or a timer
   /// Maps each `sometimes` condition to the text of the first schedule in which it held.
   std::map<std::string, std::string> examples{};
+  std::string nondeterminism{};  ///< the first that a handler of an application has shown
 
   static auto fields(auto& self) {
     return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
-                    self.needed_calls, self.has_acted, self.examples);
+                    self.needed_calls, self.has_acted, self.examples, self.nondeterminism);
   }
   void add(const Coverage& other);
 };
@@ -79,6 +84,9 @@ class Model {
   /// These two lookups return kNone if they find nothing.
   Index agent_named(std::string_view name) const;
   Index channel_between(Index from, Index to) const;
+  bool has_only_applications() const;
+  /// Returns whether the caller calls an application that has no workload of its own.
+  bool has_default_workload(Index caller) const;
   /// Forgets which `sometimes` checks have held, but not their examples.
   void watch_sometimes() const;
   void note_sometimes(const std::string& name, bool holds) const;
@@ -95,6 +103,9 @@ class Model {
   /// Called before each step of an agent; may be empty.
   std::function<void()> on_step;
   mutable Coverage coverage;
+  /// The calls that an application has had multiply its states, so a search tells states apart by
+  /// them only once something has read them.
+  mutable bool compares_calls = false;
   /// The `sometimes` checks that have first held in the current move, and need it as an example.
   mutable std::vector<std::string> newly_held;
 

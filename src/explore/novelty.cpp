@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "entities/trace.hpp"
+
 #include "core/base/text_hash.hpp"
 
 namespace ovid::explore {
@@ -50,6 +52,14 @@ void read_described_fields(const Process& process, std::vector<Field>& fields) {
   fields.push_back({2, Field::Kind::Number, static_cast<std::int64_t>(process.starts())});
 }
 
+/// Each entity is an entry, so that its key does not count.
+void read_entity_fields(const ApplicationState& state, std::vector<Field>& fields) {
+  for (const auto& entity : state.items(ApplicationState::Kind::Entity))
+    for (const auto& [name, text] : entities::fields_in(entity->json))
+      fields.emplace_back(field_of(name, text)).entry =
+          base::text_hash(entity->entity.key, base::text_hash(entity->entity.type)) | 1;
+}
+
 std::pair<std::uint64_t, std::uint64_t> key_of(const Field& field) {
   return {field.entry, field.name};
 }
@@ -85,6 +95,7 @@ void FeatureReader::refresh(const Execution& execution, Index agent) {
   Language* const language = execution.model().language;
   if (process.agent() && !(language && language->read_fields(*process.agent(), own.fields)))
     read_described_fields(process, own.fields);
+  if (process.application()) read_entity_fields(process.application()->state(), own.fields);
   std::ranges::sort(own.fields, {}, key_of);
   for (const Field& before : former_) {
     if (before.entry != 0) break;

@@ -55,7 +55,19 @@ Process::Process(const Model& model, Index agent, std::uint64_t seed, std::uint6
       index_(agent),
       seed_(base::text_hash(model.agents[agent].name, seed)),
       variant_(variant),
-      instance_(model.agents[agent].plan, &model.agents[agent].factory, [](std::string_view) {}) {}
+      instance_(model.agents[agent].plan, &model.agents[agent].factory, [](std::string_view) {}) {
+  if (model.agents[agent].handlers) application_.emplace(model, agent, seed_);
+}
+
+std::unique_ptr<Process> Process::copy() const {
+  auto made = std::make_unique<Process>(model_, index_, 0);
+  made->application_.emplace(application_.value());
+  made->timers_ = timers_;
+  made->deadlines_ = deadlines_;
+  made->starts_ = starts_;
+  made->steps_ = steps_;
+  return made;
+}
 
 Performed Process::start(base::Duration now, cluster::Chooser& chooser) {
   struct Saved {
@@ -63,6 +75,11 @@ Performed Process::start(base::Duration now, cluster::Chooser& chooser) {
     std::vector<std::string_view> appended{};
   };
   if (model_.on_step) model_.on_step();
+  if (model_.orders_timers) deadlines_.emplace();
+  if (application_) {
+    ++starts_;
+    return run_application(agent::Start{}, now, chooser);
+  }
   const auto saved = std::make_shared<Saved>(Saved{disk_});
   const auto script_obstacle = model_.agents[index_].factory.script_obstacle;
   const cluster::Boot boot{model_.grid.agents.at(model_.agents[index_].id).attributes,
@@ -71,7 +88,6 @@ Performed Process::start(base::Duration now, cluster::Chooser& chooser) {
                            cluster::kLevels.max,
                            script_obstacle != nullptr && script_obstacle().has_value()};
   timers_.clear();
-  if (model_.orders_timers) deadlines_.emplace();
   Performed done{index_, boot.event(saved->appended), instance_.run(boot, time_at(now), &chooser),
                  saved};
   perform(done.step, now);
@@ -80,6 +96,7 @@ Performed Process::start(base::Duration now, cluster::Chooser& chooser) {
 
 Performed Process::run(const agent::Event& event, base::Duration now, cluster::Chooser& chooser) {
   if (model_.on_step) model_.on_step();
+  if (application_) return run_application(event, now, chooser);
   if (const auto* fired = std::get_if<agent::Timer>(&event)) {
     std::erase_if(timers_, [&](const Timer& each) { return each.id == fired->id; });
     if (deadlines_) deadlines_->fire(fired->id);
@@ -87,6 +104,46 @@ Performed Process::run(const agent::Event& event, base::Duration now, cluster::C
   Performed done{index_, event, instance_.run(event, time_at(now), &chooser)};
   perform(done.step, now);
   return done;
+}
+
+Performed Process::run_application(const agent::Event& event, base::Duration now,
+                                   cluster::Chooser& chooser) {
+  using Kind = ApplicationState::Kind;
+  ++steps_;
+  const std::vector<Timer> former = std::exchange(timers_, {});
+  if (const auto* move = std::get_if<agent::Timer>(&event);
+      move && deadlines_ &&
+      std::ranges::find(former, move->id, &Timer::id)->action == Action::Timer)
+    deadlines_->fire(move->id);
+  Performed done{.agent = index_,
+                 .event = event,
+                 .step = application_->run(event, time_at(now), chooser),
+                 .application = &application_->state()};
+  const auto moves = application_->moves();
+  timers_.reserve(moves.size());
+  for (const ApplicationState::Item* item : moves) {
+    const Action action = item->kind == Kind::Timer  ? Action::Timer
+                          : item->kind == Kind::Task ? Action::EndTask
+                                                     : Action::Receive;
+    std::string name = model_.agents[index_].handlers->name_of(*item);
+    while (std::ranges::count(timers_, name, &Timer::name) > 0) name += '\'';
+    const agent::TimerId id{static_cast<std::uint32_t>(item->sequence)};
+    timers_.push_back({std::move(name), id, item->due, item->due, item->due, true, action});
+  }
+  if (deadlines_) order_timers(former, now);
+  return done;
+}
+
+/// Tells deadlines_ which timers a step of an application has set or removed.
+void Process::order_timers(const std::vector<Timer>& former, base::Duration now) {
+  for (const Timer& each : former)
+    if (std::ranges::count(timers_, each.id, &Timer::id) == 0) deadlines_->cancel(each.id);
+  for (const Timer& each : timers_)
+    if (each.action == Action::Timer && std::ranges::count(former, each.id, &Timer::id) == 0)
+      deadlines_->set(each.id, each.due - now, each.due - now);
+  deadlines_->wait();
+  for (Timer& each : timers_)
+    if (each.action == Action::Timer) each.may_fire = deadlines_->may_fire(each.id);
 }
 
 Performed Process::stop() {
@@ -141,8 +198,17 @@ const agent::Describing& Process::describing() const {
   return own ? *own : plain;
 }
 
-std::optional<std::string> Process::comparable_state() const {
+std::optional<std::string> Process::comparable_state(bool keeps_time) const {
   if (has_stopped_) return fmt::format("{} stopped", index_);
+  std::string order;
+  if (deadlines_) {
+    std::vector<agent::TimerId> ids;
+    for (const Timer& timer : timers_)
+      if (timer.action == Action::Timer) ids.push_back(timer.id);
+    add_part(order, deadlines_->comparable_state(ids));
+  }
+  if (application_)
+    return fmt::format("{} {}{}", index_, order, application_->comparable_state(keeps_time));
   std::optional<std::string> own;
   if (const auto* comparable = dynamic_cast<const agent::Comparable*>(agent())) {
     own = comparable->comparable_state();
@@ -157,13 +223,7 @@ std::optional<std::string> Process::comparable_state() const {
       fmt::format("{} {} {} {} ", index_, starts_, timers_.size(), disk_.has_checkpoint);
   for (const Timer& timer : timers_)
     add_part(state, fmt::format("{} {}", timer.due.count(), timer.name));
-  if (deadlines_) {
-    std::vector<agent::TimerId> ids;
-    ids.reserve(timers_.size());
-    for (const Timer& timer : timers_) ids.push_back(timer.id);
-    add_part(state, deadlines_->comparable_state(ids));
-  }
-  add_part(state, *own);
+  add_part(state += order, *own);
   if (const auto* peer = dynamic_cast<const agent::PeerAgent*>(agent()))
     for (const auto& [route, messages] : peer->held_messages()) {
       state += fmt::format("held {} {} ", route.value, messages.size());
@@ -209,9 +269,13 @@ void Invariants::note_sometimes(const agent::Promises* promises) const {
 std::optional<std::string> Invariants::observe(const Performed& performed) {
   if (agent::Promises* const promises = by_agent_[performed.agent]) {
     const config::PhysicalId id = model_.agents[performed.agent].id;
-    if (!performed.stops)
+    auto* const mixed =
+        performed.application || performed.stops ? dynamic_cast<MixedChecks*>(promises) : nullptr;
+    if (mixed && performed.application)
+      mixed->application_stepped(id.value, *performed.application);
+    else if (!performed.stops)
       box::show_step(*promises, id, performed.event, performed.step);
-    else if (auto* mixed = dynamic_cast<MixedChecks*>(promises))
+    else if (mixed)
       mixed->remove_agent(id.value);
     else if (auto* conditions = conditions_.at(promises))
       conditions->crashed_permanently(id.value);

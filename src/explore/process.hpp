@@ -12,12 +12,14 @@
 #include <vector>
 
 #include "cluster/machine/instance.hpp"
+#include "explore/application_process.hpp"
 #include "explore/deadlines.hpp"
-#include "explore/model.hpp"
+#include "explore/schedule.hpp"
 #include "ovid/agent/describe.hpp"
 
 namespace ovid::explore {
 
+/// A pending timer. An application also has one for each message and task that can be next.
 struct Timer {
   std::string name;  ///< unique within its agent and, unlike `id`, free of history
   agent::TimerId id;
@@ -25,6 +27,7 @@ struct Timer {
   base::Duration latest{};
   base::Duration due{};  ///< a random time from `earliest` to `latest`
   bool may_fire = true;  ///< see Model::orders_timers
+  Action action = Action::Timer;
 };
 
 /// The record of one step of an agent: its event and its effects.
@@ -34,6 +37,8 @@ struct Performed {
   cluster::Step step{};
   std::shared_ptr<const void> saved{};  ///< owns what a Start refers to
   bool stops = false;                   ///< The agent crashed permanently, with no event.
+  /// The state of an application, which is valid until its process takes another step.
+  const ApplicationState* application = nullptr;
 
   /// Returns whether the step threw, violated the agent contract, or crashed during the start.
   bool failed() const;
@@ -52,26 +57,36 @@ class Process {
   /// Crashes the agent permanently.
   Performed stop();
 
-  /// Returns null before the start, after a failed start, and after stop().
+  /// Returns null unless the agent is an application.
+  const ApplicationProcess* application() const { return application_ ? &*application_ : nullptr; }
+  // These two are only for an application.
+  std::unique_ptr<Process> copy() const;
+  void trace_to(std::vector<observe::AgentEvent>& events) { application_.value().trace = &events; }
+
+  /// Returns null for an application, before the start, after a failed start, and after stop().
   const agent::Agent* agent() const { return instance_.agent(); }
   const agent::Describing& describing() const;
   std::uint64_t starts() const { return starts_; }
   std::uint64_t steps() const { return steps_; }
-  /// Returns the pending timers, sorted by name.
+  /// Returns the pending timers, in an order that equal states share.
   const std::vector<Timer>& timers() const { return timers_; }
   /// Returns bytes that are equal only for processes of one agent that will behave alike, or
   /// nullopt if the agent cannot be compared.
-  std::optional<std::string> comparable_state() const;
+  std::optional<std::string> comparable_state(bool keeps_time) const;
 
  private:
   void perform(const cluster::Step& step, base::Duration now);
   void name_timers(base::Duration now);
+  Performed run_application(const agent::Event& event, base::Duration now,
+                            cluster::Chooser& chooser);
+  void order_timers(const std::vector<Timer>& former, base::Duration now);
 
   const Model& model_;
   const Index index_;
   const std::uint64_t seed_;
   const std::uint64_t variant_;
   cluster::Instance instance_;
+  std::optional<ApplicationProcess> application_;  // runs instead of the instance
   cluster::Image disk_;
   std::vector<Timer> timers_;
   std::optional<Deadlines> deadlines_;  // if the model orders timers

@@ -57,12 +57,17 @@ class Rounds : Random {
         timers > 0 ? 1.0 : 0, model_.callers.empty() ? 0 : call_,
         state_.messages.empty() ? 0 : release_, channels.empty() ? 0 : disconnect_, restart_});
     if (kind == 4) return restart(actor_);
-    const bool has_acted = (kind == 0 && execution_.make({Action::Timer, actor_, below(timers)})) ||
-                           (kind == 1 && call()) || (kind == 2 && release()) ||
+    const bool has_acted = (kind == 0 && take_pending(below(timers))) || (kind == 1 && call()) ||
+                           (kind == 2 && release()) ||
                            (kind == 3 && execution_.make({Action::Disconnect, any(channels)}));
     draw_group();
     if (messages_since(first_) > 0 && chance(restart_after_send_)) restart(actor_);
     return has_acted;
+  }
+
+  bool take_pending(Index position) {
+    return execution_.make(
+        {execution_.process(actor_).timers()[position].action, actor_, position});
   }
 
   /// Calls one agent after another, until one of them sends a message.

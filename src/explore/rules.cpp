@@ -28,6 +28,11 @@ Workloads& Rules::workloads() {
   return workloads_ ? *workloads_ : workloads_.emplace(model_, seed_);
 }
 
+const std::string* Rules::request_of(const State& state, const Move& call) {
+  if (call.timer == 0) return workloads().request(call.subject, state.callers[call.subject].calls);
+  return &model_.agents[model_.callers[call.subject]].handlers->default_calls.at(call.timer - 1);
+}
+
 MessageId Rules::store(Message message) {
   channels_.push_back(message.channel);
   messages_.push_back(std::move(message));
@@ -62,14 +67,18 @@ bool Rules::allows(const State& state, const Move& move) {
       return !ordered && std::ranges::binary_search(state.messages, move.subject);
     case Action::Call:
       return state.left.calls > 0 && !state.has_crashed(model_.callers[move.subject]) &&
-             workloads().request(move.subject, state.callers[move.subject].calls) != nullptr;
+             request_of(state, move) != nullptr;
     case Action::Timer:
-      return state.left.timers > 0 && move.timer < timers(state, move.subject).size() &&
-             timers(state, move.subject)[move.timer].may_fire;
+    case Action::Receive:
+    case Action::EndTask: {
+      const std::vector<Timer>& own = timers(state, move.subject);
+      return (state.left.timers > 0 || is_work(move.action)) && move.timer < own.size() &&
+             own[move.timer].action == move.action && own[move.timer].may_fire;
+    }
     case Action::Restart:
-      return state.left.restarts > 0 && !state.has_crashed(move.subject);
     case Action::Crash:
-      return state.left.crashes > 0 && !state.has_crashed(move.subject);
+      return (move.action == Action::Crash ? state.left.crashes : state.left.restarts) > 0 &&
+             !state.has_crashed(move.subject) && !model_.agents[move.subject].handlers;
     case Action::Disconnect:
       return state.links[move.subject] == Link::Stale ||
              (state.links[move.subject] == Link::Up && state.left.disconnects > 0);
@@ -83,7 +92,7 @@ bool Rules::allows(const State& state, const Move& move) {
   return false;
 }
 
-void Rules::add_moves(const State& state, std::vector<Move>& moves) {
+void Rules::add_moves(const State& state, std::vector<Move>& moves, bool all_calls) {
   const auto offer = [&](const Move& move) {
     if (allows(state, move)) moves.push_back(move);
   };
@@ -100,15 +109,23 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves) {
     if (all_up || is_up(state.links[model_.channels[channel].reverse]))
       moves.push_back({Action::Deliver, id});
   }
-  for (Index caller = 0; caller < state.callers.size(); ++caller)
-    if (state.callers[caller].port == 0) offer({Action::Call, caller});
+  for (Index caller = 0; state.left.calls > 0 && caller < state.callers.size(); ++caller) {
+    if (all_calls && model_.has_default_workload(caller)) {
+      const auto& requests = model_.agents[model_.callers[caller]].handlers->default_calls;
+      for (std::uint32_t i = 1; i <= requests.size(); ++i)
+        moves.push_back({Action::Call, caller, i});
+    } else if (state.callers[caller].port == 0) {
+      offer({Action::Call, caller});
+    }
+  }
   for (Index agent = 0; agent < state.agents.size(); ++agent) {
     if (state.has_crashed(agent)) continue;
     const std::vector<Timer>& own = timers(state, agent);
-    for (std::uint32_t i = 0; state.left.timers > 0 && i < own.size(); ++i)
-      if (own[i].may_fire) moves.push_back({Action::Timer, agent, i});
-    if (state.left.restarts > 0) moves.push_back({Action::Restart, agent});
-    if (state.left.crashes > 0) moves.push_back({Action::Crash, agent});
+    for (std::uint32_t i = 0; i < own.size(); ++i)
+      if (own[i].may_fire && (state.left.timers > 0 || is_work(own[i].action)))
+        moves.push_back({own[i].action, agent, i});
+    if (state.left.restarts > 0) offer({Action::Restart, agent});
+    if (state.left.crashes > 0) offer({Action::Crash, agent});
   }
   if (all_up && state.left.disconnects == 0) return;
   for (Index channel = 0; channel < state.links.size(); ++channel)
@@ -131,10 +148,13 @@ void Rules::apply(State& state, const Move& move, const std::string* request) {
       std::erase(state.messages, move.subject);
       return;
     case Action::Call:
-      return call(state, move.subject, request);
+      return call(state, move.subject, request ? *request : *request_of(state, move));
     case Action::Timer:
       spend(state.left.timers);
       if (keeps_time_) state.now = std::max(state.now, timers(state, move.subject)[move.timer].due);
+      [[fallthrough]];
+    case Action::Receive:
+    case Action::EndTask:
       return step(state, move.subject, {Input::Kind::Timer, move.timer});
     case Action::Restart:
       spend(state.left.restarts);
@@ -161,9 +181,10 @@ Step Rules::step_of(const State& state, const Move& move) {
       return {move.action, message.channel, message.text, message.port};
     }
     case Action::Call:
-      return {move.action, move.subject,
-              *workloads().request(move.subject, state.callers[move.subject].calls)};
+      return {move.action, move.subject, *request_of(state, move)};
     case Action::Timer:
+    case Action::Receive:
+    case Action::EndTask:
       return {move.action, move.subject, timers(state, move.subject)[move.timer].name};
     case Action::Start:
     case Action::StartDisconnected:
@@ -209,7 +230,7 @@ void Rules::send(State& state, MessageId id) {
   }
 }
 
-void Rules::call(State& state, Index caller, const std::string* request) {
+void Rules::call(State& state, Index caller, std::string request) {
   spend(state.left.calls);
   model_.coverage.has_called = true;
   const Actor& actor = model_.agents[model_.callers[caller]];
@@ -220,8 +241,7 @@ void Rules::call(State& state, Index caller, const std::string* request) {
   for (const std::uint16_t reserved : actor.reserved_ports)
     if (reserved >= agent::kFirstCallPort && reserved <= port) ++port;
   if (actor.kind->talks_to_person) port = kTerminalPort;
-  const MessageId id = add_message({kNone, static_cast<std::uint16_t>(port),
-                                    request ? *request : *workloads().request(caller, own.calls)});
+  const MessageId id = add_message({kNone, static_cast<std::uint16_t>(port), std::move(request)});
   own = {own.calls + 1, workloads().awaits_replies(caller) ? port : 0};
   step(state, model_.callers[caller], {Input::Kind::Message, id});
 }

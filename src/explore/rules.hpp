@@ -75,8 +75,10 @@ struct State {
 
 struct Move {
   Action action = Action::Start;
-  Index subject = 0;          ///< the message, caller, agent or channel
-  std::uint32_t timer = 0;    ///< its position among the agent's timers
+  Index subject = 0;  ///< the message, caller, agent or channel
+  /// Its position among the agent's timers. For a call, 0 stands for the workload's next request,
+  /// and other numbers count Handlers::default_calls from 1.
+  std::uint32_t timer = 0;
   std::uint32_t choices = 0;  ///< in a search, the id of a combination of choices
 };
 
@@ -118,7 +120,8 @@ class Rules {
 
   State initial_state(const Bounds& bounds) const;
   /// Appends the enabled moves, except losses and the calls of callers that still await a reply.
-  void add_moves(const State& state, std::vector<Move>& moves);
+  /// With `all_calls`, a default workload offers each of its requests instead of a random one.
+  void add_moves(const State& state, std::vector<Move>& moves, bool all_calls = true);
   bool allows(const State& state, const Move& move);
   /// Applies an allowed move. If `request` is given, a call sends it instead of the workload's.
   void apply(State& state, const Move& move, const std::string* request = nullptr);
@@ -147,9 +150,11 @@ class Rules {
 
  private:
   Workloads& workloads();
+  /// Returns null if the workload has ended.
+  const std::string* request_of(const State& state, const Move& call);
   void step(State& state, Index agent, const Input& input);
   void send(State& state, MessageId id);
-  void call(State& state, Index caller, const std::string* request);
+  void call(State& state, Index caller, std::string request);
   void start(State& state, bool connected);
   void restart(State& state, Index agent);
   void crash(State& state, Index agent);

@@ -15,9 +15,9 @@ namespace ovid::explore {
 namespace {
 
 /// In the order of Action.
-constexpr std::array<std::string_view, 10> kVerbs{
-    "start",   "start-disconnected", "deliver", "lose", "call", "timer",
-    "restart", "disconnect",         "connect", "crash"};
+constexpr std::array<std::string_view, 12> kVerbs{
+    "start",   "start-disconnected", "deliver", "lose",  "call",    "timer",
+    "restart", "disconnect",         "connect", "crash", "deliver", "task"};
 constexpr std::string_view kOrderedTimers = "ordered-timers";
 
 constexpr std::size_t kReadingsMax = 16;
@@ -156,6 +156,10 @@ Step parse_step(const Model& model, std::string_view verb, std::string_view line
   const auto* const found = std::ranges::find(kVerbs, verb);
   if (found == kVerbs.end()) throw std::invalid_argument(fmt::format("unknown step \"{}\"", verb));
   Step step{static_cast<Action>(found - kVerbs.begin())};
+  std::string_view rest = line;
+  if (const Index first = model.agent_named(take(rest));
+      step.action == Action::Deliver && first != kNone && model.agents[first].handlers)
+    step.action = Action::Receive;
   if (step.action == Action::Call)
     step.subject = parse_caller(model, line);
   else if (is_local(step.action))

@@ -26,16 +26,28 @@ enum class Action : std::uint8_t {
   Restart,
   Disconnect,  ///< the sender of a channel is told that it does not reach the receiver
   Connect,
-  Crash,  ///< for good
+  Crash,    ///< for good
+  Receive,  ///< An entity of an application gets a message from another.
+  EndTask,  ///< An entity gets the result of a task.
 };
 
 inline bool is_message(Action action) {
   return action == Action::Deliver || action == Action::Lose;
 }
 
+/// Whether it takes a message or a task of an application. The final checks wait for those.
+inline bool is_work(Action action) {
+  return action == Action::Receive || action == Action::EndTask;
+}
+
+/// Whether it takes one of Process::timers().
+inline bool is_pending(Action action) {
+  return action == Action::Timer || is_work(action);
+}
+
 /// Whether its subject is an agent.
 inline bool is_local(Action action) {
-  return action == Action::Timer || action == Action::Restart || action == Action::Crash;
+  return is_pending(action) || action == Action::Restart || action == Action::Crash;
 }
 
 struct Step {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "entities/workload.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -29,7 +30,10 @@ constexpr std::uint32_t kGrowingChannelMin = 4;
 class Search final : Transitions, public StateSpace {
  public:
   Search(const Model& model, const SearchOptions& options, bool keeps_time)
-      : Transitions(model, options.seed, keeps_time), options_(options) {}
+      : Transitions(model, options.seed, keeps_time), options_(options) {
+    for (Index agent = 0; agent < model.agents.size(); ++agent)
+      if (model.agents[agent].handlers) applications_.push_back(agent);
+  }
 
   SearchResult finish() && {
     try {
@@ -53,6 +57,7 @@ class Search final : Transitions, public StateSpace {
       result_.omissions.try_emplace("a final check held only after further calls");
     if (workloads_ && workloads_->sampled())
       result_.omissions.try_emplace("a workload's random choices were sampled");
+    for (const Index agent : applications_) describe_workload(model_.agents[agent]);
     return std::move(result_);
   }
 
@@ -64,6 +69,21 @@ class Search final : Transitions, public StateSpace {
     std::size_t end = 0;  // in bytes_
     std::uint64_t hash = 0;
   };
+
+  void describe_workload(const Actor& application) {
+    const Handlers& handlers = *application.handlers;
+    if (handlers.has_sampled)
+      result_.omissions["random choices were sampled"].insert(application.name);
+    if (!handlers.has_all_default_calls)
+      result_.omissions["the default workload has too many calls, so they were sampled"].insert(
+          application.name);
+    if (handlers.has_default_workload)
+      result_
+          .remarks[fmt::format("default workload: {}, with the keys {}, and small arguments",
+                               base::counted(handlers.default_calls.size(), "distinct call"),
+                               fmt::join(entities::kWorkloadKeys, " and "))]
+          .insert(application.name);
+  }
 
   /// At a limit, this looks for fair cycles among the states so far before it passes Stop on.
   void visit_states() {
@@ -85,6 +105,7 @@ class Search final : Transitions, public StateSpace {
     visited_.insert(bytes_, visited_.hash(bytes_), 0);
     Position level_end = 0;
     for (std::uint32_t depth = 0;; position_ = visited_.next(position_)) {
+      if (compares_calls_ != model_.compares_calls) throw Stop();  // The search starts again.
       decode(visited_.at(position_), state);
       if (depth == 1)
         for (const auto& [name, holds] : properties(state))
@@ -125,11 +146,23 @@ class Search final : Transitions, public StateSpace {
     std::uint32_t longest = 0;
     for (const MessageId id : state.messages)
       longest = std::max(longest, ++lengths_[channel_of(id)]);
+    for (const Index agent : applications_)
+      if (const ApplicationProcess* application = application_in(state, agent))
+        longest = std::max(longest, application->state().longest_queue());
     return longest;
   }
 
+  /// Returns whether an application has a message in flight or an open task.
+  bool has_work(const State& state) const {
+    using Kind = ApplicationState::Kind;
+    return std::ranges::any_of(applications_, [&](Index agent) {
+      const ApplicationState& own = application_in(state, agent)->state();
+      return !own.items(Kind::Message).empty() || !own.items(Kind::Task).empty();
+    });
+  }
+
   bool exceeds_in_flight(const State& state) override {
-    return state.messages.size() > options_.in_flight &&
+    return (state.messages.size() > options_.in_flight || !applications_.empty()) &&
            longest_channel(state) > options_.in_flight;
   }
 
@@ -137,7 +170,7 @@ class Search final : Transitions, public StateSpace {
   /// unreliable network keeps all messages, so its channels grow in every model.
   void watch_channels(const State& state, std::uint32_t depth) {
     if (options_.in_flight != kUnbounded || model_.network != sim::Delivery::Ordered) return;
-    if (state.messages.size() > longest_)
+    if (state.messages.size() > longest_ || !applications_.empty())
       if (const std::uint32_t length = longest_channel(state); length > longest_)
         std::tie(longest_, depth_of_longest_) = std::pair(length, depth);
     const bool grows = longest_ >= kGrowingChannelMin && depth - depth_of_longest_ <= depth / 4;
@@ -280,7 +313,7 @@ class Search final : Transitions, public StateSpace {
   /// settling.
   void check_end(const State& state, bool is_deepest) {
     const bool ordered = model_.network == sim::Delivery::Ordered;
-    if (ordered && !state.messages.empty() && !is_deepest) return;
+    if (((ordered && !state.messages.empty()) || has_work(state)) && !is_deepest) return;
     has_ended_ = true;
     if (holds_at_end(state) && !(language_ && language_->has_final_checks())) return;
     State rest = state;
@@ -309,6 +342,8 @@ class Search final : Transitions, public StateSpace {
   }
 
   const SearchOptions& options_;
+  const bool compares_calls_ = model_.compares_calls;
+  std::vector<Index> applications_;
 
   StateSet visited_;
   StateSet ended_;              // states, less their messages, whose final checks have run
@@ -357,12 +392,19 @@ LassoVerdict verify_once(const Model& model, const Schedule& lasso, bool keeps_t
   return verdict;
 }
 
-/// Time multiplies the states, so it becomes part of them only if an agent asks for it.
-auto with_time_if_needed(const auto& attempt) {
-  try {
-    return attempt(false);
-  } catch (const ReadsClock&) {
-    return attempt(true);
+/// The time and the calls of applications multiply the states, so each becomes part of them only
+/// once something has read it.
+auto with_all_that_is_read(const Model& model, const auto& attempt) {
+  const auto examples = model.coverage.examples;
+  for (bool keeps_time = false;;) {
+    const bool compared_calls = model.compares_calls;
+    try {
+      auto result = attempt(keeps_time);
+      if (compared_calls == model.compares_calls) return result;
+      model.coverage.examples = examples;
+    } catch (const ReadsClock&) {
+      keeps_time = true;
+    }
   }
 }
 
@@ -371,13 +413,13 @@ auto with_time_if_needed(const auto& attempt) {
 LassoVerdict verify_lasso(const Model& model, const Schedule& lasso) {
   Execution execution(model, lasso.seed);
   execution.take_all(lasso);
-  return with_time_if_needed(
-      [&](bool keeps_time) { return verify_once(model, execution.schedule(), keeps_time); });
+  return with_all_that_is_read(
+      model, [&](bool keeps_time) { return verify_once(model, execution.schedule(), keeps_time); });
 }
 
 SearchResult search(const Model& model, const SearchOptions& options) {
-  return with_time_if_needed(
-      [&](bool keeps_time) { return search_once(model, options, keeps_time); });
+  return with_all_that_is_read(
+      model, [&](bool keeps_time) { return search_once(model, options, keeps_time); });
 }
 
 }  // namespace ovid::explore

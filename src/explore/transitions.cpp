@@ -83,6 +83,11 @@ bool Transitions::holds_at_end(const State& state) {
   return *holds;
 }
 
+const ApplicationProcess* Transitions::application_in(const State& state, Index agent) const {
+  const auto& process = agent_states_[state.agents[agent]].shown;
+  return process ? process->application() : nullptr;
+}
+
 std::size_t Transitions::growth_bytes() const {
   return transition_memo_.growth_bytes(kPollWork) + checker_step_memo_.growth_bytes(kPollWork) +
          judgement_memo_.growth_bytes(kPollWork);
@@ -163,12 +168,13 @@ std::uint32_t Transitions::add_transition(Index agent, std::uint32_t from, const
   TransitionSummary& summary = summaries_.emplace_back(TransitionSummary{
       .to = static_cast<std::uint32_t>(agent_states_.size()),
       .failed = added.performed.failed(),
-      .has_call = !output.replies.empty() ||
-                  (input.kind == Input::Kind::Message && channel_of(input.subject) == kNone),
+      .has_call = !process->application() &&  // whose state has its calls
+                  (!output.replies.empty() ||
+                   (input.kind == Input::Kind::Message && channel_of(input.subject) == kNone)),
       .has_output = !output.sends.empty() || !output.replies.empty() || output.crashed});
   if (process->agent() && !(model_.language && model_.language->hosts(*process->agent())))
     native_transitions_.push_back(number);
-  if (auto state = summary.failed ? std::nullopt : process->comparable_state())
+  if (auto state = summary.failed ? std::nullopt : process->comparable_state(keeps_time_))
     summary.to = agent_state_ids_.try_emplace(*std::move(state), summary.to).first->second;
   else if (!summary.failed)
     result_.remarks["compared by inputs, so few states merge"].insert(model_.agents[agent].name);
@@ -178,8 +184,9 @@ std::uint32_t Transitions::add_transition(Index agent, std::uint32_t from, const
     base::check(owner_of(summary.to) == agent &&
                     agent_states_[summary.to].timers.size() == process->timers().size(),
                 "merged states have the same agent and as many timers");
-    agent_states_[summary.to].spare = std::move(process);
+    if (!process->application()) agent_states_[summary.to].spare = std::move(process);
   }
+  added.performed.application = nullptr;
   // Only C++ checkers read the saved values of a start again.
   if (!has_checkers_) added.performed.saved.reset();
   return number;
@@ -192,12 +199,17 @@ Index Transitions::owner_of(std::uint32_t id) const {
 void Transitions::add_agent_state(AgentState added, std::unique_ptr<Process>&& process) {
   base::check(agent_states_.empty() || transitions_[added.reached_by]->from < agent_states_.size(),
               "an agent state is reached from an earlier one");
-  if (model_.language) model_.language->add_state(process ? process->agent() : nullptr);
-  (language_ || inspects_ ? added.shown : added.spare) = std::move(process);
+  if (model_.language) model_.language->add_state(process.get());
+  const bool is_copied = process && process->application();
+  (language_ || inspects_ || is_copied ? added.shown : added.spare) = std::move(process);
   agent_states_.push_back(std::move(added));
 }
 
 std::unique_ptr<Process> Transitions::restore(Index agent, std::uint32_t id) {
+  if (id != 0 && model_.agents[agent].handlers) {
+    work_ += kUserCodeWork;
+    return agent_states_[id].shown->copy();
+  }
   std::vector<std::uint32_t> path;
   for (; id != 0 && !agent_states_[id].spare; id = transitions_[path.back()]->from)
     path.push_back(agent_states_[id].reached_by);
@@ -236,7 +248,7 @@ void Transitions::vary_incarnations() {
       return replay(process, each, has_checkers_);
     };
     bool is_same = std::all_of(path.rbegin(), path.rend(), is_repeated);
-    if (const auto state = is_same ? process.comparable_state() : std::nullopt) {
+    if (const auto state = is_same ? process.comparable_state(keeps_time_) : std::nullopt) {
       const auto known = agent_state_ids_.find(*state);
       is_same = known != agent_state_ids_.end() && known->second == summaries_[path.front()].to;
     }

@@ -62,6 +62,8 @@ class Transitions : public Rules {
   /// changes a step or a state. The incarnation is the only source of randomness that a C++ agent
   /// has, and the search cannot observe whether an agent reads it.
   void vary_incarnations();
+  /// Returns null unless the agent is an application that has started.
+  const ApplicationProcess* application_in(const State& state, Index agent) const;
   /// Returns how many bytes the memo tables may allocate at once before the next poll.
   std::size_t growth_bytes() const;
   /// Counts work towards the next poll, which may throw Stop.
@@ -80,7 +82,7 @@ class Transitions : public Rules {
   struct AgentState {
     std::uint32_t reached_by = kNone;  // the first transition that led here
     std::vector<Timer> timers{};
-    std::unique_ptr<Process> shown{};  // Checks read this process, so it never steps again.
+    std::unique_ptr<Process> shown{};  // Checks read it, or restore() copies it; it never steps.
     std::unique_ptr<Process> spare{};  // restore() takes this process instead of replaying.
   };
   /// One step of an agent, with all that is needed to replay it.

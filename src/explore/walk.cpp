@@ -37,13 +37,23 @@ std::optional<Move> next_timer(const Execution& execution) {
   for (Index agent = 0; agent < execution.model().agents.size(); ++agent) {
     const std::vector<Timer>& timers = execution.process(agent).timers();
     for (std::uint32_t i = 0; i < timers.size(); ++i)
-      if (timers[i].may_fire && timers[i].due < due)
+      if (timers[i].action == Action::Timer && timers[i].may_fire && timers[i].due < due)
         std::tie(next, due) = std::pair(Move{Action::Timer, agent, i}, timers[i].due);
   }
   return next;
 }
 
-/// Repairs one link or delivers the oldest message. Returns false if neither is possible.
+/// Takes the oldest message or task of an application. Returns false if there is none.
+bool take_oldest_work(Execution& execution, Index agent) {
+  const std::vector<Timer>& all = execution.process(agent).timers();
+  const auto oldest = std::ranges::min_element(
+      all, {}, [](const Timer& each) { return std::pair(!is_work(each.action), each.id.value); });
+  return oldest != all.end() && is_work(oldest->action) &&
+         execution.make({oldest->action, agent, static_cast<Index>(oldest - all.begin())});
+}
+
+/// Repairs one link, or delivers the oldest message and the oldest work of each application.
+/// Returns false if none of that is possible.
 bool make_progress(Execution& execution) {
   const State& state = execution.state();
   for (Index channel = 0; channel < state.links.size(); ++channel)
@@ -55,7 +65,10 @@ bool make_progress(Execution& execution) {
   for (const MessageId id : state.messages)  // A message for a crashed agent may never arrive.
     if (state.links[execution.model().channels[execution.channel_of(id)].reverse] == Link::Up)
       oldest = std::min(oldest, id);
-  return execution.make({Action::Deliver, oldest});
+  bool has_moved = execution.make({Action::Deliver, oldest});
+  for (Index agent = 0; agent < state.agents.size(); ++agent)
+    if (execution.process(agent).application()) has_moved |= take_oldest_work(execution, agent);
+  return has_moved;
 }
 
 /// Swarm testing (A. Groce et al., ISSTA 2012): each walk has its own rates, and omits some faults.
@@ -127,16 +140,17 @@ class Walker : Random {
     if (move.action == Action::Deliver)
       return !isolated_[execution_.channel_of(move.subject)] && due_.at(move.subject) <= step_;
     if (move.action == Action::Connect) return !isolated_[move.subject];
-    if (move.action != Action::Disconnect) return false;
+    if (move.action != Action::Disconnect) return is_work(move.action);
     if (ordered_ && isolation_loses_ && isolated_[move.subject]) return true;
     return execution_.state().links[move.subject] == Link::Stale && !isolated_[move.subject];
   }
 
   void arrive() {
-    Move move =
-        chance(reordering_) ? any(arrivals_) : std::ranges::min(arrivals_, {}, [](Move each) {
-          return std::pair(each.action == Action::Deliver, each.subject);
-        });
+    Move move = is_work(arrivals_.back().action) || chance(reordering_)
+                    ? any(arrivals_)
+                    : std::ranges::min(arrivals_, {}, [](Move each) {
+                        return std::pair(each.action == Action::Deliver, each.subject);
+                      });
     if (!ordered_ && move.action == Action::Deliver) {
       if (chance(loss_)) move.action = Action::Lose;
       if (move.action == Action::Deliver && chance(repetition_)) copies_.push_back(move);

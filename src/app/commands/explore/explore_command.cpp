@@ -5,6 +5,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -35,6 +36,8 @@ namespace {
 constexpr double kExploreSeconds = 10;
 constexpr double kSearchShare = 0.1;  ///< of the time, when walks follow
 constexpr double kShortSearchSecondsMax = 3;
+/// The search of an application has few faults to try, and so is more likely to finish.
+constexpr double kApplicationSearchShare = 0.5;
 constexpr double kShrinkSecondsMax = 60;
 constexpr int kInterruptedStatus = 130;
 
@@ -114,11 +117,16 @@ class Exploration {
   std::string bounds_text(bool constrained) const {
     const explore::Bounds bounds = search_bounds(options_);
     std::vector<std::string> parts;
-    if (!model_.callers.empty())
-      parts.push_back(fmt::format("--calls {} --callers {}", bounds.calls, options_.callers));
+    if (!model_.callers.empty()) parts.push_back(fmt::format("--calls {}", bounds.calls));
+    if (std::ranges::any_of(
+            std::views::iota(std::size_t{0}, model_.callers.size()), [&](auto each) {
+              return !model_.has_default_workload(static_cast<explore::Index>(each));
+            }))
+      parts.push_back(fmt::format("--callers {}", options_.callers));
     if (options_.timers >= 0) parts.push_back(fmt::format("--timers {}", bounds.timers));
-    parts.push_back(
-        fmt::format("--restarts {} --disconnects {}", bounds.restarts, bounds.disconnects));
+    if (!model_.has_only_applications())
+      parts.push_back(
+          fmt::format("--restarts {} --disconnects {}", bounds.restarts, bounds.disconnects));
     if (bounds.crashes > 0) parts.push_back(fmt::format("--crashes {}", bounds.crashes));
     if (model_.orders_timers) parts.emplace_back("--ordered-timers");
     if (options_.depth >= 0) parts.push_back(fmt::format("--depth {}", options_.depth));
@@ -130,8 +138,10 @@ class Exploration {
   /// False after reporting a failure.
   bool run_search() {
     if (Workers::assignment() == "walks") return true;
-    const double seconds =
-        options_.exhaustive ? seconds_ : std::min(seconds_ * kSearchShare, kShortSearchSecondsMax);
+    double seconds = std::min(seconds_ * kSearchShare, kShortSearchSecondsMax);
+    if (model_.has_only_applications())
+      seconds = std::min(seconds_, kExploreSeconds) * kApplicationSearchShare;
+    if (options_.exhaustive) seconds = seconds_;
     const auto task = [&](std::uint64_t /*number*/, WorkerCounters& counters) {
       return tasks_.search(seed_, seconds, counters);
     };
@@ -217,6 +227,8 @@ class Exploration {
   /// Repeats the failure in this process, and shrinks that of a walk. Returns false.
   bool report_failure(const ExploreFindings& findings, std::optional<std::uint64_t> walk) {
     const std::string subject = walk ? fmt::format("seed {}", *walk) : "the search";
+    if (!findings.coverage.nondeterminism.empty())
+      return report_.fail(subject, findings.coverage.nondeterminism) == 0;
     if (model_.language) {  // only to learn whether the schedule uses state that no replay restores
       model_.language->begin_search(model_);
       model_.language->set_searching(false);
@@ -386,6 +398,13 @@ int run_explore(ExploreOptions options) {
                                 : options.network == "ordered" ? sim::Delivery::Ordered
                                                                : sim::Delivery::Unreliable;
   explore::Model model(std::move(*service), options.kinds, network, options.callers);
+  if (model.has_only_applications() && (network != sim::Delivery::Ordered || options.restarts > 0 ||
+                                        options.disconnects > 0 || options.crashes > 0))
+    return refuse_exploration(
+        "--network unreliable, --restarts, --disconnects and --crashes do not apply to an "
+        "application, because its entities cannot observe those faults; ovid sim injects them");
+  for (const explore::Actor& each : model.agents)
+    if (each.handlers) each.handlers->is_cached = options.replay.empty();
   model.orders_timers = options.ordered_timers || explore::orders_timers(saved);
   std::variant<explore::Schedule, std::string> parsed = explore::Schedule{*seed, {explore::Step()}};
   if (!options.replay.empty()) parsed = explore::parse_schedule(model, saved);

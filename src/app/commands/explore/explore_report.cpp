@@ -272,6 +272,7 @@ std::string describe_checks(const explore::Model& model) {
     const std::string& name = model.agents[agent].name;
     agents[own ? "checked: " + own->invariant_names() : "not checked: agents without invariants"]
         .push_back(name);
+    if (model.agents[agent].handlers) agents["checked: no handler fails"].push_back(name);
     const auto* const liveness = dynamic_cast<const agent::Liveness*>(own);
     if (liveness && !liveness->liveness_names().empty())
       agents["checked: eventually " + liveness->liveness_names()].push_back(name);

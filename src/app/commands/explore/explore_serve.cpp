@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <set>
 #include <stdexcept>
@@ -12,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "entities/trace.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -61,10 +63,12 @@ class ServedModel final : public stepper::Model {
     stepper::Position position{.events = execution->events(),
                                .violation = execution->violation().value_or("")};
     for (explore::Index i = 0; i < model_.agents.size(); ++i)
-      position.agents.push_back({model_.agents[i].name,
-                                 execution->process(i).describing().describe_fields(),
-                                 execution->state().has_crashed(i)});
+      if (!model_.agents[i].handlers)
+        position.agents.push_back({model_.agents[i].name,
+                                   execution->process(i).describing().describe_fields(),
+                                   execution->state().has_crashed(i)});
     if (!schedule.settles && !execution->violation()) position.choices = choices_in(*execution);
+    add_entities(*execution, position);
     if (!schedule.settles && schedule.cycle != schedule.steps.size())
       position.alternatives = alternatives_in(*execution);
     if (execution->state().started) position.checks = execution->statuses();
@@ -134,9 +138,12 @@ class ServedModel final : public stepper::Model {
     const std::string line = text_of(model_, step);
     stepper::Choice choice{line, line.substr(0, line.find(' ')), "", "", step.text};
     if (step.action == Action::Start || step.action == Action::StartDisconnected) return choice;
-    explore::Index agent = step.subject;
-    if (step.action == Action::Call) {
-      agent = model_.callers[step.subject];
+    const bool is_call = step.action == Action::Call;
+    explore::Index agent = is_call ? model_.callers[step.subject] : step.subject;
+    if ((is_call || explore::is_pending(step.action)) && model_.agents[agent].handlers)
+      return choice_of_entity(execution.process(agent), *model_.agents[agent].handlers, step,
+                              choice);
+    if (is_call) {
       choice.peer = explore::caller_name(step.subject);
       choice.text = execution.process(agent).describing().describe_message(step.text);
     } else if (step.action == Action::Timer) {
@@ -149,6 +156,53 @@ class ServedModel final : public stepper::Model {
     }
     choice.agent = model_.agents[agent].name;
     return choice;
+  }
+
+  static stepper::Choice choice_of_entity(const explore::Process& process,
+                                          const explore::Handlers& handlers,
+                                          const explore::Step& step, stepper::Choice choice) {
+    if (step.action == explore::Action::Call) {
+      const auto parsed = entities::parse_call(step.text);
+      const auto* call = std::get_if<entities::Call>(&parsed);
+      if (!call) return choice;
+      return {choice.step, choice.verb, text_of(call->entity), explore::caller_name(step.subject),
+              entities::invocation_text(call->method, call->arguments)};
+    }
+    const std::vector<explore::Timer>& all = process.timers();
+    const auto position = std::ranges::find(all, step.text, &explore::Timer::name) - all.begin();
+    const auto& item = *process.application()->moves().at(static_cast<std::size_t>(position));
+    choice.agent = handlers.entity_text(item.entity);
+    choice.text = handlers.invocation_text(item);
+    if (step.action == explore::Action::Receive)
+      choice.peer = handlers.entity_text(item.sender);
+    else
+      choice.verb = step.action == explore::Action::Timer ? "fire" : "finish";
+    return choice;
+  }
+
+  /// Adds each entity that has a state or a choice, and the messages that wait behind others.
+  void add_entities(const explore::Execution& execution, stepper::Position& position) const {
+    using Kind = explore::ApplicationState::Kind;
+    std::map<std::string, agent::Describing::Fields> shown;
+    for (explore::Index i = 0; i < model_.agents.size(); ++i) {
+      const auto& handlers = model_.agents[i].handlers;
+      if (!handlers) continue;
+      const explore::ApplicationState& state = execution.process(i).application()->state();
+      for (const auto& each : state.items(Kind::Entity))
+        for (auto& fields = shown[handlers->entity_text(each->entity)];
+             const auto& [name, value] : entities::fields_in(each->json))
+          fields.emplace_back(name, value);
+      const auto messages = state.items(Kind::Message);
+      for (std::size_t at = 1; at < messages.size() && !position.choices.empty(); ++at)
+        if (const auto& each = *messages[at]; share_queue(*messages[at - 1], each))
+          position.choices.push_back({"", "queued", handlers->entity_text(each.entity),
+                                      handlers->entity_text(each.sender),
+                                      handlers->invocation_text(each)});
+    }
+    for (const stepper::Choice& each : position.choices)
+      if (!each.agent.empty() && model_.agent_named(each.agent) == explore::kNone)
+        shown.try_emplace(each.agent);
+    for (auto& [name, fields] : shown) position.agents.push_back({name, std::move(fields)});
   }
 
   std::vector<std::vector<std::string>> alternatives_in(const explore::Execution& execution) const {

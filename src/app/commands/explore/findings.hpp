@@ -32,7 +32,9 @@ struct ExploreFindings {
                     self.leads_to, self.steps, self.rollouts, self.is_nondeterministic,
                     self.coverage);
   }
-  bool failed() const { return !schedule.empty() || is_nondeterministic; }
+  bool failed() const {
+    return !schedule.empty() || is_nondeterministic || !coverage.nondeterminism.empty();
+  }
 };
 
 explore::Bounds search_bounds(const ExploreOptions& options);

@@ -71,7 +71,7 @@
   const goTo = (node) => node && go(scheduleOf(node));
 
   function choiceButton(choice) {
-    const isFault = !["deliver", "fire", "call", "connect", "start", "settle"].includes(choice.verb);
+    const isFault = !["deliver", "fire", "finish", "call", "connect", "start", "settle"].includes(choice.verb);
     const made = button(isFault ? "fault" : "primary", choice.verb,
       () => go([...scheduleOf(current), choice.step]));
     made.title = choice.step;
@@ -83,7 +83,7 @@
   function choiceLines(choices) {
     const lines = new Map();
     for (const choice of choices) {
-      const kind = choice.verb === "fire" ? "timer" :
+      const kind = {fire: "timer", finish: "task"}[choice.verb] ||
         `${choice.verb.endsWith("connect") ? "channel to" : "from"} ${choice.peer}`;
       const key = choice.step ? JSON.stringify([kind, choice.text]) : lines.size;
       if (!lines.has(key)) {
@@ -149,8 +149,8 @@
   function show(reached) {
     const before = position?.agents ?? [];
     position = reached;
-    byId("agents").replaceChildren(...reached.agents.map((agent, index) =>
-      agentCard(agent, reached.choices, before[index])));
+    byId("agents").replaceChildren(...reached.agents.map((agent) =>
+      agentCard(agent, reached.choices, before.find((each) => each.name === agent.name))));
     byId("checks").replaceChildren(...reached.checks.map(checkLine));
     byId("alternatives").replaceChildren(...reached.alternatives.map(alternativesLine));
     byId("global").replaceChildren(
