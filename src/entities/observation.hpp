@@ -33,13 +33,15 @@ struct Observation {
   }
 };
 
-/// A second base class of the invariant checker of an application. Simulations and searches show it
-/// each observation once, after its step has committed, and never an effect before its cause.
+/// A second base class of the invariant checker of an application. A simulation shows it each
+/// observation once, after its step has committed, and never an effect before its cause.
 class Observer {
  public:
   virtual ~Observer() = default;
   /// `version` is that of the code which has run the handler.
   virtual void observed(const Observation& observation, std::uint32_t version) = 0;
+  /// A simulation restores a backup only if the invariants can cope with losing recent steps.
+  virtual bool tolerates_restores() const { return true; }
   /// A restore has replaced the states of all entities by these.
   virtual void restored(const std::map<EntityId, StoredState>& states) = 0;
 };

@@ -11,14 +11,6 @@
 namespace ovid::python {
 namespace {
 
-py::tuple tuple_of(std::span<const std::uint32_t> states) {
-  py::tuple numbers(states.size());
-  for (std::size_t i = 0; i < states.size(); ++i)
-    PyTuple_SET_ITEM(numbers.ptr(), static_cast<py::ssize_t>(i),
-                     py::int_(states[i]).release().ptr());
-  return numbers;
-}
-
 /// The agent, and the requests and replies of its step.
 py::tuple calls_of(const explore::Performed& performed) {
   py::list requests;
@@ -32,7 +24,40 @@ py::tuple calls_of(const explore::Performed& performed) {
   return py::make_tuple(performed.agent, requests, replies);
 }
 
+std::vector<std::string> agent_names(const explore::Model& model) {
+  std::vector<std::string> names;
+  names.reserve(model.agents.size());
+  for (const explore::Actor& actor : model.agents) names.push_back(actor.name);
+  return names;
+}
+
 }  // namespace
+
+py::list items_of(const explore::ApplicationState& state, int kind, std::string_view type) {
+  py::list list;
+  for (const auto& each : state.items(static_cast<explore::ApplicationState::Kind>(kind)))
+    if (type.empty() || each->entity.type == type)
+      list.append(py::make_tuple(each->entity.type, each->entity.key, each->name,
+                                 py::bytes(each->json), each->version, each->sender.type,
+                                 each->sender.key, py::bytes(each->reply)));
+  return list;
+}
+
+py::tuple PythonLanguage::show(std::span<const std::uint32_t> states) {
+  shown_.assign(states.begin(), states.end());
+  py::tuple numbers(states.size());
+  for (std::size_t i = 0; i < states.size(); ++i)
+    PyTuple_SET_ITEM(numbers.ptr(), static_cast<py::ssize_t>(i),
+                     py::int_(states[i]).release().ptr());
+  return numbers;
+}
+
+bool PythonLanguage::has_workload(const explore::Model& model, std::uint32_t agent) {
+  const explore::Actor& actor = model.agents[agent];
+  const Gil gil;
+  return !bound_->attr("workload_of")(actor.kind->type.name, actor.name, agent_names(model))
+              .is_none();
+}
 
 void PythonLanguage::watch_sometimes(const explore::Model& model) {
   const Gil gil;
@@ -52,10 +77,18 @@ bool PythonLanguage::read_fields(const agent::Agent& agent, std::vector<explore:
 }
 
 void PythonLanguage::begin_search(const explore::Model& model) {
-  std::vector<std::string> names;
-  for (const explore::Actor& actor : model.agents) names.push_back(actor.name);
   const Gil gil;
-  search_ = hold(bound_->attr("new_search")(names));
+  search_ = hold(bound_->attr("new_search")(agent_names(model)));
+  applications_.clear();
+  for (std::size_t agent = 0; agent < model.agents.size(); ++agent) {
+    if (!model.agents[agent].handlers) continue;
+    const auto read = [this, &model, agent](int kind, std::string_view type) {
+      model.compares_calls |= kind == static_cast<int>(explore::ApplicationState::Kind::Call);
+      return items_of(*applications_.at(shown_.at(agent)), kind, type);
+    };
+    bound_->attr("add_application")(*search_, model.agents[agent].kind->type.name,
+                                    model.agents[agent].name, py::cpp_function(read));
+  }
   judge_ = hold(search_->attr("judge"));
   has_checks_ = search_->attr("has_checks").cast<bool>();
   has_final_checks_ = search_->attr("has_final_checks").cast<bool>();
@@ -78,9 +111,11 @@ std::optional<std::string> PythonLanguage::state_of(const agent::Agent& agent) {
   return search_->attr("state_of")(host_of(&agent)).cast<std::optional<std::string>>();
 }
 
-void PythonLanguage::add_state(const agent::Agent* agent) {
+void PythonLanguage::add_state(const explore::Process* process) {
+  const auto* application = process ? process->application() : nullptr;
+  applications_.push_back(application ? &application->state() : nullptr);
   const Gil gil;
-  search_->attr("add_state")(host_of(agent));
+  search_->attr("add_state")(host_of(process ? process->agent() : nullptr));
 }
 
 explore::Judgement PythonLanguage::judge(std::uint32_t memory,
@@ -88,21 +123,21 @@ explore::Judgement PythonLanguage::judge(std::uint32_t memory,
                                          const explore::Performed* call) {
   const Gil gil;
   const auto [next, in_bounds, violated] =
-      (*judge_)(memory, tuple_of(states), call ? py::object(calls_of(*call)) : py::none())
+      (*judge_)(memory, show(states), call ? py::object(calls_of(*call)) : py::none())
           .cast<std::tuple<std::uint32_t, bool, bool>>();
   return {next, in_bounds, violated};
 }
 
 bool PythonLanguage::holds_at_end(std::uint32_t memory, std::span<const std::uint32_t> states) {
   const Gil gil;
-  return search_->attr("holds_at_end")(memory, tuple_of(states)).cast<bool>();
+  return search_->attr("holds_at_end")(memory, show(states)).cast<bool>();
 }
 
 explore::Properties PythonLanguage::leads_to(std::uint32_t memory,
                                              std::span<const std::uint32_t> states) {
   const Gil gil;
   explore::Properties all;
-  for (const py::handle each : search_->attr("leads_to")(memory, tuple_of(states))) {
+  for (const py::handle each : search_->attr("leads_to")(memory, show(states))) {
     const auto [name, p, q] = each.cast<std::tuple<std::string, bool, bool>>();
     all[name] = {p, q};
   }

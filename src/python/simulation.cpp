@@ -7,8 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "python/exploration.hpp"
+
 #include "config/topology.hpp"
 #include "core/agent/caveats.hpp"
+#include "core/base/check.hpp"
+#include "explore/application_state.hpp"
 #include "explore/language.hpp"
 #include "ovid/agent/liveness.hpp"
 
@@ -19,6 +23,7 @@ namespace {
 class PythonInvariants final : public agent::Promises,
                                public agent::Liveness,
                                public agent::Caveats,
+                               public entities::Observer,
                                public explore::MixedChecks {
  public:
   /// The run's checks always execute, but are only listed for a kind that `is_covered` by them.
@@ -55,6 +60,32 @@ class PythonInvariants final : public agent::Promises,
     if (own_) own_->stepped();
     const Gil gil;
     judge((*stepped_)(agent_, step_.started, as_list(step_.requests), as_list(step_.replies)));
+  }
+
+  /// Returns the function through which the checks read an application.
+  py::cpp_function reader_of(std::uint16_t agent) {
+    return [state = applications_[agent] = std::make_shared<explore::ApplicationState>()](
+               int kind, std::string_view type) { return items_of(*state, kind, type); };
+  }
+
+  void observed(const entities::Observation& observation, std::uint32_t version) override {
+    if (!has_checks_) return;
+    applications_.at(agent_)->apply(observation, version);
+    // The end of a task and the handler of its result are one step.
+    if (observation.kind == entities::Observation::Kind::Handled) run_checks();
+  }
+
+  bool tolerates_restores() const override { return !has_checks_; }
+
+  void restored(const std::map<entities::EntityId, entities::StoredState>& /*states*/) override {
+    base::check(!has_checks_, "a run with Python checks has no restore");
+  }
+
+  void application_stepped(std::uint16_t agent, const explore::ApplicationState& state) override {
+    agent_ = agent;
+    if (!has_checks_) return;
+    *applications_.at(agent) = state;
+    run_checks();
   }
 
   void remove_agent(std::uint16_t agent) override {
@@ -137,6 +168,11 @@ class PythonInvariants final : public agent::Promises,
     return list;
   }
 
+  void run_checks() {
+    const Gil gil;
+    judge((*stepped_)(agent_, py::none(), py::list(), py::list()));
+  }
+
   void judge(const py::object& failure) {
     if (!failure.is_none()) broken(failure.cast<std::string>());
     if (const auto what = own_ ? own_->violation() : std::nullopt) broken(*what);
@@ -146,8 +182,10 @@ class PythonInvariants final : public agent::Promises,
   const Reference stepped_;
   std::unique_ptr<agent::Promises> own_;  // may be null
   const bool is_covered_;
+  const bool has_checks_ = run_->attr("has_checks").cast<bool>();
   std::uint16_t agent_ = 0;
   Step step_;
+  std::map<std::uint16_t, std::shared_ptr<explore::ApplicationState>> applications_;  // by agent
 };
 
 bool is_routed_to(const app::WorkloadContext& context) {
@@ -162,23 +200,28 @@ bool is_routed_to(const app::WorkloadContext& context) {
 
 void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
   const std::string& type = kind.type.name;
-  kind.promises = [runtime, type, own = kind.promises, interactive = kind.talks_to_person](
+  kind.promises = [runtime, type, own = kind.promises, interactive = kind.talks_to_person,
+                   is_application = kind.application != nullptr](
                       const config::Configuration& grid) -> std::unique_ptr<agent::Promises> {
     std::map<std::uint16_t, std::string> names;
     std::vector<std::string> of_kind;
+    std::vector<std::string> types;
     for (const auto& [id, plan] : grid.agents) {
       names[id.value] = agent_name(grid, id);
+      types.push_back(plan.type);
       if (plan.type == type) of_kind.push_back(names[id.value]);
     }
-    const auto in_python = std::ranges::count_if(
-        grid.agents, [](const auto& each) { return each.second.type.starts_with("python:"); });
     const Gil gil;
     if (runtime->attr("searching").cast<bool>()) return own ? own(grid) : nullptr;
-    const py::object run = runtime->attr("run_for")(type, names, in_python);
+    const py::object run = runtime->attr("run_for")(type, names, types);
     std::unique_ptr<agent::Promises> promises = own ? own(grid) : nullptr;
     const bool is_covered =
         promises || interactive || runtime->attr("covers")(type, of_kind).cast<bool>();
-    return std::make_unique<PythonInvariants>(run, std::move(promises), is_covered);
+    auto made = std::make_unique<PythonInvariants>(run, std::move(promises), is_covered);
+    for (const auto& [id, plan] : grid.agents)
+      if (is_application && plan.type == type)
+        runtime->attr("add_application")(run, type, names[id.value], made->reader_of(id.value));
+    return made;
   };
   kind.calls = [runtime, type, own = kind.calls, interactive = kind.talks_to_person](
                    const app::WorkloadContext& context) -> app::TerminalWorkload {

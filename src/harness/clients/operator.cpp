@@ -109,8 +109,9 @@ class Operator final : public Plugin {
     // A restore is a disruption, and would break a user's invariants unless they are told of it.
     const auto has_invariants = [&run](const std::string& store) {
       const auto invariants = run.invariants_of(run.id_of(store));
-      return invariants && !(run.kind_of(run.id_of(store)).application &&
-                             dynamic_cast<entities::Observer*>(invariants.get()));
+      const auto* observer = dynamic_cast<const entities::Observer*>(invariants.get());
+      return invariants && !(run.kind_of(run.id_of(store)).application && observer &&
+                             observer->tolerates_restores());
     };
     restores_ =
         one_in(3) && !run.scenario.faults.empty() && std::ranges::none_of(stores_, has_invariants);

@@ -59,6 +59,8 @@ class Application:
         except TypeError as error:
             raise LoadError(str(error)) from None
         self.code_hash = hash_of(sources | sources_of([each.__module__ for each in tasks]))
+        workload = vars(self.module).get("workload")
+        self.workload: Any = workload if callable(workload) else None
         self._members = {*self.classes, *tasks}
 
     def schema(self) -> tuple[list[Any], list[Any]]:

@@ -5,6 +5,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+from ._application import Application
 from ._declarations import declared_except, origins_of
 from ._kind import Kind
 from ._launch import TestCode
@@ -17,13 +18,18 @@ _DECLARED = re.compile(  # at the top level, as a decorator or in an assignment
     re.MULTILINE)
 
 
-def _variables(kind: Kind) -> Iterator[object]:
+def _classes(kind: Kind | Application) -> list[type]:
+    return [kind.cls] if isinstance(kind, Kind) else list(kind.classes)
+
+
+def _variables(kind: Kind | Application) -> Iterator[object]:
     """Yields those of the module that the type names, and of the modules of all its classes."""
-    for module in kind.module, *(sys.modules.get(base.__module__) for base in kind.cls.__mro__):
+    names = dict.fromkeys(base.__module__ for cls in _classes(kind) for base in cls.__mro__)
+    for module in kind.module, *map(sys.modules.get, names):
         yield from list(getattr(module, "__dict__", {}).values())
 
 
-def _checks_of(kind: Kind) -> Iterator[Invariant | Condition]:
+def _checks_of(kind: Kind | Application) -> Iterator[Invariant | Condition]:
     for value in _variables(kind):  # isinstance() would wake lazy proxies
         if type(value) is Invariant or type(value) is Condition:
             yield value
@@ -45,7 +51,8 @@ def _unimported(directory: str, known_files: set[str]) -> Iterator[str]:
 class Checks:
     """The checks that are variables of the agents' modules, and those that a test passes."""
 
-    def __init__(self, kinds: Iterable[Kind], test: TestCode, exploring: bool) -> None:
+    def __init__(self, kinds: Iterable[Kind | Application], test: TestCode,
+                 exploring: bool) -> None:
         self._by_kind = {kind: list(_checks_of(kind)) for kind in kinds}
         self._test, self._exploring = test, exploring
         self._all = [each for checks in (*self._by_kind.values(), test.checks) for each in checks]
@@ -55,13 +62,13 @@ class Checks:
         self.constraints = [each for each in conditions if each.is_constraint]
         self.properties = [each for each in conditions if not each.is_constraint]
         self._owners = [kind for kind, checks in self._by_kind.items() if self._any_judges(checks)]
-        self._covered: dict[Kind | None, bool] = {}
+        self._covered: dict[Kind | Application | None, bool] = {}
 
     def _any_judges(self, checks: Iterable[Invariant | Condition]) -> bool:
         return any(isinstance(each, Invariant) or self._exploring and each.leads_to
                    for each in checks)
 
-    def cover(self, kind: Kind | None) -> bool:
+    def cover(self, kind: Kind | Application | None) -> bool:
         """Whether a check was written for this kind, or for a built-in one if it is None.
 
         It was if the test passes it, or if its module is that of the kind or imports the kind.
@@ -69,7 +76,7 @@ class Checks:
         if kind not in self._covered:
             self._covered[kind] = self._any_judges(self._test.checks) or bool(kind and (
                 kind in self._owners or any(
-                    value is kind.cls or value is kind.module
+                    value is kind.module or any(value is cls for cls in _classes(kind))
                     for owner in self._owners for value in _variables(owner))))
         return self._covered[kind]
 

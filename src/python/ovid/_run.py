@@ -2,8 +2,10 @@
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from ._application import Application
 from ._codec import Payload
 from ._determinism import Step
+from ._entity_view import EntityView, NoCalls, Reader
 from ._errors import explain
 from ._host import Host
 from ._native import MESSAGE_BYTES_MAX
@@ -31,7 +33,9 @@ class Run:
         self._agents, self._invariants = agents, invariants
         self._each_step = [each for each in invariants if not each.at_end] + list(watchers)
         self._at_end = [each for each in invariants if each.at_end and not each.eventually]
-        self._world = World(self._running)
+        self.has_checks = bool(invariants or self._each_step)
+        self._entities = EntityView()
+        self._world = World(self._running, self._entities)
         self._failure: str | None = None
         self._time = 0
         self._callers = 0
@@ -39,6 +43,11 @@ class Run:
         self._ambiguous: set[tuple[int, int]] = set()  # open at several shards at once
         self._started: dict[tuple[str, int], Replicas] = {}  # by name and incarnation
         self._current: dict[str, Replicas] = {}  # those whose start is the latest in the log
+
+    def add_application(self, name: str, application: Application, read: Reader) -> None:
+        self._entities.applications[name] = application, read
+        if len(self._entities.applications) == len(self._agents):
+            self._world.calls = self._world.replies = NoCalls()
 
     def started(self, host: Host, incarnation: int) -> Replicas | None:
         return self._started.setdefault((host.name, incarnation), Replicas(host))

@@ -12,6 +12,7 @@ from ._checks import Checks
 from ._codec import remember_decoded
 from ._declarations import redirect_declarations
 from ._determinism import Clocks, Step, first_difference
+from ._entity_view import Reader
 from ._errors import exit_now, explain, give_up, handler_stack, write
 from ._hidden_state import Entropy, HiddenState
 from ._host import Host
@@ -19,7 +20,7 @@ from ._kind import Kind, LoadError
 from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode
 from ._run import Run
 from ._search import ExploredRun, Search, watchers
-from ._world import Invariant
+from ._world import Invariant, Workload
 
 _RERUN_EVERY = 32
 
@@ -76,7 +77,8 @@ class Runtime:
             else:
                 self._applications[name] = loaded
             if self.simulating:
-                self._checks = Checks(self._kinds.values(), self._test, self._exploring)
+                self._checks = Checks([*self._kinds.values(), *self._applications.values()],
+                                      self._test, self._exploring)
             return loaded
         except LoadError as error:
             # A running box loads the types that `ovid apply` adds, and shows no reason itself.
@@ -110,12 +112,12 @@ class Runtime:
 
     def covers(self, type_name: str, agents: list[str]) -> bool:
         """Whether a check was written for this type. If not, the summary names these agents."""
-        if self._checks.cover(self._kinds.get(type_name)):
+        if self._checks.cover(self._kinds.get(type_name) or self._applications.get(type_name)):
             return True
         self._unchecked[type_name] = agents
         return False
 
-    def run_for(self, type_name: str, agents: dict[int, str], in_python: int) -> Run:
+    def run_for(self, type_name: str, agents: dict[int, str], types: list[str]) -> Run:
         """The simulator asks once for each type and run, so a repeated type begins a new run."""
         if self.run is None or type_name in self.run.types:
             self._agents = list(agents.values())
@@ -127,11 +129,16 @@ class Runtime:
             if self._exploring:
                 self.run = ExploredRun(agents, self._checks.invariants, None, self._sometimes)
                 self.run.conditions = self._checks.constraints + self._checks.properties
-                self.run.await_starts(in_python)
+                self.run.has_checks |= bool(self.run.conditions)
+                self.run.await_starts(sum(each in self._kinds for each in types))
             else:
                 self.run = Run(agents, self._checks.invariants, self._steps)
         self.run.types.add(type_name)
         return self.run
+
+    def add_application(self, run: Run, type_name: str, agent: str, read: Reader) -> None:
+        redirect_declarations(self._declared_late)
+        run.add_application(agent, self._applications[type_name], read)
 
     def watch_sometimes(self, note: Callable[[str, bool], None]) -> None:
         self._sometimes = watchers(self._checks.properties, note)
@@ -139,23 +146,26 @@ class Runtime:
     def new_search(self, agents: list[str]) -> Search:
         assert self._clocks and self._entropy
         classes = [kind.cls for kind in self._kinds.values()]
+        classes += [cls for each in self._applications.values() for cls in each.classes]
         return Search(agents, self._checks.invariants, self._checks.constraints, self._sometimes,
                       self._checks.properties, HiddenState(classes, self._clocks, self._entropy))
 
     def skipped_checks(self) -> str:
         """Returns lines for the summary, unless all known checks run and cover all agents."""
-        if not self._kinds and not self._test_file:
+        if not (self._kinds or self._applications or self._test_file):
             return ""
         agents = [name for names in self._unchecked.values() for name in names]
         skipped = {"agents without invariants": agents, **self._checks.skipped(self._directory)}
         return "".join(f"not checked: {why} ({', '.join(dict.fromkeys(which))})\n"
                        for why, which in skipped.items() if which)
 
+    def workload_of(self, type_name: str, agent: str, agents: list[str]) -> Workload | None:
+        kind = self._kinds.get(type_name) or self._applications.get(type_name)
+        names = [name for name in self._test.workloads if agent in _called(name, agents)]
+        return self._test.workloads.get(max(names, default=agent), kind.workload if kind else None)
+
     def requests(self, type_name: str, agent: str, seed: int) -> Callable[[], object] | None:
-        kind = self._kinds.get(type_name)
-        names = [name for name in self._test.workloads if agent in _called(name, self._agents)]
-        workload = self._test.workloads.get(max(names, default=agent),
-                                            kind.workload if kind else None)
+        workload = self.workload_of(type_name, agent, self._agents)
         if not workload or not self.run:
             return None
         return functools.partial(next, self.run.requests(workload, agent, seed), None)

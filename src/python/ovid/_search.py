@@ -5,7 +5,9 @@ import dataclasses
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from ._application import Application
 from ._declarations import Origin, declare
+from ._entity_view import Reader
 from ._errors import explain, give_up
 from ._fingerprint import MutableParts, NotComparable, fingerprint
 from ._hidden_state import HiddenState
@@ -166,7 +168,7 @@ class Search(ExploredRun):
         watched = watched + watchers(constraints, self._bounds.__setitem__)
         super().__init__(dict(enumerate(agents)), invariants, None, watched)
         self._final = [each for each in invariants if each.at_end]
-        self.has_checks = bool(invariants or watched or self._properties)
+        self.has_checks |= bool(self._properties)
         self.has_final_checks = bool(self._final)
         self.remarks: Reasons = {}
         self._omissions: Reasons = {}
@@ -188,6 +190,10 @@ class Search(ExploredRun):
             return workload(caller)
 
         return super().requests(watched, agent, seed)
+
+    def add_application(self, name: str, application: Application, read: Reader) -> None:
+        super().add_application(name, application, read)
+        self._histories[b""] = _History(self._world.calls, self._world.replies, {}, 0)
 
     def omissions(self) -> Reasons:
         if any(caller.random.getstate() != state for caller, state in self._generators):

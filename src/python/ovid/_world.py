@@ -9,7 +9,8 @@ from typing import Any, Concatenate, Literal, NamedTuple, ParamSpec, TypeVar, ov
 from . import _native
 from ._codec import Payload
 from ._declarations import Origin, declare
-from ._entity_view import EntityView, Invocation, request_of
+from ._entity_client import request_of
+from ._entity_view import EntityView, Invocation
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -35,7 +36,7 @@ class World:
         self._entities = entities or EntityView()
         self._last_all: tuple[object, object, list[Any]] = None, None, []
         self.calls: list[Call] = []
-        """All calls so far, in the order of their arrival."""
+        """All calls of agents so far, in the order of their arrival. Entities have `calls_to`."""
         self.replies: list[str] = []
         """The text of all replies to them, in the order in which they were sent."""
         self.memory: dict[Any, Any] = {}
@@ -194,7 +195,7 @@ class Caller:
                 yield caller.call(Stock.add, "tea", 1)
                 yield caller.call(Order.place, caller.unique(), "tea", cents=450)
         """
-        return request_of(method, key, arguments, keywords)
+        return request_of(method, key, arguments, keywords).encode()
 
 
 Workload = Callable[[Caller], Iterable[object]]
