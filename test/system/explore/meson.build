@@ -9,6 +9,9 @@ if python_package.length() > 0
     env: package_env, depends: python_package, suite: 'system', timeout: 300)
   test('package modelling', package_python, args: [package_runner, files('modelling_test.py')],
     env: package_env, depends: python_package, suite: 'system', timeout: 300)
+  test('package explore applications', package_python,
+    args: [package_runner, files('application_test.py')],
+    env: package_env, depends: python_package, suite: 'system', timeout: 300)
   test('package explore long', package_python, args: [explore_test, '-k', 'published'],
     env: package_env + {'OVID_LONG': '1'}, depends: [python_package, two_phase], suite: 'long',
     timeout: 1800)
