@@ -49,7 +49,7 @@ class NoCalls(list[Any]):
         raise TypeError("world.calls and world.replies are for agents; for the calls of an "
                         "application, use world.calls_to(METHOD)")
 
-    __iter__ = __len__ = __getitem__ = __contains__ = __reversed__ = count = _refuse
+    __iter__ = __len__ = __contains__ = __reversed__ = __eq__ = count = _refuse
 
 
 @functools.cache
@@ -64,7 +64,7 @@ def _read_only(cls: type[Entity]) -> type[Entity]:
 def _invocation(application: "Application", kind: int, item: _Item) -> Invocation:
     type_name, key, name, text, _, sender_type, sender_key, reply = item
     owner = application.types[type_name]
-    callee = application.tasks[name] if kind == _TASK else owner.handlers[name]
+    callee: Any = application.tasks[name] if kind == _TASK else owner.handlers[name]
     names = (each.name for each in callee.signature.parameters)
     status, _, answer = reply.decode(errors="replace").partition(" ")
     return Invocation(
@@ -80,7 +80,8 @@ def _decode(application: "Application", kind: int, item: _Item) -> Any:
         return decoded
     if kind == _ENTITY:
         decoded = application.entity(item[0], item[1], item[3].decode(), item[4])
-        decoded.__class__ = _read_only(type(decoded))
+        cls: Any = type(decoded)
+        decoded.__class__ = _read_only(cls)
         values = list(vars(decoded).values())
     else:
         decoded = _invocation(application, kind, item)

@@ -259,7 +259,8 @@ def timers_fire(world):
     ends = ("paid", "declined", "expired", "sold out")
     found = ovid.explore(service(SHOP, TWO_ORDERS, checks % (ends,)), exhaustive=True, **ONE_CALLER)
     assert found.complete and "checked: <lambda> leads to" in str(found)
-    assert 'task shop Order/1 charge("1", 450)\n  choose 2' in found.examples["declined"].read_text()
+    example = found.examples["declined"].read_text()
+    assert 'task shop Order/1 charge("1", 450)\n  choose 2' in example
     assert "the system is stuck" in str(failure_of(
         service(SHOP, TWO_ORDERS, checks % (ends[1:],)), exhaustive=True, **ONE_CALLER))
 
@@ -343,7 +344,7 @@ def test_an_application_is_explored_beside_agents(service, tmp_path):
     service(SHOP, TWO_ORDERS, CONSERVED, "class Idle(ovid.Agent): pass\n")
     file = written(tmp_path, SERVICE + 'agents.idle = { type = "python:shop.Idle" }\n')
     result = json.loads(subprocess.check_output(
-        [support.OVID, "explore", file, "--json", "--restarts", "1", "--walks", "5", "--jobs", "1"]))
+        [support.OVID, "explore", file, "--json", "--restarts", "1", "--walks", "5", "--jobs=1"]))
     assert result["search"]["complete"] and result["walks"] == 5
 
 
