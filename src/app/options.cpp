@@ -72,8 +72,8 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
   };
   return {
       command("new",
-              {"NAME --python|--cpp", "create a project with an agent and its test",
-               "--python --cpp", "tickets --python"},
+              {"NAME [--python|--cpp]", "create a project with an application and its test",
+               "--python --cpp", "shop"},
               declare_new, new_options_of),
       command("examples",
               {"[DIR]", "copy the manual's examples into a new directory", "", "samples"},

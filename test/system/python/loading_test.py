@@ -46,7 +46,8 @@ def test_new_uses_the_name_and_overwrites_nothing(service):
     service.check("new", "my_tickets", "--python")
     assert "python:my_tickets.Dispenser" in service.check("plan", "my_tickets/my_tickets.toml")
     assert "already exists" in service.run("new", "my_tickets", "--cpp").stderr
-    for arguments in (["x"], ["../x", "--cpp"], ["queue", "--python"], ["test", "--cpp"]):
+    for arguments in (["x", "--python", "--cpp"], ["../x", "--cpp"], ["queue", "--python"],
+                      ["queue"], ["test", "--cpp"]):
         assert service.run("new", *arguments).returncode == 2
 
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// `ovid new`: writes the project of a tutorial under another name.
+// `ovid new`: writes a project of the examples under another name.
 
 #include <string>
 #include <string_view>

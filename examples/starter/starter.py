@@ -1,0 +1,35 @@
+import ovid
+
+
+class Account(ovid.Entity):
+    """Each key has an account of its own, whose fields Ovid stores."""
+
+    cents: int = 0
+
+    @ovid.public  # ovid call starter.toml starter Account/alice/deposit '{"cents": 500}'
+    def deposit(self, cents: int) -> None:
+        if cents <= 0:
+            raise ovid.Refused("the amount must be positive")
+        self.cents += cents
+
+    @ovid.public
+    def transfer(self, to: str, cents: int) -> None:
+        if not 0 < cents <= self.cents:
+            raise ovid.Refused(f"cannot transfer {cents} of {self.cents} cents")
+        self.cents -= cents
+        self.send(Account.receive, to, cents)  # takes effect once, whatever fails
+
+    def receive(self, cents: int) -> None:
+        self.cents += cents
+
+    @ovid.query
+    def balance(self) -> int:
+        return self.cents
+
+
+@ovid.invariant  # `ovid explore` and `ovid sim` check it after every step
+def money_is_conserved(world: ovid.World) -> None:
+    deposited = sum(call.arguments["cents"] for call in world.calls_to(Account.deposit))
+    held = sum(account.cents for account in world.entities(Account).values())
+    in_flight = sum(message.arguments["cents"] for message in world.messages(Account.receive))
+    assert held + in_flight == deposited

@@ -1,0 +1,21 @@
+from pathlib import Path
+
+import ovid
+from starter import Account
+
+SERVICE = Path(__file__).with_name("starter.toml")
+
+
+def test_a_transfer_sends_the_money() -> None:
+    alice = ovid.Sandbox(Account, "alice", cents=500)
+    alice.call(Account.transfer, "bob", 200)
+    assert alice.state.cents == 300
+    assert alice.sends == [(Account.receive, "bob", 200)]
+
+
+def test_every_order_of_events() -> None:
+    ovid.explore(SERVICE, exhaustive=True, calls=3)
+
+
+def test_crashes_and_partitions() -> None:
+    ovid.simulate(SERVICE, seeds=5, seconds=10)
