@@ -135,11 +135,12 @@ class Commands(unittest.TestCase):
 
 
 class Tutorial(unittest.TestCase):
-    def test_the_first_tutorial_is_true(self):
+    def test_the_tutorials_are_true(self):
         sys.path.append(str(ROOT / "test/system/python"))
         from tutorial_test import follow
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         follow("python-tutorial.md", directory, directory / "tickets")
+        follow("shop-tutorial.md", directory, directory / "shop")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ import pytest
 from support import ROOT
 from support.manual import SHELLS, Shell
 
-BLOCK = re.compile(r"(?:(Create|Append to)?\s`([\w.]+)`:\n\n)?```(\w*)\n(.*?)```", re.DOTALL)
+BLOCK = re.compile(r"(?:(Create|Replace|Append to)?\s`([\w.]+)`:\n\n)?```(\w*)\n(.*?)```", re.DOTALL)
 
 
 def edit(project, diff):
@@ -26,7 +26,7 @@ def follow(page, directory, project, shell_name="bash"):
             elif kind == "diff":
                 edit(project, text)
             elif verb:
-                with open(project / name, "a") as file:
+                with open(project / name, "w" if verb == "Replace" else "a") as file:
                     file.write(text)
             else:
                 assert name, f"nothing checks this block:\n{text}"
@@ -36,7 +36,24 @@ def follow(page, directory, project, shell_name="bash"):
 
 
 @pytest.mark.parametrize("shell", SHELLS)
-def test_the_first_tutorial_is_true(tmp_path, monkeypatch, shell):
+def test_the_shop_tutorial_is_true_and_ends_with_the_example(tmp_path, monkeypatch, shell):
+    monkeypatch.delenv("PYTHONPATH")
+    follow("shop-tutorial.md", tmp_path, tmp_path / "shop", shell)
+    for name in "bank.py", "shop.py", "shop.toml", "test_shop.py":
+        assert (tmp_path / "shop" / name).read_text() == (ROOT / "examples/shop" / name).read_text()
+
+
+def test_a_new_application_passes_its_tests_which_notice_a_bug(tmp_path, monkeypatch):
+    monkeypatch.delenv("PYTHONPATH")
+    with Shell("bash", tmp_path) as shell:
+        shell.run("ovid new my_starter && cd my_starter")
+        shell.run("python -m pytest -q", "...\n3 passed in ...\n")
+        edit(tmp_path / "my_starter", "-        self.cents -= cents\n")
+        shell.run("! python -m pytest -q", "...\n3 failed in ...\n")
+
+
+@pytest.mark.parametrize("shell", SHELLS)
+def test_the_agent_tutorial_is_true(tmp_path, monkeypatch, shell):
     monkeypatch.delenv("PYTHONPATH")
     follow("python-tutorial.md", tmp_path, tmp_path / "tickets", shell)
 
