@@ -69,8 +69,11 @@ std::string awaited_replicas(const Layout& layout, const Reports& reports) {
 
 /// An agent that ran before its sessions have begun would lose the messages of its first timers.
 std::string awaited_sessions(const Layout& layout, const Reports& reports) {
+  // The others would wait for a lost group for ever.
+  for (const auto& [id, plan] : layout.groups)
+    if (layout.change->resumes.contains(plan.agent) && is_lost(layout, reports, id)) return {};
   for (const auto& [id, plan] : layout.groups) {
-    if (!layout.change->resumes.contains(plan.agent) || is_lost(layout, reports, id)) continue;
+    if (!layout.change->resumes.contains(plan.agent)) continue;
     const ReplicaStatus* status = settled_status(layout, reports, id);
     if (status && status->connected) continue;
     return "waiting for " + layout.group_name(id) + " to connect to its routes" +

@@ -59,7 +59,9 @@ void Channels::expire(const Wiring& wiring, GroupId peer) {
 
 void Channels::end_session(const Wiring& wiring, GroupId peer) {
   PeerSession& session = sessions_.at(peer);
-  session.up = session.expected = false;
+  session.up = false;
+  // Groups that are paused together are resumed only once they reach each other.
+  session.expected = wiring.plan.paused && wiring.layout.groups.at(peer).paused;
   session.received = 0;
   const std::string& name = wiring.peers.at(peer);
   Outlet& outlet = outlets_.at(name);

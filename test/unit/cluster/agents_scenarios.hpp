@@ -105,6 +105,21 @@ OVID_SCENARIO(the_pause_of_a_restore_outlasts_failovers_and_restarts) {
   }
 }
 
+OVID_SCENARIO(agents_that_are_restored_together_stay_paused_while_they_are_cut_off) {
+  BranchGrid grid;
+  for (const auto& [agent, box] : {std::pair("x", "a"), std::pair("y", "b")}) {
+    grid.spec.agents[agent].replicas = 1;
+    grid.spec.agents[agent].boxes = {box};
+  }
+  grid.apply();
+  grid.settle();
+  grid.begin_restore();
+  grid.await_replacement();
+  grid.cut('a', 'b');
+  grid.run(10000);
+  require(grid.layout('c').is_restoring("x"), "an agent runs, but cannot reach the other");
+}
+
 OVID_SCENARIO(a_restore_replaces_all_of_its_agents_or_none) {
   BranchGrid grid;
   grid.begin_restore();
