@@ -40,11 +40,12 @@ struct Incoming {
   }
 
   Version move = 0;
-  std::optional<agent::SlotRange> slots{};  ///< unknown if the layout of the move is lost
-  std::uint64_t position = 0;               ///< of the next piece; 0 if it is unknown
-  bool follows_gap = false;                 ///< log entries are lost since the last piece
-  bool is_damaged = false;                  ///< pieces may be missing
-  Runs held{};                              ///< the first run continues what the store has
+  std::optional<agent::SlotRange> slots{};      ///< unknown if the layout of the move is lost
+  std::uint64_t position = 0;                   ///< of the next piece; 0 if it is unknown
+  std::optional<base::Duration> exported_at{};  ///< tells two exports of one move apart
+  bool follows_gap = false;                     ///< log entries are lost since the last piece
+  bool is_damaged = false;                      ///< pieces may be missing
+  Runs held{};                                  ///< the first run continues what the store has
   // The time of both shards at the first piece that is held back, for converting deadlines.
   std::optional<agent::StepTime> exporter_time{};
   agent::StepTime own_time{};
@@ -328,8 +329,12 @@ class CallReplay {
   void take_pieces(const cluster::Import& import) {
     Incoming& incoming = incoming_.value();
     const bool has_positions = import.position != 0 && incoming.position != 0;
+    // A new leader begins again with another export, whose positions hold other keys.
+    const auto exported_at = import.time ? std::optional(import.time->unix_time) : std::nullopt;
+    const auto earlier = std::exchange(incoming.exported_at, exported_at);
     if (std::exchange(incoming.follows_gap, false) &&
-        (!has_positions || import.position != incoming.position))
+        (!has_positions || import.position != incoming.position ||
+         (earlier && earlier != exported_at)))
       incoming.skip_missing_pieces();
     incoming.position = import.next_position();
     base::Rope pieces;

@@ -293,6 +293,10 @@ class ShardBuilder {
     done.shard = resumed ? std::move(resumed->shard) : shard_of(applier);
     done.shard.report.unapplied_calls = names_in(left.subspan(resumed ? resumed->end : 0)).size();
     if (!resumed) return "their writes are lost, and no later entry is applied";
+    if (applier.code().version > done.shard.image.version)
+      done.shard.report.warnings.push_back(
+          fmt::format("{}: a lost entry may have switched the agent from version {} to a later one",
+                      task_.name, done.shard.image.version));
     const std::span<const Link> since = links.subspan(left[resumed->checkpoint].first_link);
     const auto gap =
         std::ranges::find_if(since.subspan(1), [](const Link& link) { return link.lost > 0; });
