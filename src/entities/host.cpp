@@ -25,6 +25,11 @@ constexpr base::Duration kNoDeadline = base::Duration::max();
 constexpr base::Duration kMovePollInterval = std::chrono::milliseconds(100);
 /// A timer that a limit keeps from taking effect is tried again after this time.
 constexpr base::Duration kPostponement = std::chrono::seconds(1);
+/// Postponed timers are this far apart, so that any number of them leaves time for other work.
+constexpr base::Duration kPostponementSpacing = std::chrono::milliseconds(2);
+/// Results may exceed the capacity by this much. Without a bound, a result that starts the next
+/// task could fill the memory.
+constexpr std::size_t kResultReserveBytes = std::size_t{64} << 20;
 constexpr base::Duration kFreezeMax = std::chrono::seconds(60);
 constexpr int kParkedVisitsPerStep = 4096;
 
@@ -154,6 +159,8 @@ Reply serve(ShardStep& step, const Finish& finish) {
     step.records.put(std::move(index), progress);
     return {};
   }
+  if (Limits::used_bytes(step.records.table()) >= step.host.limits.capacity + kResultReserveBytes)
+    return limit_reached("the shard is full", Limits::kCapacity);
   step.records.erase(std::move(key));
   step.records.erase(std::move(index));
   Message message{.from = open->entity, .sequence = finish.sequence};
@@ -232,8 +239,11 @@ void fire_timer(ShardStep& step, const std::string& index) {
   if (!timer || timer->deadline != deadline_in(index)) return step.records.erase(index);
   step.remove_timer(key);
   const Event event = timer_in(key);
-  if (!step.dispatch({.event = event, .from = event.entity}, Capacity::Applies))
-    step.set_timer(key, kPostponement);
+  if (step.dispatch({.event = event, .from = event.entity}, Capacity::Applies)) return;
+  const base::Duration now = step.effects.step_time().elapsed;
+  base::Duration& until = step.host.postponed_until;
+  until = std::max(until + kPostponementSpacing, now + kPostponement);
+  step.set_timer(key, until - now);
 }
 
 /// Runs the parked events that this code has not tried, or that an operator has released. Returns

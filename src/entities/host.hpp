@@ -27,6 +27,7 @@ struct HostState {
   /// The elapsed time for which the agent's only timer is set; nullopt if that is unknown.
   std::optional<base::Duration> wakes_at{};
   std::optional<base::Duration> frozen_until{};
+  base::Duration postponed_until{};  ///< the deadline of the timer that was postponed last
   /// Where the search for parked events that can run continues; nullopt once it is complete.
   std::optional<std::string> retry_from{};
   std::bitset<kPartitions> retry_partitions{};  ///< those that were served when that search began

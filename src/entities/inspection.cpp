@@ -116,6 +116,7 @@ class Visitor {
       if (++records_ > kRecordsPerPage || bytes_ >= kPageBytes) {
         page_.partition = partition;
         page_.from = entry.key;
+        if (visit_.action == Action::Drop && visit_.subject == Subject::Parked) hold_back(entry);
         return false;
       }
       if (auto item = item_of(table, visit_.subject, entry); item && matches(*item)) {
@@ -124,6 +125,16 @@ class Visitor {
       }
       return true;
     });
+  }
+
+  /// The event on which a page ends may now be first in its queue, and must not run before the next
+  /// page drops it.
+  void hold_back(table::Table::Entry entry) {
+    auto parked = cluster::decode_stored<Parked>(entry.value);
+    if (parked.code != 0 || visit_.sequence != 0) return;
+    parked.code = step_.host.code;
+    parked.error = "the command that drops it has not finished";
+    step_.records.put(std::string(entry.key), parked);
   }
 
   bool matches(const Item& item) const {

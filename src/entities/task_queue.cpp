@@ -13,6 +13,8 @@ namespace {
 
 constexpr base::Duration kFirstRetryDelay = std::chrono::milliseconds(100);
 constexpr base::Duration kRetryDelayMax = std::chrono::seconds(30);
+/// A retry lets new tasks go first for this long, so that tasks which hang delay few others.
+constexpr base::Duration kRetryYield = std::chrono::minutes(1);
 constexpr std::size_t kErrorBytesMax = 1024;
 
 }  // namespace
@@ -26,13 +28,15 @@ void TaskQueue::add(OutboxId id, const OpenTask& open, const TaskProgress& progr
 
 void TaskQueue::enter(OutboxId id, Entry& entry, State state, base::Time due) {
   Pool& pool = pools_[entry.name];
-  const Rank rank{entry.attempts, entry.started, id};
-  if (entry.state == State::Ready) pool.ready.erase(rank);
+  if (entry.state == State::Ready) pool.ready.erase({entry.turn, id});
   if (entry.state == State::Running) --pool.running;
   due_.erase({entry.due, id});
   entry.state = state;
   entry.due = due;
-  if (state == State::Ready) pool.ready.insert(rank);
+  if (state == State::Ready) {
+    entry.turn = box_.now() + (entry.attempts > 0 ? kRetryYield : base::Duration());
+    pool.ready.emplace(entry.turn, id);
+  }
   if (state == State::Running) ++pool.running;
   if (due != base::kNever) due_.emplace(due, id);
   may_start_ |= !pool.ready.empty();

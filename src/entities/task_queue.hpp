@@ -18,7 +18,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 
 #include "entities/partition_calls.hpp"
@@ -63,10 +62,9 @@ class TaskQueue {
     base::Time due = base::kNever;  // the timeout, or the end of a delay
     TaskResult result{};            // while Failed or Reporting
     std::uint32_t failed_reports = 0;
+    base::Time turn{};  // orders it among the ready tasks
   };
-  /// Tasks that have failed less often go first, so that those which hang delay no new one for
-  /// long.
-  using Rank = std::tuple<std::uint32_t, base::Duration, OutboxId>;
+  using Rank = std::pair<base::Time, OutboxId>;
   struct Pool {
     std::set<Rank> ready{};
     std::uint32_t running = 0;

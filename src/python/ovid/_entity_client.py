@@ -140,6 +140,10 @@ class ApplicationClient:
             except NotExecuted:
                 if not unknown:  # Otherwise an earlier attempt may have been executed.
                     raise
+            except (InvalidCall, HandlerFailed) as error:
+                if unknown:  # These replies are not recorded, so they say nothing of that attempt.
+                    raise unknown from error
+                raise
             left = deadline - time.monotonic() - _POLL_SECONDS_MAX
             if self._idempotency_key is None or left <= 0:
                 raise unknown

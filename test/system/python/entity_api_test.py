@@ -518,7 +518,8 @@ def test_a_client_retries_only_with_an_idempotency_key():
         'Shelf/1/take?idempotency_key=a%20b {"line":{"count":1,"item":"tea"},"note":"é"}']
 
 
-def test_a_retry_that_is_not_executed_leaves_the_outcome_unknown():
-    client, requests = scripted(ovid.OutcomeUnknown(), b"unavailable full")
+@pytest.mark.parametrize("reply", [b"unavailable full", b"not-found renamed", b"failed boom"])
+def test_a_retry_that_is_not_executed_leaves_the_outcome_unknown(reply):
+    client, requests = scripted(ovid.OutcomeUnknown(), reply)
     with pytest.raises(ovid.OutcomeUnknown):
         client.with_options(idempotency_key="k", timeout=0.7).call(Cart.answer, "1")

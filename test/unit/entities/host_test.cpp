@@ -147,6 +147,52 @@ TEST(EntityHost, AnOperatorRetriesOrDropsAParkedSend) {
   EXPECT_EQ(shard.state("a"), "bad[1];take[3];");
 }
 
+TEST(EntityHost, NoSendRunsBetweenThePagesOfADrop) {
+  TestShard shard;
+  shard.application->throws_in("bad");
+  const std::string arguments = "[" + std::string(4000, ' ') + "]";
+  for (std::uint64_t number = 1; number <= 80; ++number) {
+    const Event event{Event::Cause::Send, {"Box", "a"}, number == 1 ? "bad" : "take", arguments};
+    const std::string message = cluster::encode(Outgoing{Message{event, {"Box", "x"}, 1, number}});
+    shard.request(Deliver{partition_of("a"), {message}});
+  }
+  ASSERT_LT(shard.visit(Visit::Subject::Parked, Visit::Action::Drop).size(), 80U);
+  shard.advance(1s);
+  EXPECT_EQ(shard.state("a").size(), 0U);
+}
+
+TEST(EntityHost, TimersThatCannotBeParkedAreRetriedAtABoundedRate) {
+  TestShard shard(attribute(Limits::kParked, 1));
+  int runs = 0;
+  shard.application->behaviors["ring"] = [&](const Event&, Environment&, Outcome& outcome) {
+    ++runs;
+    outcome.end = Outcome::End::Failed;
+  };
+  shard.application->on_act([](Outcome& outcome) {
+    for (int i = 0; i < 1000; ++i)
+      outcome.timers.push_back({"ring", "[" + std::to_string(i) + "]", 0s});
+  });
+  shard.request("Box/a/act");
+  shard.advance(1100ms);
+  EXPECT_GT(runs, 1000);
+  EXPECT_LE(runs, 1051);
+}
+
+TEST(EntityHost, ResultsExceedTheCapacityOnlyByTheirReserve) {
+  TestShard shard(attribute(Limits::kCapacity, 1));
+  const std::string arguments = "[" + std::string(kJsonBytesMax - 2, ' ') + "]";
+  shard.application->behaviors["act"] = [&](const Event&, Environment&, Outcome& outcome) {
+    outcome.sends.assign(7, {{"Box", "b"}, "take", arguments});
+    outcome.tasks = {{"work", "[]", Continuation{"act", "[]"}}};
+  };
+  shard.request("Box/a/act");
+  std::uint64_t results = 0;
+  while (results < 20 &&
+         shard.request(Finish{partition_of("a"), 8 * (results + 1), {.text = "1"}}) == "ok ")
+    ++results;
+  EXPECT_EQ(results, 9U);
+}
+
 TEST(EntityHost, ALaneWaitsOnceTheParkedEventsHaveReachedTheirLimit) {
   TestShard shard(attribute(Limits::kParked, 1));
   shard.application->throws_in("bad");

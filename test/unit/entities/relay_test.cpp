@@ -128,6 +128,20 @@ TEST_F(EntityRelay, ANewTaskGoesBeforeThoseThatHaveTimedOut) {
   EXPECT_EQ(runner->attempts[2].first.entity.key, "c");
 }
 
+TEST_F(EntityRelay, NewTasksDoNotStarveOneThatHasFailed) {
+  start_task("a");
+  run_for(50ms);
+  runner->attempts[0].second({TaskResult::End::Failed, "boom"});
+  for (const char* key : {"b", "c", "d"}) start_task(key);
+  std::size_t next = 1;
+  for (; next < 40 && (next == 1 || runner->attempts.back().first.entity.key != "a"); ++next) {
+    run_for(4s);
+    start_task("b");
+    runner->attempts.at(next).second({.text = "1"});
+  }
+  EXPECT_LT(next, 40U);
+}
+
 TEST_F(EntityRelay, ANewLeaderRunsOpenTasksAgainAndIgnoresResultsForTheFormerOne) {
   start_task("a");
   run_for(1s);
