@@ -192,7 +192,11 @@ class Entity:
         """Calls a method of this entity once, after a delay: ``self.after(900, self.expire)``.
 
         It replaces the pending timer that has the same method and equal arguments. The delay is
-        0 seconds to 100 years. An argument that equals its default is not stored if it is the last.
+        0 seconds to 100 years.
+
+        Arguments are compared as JSON, without those at the end that equal their defaults. So
+        later code finds a timer again after adding a parameter, but not after adding a field to a
+        dataclass among the arguments.
         """
         if isinstance(seconds, timedelta):
             seconds = seconds.total_seconds()

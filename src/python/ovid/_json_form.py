@@ -56,6 +56,7 @@ class Form:
         self._is_float = origin is float
         self._read, self._write = _reader(hint), _writer(hint)
         self._has_records = _has_records(hint)
+        self._has_validation = _has_validation(hint, ())
 
     def read(self, plain: Any) -> Any:
         return self._read(_reshaped(self.hint, plain, True) if self._has_records else plain)
@@ -67,6 +68,8 @@ class Form:
         if self._is_float:
             return _finite(plain)
         to_json(plain)  # rejects NaN while the caller can still name its place
+        if self._has_validation:  # A state that is stored, but cannot be read, would be stuck.
+            self._read(plain)
         return _reshaped(self.hint, plain, False) if self._has_records else plain
 
     def canonical(self, plain: Any) -> Any:
@@ -97,6 +100,16 @@ def _has_records(hint: Any, depth: int = 8) -> bool:
     origin, arguments = _parts(hint)
     return _is_record(origin) or depth > 0 and origin is not typing.Literal and any(
         _has_records(each, depth - 1) for each in arguments)
+
+
+def _has_validation(hint: Any, outer: tuple[Any, ...]) -> bool:
+    """Whether reading a value calls a ``__post_init__``, which may reject it."""
+    origin, arguments = _parts(hint)
+    if hint in outer or origin is typing.Literal:
+        return False
+    inner = _fields(origin).values() if _is_record(origin) else arguments
+    return hasattr(origin, "__post_init__") or any(
+        _has_validation(each, (*outer, hint)) for each in inner)
 
 
 @functools.cache

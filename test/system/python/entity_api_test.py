@@ -254,6 +254,28 @@ def test_other_json_is_refused(hint, plain):
         Form(hint).read(plain)
 
 
+@dataclasses.dataclass
+class Natural:
+    value: int
+
+    def __post_init__(self):
+        if self.value < 0:
+            raise ValueError("negative")
+
+
+@dataclasses.dataclass
+class Naturals:
+    items: list[Natural]
+
+
+def test_a_value_that_its_class_would_not_read_back_is_not_stored():
+    naturals = Naturals([Natural(0)])
+    assert Form(Naturals | None).write(naturals) == {"items": [{"value": 0}]}
+    naturals.items[0].value -= 1
+    with pytest.raises(ValueError, match="negative"):
+        Form(Naturals | None).write(naturals)
+
+
 @pytest.fixture
 def load(tmp_path, monkeypatch):
     """Writes and loads the module `app`, which has the imports of this file."""

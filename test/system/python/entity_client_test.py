@@ -1,4 +1,5 @@
 """An application in Python, as the `ovid` command, ovid.Client and mypy see it."""
+import contextlib
 import importlib.util
 import os
 import shutil
@@ -7,11 +8,12 @@ import sys
 
 import ovid
 import pytest
-from support import ROOT
+from support import ROOT, wait_until
 
 SHOP = ROOT / "examples/shop"
 TALLY = '''
 import dataclasses
+import time
 import ovid
 
 @dataclasses.dataclass
@@ -35,6 +37,10 @@ class Tally(ovid.Entity):
 
     def forward(self, to: str) -> None:
         self.send(Tally.add, to, 1)
+
+    @ovid.query
+    def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
 
     @ovid.query
     def nonzero(self) -> int:
@@ -75,6 +81,22 @@ def test_a_client_calls_public_methods(service, tally):
                 call()
         it.call_by_name("Tally", "a", "send", to="b")
         assert it.with_options(wait=30).call(Tally.nonzero, "b") == 1
+        with contextlib.suppress(ovid.CallError):  # The blocked box may give the call up.
+            it.call(Tally.sleep, "b", 2.5)
+    wait_until(lambda: "Tally/b/sleep has blocked" in service.log("tally1"), "the watchdog")
+    assert "count * count // count" in service.log("tally1")  # the traceback
+
+
+def test_a_module_is_simulated_without_a_service_file(service, tally, monkeypatch):
+    monkeypatch.syspath_prepend(service.directory)
+
+    def workload(caller):
+        yield caller.call(tally.Tally.add, "a", 7)
+
+    with pytest.raises(ovid.SimulationFailure, match="Tally/a add"):
+        ovid.simulate(ovid.cluster(tally, replicas=3, shards=2), seeds=1, faults="none",
+                      workloads={"tally": workload},
+                      invariants=[lambda world: not world.entities(tally.Tally)])
 
 
 def test_check_explains_an_invalid_application(service):
