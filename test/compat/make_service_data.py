@@ -17,8 +17,8 @@ import time
 
 from make_fixtures import anonymous
 from services import (CENTURY, FAIR_SEARCH, LEVEL_4, SEARCH, V0_2, V0_3, V0_4, choice_settings,
-                      contents, members, peer_settings, program_settings, result_fields,
-                      secure_redis, status_fields, use_python_package)
+                      contents, entity_contents, members, peer_settings, program_settings,
+                      result_fields, secure_redis, status_fields, use_python_package)
 import support
 from support import configurations, isolate, wait_until
 from support.resp import ReplyError
@@ -404,7 +404,7 @@ def make(name, write, settings):
         (service.directory / "expected.json").write_text(json.dumps(expected, indent=1))
         with tarfile.open(RELEASE / f"{name}.tar.xz", "w:xz", preset=9) as archive:
             for pattern in ("expected.json", service.file, "ovid-data", "*.backup", "*.keys",
-                            "run", "*.ovr", "redis.*", "node.py"):
+                            "run", "*.ovr", "redis.*", "node.py", "mailboxes.py"):
                 for path in service.directory.glob(pattern):
                     archive.add(path, path.name, filter=anonymous)
 
@@ -452,6 +452,27 @@ def make_0_4(program_cpp, directory):
     make("service-recording", lasso_recording, choice_settings("python"))
 
 
+def application(service):
+    """Has every kind of record, first in the snapshots of a restore and then in their logs."""
+    def call(target, *options, **arguments):
+        service.check("call", service.file, "it", "Mailbox/" + target, json.dumps(arguments),
+                      *options)
+
+    shutil.copy(support.ROOT / "test/system/python/mailboxes.py", service.directory)
+    service.start_all()
+    for place in "snapshot", "log":
+        for text in "first", "bad", "last":
+            call(place + "/post", "--idempotency-key", text, to=place + "-receiver", text=text)
+        call(place + "/remind", seconds=CENTURY // 2, text="late")
+        call(place + "/measure", path="absent")
+        wait_until(lambda: not entity_contents(service)[place]["sends"], "the acknowledgements")
+        service.check("backup", service.file, "it", "-o", "it.backup")
+        if place == "snapshot":
+            service.check("restore", service.file, "it", "it.backup", "--delete-data")
+            service.check("resume", service.file, "it")
+    return entity_contents(service)
+
+
 def extend_level_4():
     """Each addition to the level gets an archive of its own."""
     store = configurations.store_service
@@ -459,6 +480,9 @@ def extend_level_4():
         "data-types": (lambda service: data_types(service, write_level_4, {"powers": POWERS}),
                        store(shards=2)),
         "full-store": (full_store, store("a", attrs={"capacity": CAPACITY})),
+        "application": (application, {
+            "name": "mail", "boxes": store()["boxes"],
+            "agents": {"it": {"type": "python:mailboxes", "replicas": 3, "shards": 2}}}),
     }
     for name, (write, settings) in archives.items():
         if not (LEVEL_4 / f"{name}.tar.xz").exists():

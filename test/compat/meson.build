@@ -26,7 +26,8 @@ endif
 
 if python_package.length() > 0
   test('compat service_program python', package_python,
-    args: ['-B', files('service_program_test.py'), 'Python', 'PythonPeers', 'PythonChoices'],
+    args: ['-B', files('service_program_test.py'), 'Python', 'PythonPeers', 'PythonChoices',
+      'PythonApplication'],
     env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
     suite: 'system', timeout: 300)
 endif

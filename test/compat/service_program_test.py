@@ -11,9 +11,9 @@ import unittest
 
 import interface
 from fixtures import frozen
-from services import (FAIR_SEARCH, SEARCH, V0_2, V0_3, V0_4, members, peer_settings,
-                      program_settings, result_fields, unpacked, use_python_package)
-from support import isolate
+from services import (FAIR_SEARCH, LEVEL_4, SEARCH, V0_2, V0_3, V0_4, entity_contents, members,
+                      peer_settings, program_settings, result_fields, unpacked, use_python_package)
+from support import isolate, wait_until
 from support.service import Service
 
 
@@ -192,6 +192,31 @@ class PythonChoices(Choices, PythonCase):
         self.assertTrue(search.complete, search)
         self.assertEqual(self.program.replay(search.examples["alone"]), (0, 0))
         self.assertIn("proceeds", self.program.simulate())
+
+
+class PythonApplication(unittest.TestCase):
+    def test_its_directories_open_and_its_backup_restores(self):
+        def call(target, arguments, *options):
+            return json.loads(service.check("call", service.file, "it", "Mailbox/" + target,
+                                            json.dumps(arguments), *options))
+
+        use_python_package(self.enterContext(tempfile.TemporaryDirectory()))
+        with unpacked("application", LEVEL_4) as (service, expected):
+            service.start_all()
+            self.assertEqual(entity_contents(service), expected)
+            service.check("restore", service.file, "it", "it.backup", "--delete-data")
+            self.assertEqual(entity_contents(service), expected)
+            (service.directory / "repaired").touch()
+            (service.directory / "absent").write_text("four")
+            service.check("resume", service.file, "it")
+            service.check("entities", service.file, "it", "retry", "--all")
+            for place in "snapshot", "log":
+                letter = {"to": place + "-receiver", "text": "first"}
+                self.assertEqual(call(place + "/post", letter, "--idempotency-key", "first"), 1)
+                self.assertEqual(call(place + "/post", letter), 4)
+                self.assertEqual(call(place + "-receiver/read", {"at_least": 4}, "--wait", "60"),
+                                 ["first", "bad", "last", "first"])
+            wait_until(lambda: entity_contents(service)["log"]["state"]["size"] == 4, "a result")
 
 
 if __name__ == "__main__":

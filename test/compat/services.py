@@ -79,6 +79,18 @@ def secure_redis(service):
     return redis
 
 
+def entity_contents(service):
+    """All that `ovid entities` shows of the agent "it"."""
+    def listed(*arguments):
+        return json.loads(service.check("entities", service.file, "it", *arguments, "--json"))
+
+    shown = {each["key"]: listed("show", "Mailbox/" + each["key"]) for each in listed("keys")}
+    for entity in shown.values():
+        for task in entity["tasks"]:  # It is attempted again and again.
+            del task["failures"], task["error"]
+    return shown
+
+
 def program_settings(language, **attributes):
     """A service of the agents in program.cpp or program.py of 0.2.0."""
     counters = {"replicas": 3, "shards": 2, "attrs": attributes}

@@ -15,8 +15,8 @@ class Operator:
     def run(self, command, *arguments):
         return self.service.run(command, self.service.file, "it", *arguments)
 
-    def call(self, path, *options, **arguments):
-        result = self.run("call", "Mailbox/" + path, json.dumps(arguments), *options)
+    def call(self, target, *options, **arguments):
+        result = self.run("call", "Mailbox/" + target, json.dumps(arguments), *options)
         assert result.returncode == 0, result
         return json.loads(result.stdout)
 
