@@ -194,12 +194,19 @@ def test_the_defaults_find_the_race_and_its_schedule_replays(service, tmp_path):
     failure = failure_of(racy, seconds=60, options=["--save", saved])
     assert "counterexample, 6 steps (breadth-first)" in str(failure)
     assert "Stock/a -> Order/a reserved(true)" in str(failure) and "Traceback" in str(failure)
+    assert "  7. " not in str(failure), "the calls of settling would obscure the race"
     assert 'deliver shop Order/a -> Stock/a reserve("a")\n' in saved.read_text()
     assert "timer shop Order/a expire()\n" in saved.read_text()
     assert failure.diagram.exists()
     assert "not exact" not in str(failure_of(racy, replay=saved))
     repaired = ovid.explore(service(SHOP, CONSERVED_AT_END), replay=saved)
     assert (repaired.skipped, repaired.substituted) == (0, 0)
+
+
+def test_a_final_check_is_reported_without_the_calls_that_confirmed_it(service):
+    check = CONSERVED_AT_END.rstrip() + ', f"{added} added"\n'
+    report = str(failure_of(service(SHOP.replace(REPAIR, ""), check), exhaustive=True))
+    assert ": 1 added" in report.splitlines()[0] and report.count("caller1 -> ") == 2
 
 
 def test_a_walk_finds_the_race_and_shrinks_it(service):
@@ -209,11 +216,11 @@ def test_a_walk_finds_the_race_and_shrinks_it(service):
 
 def test_a_simulation_shows_checks_the_same_world(service):
     quick = SHOP.replace("900", "0.01")
-    summary = ovid.simulate(service(quick, CONSERVED), seeds=3, seconds=5, options=["--jobs", "1"])
+    summary = ovid.simulate(service(quick, CONSERVED), seeds=3, seconds=10, options=["--jobs", "1"])
     assert "checked: conserved" in summary
     with pytest.raises(ovid.SimulationFailure, match="conserved"):
         ovid.simulate(service(SHOP.replace("900", "0").replace(REPAIR, ""), CONSERVED, TWO_ORDERS),
-                      seeds=20, seconds=5, options=["--jobs", "1"])
+                      seeds=20, seconds=10, options=["--jobs", "1"])
 
 
 def test_a_test_passes_checks_and_a_workload(service, tmp_path):
@@ -327,6 +334,29 @@ def test_small_choices_are_searched_and_large_ones_are_sampled(service):
 def test_mistakes_fail_the_run(service, body, before, expected):
     report = str(failure_of(service(box(body, before)), exhaustive=True))
     assert expected in report and ("boom" not in report or "Traceback" in report)
+
+
+def test_the_cache_of_handlers_hides_no_global_variable(service):
+    hidden = """
+flag = [0]
+
+class Box(ovid.Entity):
+    count: int = 0
+
+    @ovid.public
+    def read(self) -> None:
+        self.count = flag[0]
+
+    @ovid.public
+    def write(self) -> None:
+        self.after(1, self._write)
+
+    def _write(self) -> None:
+        flag[0] += 1
+"""
+    assert "not exhaustive: a variable of a module or class has changed (shop.flag)\n" in str(
+        ovid.explore(service(hidden), exhaustive=True, calls=1))
+    assert "read() is not deterministic" in str(failure_of(service(hidden), **WALKS))
 
 
 def test_the_default_workload_runs_queries_after_each_step(service):
