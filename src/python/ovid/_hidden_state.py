@@ -49,7 +49,8 @@ def _text_of(value: Any) -> str:
     if isinstance(value, types.GeneratorType) and value.gi_frame:
         value = value.gi_frame.f_lasti, dict(value.gi_frame.f_locals)
     if isinstance(value, types.FunctionType):
-        value = value, vars(value)
+        # The marks of an entity's methods have caches.
+        value = value, {name: each for name, each in vars(value).items() if name[:5] != "_ovid"}
     try:
         return canonical_text(value)
     except NotComparable:
