@@ -5,7 +5,8 @@ import pytest
 from support import ROOT
 from support.manual import SHELLS, Shell
 
-BLOCK = re.compile(r"(?:(Create|Replace|Append to)?\s`([\w.]+)`:\n\n)?```(\w*)\n(.*?)```", re.DOTALL)
+BLOCK = re.compile(r"(?:(Create|Replace|Append to)?\s`([\w.]+)`:\n\n)?```(\w*)\n(.*?)```",
+                   re.DOTALL)
 
 
 def edit(project, diff):
