@@ -116,7 +116,7 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
            "--idempotency-key --wait --box --timeout --key", "examples/store.toml kv 'get colour'"},
           declare_call, options),
       command("entities",
-              {"FILE AGENT {keys|show|parked|tasks|retry|drop} [WHAT] [options]",
+              {"FILE AGENT ACTION [WHAT] [options]",
                "inspect an application, and resolve its parked work", "--all --json --yes --key",
                "shop.toml shop show Order/17"},
               declare_entities, options),
