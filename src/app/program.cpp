@@ -100,7 +100,7 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   cluster::Supervisor* supervisor = nullptr;
   if (box.grid.is_service()) {
     agents = node::alone(options.agent, kind_of(node_kinds(memory), options.agent).make({}));
-    supervisor = &add_supervisor(agents, options, workers.emplace(box.kinds, stream),
+    supervisor = &add_supervisor(agents, options, workers.emplace(box.kinds, process.log),
                                  options.recording.wanted() ? &agent_recording : nullptr);
   } else {
     start_recording();

@@ -15,8 +15,9 @@ namespace ovid::app {
 std::shared_ptr<TaskWorker> TaskWorkers::worker_for(const Key& key, const AgentKind& kind) {
   if (const auto known = workers_.find(key); known != workers_.end()) return known->second;
   const auto log = [this, agent = key.first](base::Severity severity, std::string_view text) {
-    stream_.tell(observe::AgentNote{kSupervisorName, severity,
-                                    fmt::format("{}: task worker: {}", agent, text)});
+    // What a task prints is shown at every log level, like what a handler prints.
+    log_.write(observe::AgentNote{kSupervisorName, severity,
+                                  fmt::format("{}: task worker: {}", agent, text)});
   };
   auto worker =
       std::make_shared<TaskWorker>(WorkerProcess::Setup{kind.application->worker_command(), "tasks",

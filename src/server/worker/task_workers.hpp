@@ -11,10 +11,10 @@
 
 #include "cluster/layout/layout.hpp"
 #include "cluster/layout/relay.hpp"
-#include "core/observe/stream.hpp"
 #include "drivers/net/epoll.hpp"
 #include "drivers/net/source.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "server/log/log.hpp"
 
 namespace ovid::app {
 
@@ -23,7 +23,7 @@ class TaskWorker;
 /// Used on the loop's thread. It borrows its arguments, and outlives the relays that it makes.
 class TaskWorkers final : public net::Source {
  public:
-  TaskWorkers(const AgentKinds& kinds, observe::Stream& stream) : kinds_(kinds), stream_(stream) {}
+  TaskWorkers(const AgentKinds& kinds, Log& log) : kinds_(kinds), log_(log) {}
 
   /// For cluster::Settings::make_relay.
   std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
@@ -44,7 +44,7 @@ class TaskWorkers final : public net::Source {
   std::shared_ptr<TaskWorker> worker_for(const Key& key, const AgentKind& kind);
 
   const AgentKinds& kinds_;
-  observe::Stream& stream_;
+  Log& log_;
   net::Epoll epoll_;
   std::map<Key, std::shared_ptr<TaskWorker>> workers_;
   bool is_booting_ = true;  // until its first workers have started

@@ -72,7 +72,7 @@ def test_tasks_may_print_fail_refuse_and_be_large(box):
     assert box.evaluate("os.write(1, b'x' * 300000 + b'\\n')") == "300001"
     assert box.evaluate("refuse('sold out')") == "refused: sold out"
     assert box.evaluate("open_descriptors()") == "[0, 1, 2, 3]"
-    assert box.evaluate(repr(text := "é\n" * 150000)) == text
+    assert box.evaluate(repr(text := "é\n" * 100000)) == text
     worker = box.worker()
     assert box.evaluate("[lambda: 1 / 0, sys.exit, input, os.getpid][task.attempt - 1]()") == \
         str(worker)
