@@ -207,11 +207,8 @@ base::Duration expire_due(ShardStep& step, Space index, const Expire& expire) {
   const auto first_of = [&](Partition partition) {
     return step.records.table().first(prefix_of(index, partition));
   };
-  const auto schedule = [&](Partition partition) {
-    if (const auto entry = first_of(partition)) {
-      const base::Duration deadline = deadline_in(entry->key);
-      earliest.emplace(deadline - step.records.now(partition), partition);
-    }
+  const auto schedule = [&](Partition partition, base::Duration deadline) {
+    earliest.emplace(deadline - step.records.now(partition), partition);
   };
   base::Duration wait = kNoDeadline;
   const std::string space = prefix_of(index);
@@ -220,14 +217,14 @@ base::Duration expire_due(ShardStep& step, Space index, const Expire& expire) {
     from = after_prefix(prefix_of(index, partition));
     // The other shard of a move has the same keys, and only the one that serves them may act.
     if (step.serves(partition))
-      schedule(partition);
+      schedule(partition, deadline_in(entry->key));
     else
       wait = kMovePollInterval;
   }
   while (!earliest.empty() && earliest.begin()->first <= base::Duration() && !step.is_exhausted()) {
     const Partition partition = earliest.extract(earliest.begin()).value().second;
     expire(std::string(first_of(partition)->key));
-    schedule(partition);
+    if (const auto next = first_of(partition)) schedule(partition, deadline_in(next->key));
   }
   return earliest.empty() ? wait : std::min(wait, earliest.begin()->first);
 }

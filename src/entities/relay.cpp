@@ -71,21 +71,24 @@ class ShardRelay final : public cluster::Relay {
     }
   }
 
-  /// Skips from one partition with an outbox to the next, and there to its unread records.
+  /// Skips from the unread records of one partition to those of the next.
   void read_outbox(const table::Table& committed) {
     const std::string space = prefix_of(Space::Outbox);
     int left = kRecordsPerTurn;
     for (std::string from; const auto first = committed.first(space, from);) {
       const Partition partition = partition_in(first->key);
+      if (sequence_in(first->key) <= read_[partition]) {
+        from = outbox_key(partition, read_[partition] + 1);
+        continue;
+      }
       const std::string prefix = prefix_of(Space::Outbox, partition);
       from = after_prefix(prefix);
       if (!serves(partition)) continue;
-      committed.scan(prefix, outbox_key(partition, read_[partition] + 1),
-                     [&](table::Table::Entry entry) {
-                       read_[partition] = sequence_in(entry.key);
-                       add({partition, read_[partition]}, entry.value, committed);
-                       return --left > 0;
-                     });
+      committed.scan(prefix, first->key, [&](table::Table::Entry entry) {
+        read_[partition] = sequence_in(entry.key);
+        add({partition, read_[partition]}, entry.value, committed);
+        return --left > 0;
+      });
       if (left == 0) return;
     }
     has_unread_ = false;
