@@ -384,7 +384,8 @@ def test_the_stepper_has_a_card_for_each_entity(service, tmp_path):
         position = ask(address, "/position", ["start", 'call shop Order/b/place ["a", 1]'])
     cards = {each["name"]: dict(each["fields"]) for each in position["agents"]}
     assert list(cards) == ["Order/a", "Order/b", "Stock/a", "Stock/b"]
-    assert cards["Order/b"]["status"] == '"reserving"' and ">Order/b<" in position["diagram"]
+    assert cards["Order/b"]["status"] == '"reserving"'
+    assert ">Order/b<" in position["diagram"] and ">shop<" not in position["diagram"]
     assert [(each["verb"], each["agent"], each["text"]) for each in position["choices"]
             if each["verb"] not in ("call", "settle")] == [
         ("deliver", "Stock/a", 'reserve("b")'), ("fire", "Order/b", "expire()")]

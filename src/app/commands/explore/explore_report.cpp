@@ -97,7 +97,7 @@ std::string save_files(const ExploreOptions& options, const explore::Execution& 
   if (path.empty()) path = std::filesystem::path(recording.path).replace_extension(".schedule");
   if (options.replay.empty()) write_file(path, schedule);
   const std::string command = replay_command(options, path);
-  disk::append(recording, record::recording_of(execution.events(), {command, ""}));
+  disk::append(recording, record::recording_of(drawn_events(execution), {command, ""}));
   report.fields.update({{"schedule", path}, {"replay", command}});
   return fmt::format("  schedule: {}\n  replay: {}\n{}", path, pasteable(command),
                      recording_lines(recording.path, report));
@@ -176,6 +176,17 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
 std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model,
                                                      const explore::Trial& trial) {
   return trace_failure(model, trial).execution;
+}
+
+std::vector<observe::AgentEvent> drawn_events(const explore::Execution& execution) {
+  const explore::Model& model = execution.model();
+  std::vector<observe::AgentEvent> events = execution.events();
+  std::erase_if(events, [&](const observe::AgentEvent& each) {
+    return each.kind == observe::AgentEvent::Kind::Start &&
+           model.agents[model.agent_named(each.agent)].handlers;
+  });
+  const bool has_lifeline = std::ranges::any_of(events, &observe::AgentEvent::begins_step);
+  return has_lifeline ? events : execution.events();
 }
 
 int replay_schedule(const ExploreOptions& options, const explore::Model& model,

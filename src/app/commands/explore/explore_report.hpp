@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "app/commands/explore/explore_command.hpp"
 #include "app/commands/sim/report.hpp"
@@ -20,6 +21,9 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
 /// Repeats the trial with a trace, and settles only as long as a violation needs.
 std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model,
                                                      const explore::Trial& trial);
+
+/// Returns the events for a diagram, in which entities take the place of their application.
+std::vector<observe::AgentEvent> drawn_events(const explore::Execution& execution);
 
 /// Runs a saved schedule and prints its trace. Returns the exit status.
 int replay_schedule(const ExploreOptions& options, const explore::Model& model,

@@ -60,7 +60,7 @@ class ServedModel final : public stepper::Model {
       execution.reset();
       execution = traced_execution(model_, explore::run_schedule(model_, schedule));
     }
-    stepper::Position position{.events = execution->events(),
+    stepper::Position position{.events = drawn_events(*execution),
                                .violation = execution->violation().value_or("")};
     for (explore::Index i = 0; i < model_.agents.size(); ++i)
       if (!model_.agents[i].handlers)
