@@ -11,6 +11,7 @@ namespace ovid::harness {
 namespace {
 
 constexpr std::uint64_t kOperatorStallMsMax = 600;
+constexpr std::uint64_t kImageDelayMsMax = 700;
 constexpr const char* kConnectionLost = "connection lost before the reply";
 
 }  // namespace
@@ -43,6 +44,12 @@ std::uint64_t OperatorNetwork::send(const std::shared_ptr<Inbox>& from, const st
       run_.random(stall_one_in) == 0) {
     fail(at, kConnectionLost);
     at += std::chrono::milliseconds(run_.random(kOperatorStallMsMax));
+  }
+  // Sends must have time to cross between the images of an application's shards.
+  if (const auto* image = std::get_if<app::rpc::BeginBackup>(&command)) {
+    const cluster::GroupPlans& groups = run_.groups.layout().groups;
+    if (groups.contains(image->group) && groups.at(image->group).logging == cluster::Logging::Keyed)
+      at += std::chrono::milliseconds(run_.random(kImageDelayMsMax));
   }
   const bool is_change = std::holds_alternative<app::rpc::Apply>(command) ||
                          std::holds_alternative<app::rpc::Restore>(command) ||
