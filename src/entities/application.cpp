@@ -106,11 +106,14 @@ std::string key_objection(std::string_view key) {
 }
 
 const Schema::Method* Schema::Type::method_named(std::string_view wanted) const {
-  return item_with(methods, &Method::name, wanted);
+  const Method* current = item_with(methods, &Method::name, wanted);
+  return current ? current : item_with(methods, &Method::stored_name, wanted);
 }
 
 const Schema::Type* Schema::type_named(std::string_view wanted) const {
-  return item_with(types, &Type::name, wanted);
+  // Clients that were written before a rename still use the stored name.
+  const Type* current = item_with(types, &Type::name, wanted);
+  return current ? current : stored_type(wanted);
 }
 
 const Schema::Type* Schema::stored_type(std::string_view stored) const {

@@ -114,6 +114,46 @@ void repair_lane(LaneAudit::LaneId id, const LaneAudit::Lane& lane, table::Table
   sender.put(lane_key(Space::Sent, from, to), cluster::encode(number));
 }
 
+std::string missing_method(const Schema& schema, const EntityId& entity,
+                           const std::string& method) {
+  const Schema::Type* type = schema.stored_type(entity.type);
+  if (type && std::ranges::count(type->methods, method, &Schema::Method::stored_name) > 0)
+    return {};
+  return fmt::format("{}: its pending work needs a method that is stored as {}",
+                     text_of(schema.shown(entity)), method);
+}
+
+std::string missing_code(const Schema& schema, const OpenTask& open) {
+  if (!schema.stored_task(open.task.name))
+    return fmt::format("{}: it waits for a task that is stored as {}",
+                       text_of(schema.shown(open.entity)), open.task.name);
+  for (const auto* next : {&open.task.then, &open.task.otherwise})
+    if (*next)
+      if (std::string why = missing_method(schema, open.entity, (*next)->method); !why.empty())
+        return why;
+  return {};
+}
+
+/// Parked events are not checked, because the running code fails on them too.
+std::string reading_error(Record record, Application& application) {
+  const Schema& schema = application.schema();
+  if (space_in(record.key) == Space::Entity) {
+    const EntityId entity = entity_in(record.key);
+    const std::string error =
+        application.decoding_error(entity, cluster::decode_stored<StoredState>(record.value));
+    return error.empty() ? "" : text_of(schema.shown(entity)) + ": " + error;
+  }
+  if (space_in(record.key) == Space::Timer) {
+    const Event timer = timer_in(record.key);
+    return missing_method(schema, timer.entity, timer.method);
+  }
+  if (space_in(record.key) != Space::Outbox) return {};
+  const auto outgoing = cluster::decode_stored<Outgoing>(record.value);
+  if (const auto* open = std::get_if<OpenTask>(&outgoing)) return missing_code(schema, *open);
+  const Event& send = std::get<Message>(outgoing).event;
+  return missing_method(schema, send.entity, send.method);
+}
+
 }  // namespace
 
 std::uint64_t LaneAudit::Lane::lost() const {
@@ -199,18 +239,15 @@ std::string decoding_objection(const std::vector<cluster::Image>& images,
   for (const cluster::Image& image : images)
     for (const base::Bytes& page : image.values)
       table::Table::scan_page(page.view(), [&](Record record) {
-        if (space_in(record.key) != Space::Entity ||
-            !has_slot(image.slots, table::slot_of(record.key)))
-          return true;
-        const EntityId entity = entity_in(record.key);
-        const std::string error =
-            application.decoding_error(entity, cluster::decode_stored<StoredState>(record.value));
-        if (!error.empty() && failures++ == 0)
-          first = text_of(application.schema().shown(entity)) + ": " + error;
+        if (!has_slot(image.slots, table::slot_of(record.key))) return true;
+        std::string error = reading_error(record, application);
+        if (!error.empty() && failures++ == 0) first = std::move(error);
         return true;
       });
   if (failures == 0) return {};
-  return fmt::format("this code cannot read {} of the entities, such as {}", failures, first);
+  return fmt::format(
+      "this code cannot read {} of the entities, timers, sends and tasks, such as {}", failures,
+      first);
 }
 
 }  // namespace ovid::entities

@@ -195,7 +195,7 @@ Reply visit_records(ShardStep& step, const Visit& visit) {
   if (!is_valid) return {Status::Invalid, "this action does not apply to these records"};
   const Schema& schema = step.host.application->schema();
   // Other shards may have records of a removed type, so a wider visit just finds nothing here.
-  if (!visit.key.empty() && !schema.type_named(visit.type) && !schema.stored_type(visit.type) &&
+  if (!visit.key.empty() && !schema.type_named(visit.type) &&
       !has_records_of(step.records.table(), visit.type))
     return std::get<Reply>(event_of({{visit.type, visit.key}}, schema));
   return {Status::Ok, cluster::encode(Visitor(step, visit).run())};

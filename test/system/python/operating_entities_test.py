@@ -109,6 +109,7 @@ def test_a_restored_application_is_paused_until_it_is_resumed(operator):
     assert operator.run("backup", "-o", "it.backup").returncode == 0
     operator.call("a/post", to="b", text="late")
 
+    operator.fails(0, "", "restore", "it.backup", "--dry-run")
     operator.edit("letters: list[str]", "letters: list[int]")
     operator.fails(1, "cannot read", "restore", "it.backup", "--dry-run")
     operator.edit("letters: list[int]", "letters: list[str]")
@@ -119,6 +120,7 @@ def test_a_restored_application_is_paused_until_it_is_resumed(operator):
     assert operator.read("b") == ["early"]
     assert "paused" in " ".join(service.status()["problems"])
     operator.fails(1, "paused", "call", "Mailbox/a/post", '{"to": "b", "text": "no"}')
+    operator.fails(0, "keeping 1 open task", "entities", "drop", "--all")
     assert len(operator.entities("drop", operator.entities("tasks")[0]["id"])) == 1
 
     assert operator.run("resume").stdout == "resumed it\n"

@@ -28,15 +28,16 @@ TEST(EntityCall, MalformedTextIsRejectedWithItsCause) {
     EXPECT_TRUE(error(text).starts_with("a percent sign")) << text;
 }
 
-TEST(EntityCall, ClientsUseTheCurrentNamesOfPublicMethods) {
+TEST(EntityCall, ClientsReachPublicMethodsByTheirCurrentOrStoredNames) {
   const Schema schema{
       {{"Purchase", "Order", {{"buy", "place", Schema::Access::Public}, {"expire", "expire"}}}}};
   const Event event = std::get<Event>(event_of({{"Purchase", "17"}, "buy"}, schema));
   EXPECT_EQ(event, (Event{Event::Cause::Call, {"Order", "17"}, "place", "{}"}));
   EXPECT_EQ(text_of(std::get<Reply>(event_of({{"Purchase", "17"}, "expire"}, schema))),
             "not-found Purchase has no public method \"expire\"; it has buy");
-  EXPECT_EQ(text_of(std::get<Reply>(event_of({{"Order", "17"}, "buy"}, schema))),
-            "not-found unknown type \"Order\"; the application has Purchase");
+  EXPECT_EQ(std::get<Event>(event_of({{"Order", "17"}, "place"}, schema)), event);
+  EXPECT_EQ(text_of(std::get<Reply>(event_of({{"Cart", "17"}, "buy"}, schema))),
+            "not-found unknown type \"Cart\"; the application has Purchase");
 }
 
 }  // namespace

@@ -103,6 +103,20 @@ TEST_F(EntityImages, ASendThatIsMissingFromTheOutboxBlocksNoLaterOne) {
   EXPECT_EQ(shard.state("b"), "take[1];take[3];take[4];");
 }
 
+TEST_F(EntityImages, ADryRunNamesTheMethodsThatPendingWorkNeeds) {
+  send();
+  EXPECT_EQ(decoding_objection({image_of(true)}, *shard.application), "");
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.timers = {{"ring", "[]", std::chrono::seconds(1)}};
+    outcome.sends = {{{"Box", "b"}, "gone", "[]"}};
+    outcome.tasks = {{"gone", "[]"}, {"work", "[]", {}, Continuation{"gone", "[]"}}};
+  });
+  shard.request("Box/a/act");
+  EXPECT_EQ(decoding_objection({image_of(true)}, *shard.application),
+            "this code cannot read 4 of the entities, timers, sends and tasks, such as Box/a: its "
+            "pending work needs a method that is stored as ring");
+}
+
 TEST_F(EntityImages, ATimerSurvivesTheLossOfItsIndexAndItsClock) {
   using namespace std::chrono_literals;
   const std::string header = prefix_of(Space::Header, partition_of("a"));

@@ -267,8 +267,14 @@ class EntitiesCommand {
         if (!options_.json)
           print_result("dropped " + base::on_one_line(line_of(subject, item)) + "\n");
       });
+    if (const std::size_t tasks = filter_.sequence == 0 ? items(Visit::Subject::Tasks).size() : 0)
+      print_error(fmt::format("warning: keeping {}; drop a task by its id\n",
+                              base::counted(tasks, "open task")));
     if (json.empty() && !options_.all) throw base::CannotStart(nothing_found());
-    if (options_.json) print_result(dumped(json) + "\n");
+    if (options_.json)
+      print_result(dumped(json) + "\n");
+    else if (json.empty())
+      print_result("nothing is parked\n");
     return 0;
   }
 
