@@ -52,6 +52,7 @@ void xgroup(Call& call) {
     else if ((group.entries_read = call.integer(i)) < Stream::kUnknown)
       refuse("value for ENTRIESREAD must be positive or -1");
   }
+  const std::size_t bytes_before = call.txn.keyspace().bytes();
   Stream stream(call, args[2]);
   if (!stream.exists() && !makes_stream)
     refuse(
@@ -78,6 +79,8 @@ void xgroup(Call& call) {
     call.txn.reply_count(is_new ? 1 : 0);
   }
   stream.save();
+  // A worker may register itself before it begins to drain a full store.
+  if (call.is(1, "createconsumer")) call.txn.exempt_growth(bytes_before);
   call.txn.wake_readers(args[2]);
 }
 

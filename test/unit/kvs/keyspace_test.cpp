@@ -425,7 +425,8 @@ TEST(Workers, DrainAFullStoreFromLevel4) {
   for (const char* take :
        {"xreadgroup group g ann streams s >", "xreadgroup group g new noack streams s >",
         "xautoclaim s g another 0 0", "xclaim s g another 0 1-1", "lmove l taken left right",
-        "brpoplpush l taken 0", "xreadgroup group g ann count 1 streams s >,xack s g 1-1"})
+        "xgroup createconsumer s g new", "brpoplpush l taken 0",
+        "xreadgroup group g ann count 1 streams s >,xack s g 1-1"})
     for (const agent::Level level : {agent::Level{3}, agent::Level{4}}) {
       Jobs jobs(level, 2000);
       jobs.shard(
