@@ -56,8 +56,11 @@ class Box(Service):
         seconds, written = (end - begin for begin, end in zip(before, self.usage()))
         return f"{seconds / count * 1e6:.0f} µs, {written / count:.0f} bytes"
 
+    def shard(self):
+        return next(each for each in self.status()["groups"] if each["name"] == "it")
+
     def held(self):
-        return next(each["application"] for each in self.status()["groups"] if each["name"] == "it")
+        return self.shard()["application"]
 
     def send_to(self, keys, arm=False):
         for number, first in enumerate(range(0, len(keys), SENDS_PER_CALL), 1):
@@ -82,7 +85,7 @@ def main():
     parser.add_argument("build", type=os.path.abspath, help="with the Python package")
     parser.add_argument("--entities", type=int, nargs="+", default=[10_000, 1_000_000])
     parser.add_argument("--calls", type=int, default=10_000, help="for each size")
-    parser.add_argument("--sends", type=int, default=100_000, help="for each size")
+    parser.add_argument("--sends", type=int, default=500_000, help="for each size; spans snapshots")
     parser.add_argument("--timers", type=int, default=100_000)
     parser.add_argument("--idle", type=float, default=10, help="seconds")
     options = parser.parse_args()
@@ -95,12 +98,18 @@ def main():
         for size in sorted(options.entities):
             box.send_to(range(filled, size))
             assert (filled := box.held()["entities"]) == size
-            resident = box.processes["a"].rss_kib()
+            resident, stored = box.processes["a"].rss_kib(), box.shard()["replicas"][0]["bytes"]
             calls, sends = (random.choices(range(size), k=count)
                             for count in (options.calls, options.sends))
             print(f"{size} entities: a call {box.cost(len(calls), lambda: box.call_each(calls))}; "
                   f"a send {box.cost(len(sends), lambda: box.send_to(sends))}; "
-                  f"{resident >> 10} MiB, or {(resident - empty << 10) // size} bytes each")
+                  f"{stored // size} bytes each in the table; "
+                  f"{resident >> 10} MiB resident, {(resident - empty) >> 10} more than empty")
+        box.stop("a")
+        box.start_all()
+        time.sleep(2)  # The box releases the memory of its recovery.
+        resident = box.processes["a"].rss_kib()
+        print(f"after a restart: {(resident - empty) >> 10} MiB more than empty")
         print(f"idle without timers: {box.idle_cpu(options.idle)} of a core")
         box.send_to(range(options.timers), arm=True)
         print(f"idle with {box.held()['timers']} timers: {box.idle_cpu(options.idle)} of a core")
