@@ -258,7 +258,8 @@ class AgentSection {
 }  // namespace
 
 void read_agents(const Json& agents, const ServiceTypes* types, const Names& boxes,
-                 Configuration& service, std::vector<Mistake>& mistakes) {
+                 Configuration& service, std::vector<Mistake>& mistakes,
+                 const std::function<void()>& read_gateways) {
   const std::size_t earlier = mistakes.size();
   Complaints complaints(mistakes, {});
   Roster roster;
@@ -276,10 +277,11 @@ void read_agents(const Json& agents, const ServiceTypes* types, const Names& box
   if (groups > cluster::kGroupsMax)
     complaints.add(agents.line, "agents", fmt::format("there are {} shards in total", groups),
                    fmt::format("at most {}", cluster::kGroupsMax));
-  if (mistakes.size() == earlier && !boxes.empty()) {
-    roster.wiring.write(service);
+  const bool are_valid = mistakes.size() == earlier && !boxes.empty();
+  if (are_valid) roster.wiring.write(service);
+  read_gateways();
+  if (are_valid)
     for (const auto& [id, plan] : service.agents) sections[id.value - 1U].check_wiring(service, id);
-  }
   // The instances of a set repeat the mistakes of its table.
   std::set<std::tuple<int, std::string, std::string, std::string>> seen;
   std::vector<Mistake> distinct;

@@ -62,13 +62,17 @@ class ServiceReader {
                                 cluster::kBoxesMax));
       for (const Json& box : boxes->items) read_box(box);
     }
+    const auto read_gateways = [&] {
+      if (const Json* gateways = file.table("gateways"))
+        for (const Json& gateway : gateways->items) read_gateway(gateway);
+    };
     if (const Json* agents = file.table("agents")) {
       if (agents->items.empty())
         file.reject("agents", "there are no agents", "at least one table [agents.NAME]");
-      read_agents(*agents, types_, box_names_, service_, mistakes_);
+      read_agents(*agents, types_, box_names_, service_, mistakes_, read_gateways);
+    } else {
+      read_gateways();
     }
-    if (const Json* gateways = file.table("gateways"))
-      for (const Json& gateway : gateways->items) read_gateway(gateway);
     if (mistakes_.empty()) return std::move(service_);
     return std::move(mistakes_);
   }

@@ -4,7 +4,7 @@ import re
 import subprocess
 
 import pytest
-from support import TIMEOUT
+from support import TIMEOUT, wait_until
 
 APPLICATION = """import ovid
 
@@ -12,7 +12,7 @@ steps = []
 
 @ovid.task(timeout=1, fake=FAKE)
 def weigh(task: ovid.Task, count: int) -> int:
-    raise SystemExit("a simulation must not run this")
+    return 1000
 
 class Shelf(ovid.Entity):
     items: int = 0
@@ -45,13 +45,17 @@ ON_IMPORT
 """
 
 
-def sim(directory, options, **parts):
+def write_application(directory, **parts):
     parts = {"FAKE": "[5, 7]", **parts}
     (directory / "app.py").write_text(
         re.sub(r"FAKE|ON_[A-Z]+", lambda found: parts.get(found[0], "pass"), APPLICATION))
+
+
+def sim(directory, options, tables="", **parts):
+    write_application(directory, **parts)
     (directory / "s.toml").write_text(
         'name = "test"\n[boxes]\na = "127.0.0.1:5401"\nb = "127.0.0.1:5402"\nc = "127.0.0.1:5403"\n'
-        '[agents.app]\ntype = "python:app"\nreplicas = 3\nshards = 2\n')
+        '[agents.app]\ntype = "python:app"\nreplicas = 3\nshards = 2\n' + tables)
     return run(directory, f"sim s.toml {options}")
 
 
@@ -77,6 +81,8 @@ def test_an_application_without_a_workload_passes_under_all_faults(tmp_path):
     ({"ON_QUERY": "1 // 0"}, r"the call Cart/[ab]/size.* failed", "ZeroDivisionError"),
     ({"ON_SEND": "steps.append(1); self.items = len(steps)"},
      r"Shelf/[ab] put\(\d\) is not deterministic", "the state"),
+    ({"FAKE": "[ovid.Refused('no')]"}, r"task weigh of Shelf/[ab] is refused", "no `otherwise`"),
+    ({"ON_IMPORT": "def workload(caller): pass"}, "the workload of app", "must yield each request"),
     ({"FAKE": "None"}, r"the fake of weigh\(\d+\) of Shelf/[ab] failed", "fake"),
 ])
 def test_a_mistake_fails_the_run_and_is_named(tmp_path, parts, finding, cause):
@@ -91,6 +97,13 @@ def test_calls_that_the_application_rejects_are_a_warning(tmp_path):
     assert "rejected-calls" in [each["kind"] for each in json.loads(done.stdout)["findings"]]
 
 
+def test_a_timer_that_outlasts_the_run_is_a_warning(tmp_path):
+    done = sim(tmp_path, "--seeds 1..1 --seconds 8 --faults none --json",
+               ON_SEND="self.after(600, self.weighed, 1)")
+    [finding] = json.loads(done.stdout)["findings"]
+    assert finding["kind"] == "long-timer" and "Shelf.weighed" in finding["text"]
+
+
 def test_traces_and_diagrams_have_a_lane_for_each_entity_and_no_records(tmp_path):
     trace = sim(tmp_path, "--seed 1 --seconds 9 --faults none --trace --record r.ovr").stdout
     for line in (r'client@[abc] -> Cart/[ab] unload\(count=\d, shelf="[ab]"\)',
@@ -103,3 +116,22 @@ def test_traces_and_diagrams_have_a_lane_for_each_entity_and_no_records(tmp_path
     page = (tmp_path / "r.html").read_text()
     assert all(f">{lane}<" in page for lane in ("Cart/a", "Cart/b", "Shelf/a", "Shelf/b"))
     assert "app/shard" not in page and "@deliver" not in page
+
+
+def test_a_recording_of_a_real_box_has_the_same_lanes(service):
+    write_application(service.directory)
+    service.configure({"name": "test", "boxes": {"a": "127.0.0.1:5401"},
+                       "agents": {"app": {"type": "python:app"}}})
+    service.spawn("a", "run", service.file, "a", "--record", "a.ovr")
+    service.start_all()
+    service.check("call", service.file, "app", "Cart/a/unload", '{"shelf": "b", "count": 3}')
+    wait_until(lambda: "weighed(1000)" in service.run("show", "a.ovr").stdout, "the task's result")
+    shown = service.check("show", "a.ovr")
+    assert "deliver Shelf/b Cart/a put(3)" in shown
+    assert not re.search("@deliver|@acknowledge|@finish", shown)
+
+
+def test_a_gateway_whose_clients_could_pose_as_a_relay_is_refused(tmp_path):
+    done = sim(tmp_path, "--seeds 1..1", tables='[gateways.open]\nprotocol = "zmq"\nto = "app"\n'
+               'listen = { a = "127.0.0.1:5501" }\n')
+    assert done.returncode == 2 and "gateway open cannot serve an application" in done.stderr
