@@ -144,6 +144,11 @@ void ApplicationProcess::end_task(Turn& turn, const Item& task) {
   if (result.end == End::Failed)
     return turn.fail(fmt::format("the task {} never ends, because its fake fails: {}",
                                  handlers_.name_of(task), result.text));
+  if (result.end == End::Refused && task.then && !task.otherwise)
+    return turn.fail(
+        fmt::format("the task {} is refused, and its entity would wait forever: it has `then` but "
+                    "no `otherwise`; add one, or remove the refusal from the fake",
+                    handlers_.name_of(task)));
   entities::Message message{.from = task.entity, .sequence = task.sequence};
   state_.apply({entities::Observation::Kind::Ended, message}, handlers_.version);
   auto event =

@@ -110,6 +110,19 @@ EntityModel::Step committed_step(const cluster::Machine& machine, const cluster:
   return done;
 }
 
+/// Warns of each method with a timer that outlasts the run, because its handler goes untested.
+void note_long_timers(ServiceRun& run, const entities::Schema& schema,
+                      const entities::Observation& seen) {
+  const entities::EntityId& entity = seen.message.event.entity;
+  for (const entities::TimerChange& timer : seen.outcome.timers) {
+    if (!timer.delay || *timer.delay <= run.scenario.length) continue;
+    const std::string text =
+        fmt::format("a timer of {}.{} is too long to fire in a run; `ovid explore` fires it",
+                    schema.shown(entity).type, schema.shown_method(entity.type, timer.method));
+    run.coverage.warnings[base::warning("long-timer", text)] = 1;
+  }
+}
+
 }  // namespace
 
 cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind) {
@@ -196,6 +209,7 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
                                                                 : seen.outcome.text));
       ++run_.coverage.states["event parked"];
     }
+    note_long_timers(run_, application.schema, seen);
     if (!observer || application.invariants->violation()) continue;
     application.invariants->turn_of(run_.id_of(wiring.plan.agent).value);
     observer->observed(seen, done.version);

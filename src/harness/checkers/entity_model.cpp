@@ -188,6 +188,12 @@ void EntityModel::end_task(const entities::Message& ended, const Step& step) {
   if (!result)
     violate("the task {} of {} has ended, although no attempt has returned", task.open.task.name,
             text_of(ended.from));
+  if (result->end == entities::TaskResult::End::Refused && task.open.task.then &&
+      !task.open.task.otherwise && !task.is_orphan)
+    violate(
+        "the task {} of {} is refused, and its entity would wait forever: it has `then` but no "
+        "`otherwise`; add one, or remove the refusal from the fake",
+        task.open.task.name, text_of(ended.from));
   if (const auto event = event_after(ended.from, task.open.task, *result); event && !task.is_orphan)
     partition.results[ended.sequence] = {{task.not_before, step.now < end_}, {*event}};
 }

@@ -116,7 +116,8 @@ class Bank final : public entities::Application {
       fail_early_version_at(arguments.at(0));
       own.cents += arguments.at(0);
     } else if (method == "remind") {
-      outcome.tasks = {{"notify", list(own.cents), entities::Continuation{"notified", "[]"}}};
+      const entities::Continuation notified{"notified", "[]"};
+      outcome.tasks = {{"notify", list(own.cents), notified, notified}};
     } else if (method == "balance" || method == "clock") {
       outcome.text = std::to_string(method == "clock" ? environment.now().count() : own.cents);
     } else if (method != "notified") {

@@ -87,7 +87,7 @@ class Exploration {
                    fmt::format("{} never held", fmt::join(unreached, ", "))});
       print_result(base::printable_lines(
           fmt::format("the exploration violates a sometimes check: {} never held\n{}",
-                      fmt::join(unreached, ", "), summary_ + examples)));
+                      fmt::join(unreached, ", "), advice_on_calls() + summary_ + examples)));
       return 1;
     }
     if (!coverage_.needed_calls.empty())
@@ -114,6 +114,15 @@ class Exploration {
   }
 
  private:
+  /// Returns a line for a `sometimes` check that never held, if every schedule had few calls.
+  std::string advice_on_calls() const {
+    if (model_.callers.empty() ||
+        (options_.calls < 0 && !options_.exhaustive && options_.walks != 0))
+      return {};
+    return fmt::format("  It may need more calls than --calls {} allows.\n",
+                       search_bounds(options_).calls);
+  }
+
   std::string bounds_text(bool constrained) const {
     const explore::Bounds bounds = search_bounds(options_);
     std::vector<std::string> parts;
