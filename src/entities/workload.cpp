@@ -66,6 +66,12 @@ class ValueSampler {
 
   Json string(const Json& schema) {
     if (member(schema, "contentEncoding") == "base64") return below(2) == 0 ? "YQ==" : "Yg==";
+    const Json format = member(schema, "format");
+    if (format == "decimal") return std::to_string(below(kNumbers));
+    if (format == "uuid") return "00000000-0000-4000-8000-00000000000" + std::to_string(below(2));
+    if (format == "date" || format == "date-time")
+      return std::string(below(2) == 0 ? "2000-01-01" : "2050-01-01") +
+             (format == "date" ? "" : "T00:00:00+00:00");
     return key();
   }
 

@@ -11,7 +11,10 @@ import typing
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Mapping, Sequence, Set
 from contextvars import ContextVar
+from datetime import date, datetime
+from decimal import Decimal
 from typing import Any, TypeVar, overload
+from uuid import UUID
 
 from ._copying import NotPlain, copier
 from ._peer import Peer
@@ -21,6 +24,8 @@ Reader = Callable[[Any], Any]
 _SCALARS = {str, int, float, bool, type(None)}
 _UNIONS = (typing.Union, types.UnionType)
 _CONCRETE: dict[Any, Any] = {Sequence: list, Mapping: dict, Set: set}
+# These classes are strings in JSON, with this `format` in a JSON Schema.
+_FORMATS: dict[Any, str] = {datetime: "date-time", date: "date", Decimal: "decimal", UUID: "uuid"}
 RECORDS: dict[str, Any] = {}  # by name: the classes that were encoded or decoded, for traces
 _raw_decode = json.JSONDecoder().raw_decode
 _DECODED_MAX, _DECODED_BYTES_MAX = 20_000, 1000
@@ -301,7 +306,8 @@ def _writer(hint: Any) -> Callable[[Any], Any]:
         return lambda value: _writer(target)(value)
     read, (origin, arguments) = _reader(hint), _parts(hint)
     exact = {each for each in (arguments if origin in _UNIONS else [origin])
-             if each in _SCALARS or dataclasses.is_dataclass(each) or origin is bytes}
+             if each in _SCALARS or each in _FORMATS or dataclasses.is_dataclass(each)
+             or origin is bytes}
     items = list(map(_writer, arguments)) if origin in (list, dict) else []
     scalars = _scalar_tuple(hint)
     has_peers = _has_peers(hint)
@@ -366,6 +372,10 @@ def _plain(value: Any, whole_peers: bool = False) -> Any:
         if type(value.value) not in _SCALARS:
             raise TypeError(f"cannot encode {value!r}; give it a string or a number as its value")
         return value.value
+    if isinstance(value, date):
+        return value.isoformat()
+    if isinstance(value, (Decimal, UUID)):
+        return str(_read_formatted(Decimal if isinstance(value, Decimal) else UUID, str(value)))
     if isinstance(value, numbers.Integral):  # such as numpy's
         return int(value)
     if isinstance(value, numbers.Real) and not isinstance(value, numbers.Rational):
@@ -417,6 +427,8 @@ def _reader(hint: Any) -> Reader:
         return _read_peer
     if origin is bytes:
         return lambda value: base64.b64decode(_expect(str, value), validate=True)
+    if origin in _FORMATS:
+        return functools.partial(_read_formatted, origin)
     if origin is typing.Literal:
         return functools.partial(_read_literal, arguments)
     if isinstance(origin, enum.EnumMeta):
@@ -459,6 +471,16 @@ def _read_literal(choices: tuple[Any, ...], value: Any) -> Any:
     return choices[choices.index(value)]
 
 
+def _read_formatted(cls: Any, text: Any) -> Any:
+    try:
+        value = getattr(cls, "fromisoformat", cls)(_expect(str, text))
+        if cls is not Decimal or value.is_finite():
+            return value
+    except (ValueError, ArithmeticError):
+        pass
+    raise ValueError(f"expected a {cls.__name__}, which is a string in JSON, not {text!r:.40}")
+
+
 def _read_peer(value: Any) -> Peer:
     if type(value) is dict and "Peer" in value:
         return Peer(*_reader(tuple[int, str])(value["Peer"]))
@@ -467,8 +489,9 @@ def _read_peer(value: Any) -> Peer:
 
 
 def _union_reader(choices: tuple[Any, ...]) -> Reader:
-    if str in choices and bytes in choices:
-        raise TypeError("str | bytes is ambiguous, because both are JSON strings; use one of them")
+    if len(texts := [each.__name__ for each in (str, bytes, *_FORMATS) if each in choices]) > 1:
+        raise TypeError(f"{texts[0]} | {texts[1]} is ambiguous, because both are JSON strings; "
+                        "use one of them")
     classes = {each.__name__: each for each in choices if dataclasses.is_dataclass(each)}
     others = [_reader(each) for each in choices if not dataclasses.is_dataclass(each)]
 

@@ -12,7 +12,8 @@ import typing
 from collections import Counter, OrderedDict
 from typing import Any
 
-from ._codec import _SCALARS, _UNIONS, _fields, _json_writer, _parts, _plain, _reader, _writer
+from ._codec import (_FORMATS, _SCALARS, _UNIONS, _fields, _json_writer, _parts, _plain, _reader,
+                     _writer)
 
 MISMATCHES = (TypeError, ValueError, OverflowError, RecursionError)  # what a wrong value raises
 _MAPS = (dict, Counter, OrderedDict)
@@ -174,6 +175,8 @@ def _schema(hint: Any, outer: tuple[Any, ...]) -> dict[str, Any]:
         return {"type": _TYPE_NAMES[origin]}
     if origin is bytes:
         return {"type": "string", "contentEncoding": "base64"}
+    if origin in _FORMATS:
+        return {"type": "string", "format": _FORMATS[origin]}
     if origin is typing.Literal or isinstance(origin, enum.EnumMeta):
         return {"enum": [_plain(each) for each in arguments or origin]}
     if origin in _UNIONS:
@@ -200,5 +203,5 @@ def _schema(hint: Any, outer: tuple[Any, ...]) -> dict[str, Any]:
         pairs = {"type": "array", "items": inner(tuple.__class_getitem__((key, item)))}
         return {"anyOf": [members | {"propertyNames": inner(key)}, pairs]}
     raise TypeError(f"{getattr(hint, '__name__', hint)} has no JSON form; use str, int, float, "
-                    "bool, bytes, None, enums, dataclasses, or lists, tuples, sets, dicts and "
-                    "unions of them")
+                    "bool, bytes, None, datetime, date, Decimal, UUID, enums, dataclasses, or "
+                    "lists, tuples, sets, dicts and unions of them")
