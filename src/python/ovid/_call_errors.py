@@ -1,8 +1,8 @@
-"""The ways in which a call to a running service can end without a reply."""
+"""The ways in which a call to a running service can end without a result."""
 
 
 class CallError(Exception):
-    """A call got no reply."""
+    """A call got no reply, or an application could not execute it."""
 
 
 class NotExecuted(CallError):

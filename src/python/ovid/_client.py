@@ -11,6 +11,18 @@ from ._entity_client import ApplicationClient
 from ._step import encode_at_most
 
 
+def _agents_in(file: str) -> list[str]:
+    """Returns no names unless the file is still there, as TOML in UTF-8. Then the boxes decide."""
+    import tomllib  # Few programs need it, and all would pay for importing it.
+    try:
+        with open(file, encoding="utf-8-sig") as stream:
+            agents = tomllib.loads(stream.read()).get("agents", {})
+    except (OSError, ValueError):
+        return []
+    return [f"{name}{number}" for name, table in agents.items()
+            for number in range(1, table.get("instances", 0) + 1) or [""]]
+
+
 class Client:
     """Connections to the boxes of a service file, which needs no gateway.
 
@@ -21,7 +33,7 @@ class Client:
 
     def __init__(self, file: str | os.PathLike[str], *, key: str | os.PathLike[str] = "",
                  box: str = "") -> None:
-        self._process = os.getpid()
+        self._process, self._file = os.getpid(), os.path.abspath(file)
         try:
             self._call: Callable[[str, bytes, int], tuple[bool, bool, bytes]] | None = (
                 _native.connect(os.fsencode(file), os.fsencode(key), box))
@@ -44,7 +56,12 @@ class Client:
         return received(data)
 
     def application(self, name: str) -> ApplicationClient:
-        """Returns an object that calls the entities of the application with this agent name."""
+        """Returns an object that calls the entities of the application with this agent name.
+
+        Raises ValueError if the service file has no such agent.
+        """
+        if (names := _agents_in(self._file)) and name not in names:
+            raise ValueError(f"{self._file} has no agent {name!r}; expected {' or '.join(names)}")
         return ApplicationClient(functools.partial(self.call, name))
 
     def close(self) -> None:

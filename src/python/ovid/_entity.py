@@ -8,6 +8,7 @@ from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, cast
 
 from ._entity_step import (NOW, PUBLIC, QUERY, UNIX_TIME, Choices, Handler, Step, TaskStart,
                            check_key)
+from ._signature import MissingArgument
 from ._step import StepError, severity_of
 from ._task import TaskFunction
 
@@ -61,7 +62,7 @@ class StoredName:
 
 
 def stored_as(name: str, /) -> StoredName:
-    """Keeps the stored name of something that the code has renamed. Clients use the new name.
+    """Keeps the stored name of something that the code has renamed. Clients may use either.
 
     Decorate an entity class, a method or a task with ``@ovid.stored_as("old_name")``. Annotate a
     field as ``total: Annotated[int, ovid.stored_as("cents")] = 0``.
@@ -72,7 +73,10 @@ def stored_as(name: str, /) -> StoredName:
 
 
 class Started(Generic[R]):
-    """A task that `Entity.run` has started. Without `then` or `otherwise`, its end is ignored."""
+    """A task that `Entity.run` has started. Without `then` and `otherwise`, its end is ignored.
+
+    A refusal of a task that has only `then` is logged by a box, and fails a simulation.
+    """
 
     def __init__(self, entity: "Entity", start: TaskStart) -> None:
         self._entity, self._start = entity, start
@@ -116,10 +120,11 @@ class Entity:
     served and stored as ``cancel``.
 
     **Types** of fields, parameters and results are str, int, finite float, bool, bytes, None,
-    enums, ``Literal``, dataclasses, and lists, tuples, sets, dicts and unions of them. Values are
-    checked, and stored as JSON. A dataclass is an object with its fields; in a union with another
-    dataclass or a collection, that is wrapped as ``{"ClassName": {...}}``. Bytes are Base64, and a
-    dict whose keys are not strings is a list of pairs.
+    datetime, date, finite Decimal, UUID, enums, ``Literal``, dataclasses, and lists, tuples, sets,
+    dicts and unions of them. Values are checked, and stored as JSON. A dataclass is an object with
+    its fields; in a union with another dataclass or a collection, that is wrapped as
+    ``{"ClassName": {...}}``. Bytes are Base64, and a dict whose keys are not strings is a list of
+    pairs. Decimals and UUIDs are strings. Dates are ISO 8601, which keeps only a zone's offset.
 
     **Later code** may add fields, add parameters with defaults at the end, and rename parameters.
     See `stored_as` for other renamings, and `upgrade_state` for the rest.
@@ -135,9 +140,10 @@ class Entity:
                 served = name[:-1] if name.endswith("_") and name[:-1] in RESERVED else name
                 setattr(member, "_ovid_handler", Handler(cls, served, member))
 
-    def __init__(self) -> None:
-        raise TypeError(f"Ovid constructs each {type(self).__name__} itself; reach one with send "
-                        "or ovid.Client, and test one with ovid.Sandbox")
+    def __init__(self, *_: object, **__: object) -> None:
+        name = type(self).__name__
+        raise TypeError(f"Ovid constructs each {name} itself; reach one with self.send({name}."
+                        "METHOD, key, ...) or ovid.Client, and test one with ovid.Sandbox")
 
     def __repr__(self) -> str:
         fields = "".join(f", {name}={value!r}" for name, value in vars(self).items())
@@ -185,7 +191,11 @@ class Entity:
         code changes or an operator acts.
         """
         handler = self._ovid.target("send", method)
-        self._ovid.sends.append((handler, check_key(key), handler.signature.encode(args, kwargs)))
+        try:
+            arguments = handler.signature.encode(args, kwargs)
+        except MissingArgument as error:
+            raise TypeError(error.with_key(key)) from None
+        self._ovid.sends.append((handler, check_key(key), arguments))
 
     def after(self, seconds: float | timedelta, method: Callable[P, object], /, *args: P.args,
               **kwargs: P.kwargs) -> None:

@@ -6,21 +6,22 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar
 from urllib.parse import quote
 
-from ._call_errors import NotExecuted, OutcomeUnknown
+from ._call_errors import CallError, NotExecuted, OutcomeUnknown
 from ._codec import Payload
 from ._entity import E, NotYet
 from ._entity_step import INTERNAL, check_key, handler_of
 from ._json_form import MISMATCHES, from_json
-from ._signature import InvalidCall
+from ._signature import InvalidCall, MissingArgument
 from ._task import Refused
 
 P = ParamSpec("P")
 R = TypeVar("R")
 _IDEMPOTENCY_KEY_BYTES_MAX = 255
 _POLL_SECONDS_MIN, _POLL_SECONDS_MAX = 0.005, 0.2
+_OPTIONS = frozenset({"idempotency_key", "wait", "timeout"})
 
 
-class HandlerFailed(Exception):
+class HandlerFailed(CallError):
     """The handler of a call has raised an exception, so the call has changed nothing."""
 
 
@@ -53,6 +54,8 @@ def request_of(method: object, key: str, args: Sequence[Any], kwargs: Mapping[st
         raise InvalidCall(f"{handler.label} is internal; declare it with @ovid.public")
     try:
         arguments = handler.signature.by_name(args, kwargs)
+    except MissingArgument as error:
+        raise InvalidCall(error.with_key(key)) from None
     except TypeError as error:
         raise InvalidCall(str(error)) from None
     return request_by_name(handler.owner.__name__, key, handler.name, arguments, idempotency_key)
@@ -106,8 +109,13 @@ class ApplicationClient:
         After `Refused`, `NotYet`, `InvalidCall`, `HandlerFailed` or `NotExecuted`, the call has
         changed nothing. After `OutcomeUnknown`, it may have taken effect, or may still do so.
         """
+        signature = handler_of(method).signature
+        for name in sorted(_OPTIONS.intersection(kwargs)):
+            if all(each.name != name for each in signature.parameters):
+                raise InvalidCall(f"{signature.label} has no parameter {name}; for the option, "
+                                  f"write with_options({name}=...).call(...)")
         text = self._execute(request_of(method, key, args, kwargs, self._idempotency_key))
-        result: R = handler_of(method).signature.decode_result(text)
+        result: R = signature.decode_result(text)
         return result
 
     def call_by_name(self, entity_type: str, key: str, method: str, /, **arguments: Any) -> Any:
@@ -123,9 +131,11 @@ class ApplicationClient:
         while True:
             try:
                 return self._retried(request)
-            except NotYet:
+            except NotYet as error:
                 if (left := deadline - time.monotonic()) <= 0:
-                    raise
+                    query = request.partition(" ")[0].partition("?")[0]
+                    raise NotYet(str(error) or f"{query} has no answer after {self._wait:g} s; "
+                                 "with_options(wait=SECONDS) sets how long to wait") from None
             time.sleep(min(pause, left))
             pause = min(2 * pause, _POLL_SECONDS_MAX)
 

@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from ._entity import Entity
-from ._entity_step import PUBLIC, handler_of
+from ._entity_step import PUBLIC, check_key, handler_of
 from ._entity_type import entity_type
 from ._task import TaskFunction
 
@@ -93,6 +93,18 @@ def _decode(application: "Application", kind: int, item: _Item) -> Any:
     return decoded
 
 
+class _Entities(dict[str, Any]):
+    """Has the entities that exist. As for a query, any other key has the defaults."""
+
+    def __init__(self, application: "Application", type_name: str, items: list[_Item]) -> None:
+        super().__init__({item[1]: _decode(application, _ENTITY, item) for item in items})
+        self._application, self._type_name = application, type_name
+
+    def __missing__(self, key: str) -> Any:
+        return _decode(self._application, _ENTITY,
+                       (self._type_name, check_key(key), "", b"{}", 0, "", "", b""))
+
+
 class EntityView:
     """Implements the methods of `World` that read the applications of a run."""
 
@@ -104,8 +116,8 @@ class EntityView:
 
     def states(self, cls: type) -> Mapping[str, Any]:
         application, read = self._owner(cls)
-        return MappingProxyType({item[1]: _decode(application, _ENTITY, item)
-                                 for item in read(_ENTITY, entity_type(cls).stored_name)})
+        name = entity_type(cls).stored_name
+        return MappingProxyType(_Entities(application, name, read(_ENTITY, name)))
 
     def calls(self, method: object, refused: bool) -> list[Invocation]:
         if (handler := handler_of(method)).access != PUBLIC:

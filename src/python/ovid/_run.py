@@ -107,7 +107,9 @@ class Run:
         self._callers += 1
         label = f"{agent} (its workload)"
         try:
-            for number, request in enumerate(workload(Caller(agent, self._callers, seed)), 1):
+            if (requests := workload(Caller(agent, self._callers, seed))) is None:
+                raise TypeError("it must yield each request, as in `yield caller.call(...)`")
+            for number, request in enumerate(requests, 1):
                 data = encode_at_most(request, MESSAGE_BYTES_MAX)
                 if self.steps is not None:
                     self.steps.append((label, number, "yield", (data,), []))

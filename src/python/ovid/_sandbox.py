@@ -53,8 +53,8 @@ class Sandbox(Generic[E]):
 
     @property
     def timers(self) -> list[tuple[Any, ...]]:
-        """A tuple ``(seconds_left, Order.expire, *arguments)`` for each timer, earliest first."""
-        return [((deadline - self._now_ns) / 1e9, handler.function,
+        """A tuple ``(Order.expire, seconds_left, *arguments)`` for each timer, earliest first."""
+        return [(handler.function, (deadline - self._now_ns) / 1e9,
                  *handler.signature.decode(arguments)) for (handler, arguments), deadline
                 in sorted(self._timers.items(), key=lambda each: each[1])]
 

@@ -4,15 +4,22 @@ import typing
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ._call_errors import CallError
 from ._json_form import MISMATCHES, Form, from_json, object_schema, to_json
 
 
-class InvalidCall(ValueError):
+class InvalidCall(CallError, ValueError):
     """A call has had no effect, and repeating it would not help.
 
     Its type or method is unknown, its key or arguments do not fit, or its idempotency key was used
     for another call.
     """
+
+
+class MissingArgument(TypeError):
+    def with_key(self, key: object) -> str:
+        """Returns the message for a call or a send, whose key is easily forgotten."""
+        return f"{self}; {key!r:.40} was taken as the entity's key, which precedes the arguments"
 
 
 class Parameter(NamedTuple):
@@ -44,7 +51,6 @@ class Signature:
             hints = typing.get_type_hints(function)
         except Exception as error:
             raise TypeError(f"cannot evaluate the annotations of {label}: {error}") from None
-        self.first_hint = hints.get(declared[0].name)
         self.parameters = [self._parameter(each, hints) for each in declared[1:]]
         self._names = [each.name for each in self.parameters]
         self._positional = sum(each.kind != each.KEYWORD_ONLY for each in declared[1:])
@@ -76,16 +82,17 @@ class Signature:
         given = dict(zip(names, values))
         if len(values) == len(names) and not named:
             return given
+        error = TypeError
         if len(values) > len(names):
             problem = f"too many arguments ({skip + len(values)})"
         elif wrong := [name for name in named if name in given or name not in names]:
             problem = f"{'repeated' if wrong[0] in given else 'unknown'} argument {wrong[0]!r:.80}"
         elif missing := [name for name, _, default in self.parameters[skip:]
                          if default is None and name not in given and name not in named]:
-            problem = f"missing argument {missing[0]}"
+            error, problem = MissingArgument, f"missing argument {missing[0]}"
         else:
             return {**given, **named}
-        raise TypeError(f"{self.label}({', '.join(self._names)}): {problem}")
+        raise error(f"{self.label}({', '.join(self._names)}): {problem}")
 
     def by_name(self, values: Sequence[Any], named: Mapping[str, Any],
                 skip: int = 0) -> dict[str, Any]:

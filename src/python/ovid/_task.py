@@ -3,8 +3,9 @@ import dataclasses
 import functools
 import inspect
 from collections.abc import Callable, Sequence
-from typing import Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar
 
+from ._codec import resolve
 from ._signature import Signature
 
 P = ParamSpec("P")
@@ -46,6 +47,20 @@ class Task:
     timeout: float = 10.0
 
 
+def _check_first_parameter(function: Callable[..., Any]) -> None:
+    """Passes an annotation that cannot be evaluated yet, so it is called again after the import."""
+    try:
+        hint = next((each.annotation for each in inspect.signature(function).parameters.values()),
+                    None)
+        while isinstance(hint, str):
+            hint = eval(hint, inspect.unwrap(function).__globals__)
+    except NameError:
+        return
+    if resolve(hint) is not Task:
+        raise TypeError(f"the first parameter of task {function.__name__} must be "
+                        "`task: ovid.Task`")
+
+
 class TaskFunction(Generic[P, R]):
     """What `task` makes of a function. Calling it runs that function here and now."""
 
@@ -56,9 +71,16 @@ class TaskFunction(Generic[P, R]):
         self.function: Callable[..., Any] = function
         self.timeout, self.fake, self.concurrency = timeout, fake, concurrency
 
-    def __call__(self, task: Task, /, *args: P.args, **kwargs: P.kwargs) -> R:
-        result: R = self.function(task, *args, **kwargs)
-        return result
+    def _call(self, task: object = None, /, *args: Any, **kwargs: Any) -> Any:
+        if not isinstance(task, Task):
+            raise TypeError(f"a handler starts a task with self.run({self.name}, ...); a test "
+                            f"calls it as {self.name}(ovid.Task(), ...)")
+        return self.function(task, *args, **kwargs)
+
+    if TYPE_CHECKING:
+        def __call__(self, task: Task, /, *args: P.args, **kwargs: P.kwargs) -> R: ...
+    else:
+        __call__ = _call
 
     def __repr__(self) -> str:
         return f"<task {self.name}>"
@@ -74,8 +96,7 @@ class TaskFunction(Generic[P, R]):
     def signature(self) -> Signature:
         """Raises TypeError for an invalid declaration. Annotations may name later classes."""
         signature = Signature(self.function, f"task {self.name}", has_result=True)
-        if signature.first_hint is not Task:
-            raise TypeError(f"the first parameter of task {self.name} must be `task: ovid.Task`")
+        _check_first_parameter(self.function)
         for each in self.fake if isinstance(self.fake, Sequence) else ():
             try:
                 if not isinstance(each, Refused):
@@ -131,6 +152,7 @@ def task(*_: NoReturn, timeout: float,
     def declare(function: Callable[Concatenate[Task, P], _Result]) -> TaskFunction[P, _Result]:
         if not inspect.isfunction(function):
             raise TypeError(f"@ovid.task expects a function, not {function!r}")
+        _check_first_parameter(function)
         return TaskFunction(function, timeout, fake, concurrency)
 
     return declare

@@ -61,6 +61,7 @@ class World:
         """Returns the entities of this class by key. They are read-only.
 
         An entity exists from its first handler that returns, other than a query, until `delete`.
+        Indexing gives the defaults for any other key; iteration, ``in`` and ``get`` do not.
         """
         return self._entities.states(cls)
 
@@ -192,8 +193,9 @@ class Caller:
         A workload yields it. The function `workload` in an application's module is its default::
 
             def workload(caller: ovid.Caller) -> Iterator[bytes]:
-                yield caller.call(Stock.add, "tea", 1)
-                yield caller.call(Order.place, caller.unique(), "tea", cents=450)
+                while True:
+                    yield caller.call(Stock.add, "tea", 1)
+                    yield caller.call(Order.place, caller.unique(), "tea", cents=450)
         """
         return request_of(method, key, arguments, keywords).encode()
 

@@ -306,6 +306,8 @@ def ask(task: ovid.Task) -> int: ...
 """
     start = "self.run(ask).then(self.got).otherwise(self.failed)"
     assert final_counts(service, start, task) == {1, 2, -1}
+    assert final_counts(service, "self.run(ask)", task) == {0}
+    assert final_counts(service, "self.run(ask).then(self.got); self.delete()", task) == {None}
     assert final_counts(service, start + "; self.after(1, self.forget)", task) == {None}
 
 
@@ -323,6 +325,11 @@ def test_small_choices_are_searched_and_large_ones_are_sampled(service):
     ("self.after(1, self.refuse)", "", "Box/a refuse() would be parked: refused: no"),
     ("self.run(ask)", "@ovid.task(timeout=1)\ndef ask(task: ovid.Task) -> int: ...",
      "the task Box/a ask() never ends, because its fake fails: TypeError: task ask has no fake"),
+    ("self.run(ask).then(self.got)",
+     "@ovid.task(timeout=1, fake=[1, ovid.Refused('no')])\ndef ask(task: ovid.Task) -> int: ...",
+     "the task Box/a ask() is refused, and its entity would wait forever"),
+    ("self.count += 1", "three = ovid.sometimes(lambda world: world.entities(Box)['a'].count == 3)",
+     "never held\n  It may need more calls than --calls 2 allows."),
     ("self.count = next(numbers)", "numbers = iter(range(99))",
      "Box/a poke() is not deterministic: two runs from the same state differ\n"
      "  first run:  count = 0"),
@@ -334,6 +341,36 @@ def test_small_choices_are_searched_and_large_ones_are_sampled(service):
 def test_mistakes_fail_the_run(service, body, before, expected):
     report = str(failure_of(service(box(body, before)), exhaustive=True))
     assert expected in report and ("boom" not in report or "Traceback" in report)
+
+
+def test_an_untouched_key_has_the_defaults_but_does_not_exist(service):
+    check = """
+@ovid.invariant
+def untouched(world):
+    boxes = world.entities(Box)
+    assert (boxes["z"].key, boxes["z"].count, "z" in boxes) == ("z", 0, False)
+    assert boxes["a"].count == len(world.calls_to(Box.poke)) and set(boxes) <= {"a"}
+"""
+    assert ovid.explore(service(box("self.count += 1"), check), exhaustive=True).complete
+
+
+def test_the_default_workload_draws_dates_decimals_and_uuids(service):
+    application = """
+import datetime, decimal, uuid
+
+class Bill(ovid.Entity):
+    total: decimal.Decimal = decimal.Decimal("0.50")
+
+    @ovid.public
+    def add(self, at: datetime.datetime, due: datetime.date, amount: decimal.Decimal,
+            payer: uuid.UUID) -> None:
+        if at.date() < due and payer.version == 4:
+            self.total += amount
+
+added = ovid.sometimes(lambda world: str(world.entities(Bill)["b"].total) == "2.50")
+"""
+    found = str(ovid.explore(service(application), exhaustive=True, calls=1))
+    assert "default workload: 48 distinct calls" in found and "rejected" not in found
 
 
 def test_the_cache_of_handlers_hides_no_global_variable(service):

@@ -2,12 +2,14 @@
 import collections
 import dataclasses
 import datetime
+import decimal
 import enum
 import functools
 import importlib
 import json
 import sys
 import textwrap
+import uuid
 from typing import Annotated, Any, ClassVar, Literal, NamedTuple
 
 import ovid
@@ -119,7 +121,7 @@ def test_a_sandbox_shows_the_fields_sends_timers_and_tasks(cart):
     run(cart, action)
     assert cart.exists and cart.state.lines == [Line("7")]
     assert cart.sends == [(Shelf.take, "top", Line("tea"), False, "fragile")]
-    assert cart.timers == [(60, Cart.remind, {}, False)]
+    assert cart.timers == [(Cart.remind, 60, {}, False)]
     assert (cart.tasks, cart.log) == ([(charge, 5)], ["1700000000.0"])
 
 
@@ -139,7 +141,7 @@ def test_a_timer_with_equal_arguments_is_replaced_and_cancelled(cart):
     run(cart, lambda self: self.after(5, self.remind, {1: 1, 2: 2.0}))
     run(cart, lambda self: self.after(9, self.remind, loudly=False, about={2: 2, 1: 1.0}))
     run(cart, lambda self: self.after(7, self.remind, {1: 1, 2: 2.0}, True))
-    assert [each[0] for each in cart.timers] == [7, 9]
+    assert [each[1] for each in cart.timers] == [7, 9]
     run(cart, lambda self: self.cancel(self.remind, {2: 2, 1: 1}, loudly=True))
     cart.advance(8)
     assert cart.state.events == []
@@ -197,6 +199,10 @@ def test_random_repeats_and_stays_in_range():
     (lambda self: self.run(charge, 1).then(self.paid), "missing argument number"),
     (lambda self: self.run(charge, 1).then(self.paid, 1).then(self.paid, 2), "only one `then`"),
     (lambda self: Shelf(), "Ovid constructs each Shelf itself"),
+    (lambda self: Shelf("top"), r"reach one with self.send\(Shelf.METHOD"),
+    (lambda self: self.send(Shelf.take, Line("a")), r"Line\(.* was taken as the entity's key"),
+    (lambda self: charge(), r"self.run\(charge, "),
+    (lambda self: charge(450), r"self.run\(charge, "),
 ])
 def test_a_slip_in_a_handler_is_explained_and_changes_nothing(cart, action, error):
     with pytest.raises((TypeError, ValueError, ovid.StepError), match=error):
@@ -239,6 +245,11 @@ TEA = {"item": "tea", "count": 1}
     (tuple[bytes, Color, set[int]], (b"\xff", Color.RED, {2, 1}), ["/w==", "red", [1, 2]]),
     (collections.Counter[str], collections.Counter("aa"), {"a": 2}),
     (Any, {"a": [None]}, {"a": [None]}),
+    (datetime.datetime | None, datetime.datetime(2030, 1, 2, 3, tzinfo=datetime.UTC),
+     "2030-01-02T03:00:00+00:00"),
+    (set[datetime.date], {datetime.date(2030, 1, 2)}, ["2030-01-02"]),
+    (dict[uuid.UUID, decimal.Decimal], {uuid.UUID(int=1): decimal.Decimal("4.50")},
+     [["00000000-0000-0000-0000-000000000001", "4.50"]]),
 ])
 def test_values_have_plain_json(hint, value, plain):
     assert Form(hint).write(value) == plain and Form(hint).read(plain) == value
@@ -247,11 +258,22 @@ def test_values_have_plain_json(hint, value, plain):
 @pytest.mark.parametrize("hint, plain", [
     (Line, {"Line": TEA}), (Line, [TEA]), (Line, {}), (Line | Gift, TEA), (Pair, [TEA]),
     (Pair, [TEA, 1, 2]), (dict[int, Line], [TEA]), (list[Line], TEA), (Literal["a"], "b"),
-    (int, True), (int, 1.0),
+    (int, True), (int, 1.0), (decimal.Decimal, 0.1), (decimal.Decimal, "sNaN"),
+    (decimal.Decimal, "tea"), (uuid.UUID, "1"), (datetime.date, "2030-01-02T03:00"),
 ])
 def test_other_json_is_refused(hint, plain):
     with pytest.raises(ValueError):
         Form(hint).read(plain)
+
+
+@pytest.mark.parametrize("hint, value", [
+    (datetime.date, datetime.datetime(2030, 1, 2)), (datetime.datetime, datetime.date(2030, 1, 2)),
+    (decimal.Decimal, decimal.Decimal("NaN")), (decimal.Decimal, "1"), (str, uuid.UUID(int=1)),
+    (Any, decimal.Decimal(1)),
+])
+def test_a_value_that_would_come_back_as_another_is_not_stored(hint, value):
+    with pytest.raises(ValueError):
+        Form(hint).write(value)
 
 
 @dataclasses.dataclass
@@ -316,7 +338,8 @@ TASK = entity("pass") + "@ovid.task({})\n{}def t({}) -> int: ..."
     (entity("x: int = None"), "field A.x: expected int, not None"),
     (entity("x: list[float] = [float('nan')]"), "field A.x: Out of range float"),
     (entity("x: 'Nowhere' = 0"), "annotations of A: name 'Nowhere'"),
-    (entity("x: datetime.date | None = None"), "field A.x: date has no JSON form"),
+    (entity("x: datetime.time | None = None"), "field A.x: time has no JSON form"),
+    (entity("x: datetime.date | str = ''"), r"field A.x: str \| date is ambiguous"),
     (entity("x: list[int] = dataclasses.field(default_factory=list)"), "assign the default itself"),
     (entity("x: dict[str, int] = collections.defaultdict(int)"), "a defaultdict would be"),
     (entity("key: str = ''"), "field A.key: ovid.Entity uses that name"),
@@ -337,7 +360,7 @@ TASK = entity("pass") + "@ovid.task({})\n{}def t({}) -> int: ..."
     (entity("def upgrade_state(self, state, version): ..."), "is not a @staticmethod"),
     (entity("x: int = 0", "y: Annotated[int, ovid.stored_as('x')] = 0"), "both stored as x"),
     (entity("y: Annotated[int, ovid.stored_as('x')] | None = 0"), "around its whole type"),
-    (TASK.format("timeout=1", "", "x: int"), "must be `task: ovid.Task`"),
+    (TASK.format("timeout=1", "", "x: 'Later'") + "\nLater = int", "must be `task: ovid.Task`"),
     (TASK.format("timeout=1", "async ", "task: ovid.Task"), "task t uses async"),
     (TASK.format("timeout=1, fake=['1']", "", "task: ovid.Task"), "fake '1' cannot be the result"),
 ])
@@ -348,6 +371,8 @@ def test_a_slip_in_a_declaration_is_explained_at_load_time(load, source, error):
 
 @pytest.mark.parametrize("declare, error", [
     (lambda: ovid.task(undeclared), "missing 1 required keyword-only argument: 'timeout'"),
+    (lambda: ovid.task(timeout=1)(lambda cents: 1), "must be `task: ovid.Task`"),
+    (lambda: ovid.task(timeout=1)(lambda: 1), "must be `task: ovid.Task`"),
     (lambda: ovid.task(timeout=0), "timeout is 0"),
     (lambda: ovid.task(timeout=1, concurrency=0), "concurrency is 0"),
     (lambda: ovid.task(timeout=1, fake="paid"), "expected a list of possible results"),
@@ -527,6 +552,26 @@ def scripted(*replies):
         return ovid.Payload(reply)
 
     return ovid.ApplicationClient(call), requests
+
+
+def test_a_client_explains_slips():
+    client, requests = scripted(b"not-yet ")
+    for option in "idempotency_key", "wait", "timeout":
+        with pytest.raises(ovid.CallError, match=rf"write with_options\({option}=...\)"):
+            client.call(Cart.answer, "1", **{option: 1})
+    with pytest.raises(ValueError, match="missing argument line; 'tea' was taken as the entity's"):
+        client.call(Shelf.take, "tea")
+    assert requests == []
+    with pytest.raises(ovid.NotYet, match="Shelf/1/count has no answer after 0.01 s"):
+        client.with_options(wait=0.01).call(Shelf.count, "1")
+    with pytest.raises(ovid.NotYet, match="^unpaid$"):
+        scripted(b"not-yet unpaid")[0].call(Shelf.count, "1")
+    with pytest.raises(ovid.CallError, match="boom"):
+        scripted(b"failed boom")[0].call(Cart.answer, "1")
+
+
+def test_a_test_can_call_a_task():
+    assert charge(ovid.Task(), cents=5) is True
 
 
 def test_a_client_retries_only_with_an_idempotency_key():

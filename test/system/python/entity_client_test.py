@@ -64,13 +64,15 @@ def test_a_client_calls_public_methods(service, tally):
     service.start_all()
     Tally = tally.Tally
     with ovid.Client(service.directory / service.file) as client:
+        with pytest.raises(ValueError, match="has no agent 'taly'; expected tally"):
+            client.application("taly")
         it = client.application("tally")
         once = it.with_options(idempotency_key="first try")
         assert once.call(Tally.add, "a/é ?", 2) == tally.Total(2)
         assert once.call_by_name("Tally", "a/é ?", "add", count=2) == {"count": 2}
         for error, text, call in [
             (ovid.Refused, "^negative$", lambda: it.call(Tally.add, "b", -1)),
-            (ovid.NotYet, "^$", lambda: it.call(Tally.nonzero, "b")),
+            (ovid.NotYet, "b/nonzero has no answer", lambda: it.call(Tally.nonzero, "b")),
             (ovid.HandlerFailed, "ZeroDivision.*tally.py", lambda: it.call(Tally.add, "b", 0)),
             (ovid.InvalidCall, "idempotency key", lambda: once.call(Tally.add, "a/é ?", 3)),
             (ovid.InvalidCall, "is internal", lambda: it.call(Tally.forward, "b", "c")),
