@@ -2,6 +2,7 @@
 the thread that reads from peers gets no processor."""
 import contextlib
 import os
+import resource
 import pathlib
 import signal
 import socket
@@ -10,7 +11,7 @@ import time
 import unittest
 from typing import List
 
-from support import LONG, PATIENCE, SANITIZED, eventually, grid, zmtp
+from support import LONG, PATIENCE, SANITIZED, eventually, grid
 from support.ports import HOST
 
 DESCRIPTORS = 90
@@ -136,11 +137,12 @@ class Resources(grid.SystemTest):
     def test_a_node_without_descriptors_logs_that_before_it_ends_a_session(self) -> None:
         g = self.narrow_grid(2, *grid.SHORT_TIMEOUT)
         g.alive(0)
-        strangers = self.sockets(g.ports.mesh(0), DESCRIPTORS)
-        for stranger in strangers:
-            stranger.sendall(zmtp.GREETING + zmtp.ready(b"DEALER"))
-        descriptors = f"/proc/{g.nodes[0].pid}/fd"
-        self.assertTrue(eventually(lambda: len(os.listdir(descriptors)) >= DESCRIPTORS))
+        # Clients cannot use up the descriptors, so the limit is lowered to those in use.
+        pid = g.nodes[0].pid
+        used = set(map(int, os.listdir(f"/proc/{pid}/fd")))
+        limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+        lowest_free = min(set(range(DESCRIPTORS)) - used)
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (lowest_free, limits[1]))
         self.assertEqual(g.alive(0), [0, 1])
         late = g.connect(0)  # the kernel accepts it at once, the node as soon as it can
         g.nodes[1].signal(signal.SIGSTOP)
@@ -152,8 +154,7 @@ class Resources(grid.SystemTest):
         self.assertLess(seconds, 2 * grid.SILENCE + grid.MARGIN)
         self.assertEqual(len(g.nodes[0].events("silence_excused", because=NO_DESCRIPTOR)), 1,
                          g.nodes[0].log())
-        for stranger in strangers:
-            stranger.close()
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
         self.assertEqual(late.ask(b"alive"), b"alive 0")
 
     def test_a_node_that_has_all_it_needs_excuses_no_silence(self) -> None:
