@@ -126,8 +126,9 @@ def test_hung_tasks_neither_accumulate_nor_starve_others(box):
 
 def test_a_task_that_blocks_its_whole_worker_starves_no_other(box):
     first = box.worker()
-    box.it.call(Chore.start_hanging, "stuck",
-                f"os.getpid() == {first} and os.kill({first}, {signal.SIGSTOP:d})", 1)
+    # The signal stops the threads one by one, so the task must not end meanwhile.
+    stop = f"os.kill({first}, {signal.SIGSTOP:d}), time.sleep(600)"
+    box.it.call(Chore.start_hanging, "stuck", f"os.getpid() == {first} and ({stop})", 1)
     box.await_log("has not responded")
     assert box.worker() != first
     wait_until(lambda: not runs(first), "the end of the first worker")
