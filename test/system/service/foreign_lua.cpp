@@ -1,5 +1,5 @@
 // LD_PRELOAD: makes the shared Lua library differ as $FOREIGN_LUA says: in its `layout`, in a
-// `library`, in the `work` that it reports, or by a `crash` in math.sinh.
+// `library`, in the `work` that it reports, or by a `crash` when it orders the string "fatal".
 
 #include <cstdlib>
 #include <string_view>
@@ -35,7 +35,7 @@ extern "C" int lua_sethook(void* state, void* hook, int mask, int count) {
                                               differs_in("work") ? 2 * count : count);
 }
 
-extern "C" double sinh(double number) noexcept {
-  if (differs_in("crash")) std::abort();
-  return original(sinh, "sinh")(number);
+extern "C" int strcoll(const char* left, const char* right) noexcept {
+  if (std::string_view(left) == "fatal" && differs_in("crash")) std::abort();
+  return original(strcoll, "strcoll")(left, right);
 }

@@ -62,7 +62,7 @@ class Scripts(ServiceCase):
         service = self.mixed(store_service("a"), **{"a": "crash", OPERATOR: "crash"})
         redis = service.redis("a")
         self.assertEqual(redis("EVAL", INCREMENT, 1, "n"), 1)
-        self.assertRaises(OSError, redis, "EVAL", "return math.sinh(1)", 0)
+        self.assertRaises(OSError, redis, "EVAL", "return 'fatal' < 'z'", 0)
         for _ in range(3):
             service.processes["a"].wait(TIMEOUT)
             service.stop("a")
@@ -78,7 +78,7 @@ class Scripts(ServiceCase):
                           "0" * 16)
         self.assert_fails(service, "16 hexadecimal digits", "restore", "kv", saved, "--skip-call",
                           name[1:], status=2)
-        self.assert_fails(service, f"left out call {name}: EVAL.*sinh", "restore", "kv", saved,
+        self.assert_fails(service, f"left out call {name}: EVAL.*fatal", "restore", "kv", saved,
                           "--skip-call", name, status=0)
         self.assertEqual(service.redis("a")("EVAL", INCREMENT, 1, "n"), 2)
 
