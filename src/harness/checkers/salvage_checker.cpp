@@ -16,6 +16,7 @@
 #include <fmt/ranges.h>
 
 #include "core/base/fields.hpp"
+#include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "harness/checkers/disk_copy.hpp"
 #include "harness/checkers/store_copy.hpp"
@@ -321,6 +322,7 @@ class SalvageChecker final : public Plugin {
   void check_losses(const salvage::SalvagedAgent& found, std::string_view lost) const {
     const salvage::Report& report = found.report;
     const Lists lists = lists_in(found.images);
+    const cluster::SlotSet missing = salvage::missing_slots(found.images);
     std::set<std::uint64_t> dropped;
     for (const auto& [element, at] : appends_.elements) {
       if (std::ranges::count(lists[at.list], element) > 0) continue;
@@ -329,7 +331,9 @@ class SalvageChecker final : public Plugin {
       // Without labels, any gap within an import may have been part of it.
       const bool may_be_dropped =
           has_unlabeled_ || (has(lost, kImportTag) && has(lost, list_name(at.list)));
-      dropped.insert(at.list);
+      // A restore reports the slots that no shard holds, and does not count their keys.
+      if (!cluster::covers(missing, agent::SlotRange::of_key(list_name(at.list))))
+        dropped.insert(at.list);
       if (!may_be_dropped || (report.is_dropped_exact && dropped.size() > report.dropped_keys))
         lacks(element, report);
     }
