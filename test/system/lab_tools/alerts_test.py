@@ -94,7 +94,8 @@ class AlertsTest(unittest.TestCase):
                                           ("ovid_limits_reached", 0, 1, "LimitReached"),
                                           ("ovid_is_paused", 0, 1, "Paused")):
             self.assert_firing(grid() + [series(metric, f"{calm}x10", node="a", group="shop")])
-            self.assert_firing(grid() + [series(metric, f"{high}x10", node="a", group="shop")], alert)
+            self.assert_firing(grid() + [series(metric, f"{high}x10", node="a", group="shop")],
+                               alert)
 
     def test_a_certificate_is_reported_from_three_weeks_before_it_expires(self):
         for days, alerts in ((22, ()), (20, ("CertificateExpires",)), (0, ("CertificateExpires",))):
