@@ -137,7 +137,7 @@ class Application:
         if isinstance(error, InvalidCall) and not has_begun:
             return INVALID, str(error)
         summary, trace = explain(error)
-        if trace.startswith("Traceback"):
+        if has_begun:
             step.log += [(severity_of("error"), line) for line in trace.splitlines()]
         return FAILED, summary
 

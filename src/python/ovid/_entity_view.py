@@ -49,7 +49,9 @@ class NoCalls(list[Any]):
         raise TypeError("world.calls and world.replies are for agents; for the calls of an "
                         "application, use world.calls_to(METHOD)")
 
-    __iter__ = __len__ = __contains__ = __reversed__ = __eq__ = count = _refuse
+    __iter__ = __len__ = __contains__ = __reversed__ = __eq__ = _refuse
+    copy = count = _refuse
+    __getitem__ = _refuse  # type: ignore[assignment]
 
 
 @functools.cache
@@ -110,9 +112,6 @@ class EntityView:
 
     def __init__(self) -> None:
         self.applications: dict[str, tuple[Application, Reader]] = {}  # by the agent's name
-
-    def has_class(self, cls: type) -> bool:
-        return any(cls in each.classes for each, _ in self.applications.values())
 
     def states(self, cls: type) -> Mapping[str, Any]:
         application, read = self._owner(cls)

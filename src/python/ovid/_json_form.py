@@ -74,7 +74,7 @@ class Form:
         return _reshaped(self.hint, plain, False) if self._has_records else plain
 
     def canonical(self, plain: Any) -> Any:
-        """Returns the same JSON for all values that are equal."""
+        """Returns the JSON of the same value, with its dicts sorted."""
         value = self.read(from_json(to_json(plain)))
         _sort_dicts(value)
         return self.write(value)

@@ -7,11 +7,13 @@ from ._entity import E
 from ._entity_step import (CHOOSE, NOW, QUERY, Handler, Step, TaskStart, check_key, handler_of)
 from ._entity_type import entity_type
 from ._json_form import to_json
+from ._step import StepError
 from ._task import Refused, TaskFunction
 
 P = ParamSpec("P")
 R = TypeVar("R")
 _UNIX_TIME_NS = 1_700_000_000 * 10**9
+_REPEAT_DELAY_MIN_NS = 10**6
 
 
 class Sandbox(Generic[E]):
@@ -19,7 +21,8 @@ class Sandbox(Generic[E]):
 
     `fields` replace defaults. Steps check types as a service does. An exception reaches the test,
     and discards its step. Messages are only recorded, and tasks do not run. `now` starts at 0 and
-    `unix_time` at 1,700,000,000, and `random` repeats from run to run.
+    `unix_time` at 1,700,000,000, and `random` repeats from run to run. A timer or a result whose
+    handler raises is gone, whereas a service would park it.
 
     Attributes:
         sends: A tuple ``(Stock.reserve, key, *arguments)`` for each message so far. Arguments are
@@ -85,6 +88,8 @@ class Sandbox(Generic[E]):
             self._now_ns = deadline
             del self._timers[timer]
             self._step(*timer)
+            if self._timers.get(timer) == deadline:  # Otherwise the time would never pass.
+                self._timers[timer] += _REPEAT_DELAY_MIN_NS
         self._now_ns = end
 
     def finish(self, task: TaskFunction[..., R], result: R | Refused, /, index: int = 0) -> None:
@@ -98,6 +103,9 @@ class Sandbox(Generic[E]):
         text = (to_json(result.reason) if isinstance(result, Refused)
                 else task.signature.encode_result(result))
         start = self._tasks.pop(positions[index])
+        if isinstance(result, Refused) and start.then and not start.otherwise:
+            raise StepError(f"{task!r} has `then` but no `otherwise`, so its entity would wait "
+                            "for ever")
         if continuation := start.otherwise if isinstance(result, Refused) else start.then:
             handler, context = continuation
             self._step(handler, f"[{text}]" if context == "[]" else f"[{text},{context[1:]}")

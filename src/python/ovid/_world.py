@@ -9,6 +9,7 @@ from typing import Any, Concatenate, Literal, NamedTuple, ParamSpec, TypeVar, ov
 from . import _native
 from ._codec import Payload
 from ._declarations import Origin, declare
+from ._entity import Entity
 from ._entity_client import request_of
 from ._entity_view import EntityView, Invocation
 
@@ -49,7 +50,7 @@ class World:
 
     def all(self, cls: type[T]) -> list[T]:
         """Returns the running agents of this class, or the values of `entities`."""
-        if self._entities.has_class(cls):
+        if Entity in getattr(cls, "__mro__", ()):
             return list(self.entities(cls).values())
         agents, known, found = self._last_all
         if (running := self._running()) is not agents or cls is not known:

@@ -532,6 +532,33 @@ def test_an_agent_class_wins_over_a_module_of_its_name(load):
                            **{"app/__init__": "class shop(ovid.Agent): ..."}), Kind)
 
 
+def test_a_sandbox_ends_a_loop_of_timers_and_reports_a_refusal_that_nobody_takes():
+    @ovid.task(timeout=1, fake=[1])
+    def ask(task: ovid.Task) -> int:
+        return 1
+
+    class Poller(ovid.Entity):
+        polls: int = 0
+
+        def poll(self) -> None:
+            self.polls += 1
+            self.after(0, self.poll)
+
+        def start(self) -> None:
+            self.run(ask).then(self.got)
+
+        def got(self, value: int) -> None:
+            self.polls = value
+
+    poller = ovid.Sandbox(Poller, "a")
+    poller.call(Poller.poll)
+    poller.advance(0.01)
+    assert poller.state.polls == 12
+    poller.call(Poller.start)
+    with pytest.raises(ovid.StepError, match="no `otherwise`"):
+        poller.finish(ask, ovid.Refused("no"))
+
+
 def test_a_field_can_keep_an_earlier_name_in_a_sandbox():
     class Renamed(ovid.Entity):
         total: Annotated[int, ovid.stored_as("cents")] = 0
