@@ -108,8 +108,7 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
     trace->push_back({Traced::Call, lifeline, {}, std::string(request.contents)});
     trace->push_back({Traced::Reply, lifeline, {}, text_of(reply)});
   }
-  if (!handlers_.has_default_workload &&
-      (reply.status == entities::Status::Invalid || reply.status == entities::Status::NotFound) &&
+  if ((reply.status == entities::Status::Invalid || reply.status == entities::Status::NotFound) &&
       std::ranges::count(model_.coverage.warnings, "rejected-calls", &base::Finding::kind) == 0)
     model_.coverage.warnings.insert(
         base::warning("rejected-calls", "a call of the workload was rejected: " + reply.text));
@@ -181,6 +180,8 @@ entities::Reply ApplicationProcess::handle(Turn& turn, entities::Observation ste
                           outcome.end == End::Refused ? "refused: " : "", outcome.text));
   next_sequence_ += outcome.sends.size() + outcome.tasks.size() + outcome.timers.size();
   state_.apply(step, handlers_.version);
+  model_.coverage.has_refused |= event.cause == Cause::Call && outcome.end == End::Refused;
+  model_.coverage.has_returned |= event.cause == Cause::Call && outcome.end == End::Returned;
   if (event.cause != Cause::Query && outcome.end == End::Returned) run_queries(turn, &event.entity);
   return entities::reply_after(outcome);
 }

@@ -24,7 +24,6 @@ constexpr std::uint64_t kRecheckFactor = 8;
 constexpr std::size_t kDifferenceBytesMax = 400;
 constexpr std::size_t kDefaultCallsMax = 1000;
 constexpr std::size_t kFakeChoicesMax = 1000;
-constexpr std::uint32_t kFakeAttemptsMax = 10;
 
 /// Passes questions on, and can then give the same answers again.
 class RecordedEnvironment final : public entities::Environment {
@@ -165,8 +164,7 @@ std::vector<entities::TaskResult> Handlers::results_of(const Item& task,
   return results;
 }
 
-/// A fake may fail in some attempts or choices. Further attempts follow as long as they add
-/// results.
+/// A fake that fails in any of its choices has only that failure as its result.
 std::vector<entities::TaskResult> Handlers::enumerate_results(const Item& task,
                                                               entities::Environment& environment) {
   // An id that depended on the schedule would keep equal states apart.
@@ -174,25 +172,16 @@ std::vector<entities::TaskResult> Handlers::enumerate_results(const Item& task,
                                 task.name, task.json};
   if (const auto* declared = schema().stored_task(task.name)) attempt.timeout = declared->timeout;
   std::vector<entities::TaskResult> results;
-  std::optional<entities::TaskResult> failure;
-  for (; attempt.number <= kFakeAttemptsMax; ++attempt.number) {
-    const std::size_t before = results.size();
-    failure.reset();
-    Choices choices;
-    std::optional<Options> next{std::in_place};
-    for (std::size_t i = 0; next && i < kFakeChoicesMax; ++i, next = choices.next()) {
-      choices.begin(*next);
-      RecordedEnvironment enumerating(environment, &choices);
-      entities::TaskResult result = application_->fake(attempt, enumerating);
-      if (result.end == entities::TaskResult::End::Failed)
-        failure = std::move(result);
-      else if (std::ranges::count(results, result) == 0)
-        results.push_back(std::move(result));
-    }
-    has_sampled |= next.has_value();
-    if (!failure || (before > 0 && results.size() == before)) break;
+  Choices choices;
+  std::optional<Options> next{std::in_place};
+  for (std::size_t i = 0; next && i < kFakeChoicesMax; ++i, next = choices.next()) {
+    choices.begin(*next);
+    RecordedEnvironment enumerating(environment, &choices);
+    entities::TaskResult result = application_->fake(attempt, enumerating);
+    if (result.end == entities::TaskResult::End::Failed) return {result};
+    if (std::ranges::count(results, result) == 0) results.push_back(std::move(result));
   }
-  if (results.empty()) results.push_back(failure.value());
+  has_sampled |= next.has_value();
   return results;
 }
 

@@ -18,6 +18,8 @@ void Coverage::add(const Coverage& other) {
   for (const auto& [name, held] : other.sometimes) sometimes[name] |= held;
   examples.insert(other.examples.begin(), other.examples.end());
   has_acted |= other.has_acted;
+  has_refused |= other.has_refused;
+  has_returned |= other.has_returned;
   has_called |= other.has_called;
   has_replied |= other.has_replied;
   if (needed_calls.empty()) needed_calls = other.needed_calls;

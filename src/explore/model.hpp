@@ -63,13 +63,17 @@ struct Coverage {
   /// The first failure of an undeclared final check that held only after further calls.
   std::string needed_calls{};
   bool has_acted = false;  ///< an agent has got a message, a call or a timer
+  /// These say whether a public method of an entity has ended so.
+  bool has_refused = false;
+  bool has_returned = false;
   /// Maps each `sometimes` condition to the text of the first schedule in which it held.
   std::map<std::string, std::string> examples{};
   std::string nondeterminism{};  ///< the first that a handler of an application has shown
 
   static auto fields(auto& self) {
     return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
-                    self.needed_calls, self.has_acted, self.examples, self.nondeterminism);
+                    self.needed_calls, self.has_acted, self.examples, self.nondeterminism,
+                    self.has_refused, self.has_returned);
   }
   void add(const Coverage& other);
 };

@@ -29,7 +29,6 @@ constexpr std::array<Stage, kSettleStages> kStages{{{0, 0},
                                                     {0, 1792, std::chrono::seconds(30)}}};
 constexpr int kStagesBeforeCalls = 4;
 static_assert(kStages[kStagesBeforeCalls - 1].calls == 0 && kStages[kStagesBeforeCalls].calls > 0);
-constexpr int kStagesWithoutCalls = 4;
 /// Limits the deliveries between two timers, in case the agents never stop sending.
 constexpr int kDeliveriesMax = 500;
 constexpr std::size_t kStageStepsMax = 200'000;
@@ -262,18 +261,6 @@ std::pair<Trial, bool> run_stages(const Model& model, const Schedule& schedule, 
   }
 }
 
-/// Further calls only obscure a failure of an application that shows without them as well.
-Trial before_further_calls(const Model& model, const Trial& failure) {
-  const auto check_of = [](const Trial& trial) {  // A violation begins with the name of its check.
-    const std::string text = trial.violation.value_or("");
-    return text.substr(0, text.find_first_of(": "));
-  };
-  Trial early = run_stages(model, failure.schedule, kStagesWithoutCalls, FinalChecks::All).first;
-  if (check_of(early) == check_of(failure)) return early;
-  // The language keeps the traceback of the latest run.
-  return run_stages(model, failure.schedule, kSettleStages, FinalChecks::All).first;
-}
-
 }  // namespace
 
 void settle(Execution& execution, int stages, FinalChecks checks) {
@@ -306,10 +293,9 @@ Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max)
     // A default workload never ends, so its further calls would bury the cause in the report.
     Trial early = run_stages(model, schedule, kStagesBeforeCalls, FinalChecks::All).first;
     if (early.violation && sim::is_same_check(*early.violation, *trial.violation)) return early;
+    // The language keeps the traceback of the latest run.
+    return run_stages(model, schedule, stages_max, FinalChecks::All).first;
   }
-  if (trial.violation && trial.schedule.settles && has_called && stages_max == kSettleStages &&
-      model.has_only_applications())
-    return before_further_calls(model, trial);
   if (trial.violation || !has_called) return trial;
   if (model.coverage.needed_calls.empty() && stages_max == kSettleStages) {
     Trial undeclared = run_stages(model, schedule, stages_max, FinalChecks::Undeclared).first;

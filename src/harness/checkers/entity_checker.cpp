@@ -237,6 +237,8 @@ void EntityChecker::check_call(Checked& application, const cluster::Wiring& wiri
     return;
   }
   if (!logged) return;
+  has_refused_ |= reply->status == Status::Refused;
+  has_returned_ |= reply->status == Status::Ok;
   const auto call = std::get<entities::Call>(entities::parse_call(request));
   const auto resolved = event_of(call, application.schema);
   if (const auto* event = std::get_if<entities::Event>(&resolved);
@@ -294,6 +296,13 @@ std::string EntityChecker::describe() const {
   if (applications_.empty()) return {};
   return "checked: handlers are deterministic and do not fail; sends, timers and results of tasks "
          "take effect once\n";
+}
+
+void EntityChecker::finish() {
+  if (has_refused_ && !has_returned_)
+    run_.coverage.warnings[base::warning(
+        "refused-calls", "the application refused every call; write a workload that it accepts")] =
+        1;
 }
 
 }  // namespace ovid::harness

@@ -35,6 +35,7 @@ class EntityChecker final : public Plugin {
                 const EntityModel::Images& images) override;
   std::optional<std::string> pending() const override;
   std::string describe() const override;
+  void finish() override;
 
  private:
   struct Checked {
@@ -60,6 +61,8 @@ class EntityChecker final : public Plugin {
   ServiceRun& run_;
   std::map<std::string, Checked> applications_;  // by agent
   std::map<cluster::GroupId, Frontier> groups_;
+  bool has_refused_ = false;
+  bool has_returned_ = false;
 };
 
 }  // namespace ovid::harness

@@ -297,11 +297,10 @@ def test_timers_are_replaced_cancelled_and_ordered(service):
 
 def test_a_task_has_one_of_its_results_unless_its_entity_was_deleted(service):
     task = """
-def flaky(task):
-    assert task.attempt > 1
+def results(task):
     yield from (1, 2, ovid.Refused("no"))
 
-@ovid.task(timeout=1, fake=flaky)
+@ovid.task(timeout=1, fake=results)
 def ask(task: ovid.Task) -> int: ...
 """
     start = "self.run(ask).then(self.got).otherwise(self.failed)"
@@ -309,6 +308,31 @@ def ask(task: ovid.Task) -> int: ...
     assert final_counts(service, "self.run(ask)", task) == {0}
     assert final_counts(service, "self.run(ask).then(self.got); self.delete()", task) == {None}
     assert final_counts(service, start + "; self.after(1, self.forget)", task) == {None}
+
+
+def test_one_bad_result_of_a_fake_fails_the_search(service):
+    task = """
+def results(task):
+    yield from (1, None)
+
+@ovid.task(timeout=1, fake=results)
+def ask(task: ovid.Task) -> int: ...
+"""
+    with pytest.raises(ovid.SimulationFailure, match="ask"):
+        ovid.explore(service(box("self.run(ask).then(self.got)", task)), exhaustive=True)
+
+
+def test_a_search_in_which_every_call_is_refused_warns(service):
+    found = ovid.explore(service(box('raise ovid.Refused("no")')), exhaustive=True)
+    assert "refused every call" in str(found)
+
+
+@pytest.mark.parametrize("check, expected", [("world.all(ovid.Entity)", "Entity"),
+                                             ("world.calls[1:]", "calls_to")])
+def test_a_check_that_can_see_nothing_is_an_error(service, check, expected):
+    invariant = f"@ovid.invariant\ndef blind(world):\n    assert not {check}\n"
+    with pytest.raises(ovid.SimulationFailure, match=expected):
+        ovid.explore(service(box("self.count = 1", invariant)), exhaustive=True)
 
 
 def test_small_choices_are_searched_and_large_ones_are_sampled(service):

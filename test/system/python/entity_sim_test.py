@@ -97,6 +97,16 @@ def test_calls_that_the_application_rejects_are_a_warning(tmp_path):
     assert "rejected-calls" in [each["kind"] for each in json.loads(done.stdout)["findings"]]
 
 
+def test_a_run_in_which_every_call_is_refused_is_a_warning(tmp_path):
+    (tmp_path / "closed.py").write_text(
+        "import ovid\nclass Shop(ovid.Entity):\n    @ovid.public\n"
+        "    def enter(self) -> None:\n        raise ovid.Refused('closed')\n")
+    (tmp_path / "closed.toml").write_text(
+        'name = "closed"\n[boxes]\na = "127.0.0.1:5401"\n[agents.it]\ntype = "python:closed"\n')
+    done = run(tmp_path, "sim closed.toml --seeds 1..1 --seconds 8 --faults none --json")
+    assert "refused-calls" in [each["kind"] for each in json.loads(done.stdout)["findings"]]
+
+
 def test_a_timer_that_outlasts_the_run_is_a_warning(tmp_path):
     done = sim(tmp_path, "--seeds 1..1 --seconds 8 --faults none --json",
                ON_SEND="self.after(600, self.weighed, 1)")

@@ -110,6 +110,9 @@ class Exploration {
           "no-calls",
           "no calls were made; an agent that other agents send to may need a workload"));
     if (coverage_.has_called && !coverage_.has_replied) report_.warn(no_replies_warning());
+    if (coverage_.has_refused && !coverage_.has_returned)
+      report_.warn(base::warning(
+          "refused-calls", "the application refused every call; write a workload that it accepts"));
     return 0;
   }
 
