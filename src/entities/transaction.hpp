@@ -36,7 +36,8 @@ class Transaction {
   }
   template <typename Record>
   void put(std::string key, const Record& record) {
-    write(std::move(key), cluster::encode(record));
+    std::optional<std::string> value = cluster::encode(record);
+    write(std::move(key), std::move(value));
   }
   /// Puts a key without a value.
   void add(std::string key) { write(std::move(key), std::string()); }

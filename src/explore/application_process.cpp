@@ -72,8 +72,8 @@ cluster::Step ApplicationProcess::run(const agent::Event& event, agent::StepTime
     const auto found = std::ranges::find(items, std::uint64_t{move->id.value},
                                          [](const auto& each) { return each->sequence; });
     base::check(found != items.end(), "a move of an application is one of its items");
-    const std::shared_ptr<const Item> taken = *found;  // The step removes it from the state.
-    take(turn, *taken);
+    // The copy keeps the item alive after the step has removed it from the state.
+    take(turn, *std::shared_ptr<const Item>(*found));
   } else {
     run_queries(turn, nullptr);
   }

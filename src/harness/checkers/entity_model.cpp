@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ranges>
 #include <set>
 
 #include "entities/transaction.hpp"
@@ -305,7 +304,8 @@ void EntityModel::check_backup(const Images& images, base::Time began) const {
     const std::uint64_t digest = digest_of(read_partition(table, partition).facts());
     bool was_empty = true;  // at some moment since the backup began
     if (const auto history = history_.find(partition); history != history_.end())
-      for (const auto& [since, had] : std::views::reverse(history->second)) {
+      for (auto each = history->second.rbegin(); each != history->second.rend(); ++each) {
+        const auto& [since, had] = *each;
         if (had == digest) return;
         was_empty = since >= began;
         if (!was_empty) break;

@@ -5,7 +5,6 @@
 #include <limits>
 #include <map>
 #include <optional>
-#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -130,11 +129,10 @@ class Exploration {
     const explore::Bounds bounds = search_bounds(options_);
     std::vector<std::string> parts;
     if (!model_.callers.empty()) parts.push_back(fmt::format("--calls {}", bounds.calls));
-    if (std::ranges::any_of(
-            std::views::iota(std::size_t{0}, model_.callers.size()), [&](auto each) {
-              return !model_.has_default_workload(static_cast<explore::Index>(each));
-            }))
-      parts.push_back(fmt::format("--callers {}", options_.callers));
+    bool has_workload = false;
+    for (std::size_t each = 0; each < model_.callers.size(); ++each)
+      has_workload |= !model_.has_default_workload(static_cast<explore::Index>(each));
+    if (has_workload) parts.push_back(fmt::format("--callers {}", options_.callers));
     if (options_.timers >= 0) parts.push_back(fmt::format("--timers {}", bounds.timers));
     if (!model_.has_only_applications())
       parts.push_back(
