@@ -127,9 +127,9 @@ void ApplicationState::remove_entity(const entities::EntityId& entity) {
 }
 
 ApplicationState::Items ApplicationState::items(Kind kind) const {
-  const auto found =
-      std::ranges::equal_range(items_, kind, {}, [](const auto& each) { return each->kind; });
-  return {found.begin(), found.end()};
+  const auto kind_of = [](const auto& each) { return each->kind; };
+  return {std::ranges::lower_bound(items_, kind, {}, kind_of),
+          std::ranges::upper_bound(items_, kind, {}, kind_of)};
 }
 
 const ApplicationState::Item* ApplicationState::state_of(const entities::EntityId& entity) const {
