@@ -147,4 +147,9 @@ app::TerminalWorkload default_workload(const std::shared_ptr<Application>& appli
   return workload;
 }
 
+base::Finding refused_calls_warning() {
+  return base::warning("refused-calls",
+                       "the application refused every call; write a workload that it accepts");
+}
+
 }  // namespace ovid::entities

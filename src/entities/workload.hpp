@@ -11,6 +11,7 @@
 
 #include "entities/call.hpp"
 
+#include "core/base/finding.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::entities {
@@ -25,5 +26,8 @@ std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& rand
 /// kind_of() makes it the default of AgentKind::calls.
 app::TerminalWorkload default_workload(const std::shared_ptr<Application>& application,
                                        const app::RandomBelow& random);
+
+/// The simulator and the search both warn if no call of a workload has taken effect.
+base::Finding refused_calls_warning();
 
 }  // namespace ovid::entities

@@ -9,6 +9,7 @@
 #include "entities/limits.hpp"
 #include "entities/requests.hpp"
 #include "entities/trace.hpp"
+#include "entities/workload.hpp"
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
@@ -299,10 +300,7 @@ std::string EntityChecker::describe() const {
 }
 
 void EntityChecker::finish() {
-  if (has_refused_ && !has_returned_)
-    run_.coverage.warnings[base::warning(
-        "refused-calls", "the application refused every call; write a workload that it accepts")] =
-        1;
+  if (has_refused_ && !has_returned_) run_.coverage.warnings[entities::refused_calls_warning()] = 1;
 }
 
 }  // namespace ovid::harness

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "entities/workload.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -110,8 +111,7 @@ class Exploration {
           "no calls were made; an agent that other agents send to may need a workload"));
     if (coverage_.has_called && !coverage_.has_replied) report_.warn(no_replies_warning());
     if (coverage_.has_refused && !coverage_.has_returned)
-      report_.warn(base::warning(
-          "refused-calls", "the application refused every call; write a workload that it accepts"));
+      report_.warn(entities::refused_calls_warning());
     return 0;
   }
 
