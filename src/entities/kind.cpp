@@ -31,7 +31,7 @@ agent::Scope scope_of(const Schema& schema, std::string_view text) {
                   method && method->access == Schema::Access::Query);
 }
 
-/// Other agents and the clients of a ZeroMQ gateway could pose as a relay.
+/// Other agents could pose as a relay.
 std::vector<config::WiringError> check_isolation(const config::Configuration& grid,
                                                  config::PhysicalId id) {
   if (!grid.is_service())
@@ -44,10 +44,6 @@ std::vector<config::WiringError> check_isolation(const config::Configuration& gr
       if (std::ranges::count(targets, id, &config::Target::agent) > 0)
         return {{"type", "an application cannot receive messages from " + sender.name,
                  "no route to " + plan.name}};
-  for (const config::Gateway& gateway : grid.gateways)
-    if (gateway.to == plan.name)
-      return {{"type", "gateway " + gateway.name + " cannot serve an application",
-               "`ovid call` or ovid.Client instead"}};
   return {};
 }
 

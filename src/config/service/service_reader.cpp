@@ -33,6 +33,21 @@ bool share_a_machine(const Box& x, const Box& y) {
          (!x.bind && !y.bind && (x.host == y.host || (is_local(x) && is_local(y))));
 }
 
+std::string a_gateway(const Gateway& gateway) {
+  return fmt::format("{} {} gateway", gateway.protocol == "http" ? "an" : "a", gateway.protocol);
+}
+
+/// False for an invalid protocol, which has an error of its own.
+bool lacks_redis_settings(const Gateway& gateway) {
+  return gateway.protocol == "zmq" || gateway.protocol == "http";
+}
+
+void reject_redis_setting(const Section& section, const Gateway& gateway, const std::string& key,
+                          const char* reason) {
+  section.reject(key, fmt::format("{} {}", a_gateway(gateway), reason),
+                 gateway.protocol == "http" ? "no " + key : R"(protocol = "resp")");
+}
+
 class ServiceReader {
  public:
   ServiceReader(const ServiceTypes* types, const Resolve& resolve,
@@ -183,7 +198,7 @@ class ServiceReader {
         complaints_);
     Gateway& gateway = service_.gateways.emplace_back();
     gateway.name = table.key;
-    gateway.protocol = section.choice("protocol", {"resp", "zmq"});
+    gateway.protocol = section.choice("protocol", {"resp", "zmq", "http"});
     read_destination(section, gateway);
     if (const Json* addresses = section.table("listen")) {
       if (addresses->items.empty())
@@ -194,12 +209,13 @@ class ServiceReader {
     KeyOwners clients;
     gateway.keys = read_keys(section.find("keys"), key + ".keys", clients);
     gateway.has_key_list = section.find("keys") != nullptr;
-    if (gateway.has_key_list && gateway.protocol == "resp")
-      section.reject("keys", "a resp gateway has no keys", "password_file");
+    const bool has_password = gateway.protocol == "resp" || gateway.protocol == "http";
+    if (gateway.has_key_list && has_password)
+      section.reject("keys", a_gateway(gateway) + " has no keys", "password_file");
     if (const Json* server_key = section.find("server_key")) {
       const auto keys = read_keys(server_key, key + ".server_key", key_owners_);
-      if (gateway.protocol == "resp")
-        section.reject("server_key", "a resp gateway has no keys", "password_file");
+      if (has_password)
+        section.reject("server_key", a_gateway(gateway) + " has no keys", "password_file");
       else if (server_key->kind == Json::Kind::List)
         complaints_.add_unfit(*server_key, key + ".server_key", kKeySyntax);
       else if (!gateway.has_key_list)
@@ -210,8 +226,8 @@ class ServiceReader {
     }
     read_files(section, key, gateway);
     read_announced(section, key, gateway);
-    if (section.find("cross_slot") && gateway.protocol == "zmq")
-      section.reject("cross_slot", "a zmq gateway does not split requests", "protocol = \"resp\"");
+    if (section.find("cross_slot") && lacks_redis_settings(gateway))
+      reject_redis_setting(section, gateway, "cross_slot", "does not split requests");
     else if (section.find("cross_slot"))
       gateway.splits_commands = section.choice("cross_slot", {"refuse", "split"}) == "split";
   }
@@ -237,8 +253,8 @@ class ServiceReader {
   void read_announced(const Section& section, const std::string& key, Gateway& gateway) {
     const Json* const addresses = section.find("announce") ? section.table("announce") : nullptr;
     if (!addresses) return;
-    if (gateway.protocol == "zmq")
-      return section.reject("announce", "a zmq gateway is no Sentinel", "protocol = \"resp\"");
+    if (lacks_redis_settings(gateway))
+      return reject_redis_setting(section, gateway, "announce", "is no Sentinel");
     const Resolve as_written = [this](const std::string& host) {  // a certificate has to match it
       return resolve_(host) ? std::optional(host) : std::nullopt;
     };
@@ -260,11 +276,30 @@ class ServiceReader {
     std::vector<std::string> names;
     for (const auto& [id, plan] : service_.agents) names.push_back(plan.name);
     gateway.to = section.choice("to", names);
-    if (!types_ || gateway.protocol != "resp") return;
+    if (!types_ || gateway.protocol.empty()) return;
     for (const auto& [id, plan] : service_.agents)
-      if (plan.name == gateway.to && !plan.type.empty() && plan.protocol != kStoreProtocol)
-        section.reject("to", fmt::format("agent {} has type {}", base::shown(plan.name), plan.type),
-                       R"(an agent of type kvs, or protocol = "zmq")");
+      if (plan.name == gateway.to && !plan.type.empty()) check_destination(section, gateway, plan);
+  }
+
+  /// An application has only HTTP gateways, because clients of ZeroMQ could pose as its relays.
+  void check_destination(const Section& section, const Gateway& gateway,
+                         const AgentPlan& plan) const {
+    const std::string name = base::shown(plan.name);
+    const bool is_store = plan.protocol == kStoreProtocol;
+    if (types_->is_application && types_->is_application(plan)) {
+      if (gateway.protocol != "http")
+        section.reject("protocol",
+                       fmt::format("{} cannot serve the application {}", a_gateway(gateway), name),
+                       R"("http")");
+    } else if (gateway.protocol == "http") {
+      section.reject(
+          "to", fmt::format("agent {} has type {}, which is not an application", name, plan.type),
+          fmt::format(R"(an application of entities, or protocol = "{}")",
+                      is_store ? "resp" : "zmq"));
+    } else if (gateway.protocol == "resp" && !is_store) {
+      section.reject("to", fmt::format("agent {} has type {}", name, plan.type),
+                     R"(an agent of type kvs, or protocol = "zmq")");
+    }
   }
 
   void read_listener(const Json& address, const std::string& key, Gateway& gateway) {

@@ -17,6 +17,8 @@ struct ServiceTypes {
   std::span<const AgentType> types;
   /// Why an agent with valid attributes cannot have its replicas or shards. May be empty.
   std::function<std::vector<WiringError>(const AgentPlan&)> check_transformations{};
+  /// Whether an agent of a known type is an application of entities. If empty, none is.
+  std::function<bool(const AgentPlan&)> is_application{};
 };
 
 /// Accepts any bytes; mistakes are sorted by line. If `types` is null, each agent's type is kept as

@@ -56,9 +56,13 @@ std::vector<config::WiringError> transformation_errors(const AgentKind& kind,
 ParsedFile parse_typed_service(std::string_view text, const AgentKinds& kinds,
                                std::span<const config::Listener> masters) {
   const std::vector<config::AgentType> known = types_of(kinds);
-  const config::ServiceTypes types{known, [&kinds](const config::AgentPlan& plan) {
-                                     return transformation_errors(kind_of(kinds, plan), plan);
-                                   }};
+  const auto check = [&kinds](const config::AgentPlan& plan) {
+    return transformation_errors(kind_of(kinds, plan), plan);
+  };
+  const auto is_application = [&kinds](const config::AgentPlan& plan) {
+    return kind_of(kinds, plan).application != nullptr;
+  };
+  const config::ServiceTypes types{known, check, is_application};
   return config::read_service(text, &types, canonical_host, masters);
 }
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/layout/layout.hpp"
 #include "config/box_reader.hpp"
 #include "server/security/password_file.hpp"
 #include "server/service/service_files.hpp"
@@ -38,11 +39,16 @@ std::vector<config::Gateway> applied_gateways(const std::vector<config::Configur
 
 std::string file_objection(const std::vector<config::Configuration>& parsed, agent::Level level) {
   if (parsed.empty()) return "the boxes cannot parse this file; upgrade them first";
-  for (const config::Gateway& each : parsed[0].gateways)
+  for (const config::Gateway& each : parsed[0].gateways) {
+    const auto objection = [&each](const char* what, agent::Level needed) {
+      return fmt::format("gateway {}: {} level {}; upgrade all boxes, and run `ovid upgrade`",
+                         each.name, what, needed);
+    };
+    if (level < cluster::kKeyedLevel && each.protocol == "http")
+      return objection("HTTP needs", cluster::kKeyedLevel);
     if (level < agent::kStreamsLevel && (!each.tls_cert_file.empty() || !each.announce.empty()))
-      return fmt::format(
-          "gateway {}: TLS and `announce` need level {}; upgrade all boxes, and run `ovid upgrade`",
-          each.name, agent::kStreamsLevel);
+      return objection("TLS and `announce` need", agent::kStreamsLevel);
+  }
   return {};
 }
 

@@ -144,4 +144,5 @@ def test_a_recording_of_a_real_box_has_the_same_lanes(service):
 def test_a_gateway_whose_clients_could_pose_as_a_relay_is_refused(tmp_path):
     done = sim(tmp_path, "--seeds 1..1", tables='[gateways.open]\nprotocol = "zmq"\nto = "app"\n'
                'listen = { a = "127.0.0.1:5501" }\n')
-    assert done.returncode == 2 and "gateway open cannot serve an application" in done.stderr
+    assert done.returncode == 2
+    assert 'a zmq gateway cannot serve the application app; expected "http"' in done.stderr

@@ -54,7 +54,9 @@ ERRORS = [
     (KV, KV + TTY + 'routes.1 = "kv"\nreplicas = 3', "15: agent tty: replicas: an interactive"),
     (KV, KV + TTY + 'routes.1 = "kv"\nshards = 2', "15: agent tty: shards: an interactive"),
     ('"kvs"', '"dummy"', "15: gateways.redis.to: agent kv has type dummy"),
-    ('"resp"', '"http"', '14: gateways.redis.protocol: got "http"'),
+    ('"resp"', '"grpc"', '14: gateways.redis.protocol: got "grpc"'),
+    ('"resp"', '"http"', "15: gateways.redis.to: agent kv has type kvs_replica, which is not an "
+     'application; expected an application of entities, or protocol = "resp"'),
     ('"resp"', '"zmq"\npassword_file = "p"', "15: gateways.redis.password_file: a zmq gateway"),
     ('"resp"', f'"resp"\nkeys = [{KEYS[0]}]', "15: gateways.redis.keys: a resp gateway"),
     ('"resp"', '"resp"\nannounce.a = "0.0.0.0:1"', "15: gateways.redis.announce.a: clients cannot"),

@@ -20,5 +20,12 @@ TEST(GatewaySettings, TlsAndAnnouncedAddressesNeedLevel3) {
   }
 }
 
+TEST(GatewaySettings, HttpNeedsLevel4) {
+  config::Configuration file;
+  file.gateways.emplace_back().protocol = "http";
+  EXPECT_NE(file_objection({file}, 3).find("HTTP needs level 4"), std::string::npos);
+  EXPECT_EQ(file_objection({file}, 4), "");
+}
+
 }  // namespace
 }  // namespace ovid::app
