@@ -49,6 +49,11 @@ std::set<std::string, std::greater<>> secret_files(const std::string& directory,
   return files;
 }
 
+const char* credential_of(const config::Gateway& gateway) {
+  if (gateway.protocol == "zmq") return "client keys";
+  return gateway.protocol == "http" ? "token (password_file)" : "password";
+}
+
 std::uint64_t hash_of_tree(const config::Json& node, std::uint64_t hash) {
   hash = base::text_hash(node.text, base::text_hash(node.key, hash + node.items.size()));
   for (const config::Json& item : node.items) hash = hash_of_tree(item, hash);
@@ -103,7 +108,7 @@ std::vector<std::string> security_objections(const config::Configuration& servic
     if (!opted_out && is_exposed(gateway) && !gateway.requires_keys() &&
         gateway.password_file.empty() && gateway.tls_client_ca_file.empty())
       object(fmt::format("gateway {} has a non-loopback address but no {}", gateway.name,
-                         gateway.protocol == "resp" ? "password" : "client keys"),
+                         credential_of(gateway)),
              !keyed);
   }
   return objections;

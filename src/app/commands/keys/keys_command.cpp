@@ -149,7 +149,8 @@ class KeyGenerator {
 
   std::string password_path(const config::Gateway& gateway) const {
     if (gateway.password_file.empty())
-      return fmt::format("{}/{}.password", directory_, gateway.name);
+      return fmt::format("{}/{}.{}", directory_, gateway.name,
+                         gateway.protocol == "http" ? "token" : "password");
     return fs::path(options_.file).parent_path() / gateway.password_file;
   }
 
@@ -162,10 +163,13 @@ class KeyGenerator {
         std::ranges::find(grid_.gateways, options_.gateway, &config::Gateway::name);
     if (gateway == grid_.gateways.end())
       throw base::CannotStart("unknown gateway " + options_.gateway);
-    if (gateway->protocol == "resp" && !options_.client.empty())
-      throw base::CannotStart("--client needs a zmq gateway; a resp gateway has one password");
-    if (gateway->protocol == "resp" && options_.server_key)
-      throw base::CannotStart("--server-key needs a zmq gateway");
+    if (gateway->protocol == "zmq") return;
+    if (!options_.client.empty())
+      throw base::CannotStart(
+          fmt::format("--client needs a zmq gateway; {}", gateway->protocol == "http"
+                                                              ? "an http gateway has one token"
+                                                              : "a resp gateway has one password"));
+    if (options_.server_key) throw base::CannotStart("--server-key needs a zmq gateway");
   }
 
   disk::Descriptor lock_directory() const {
@@ -283,7 +287,7 @@ class KeyGenerator {
     const TomlPath sibling{"gateways", gateway.name, "to"};
     const bool chosen = gateway.name == options_.gateway;
     const bool needed = chosen || is_exposed(gateway);
-    if (gateway.protocol != "resp") {
+    if (gateway.protocol == "zmq") {
       const bool is_first = needed && gateway.keys.empty();
       if (is_first || (chosen && (!options_.server_key || !options_.client.empty())))
         authorize(sibling, "keys", gateway.keys,

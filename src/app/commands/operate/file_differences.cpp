@@ -42,10 +42,11 @@ void compare_gateways(const config::Gateway& from, const config::Gateway& to,
     steps.push_back(owner + (to.server_key.empty()
                                  ? ": stop using its own server key"
                                  : ": clients must use the server key " + to.server_key));
+  const std::string secret = to.protocol == "http" ? "token" : "password";
   if (from.password_file != to.password_file)
     steps.push_back(owner + (to.password_file.empty()
-                                 ? ": stop requiring a password"
-                                 : ": require the password in " + to.password_file));
+                                 ? ": stop requiring a " + secret
+                                 : ": require the " + secret + " in " + to.password_file));
   if (from.tls_cert_file != to.tls_cert_file || from.tls_key_file != to.tls_key_file)
     steps.push_back(owner + (to.tls_cert_file.empty() ? ": stop using TLS"
                                                       : ": require TLS, with " + to.tls_cert_file +
