@@ -113,8 +113,10 @@ rpc::Probe::Reply OperatorServer::probe(const rpc::Probe& request) const {
 
 std::string OperatorServer::execute(const rpc::Status&, const Sender&) {
   const Condition box = host_.condition();
-  return rpc::success<rpc::Status>(
-      {supervisor_.layout(), supervisor_.refreshed_reports(), box.problems, box.warnings});
+  rpc::Status::Reply reply{supervisor_.layout(), supervisor_.refreshed_reports(), box.problems,
+                           box.warnings};
+  for (const auto& [group, metrics] : supervisor_.metrics()) reply.reads[group] = metrics.reads;
+  return rpc::success<rpc::Status>(std::move(reply));
 }
 
 std::string OperatorServer::execute(const rpc::Call& call, const Sender& sender) {

@@ -58,9 +58,11 @@ struct Status {
     cluster::Reports reports{};
     Errors problems{};  ///< of the box itself, such as a gateway that cannot listen
     Errors warnings{};  ///< do not make it unhealthy
+    std::map<cluster::GroupId, std::uint64_t> reads{};  ///< see GroupMetrics::reads
     static auto fields(auto& self) {
       return std::tie(self.layout, self.reports, self.problems, self.warnings);
     }
+    static auto added(auto& self) { return std::tie(self.reads); }
   };
   static auto fields(auto&) { return std::tie(); }
 };

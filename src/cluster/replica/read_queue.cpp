@@ -125,6 +125,7 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
   if (Tracer* tracer = executor.tracer())
     tracer->read(machine, executor.instance().agent(), from, input, step);
   failures_.record(FailureStreaks::Source::Read, step);
+  ++metrics_.reads;
   if (step.end == Step::End::Normal) return {Outcome::Replied, std::move(step.operations[0].text)};
   ++metrics_.failed_steps;
   executor.read_failed();
