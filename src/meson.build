@@ -233,7 +233,7 @@ operator = static_library('ovid_operator', operator_sources,
   override_options: cold, dependencies: core_dep)
 search = static_library('ovid_search', analysis_history_files, explore_files,
   dependencies: [core_dep, nlohmann_json])
-# The web server of `ovid explore --serve`.
+# The web server and the pages of `ovid explore --serve` and `ovid status --serve`.
 httplib = dependency('cpp-httplib', method: 'pkg-config', include_type: 'system',
   required: false)
 stepper_page = custom_target(input: 'explore/stepper/page/stepper.html',
@@ -241,7 +241,11 @@ stepper_page = custom_target(input: 'explore/stepper/page/stepper.html',
   depend_files: ['analysis/view/page/sequence.js', 'explore/stepper/page/stepper.css',
     'explore/stepper/page/stepper.js'],
   command: [join_page, 'explore/stepper/server.hpp', 'ovid::stepper::kPage'])
-stepper = static_library('ovid_stepper', stepper_page, 'explore/stepper/server.cpp',
+status_page = custom_target(input: 'app/commands/operate/page/status.html',
+  output: 'status_html.cpp', depend_files: status_page_files,
+  command: [join_page, 'app/commands/operate/status_page.hpp', 'ovid::app::kStatusPage'])
+web = static_library('ovid_web', stepper_page, status_page, 'explore/stepper/server.cpp',
+  'web/page_server.cpp',
   cpp_args: httplib.found() or cpp.has_header('httplib.h') ? '-DOVID_HAS_HTTPLIB' : [],
   override_options: cold, dependencies: [view_dep, httplib, nlohmann_json, threads])
 # timer_create is in librt before glibc 2.34.
@@ -257,7 +261,7 @@ tools = static_library('ovid_tools', server_security_files, app_commands_deploy_
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, search, drivers, paxos, cluster, kvs, entities, sim, three_phase_commit, server,
-  gateways, hosting, analysis, config, operator, exec, maelstrom, tools, stepper, commands]
+  gateways, hosting, analysis, config, operator, exec, maelstrom, tools, web, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -1,10 +1,10 @@
 #include "app/features_command.hpp"
 
+#include "web/page_server.hpp"
 #include <fmt/format.h>
 
 #include "config/kind_loader.hpp"
 #include "drivers/net/curve.hpp"
-#include "explore/stepper/server.hpp"
 #include "gateways/tls.hpp"
 #include "kvs/script.hpp"
 
@@ -53,7 +53,7 @@ std::string feature_table(const AgentKinds& kinds) {
            Feature{"line-editing", kHasLibedit, "line editing in ovid chat", "libedit"},
            Feature{"top", kHasNcurses, "the live screen of ovid top", "ncurses"},
            Feature{"metrics", kHasPrometheus, "the exporter, ovid metrics", "prometheus-cpp"},
-           Feature{"stepper", stepper::can_serve(), "the web server of ovid explore --serve",
+           Feature{"stepper", web::can_serve(), "the pages of ovid explore and status --serve",
                    "cpp-httplib"},
            Feature{"compression", kHasZlib, "the HTML pages of ovid draw", "zlib"},
            Feature{"tls", gateways::has_tls(), "TLS for Redis clients", "OpenSSL"},

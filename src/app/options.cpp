@@ -122,7 +122,7 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
               declare_entities, options),
       command("status",
               {"FILE [options]", "show the health of a running service",
-               "--json --wait --box --probe --key", "examples/store.toml"},
+               "--serve --json --wait --box --probe --key", "examples/store.toml"},
               declare_status, options),
       command("apply",
               {"FILE [options]", "change a running service to match its file",

@@ -67,7 +67,8 @@ _SERVER["server/service"] = {*_BELOW_SERVER, *_SERVER}
 _BELOW_COMMANDS = {*_BELOW_SERVER, *_SERVER}
 _COMMANDS = {
     **{f"app/commands/{name}": _BELOW_COMMANDS for name in (
-        "chat", "config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new", "operate")},
+        "chat", "config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new")},
+    "app/commands/operate": {*_BELOW_COMMANDS, "web"},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
     "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "explore",
                              "explore/stepper", "maelstrom"},
@@ -91,9 +92,10 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "exec": {"os", "sim/network"},
     "maelstrom": {*_LIBRARIES, *_SIM, "exec"},
     "explore": {*_LIBRARIES, *_SIM, "harness"},
-    "explore/stepper": {"analysis/view", "core/agent", "core/observe", "explore"},
+    "explore/stepper": {"analysis/view", "core/agent", "core/observe", "explore", "web"},
+    "web": set(),
     **_COMMANDS,
-    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore/stepper", "maelstrom"},
+    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore/stepper", "maelstrom", "web"},
     "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "explore", "maelstrom"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }

@@ -1,6 +1,5 @@
 #pragma once
-// The web server of `ovid explore --serve`. It listens on loopback only. Every request must name
-// that address as its host, which defeats DNS rebinding, and all but the static page need a token.
+// Serves the page of `ovid explore --serve`, and answers its requests from a model.
 
 #include <cstdint>
 #include <functional>
@@ -21,10 +20,7 @@ struct ServeOptions {
   std::function<bool()> should_stop{};
 };
 
-/// False if Ovid was built without cpp-httplib.
-bool can_serve();
-/// Calls the model on this thread. Throws base::CannotStart if the port is taken, or unless
-/// can_serve().
+/// Calls the model on this thread. Throws as web::serve does.
 void serve(Model& model, const ServeOptions& options);
 
 extern const std::string_view kPage;

@@ -15,7 +15,6 @@
 #include "app/commands/explore/explore_report.hpp"
 #include "app/commands/explore/explore_serve.hpp"
 #include "app/commands/explore/findings.hpp"
-#include "app/commands/explore/interruption.hpp"
 #include "app/commands/sim/seed_runs.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/codec.hpp"
@@ -27,6 +26,7 @@
 #include "explore/shrink.hpp"
 #include "maelstrom/exec_kind.hpp"
 #include "os/files.hpp"
+#include "os/interruption.hpp"
 #include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
 

@@ -18,13 +18,13 @@
 #include <fmt/ranges.h>
 
 #include "app/commands/explore/explore_report.hpp"
-#include "app/commands/explore/interruption.hpp"
 #include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "explore/stepper/server.hpp"
+#include "os/interruption.hpp"
 
 namespace ovid::app {
 namespace {

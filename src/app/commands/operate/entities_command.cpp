@@ -1,9 +1,11 @@
 #include "app/commands/operate/entities_command.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <ctime>
 #include <functional>
+#include <limits>
 #include <map>
 #include <optional>
 #include <thread>
@@ -35,6 +37,17 @@ using ItemJson = nlohmann::ordered_json;
 
 constexpr std::chrono::seconds kRetryPatience{10};
 constexpr std::chrono::milliseconds kRetryPollInterval{50};
+constexpr std::size_t kInspectedItemsMax = 1000;
+
+struct ItemList {
+  Visit::Subject subject;
+  const char* name;   // in JSON
+  const char* label;  // of each line
+};
+constexpr std::array<ItemList, 4> kItemLists{{{Visit::Subject::Timers, "timers", "timer"},
+                                              {Visit::Subject::Messages, "sends", "send"},
+                                              {Visit::Subject::Tasks, "tasks", "task"},
+                                              {Visit::Subject::Parked, "parked", "parked"}}};
 
 /// Reads an id such as 17-4, TYPE/KEY, TYPE, or nothing. Returns the filter, or a usage error.
 std::variant<Visit, std::string> filter_of(const std::string& subject) {
@@ -167,12 +180,29 @@ class EntitiesCommand {
     return show();
   }
 
+  std::string inspect() {
+    items_max_ = kInspectedItemsMax;
+    const bool shows_entity = options_.action == EntitiesAction::Show;
+    const auto listed =
+        options_.action == EntitiesAction::Tasks ? Visit::Subject::Tasks : Visit::Subject::Parked;
+    ItemJson json{{"items_max", items_max_}};
+    // The state stays a string, because parsing it would round large integers.
+    if (shows_entity)
+      for (const Item& stored : items(Visit::Subject::Entities))
+        json.update({{"state", stored.json}, {"version", stored.version}});
+    for (const ItemList& list : kItemLists)
+      if (shows_entity || list.subject == listed)
+        for (const Item& item : items(list.subject))
+          json[list.name].push_back(json_of(list.subject, item));
+    return dumped(json);
+  }
+
  private:
   void visit(Visit::Subject subject, Visit::Action action, const std::function<void(Item&)>& take) {
     Visit request = filter_;
     request.subject = subject;
     request.action = action;
-    for (;;) {
+    for (std::size_t count = 0;;) {
       const auto [outcome, text] =
           client_.call(options_.agent, entities::text_of(entities::Request(request)));
       const auto reply =
@@ -183,7 +213,10 @@ class EntitiesCommand {
         throw base::CannotStart((action == Visit::Action::List ? "the list is incomplete: "
                                                                : "the work may be incomplete: ") +
                                 base::on_one_line(text));
-      for (Item& item : page->items) take(item);
+      for (Item& item : page->items) {
+        take(item);
+        if (++count == items_max_) return;
+      }
       if (!page->partition) return;
       request.partition = *page->partition;
       request.from = std::move(page->from);
@@ -214,11 +247,7 @@ class EntitiesCommand {
     ItemJson json = json_of({filter_.type, filter_.key});
     json["version"] = stored.empty() ? ItemJson() : ItemJson(stored[0].version);
     std::string text = stored.empty() ? "" : "state: " + base::on_one_line(state) + "\n";
-    for (const auto& [subject, list, label] :
-         {std::tuple(Visit::Subject::Timers, "timers", "timer"),
-          std::tuple(Visit::Subject::Messages, "sends", "send"),
-          std::tuple(Visit::Subject::Tasks, "tasks", "task"),
-          std::tuple(Visit::Subject::Parked, "parked", "parked")}) {
+    for (const auto& [subject, list, label] : kItemLists) {
       json[list] = ItemJson::array();
       for (const Item& item : items(subject)) {
         json[list].push_back(json_of(subject, item));
@@ -287,6 +316,7 @@ class EntitiesCommand {
   const OperatorOptions& options_;
   CallClient client_;
   const Visit filter_;
+  std::size_t items_max_ = std::numeric_limits<std::size_t>::max();  // of one visit
 };
 
 }  // namespace
@@ -307,6 +337,10 @@ std::string entities_usage_error(const OperatorOptions& options) {
 
 int run_entities(const OperatorOptions& options) {
   return EntitiesCommand(options).run();
+}
+
+std::string inspect_entities(const OperatorOptions& options) {
+  return EntitiesCommand(options).inspect();
 }
 
 }  // namespace ovid::app

@@ -9,9 +9,20 @@ app_commands_operate_files = files(
   'fatal_call.cpp',
   'operator_commands.cpp',
   'progress.cpp',
+  'request_rates.cpp',
   'restore_command.cpp',
   'restore_source.cpp',
   'resume_command.cpp',
   'status_command.cpp',
+  'status_page.cpp',
+  'status_report.cpp',
   'upgrade_command.cpp',
+)
+status_page_files = files(
+  'page/chart.js',
+  'page/dom.js',
+  'page/entities.js',
+  'page/grid.js',
+  'page/main.js',
+  'page/status.css',
 )

@@ -107,6 +107,9 @@ void declare_status(CLI::App& command, OperatorOptions& options) {
       take_choice(options.probe, {{"live", ProbeKind::Live}, {"ready", ProbeKind::Ready}}),
       "with --box; live: the box responds; ready: its replicas vote and have leaders")
       .shown_default("ready");
+  add_flag(command, "--serve", options.serve, "serve a live, read-only page for a browser");
+  add_integer(command, "--port", options.port, 0, 65535, "port of --serve, on 127.0.0.1")
+      .shown_default("any free one");
 }
 
 void declare_apply(CLI::App& command, OperatorOptions& options) {
@@ -151,6 +154,9 @@ std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions o
                                                                const AgentKinds& kinds) {
   if (options.probe != ProbeKind::None && options.box.empty()) return "--probe requires --box";
   if (options.json && !options.box.empty()) return "--json and --box are mutually exclusive";
+  if (options.serve && (options.json || options.wait_seconds > 0 || !options.box.empty()))
+    return "--serve excludes --json, --wait and --box";
+  if (!options.serve && options.port != 0) return "--port needs --serve";
   if (options.abort && options.dry_run) return "--abort and --dry-run are mutually exclusive";
   for (std::string_view names = options.skip_call; !names.empty();) {
     const auto [name, rest] = base::halves_of(names, ',');
@@ -184,7 +190,8 @@ std::string with_complete_commands(std::string text, const OperatorOptions& opti
     for (auto at = text.find(partial); at != text.npos; at = text.find(partial, at + whole.size()))
       text.replace(at, partial.size(), whole);
   };
-  for (const char* command : {"status", "upgrade", "apply", "apply --abort", "apply --dry-run"})
+  for (const char* command :
+       {"status", "doctor", "upgrade", "apply", "apply --abort", "apply --dry-run"})
     complete(command, "`", '`');
   for (const char* command : {"entities", "resume"}) complete(command, " FILE ", ' ');
   return text;

@@ -43,6 +43,8 @@ struct OperatorOptions {
   bool json = false;
   double wait_seconds = 0;
   ProbeKind probe = ProbeKind::None;
+  bool serve = false;
+  int port = 0;
   // backup and restore
   std::string output{};
   std::vector<std::string> sources{};

@@ -1,0 +1,235 @@
+#include "app/commands/operate/status_report.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "cluster/layout/agent_versions.hpp"
+#include "cluster/layout/controller.hpp"
+#include "cluster/layout/upgrade.hpp"
+#include "config/box_reader.hpp"
+#include "config/topology.hpp"
+#include "operator/applications.hpp"
+#include "os/invocation.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr const char* kKeyRemedy = "Pass the key of an operator or an observer with `--key`.";
+
+struct StatusProblems {
+  std::string file;  // the service file
+  rpc::Errors texts{};
+  Remedies remedies{};
+
+  void add(const std::string& text, const std::string& remedy = "") {
+    texts.push_back(text);
+    if (!remedy.empty()) remedies[text] = remedy;
+  }
+  std::string start_remedy(const std::string& box) const {
+    return fmt::format(
+        "Start it on its host with `ovid run {} {}`. If it runs, see its log and `ovid doctor`.",
+        shell_word(file), shell_word(box));
+  }
+};
+
+StatusJson box_status(const Survey& survey, const net::Member& box, StatusProblems& problems) {
+  const auto found = survey.replies.find(box.name);
+  const auto report = [&](const std::string& problem, const std::string& remedy = "") {
+    problems.add(fmt::format("box {}: {}", box.name, problem), remedy);
+  };
+  if (found != survey.replies.end()) {
+    const rpc::Status::Reply& reply = found->second;
+    for (const std::string& problem : reply.problems) report(problem);
+    std::vector<std::string> unconnected;
+    for (const auto& [peer, number] : survey.layout.spec.boxes)
+      if (survey.replies.contains(peer) && !reply.reports.contains(number))
+        unconnected.push_back(peer);
+    if (reply.layout.grid == 0 && survey.layout.grid != 0)
+      report("has not joined the grid yet", "Wait. If it lasts, run `ovid doctor`.");
+    else if (reply.layout.grid != survey.layout.grid)
+      report("its data belongs to another grid with the same name",
+             "Stop the box, move its directory aside, and start it empty.");
+    else if (!unconnected.empty())
+      report(fmt::format("not connected to {}", fmt::join(unconnected, ", ")),
+             "Allow connections in both directions; `ovid doctor` examines them.");
+  } else if (!survey.replies.empty()) {
+    const std::string why = cluster::exit_reason(survey.layout, survey.reports, box.name);
+    report(survey.errors.at(box.name) + (why.empty() ? "" : "; " + why),
+           survey.key_rejected_by.contains(box.name) ? kKeyRemedy
+           : why.empty()                             ? problems.start_remedy(box.name)
+                                                     : "");
+  }
+  const auto own = std::ranges::find_if(
+      survey.reports, [&](const auto& each) { return each.second.box == box.name; });
+  const bool is_known = own != survey.reports.end();
+  const config::Endpoint address{box.address.host, static_cast<std::uint16_t>(box.address.port)};
+  return {{"name", box.name},
+          {"address", config::address_text(address)},
+          {"up", found != survey.replies.end()},
+          {"key_rejected", survey.key_rejected_by.contains(box.name)},
+          {"version", is_known ? StatusJson(own->second.release) : StatusJson()},
+          {"max_level", is_known ? StatusJson(own->second.levels.max) : StatusJson()}};
+}
+
+StatusJson replica_status(const GridHealth& health, cluster::GroupId group, cluster::BoxNumber box,
+                          StatusProblems& problems) {
+  const auto* found = cluster::status_of(health.reports, box, group);
+  const cluster::ReplicaStatus replica = found ? *found : cluster::ReplicaStatus{};
+  const bool up = health.reports.contains(box);
+  const bool voting = health.votes(group, box);
+  std::string role = voting ? "follower" : "learner";
+  if (cluster::leader_of(health.reports, group) == box) role = "leader";
+  if (up && (!voting || !replica.problem.empty()))
+    problems.add(
+        fmt::format("{} on {}: {}", health.layout.group_name(group), health.layout.box_name(box),
+                    replica.problem.empty() ? "not voting" : replica.problem),
+        replica.problem.empty() ? "Wait until it has copied the state from the leader, and stop no "
+                                  "other box of the group."
+                                : "");
+  return {{"box", health.layout.box_name(box)},
+          {"role", up ? role : "down"},
+          {"voting", voting},
+          {"applied", up ? StatusJson(replica.applied) : StatusJson()},
+          {"lag", up ? StatusJson(lag_of(health.reports, group, replica)) : StatusJson()},
+          {"bytes", up ? StatusJson(replica.bytes) : StatusJson()},
+          {"version", up && replica.epoch > 0 ? StatusJson(replica.code.version) : StatusJson()},
+          {"problem", replica.problem.empty() ? StatusJson() : StatusJson(replica.problem)}};
+}
+
+base::Duration wall_clock() {
+  return std::chrono::system_clock::now().time_since_epoch();
+}
+
+StatusJson application_status(const GridHealth& health, cluster::GroupId group) {
+  const auto status = keyed_status(health, group);
+  if (!status) return {};
+  return {{"entities", status->entities},
+          {"timers", status->timers},
+          {"sends", status->messages},
+          {"tasks", status->tasks},
+          {"parked", status->parked},
+          {"backlog_bytes", status->backlog_bytes},
+          {"oldest_task_seconds", oldest_task_seconds(*status, wall_clock())},
+          {"limits_reached", status->exhausted}};
+}
+
+StatusJson group_status(const GridHealth& health, cluster::GroupId group,
+                        StatusProblems& problems) {
+  const cluster::GroupPlan& plan = health.layout.groups.at(group);
+  const auto* latest = cluster::most_advanced(health.reports, group);
+  const auto leader = cluster::leader_of(health.reports, group);
+  if (const std::string outage = health.group_outage(group); !outage.empty()) problems.add(outage);
+  const std::string failure = health.agent_failure(group);
+  if (!failure.empty())
+    problems.add(health.layout.group_name(group) + " " + failure,
+                 "Find the error in the leader's log, and roll out corrected code.");
+  const auto max_version = health.layout.max_version(plan.agent);
+  std::set<cluster::BoxNumber> boxes(plan.boxes.begin(), plan.boxes.end());
+  if (latest)
+    for (const auto& [box, id] : latest->voters) boxes.insert(box);
+  StatusJson replicas = StatusJson::array();
+  for (const cluster::BoxNumber box : boxes)
+    replicas.push_back(replica_status(health, group, box, problems));
+  return {{"name", health.layout.group_name(group)},
+          {"agent", plan.agent},
+          {"shard", plan.shard},
+          {"slots", cluster::count_of(plan.slots)},
+          {"leader", leader ? StatusJson(health.layout.box_name(*leader)) : StatusJson()},
+          {"lost", cluster::is_lost(health.layout, health.reports, group)},
+          {"paused", plan.paused},
+          {"bytes", latest ? StatusJson(latest->bytes) : StatusJson()},
+          {"version", latest ? StatusJson(latest->code.logged) : StatusJson()},
+          {"max_version", max_version ? StatusJson(*max_version) : StatusJson()},
+          {"failing", failure.empty() ? StatusJson() : StatusJson(failure)},
+          {"application", application_status(health, group)},
+          {"replicas", replicas}};
+}
+
+void add_replica_warnings(const Survey& survey, rpc::Errors& warnings) {
+  for (const auto& [number, report] : survey.reports)
+    for (const auto& [group, replica] : report.replicas)
+      if (!replica.warning.empty() && survey.layout.groups.contains(group))
+        warnings.push_back(survey.layout.group_name(group) + " " + replica.warning);
+}
+
+StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProblems& problems) {
+  const cluster::Layout& layout = survey.layout;
+  const bool founded = layout.grid != 0;
+  if (!founded)
+    problems.add(survey.obstacle(), survey.key_rejected_by.empty()
+                                        ? "Start all boxes, from the same file. If they run, `ovid "
+                                          "doctor` examines the connections."
+                                        : kKeyRemedy);
+  StatusJson boxes = StatusJson::array();
+  for (const auto& [name, box] : grid.boxes())
+    if (!founded || layout.spec.boxes.contains(name))
+      boxes.push_back(box_status(survey, box, problems));
+  rpc::Errors warnings = survey.collect(&rpc::Status::Reply::warnings);
+  for (const auto& [number, report] : survey.reports) {
+    if (report.disk == cluster::DiskHealth::Healthy) continue;
+    const std::string text = fmt::format("box {}: {}", report.box, text_of(report.disk));
+    (report.disk == cluster::DiskHealth::Blocked ? problems.texts : warnings).push_back(text);
+    problems.remedies[text] = "Check `dmesg` and the other users of the disk, or replace the box.";
+  }
+  for (const std::string& each : cluster::clock_warnings(survey.reports)) warnings.push_back(each);
+  for (const std::string& each : cluster::time_warnings(layout, survey.reports))
+    warnings.push_back(each);
+  add_replica_warnings(survey, warnings);
+  for (const auto& [agent, spec] : layout.spec.agents)
+    if (std::string pause = survey.health().agent_pause(agent); !pause.empty()) problems.add(pause);
+  review_applications(survey.health(), wall_clock(), problems.texts, warnings);
+  StatusJson groups = StatusJson::array();
+  for (const auto& [group, plan] : layout.groups)
+    groups.push_back(group_status(survey.health(), group, problems));
+  for (const std::string& each : cluster::version_problems(layout, survey.reports))
+    problems.add(each);
+  for (const std::string& each :
+       cluster::version_warnings(layout, survey.reports, config::kStoreProtocol))
+    warnings.push_back(each);
+  return {
+      {"name", grid.service().name},
+      {"healthy", problems.texts.empty()},
+      {"founded", founded},
+      {"revision", layout.revision},
+      {"level", founded ? StatusJson(layout.level) : StatusJson()},
+      {"upgradable", founded && cluster::upgrade_objections(layout, survey.reports,
+                                                            cluster::common_level(survey.reports))
+                                    .empty()},
+      {"scripts_off", layout.scripts_off},
+      {"file_applied",
+       founded && layout.earlier_files.empty() && layout.spec.file == grid.service().text},
+      {"change",
+       layout.change ? StatusJson(cluster::progress_of(layout, survey.reports)) : StatusJson()},
+      {"problems", problems.texts},
+      {"warnings", warnings},
+      {"boxes", boxes},
+      {"groups", groups}};
+}
+
+}  // namespace
+
+StatusReport status_report(const GridClient& grid, const Survey& survey,
+                           const OperatorOptions& options) {
+  StatusProblems problems{options.file};
+  StatusReport report;
+  report.json = grid_status(grid, survey, problems);
+  report.remedies = std::move(problems.remedies);
+  return report;
+}
+
+std::vector<std::string> status_notes(const StatusJson& status) {
+  std::vector<std::string> notes;
+  if (status["change"].is_null() && status["founded"].get<bool>() &&
+      !status["file_applied"].get<bool>())
+    notes.emplace_back("this file differs from what the grid runs; see `ovid apply --dry-run`");
+  if (status["upgradable"].get<bool>())
+    notes.emplace_back("every box supports a higher level; `ovid upgrade` raises it");
+  return notes;
+}
+
+}  // namespace ovid::app
