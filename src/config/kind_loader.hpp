@@ -2,6 +2,7 @@
 
 // Kinds that are loaded when a file names them, such as "python:tickets.Dispenser".
 
+#include <map>
 #include <string>
 
 #include "ovid/app/agent_kinds.hpp"
@@ -18,6 +19,11 @@ class KindLoader {
   virtual void begin_simulation() {}
   /// The result is valid while the loader lives. Throws base::CannotStart with the reason.
   virtual const AgentKind& load(const std::string& type) = 0;
+  /// The source files of a loaded application that lie below the configuration file's directory:
+  /// their contents, by relative path.
+  virtual std::map<std::string, std::string> application_files(const std::string& /*type*/) const {
+    return {};
+  }
   /// Called when a command cannot use its file, before it has had any effect. If load() failed only
   /// because another program has the kind, that program replaces this process.
   virtual void hand_over_if_needed() {}

@@ -88,6 +88,11 @@ class Loader final : public app::Interpreter, public PythonLanguage {
     return kinds_.emplace(type, std::move(kind)).first->second;
   }
 
+  std::map<std::string, std::string> application_files(const std::string& type) const override {
+    const Gil gil;
+    return runtime_->attr("application_files")(type).cast<std::map<std::string, std::string>>();
+  }
+
   std::string shell_command() const override {
     const Gil gil;
     const py::module_ launch = py::module_::import("ovid._launch");

@@ -58,7 +58,8 @@ class Application:
             self.tasks = by_stored_name((each for each in tasks if each.signature), "tasks")
         except TypeError as error:
             raise LoadError(str(error)) from None
-        self.code_hash = hash_of(sources | sources_of([each.__module__ for each in tasks]))
+        self.sources = sources | sources_of([each.__module__ for each in tasks])
+        self.code_hash = hash_of(self.sources)
         workload = vars(self.module).get("workload")
         self.workload: Any = workload if callable(workload) else None
         self._members = {*self.classes, *tasks}

@@ -20,6 +20,7 @@ from ._kind import Kind, LoadError
 from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode
 from ._run import Run
 from ._search import ExploredRun, Search, watchers
+from ._source import files_below
 from ._world import Invariant, Workload
 
 _RERUN_EVERY = 32
@@ -88,6 +89,9 @@ class Runtime:
             summary, details = explain(error)
         self._log_once(details)
         return f"cannot load {name}: {summary}"
+
+    def application_files(self, name: str) -> dict[str, bytes]:
+        return files_below(self._directory, self._applications[name].sources)
 
     def _log_once(self, text: str) -> None:
         if text not in self._logged:

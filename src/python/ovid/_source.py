@@ -63,6 +63,13 @@ def sources_of(modules: Iterable[str]) -> dict[str, bytes]:
     return sources
 
 
+def files_below(directory: str, sources: dict[str, bytes]) -> dict[str, bytes]:
+    """Returns those of these modules that are imported from the directory, by relative path."""
+    return {path: source for name, source in sources.items()
+            for path in (name.replace(".", "/") + end for end in ("/__init__.py", ".py"))
+            if (file := pathlib.Path(directory, path)).is_file() and file.read_bytes() == source}
+
+
 def hash_of(sources: dict[str, bytes]) -> int:
     """Returns a hash that is never 0."""
     return zlib.crc32(b"\0".join(source for _, source in sorted(sources.items()))) or 1

@@ -1,5 +1,6 @@
 #include "app/commands/deploy/deploy_command.hpp"
 
+#include <cstddef>
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -13,6 +14,8 @@
 #include "app/commands/deploy/systemd.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
+#include "config/kind_loader.hpp"
+#include "config/registry.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/resolver.hpp"
@@ -63,6 +66,33 @@ std::optional<Exporter> exporter_of(const config::Configuration& service,
   return exporter;
 }
 
+DeployedFiles code_of(const config::Configuration& service, const DeployOptions& options,
+                      Warnings& warnings) {
+  DeployedFiles code;
+  for (const auto& [id, agent] : service.agents)
+    if (const KindLoader* loader = loader_of(options.kinds, agent.type);
+        loader && kind_of(options.kinds, agent).application) {
+      DeployedFiles files = loader->application_files(agent.type);
+      if (files.empty())
+        warnings.insert(
+            fmt::format("the code of {} is not in the directory of {}, so install it for every box",
+                        agent.name, options.file));
+      code.merge(files);
+    }
+  const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
+  std::size_t size = 0;
+  for (const auto& [path, contents] : code) {
+    if (!kubernetes && path.starts_with("environment/"))
+      throw base::CannotStart("cannot deploy " + path + ": the name environment is reserved");
+    size += 2 * path.size() + contents.size();
+  }
+  if (!kubernetes || size <= kConfigMapCodeBytesMax) return code;
+  warnings.insert(fmt::format(
+      "the code of the applications exceeds the {} KiB of a ConfigMap, so install it in the image",
+      kConfigMapCodeBytesMax >> 10));
+  return {};
+}
+
 Deployment deployment_of(const config::Configuration& service, const DeployOptions& options,
                          Warnings& warnings) {
   const KeyLocation location{options.file, options.key};
@@ -84,6 +114,7 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
           add_secret(secrets.passwords, gateway, key, gateway.*path, options.file, warnings);
     }
   }
+  deployment.code = code_of(service, options, warnings);
   deployment.exporter = exporter_of(service, location);
   if (!deployment.exporter)
     warnings.insert(fmt::format(
@@ -162,9 +193,10 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
   for (const auto& [id, agent] : service.agents)
     if (agent.type.starts_with("python:"))
       warnings.insert(fmt::format(
-          "agent {} needs an `ovid` with the feature `python`, and its module next to the "
-          "deployed service file{}",
-          agent.name,
+          "agent {} needs an `ovid` with the feature `python`, and {}{}", agent.name,
+          kind_of(options.kinds, agent).application
+              ? "any libraries and data files that its code uses"
+              : "its module next to the deployed service file",
           kubernetes ? ""
                      : "; install a wheel outside /home and /root, which the unit cannot see "
                        "(ProtectHome)"));
@@ -188,6 +220,14 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
           "fail over; run `{2} keys {1} --gateway {0} --server-key`",
           gateway.name, shell_word(options.file), own_program()));
   return warnings;
+}
+
+void print_health_checks(const config::Configuration& service) {
+  for (const config::Gateway& gateway : service.gateways)
+    if (gateway.protocol == "http" && is_exposed(gateway))
+      print_result(
+          fmt::format("\nA load balancer for gateway {} should check GET /health over {}.\n",
+                      gateway.name, gateway.tls_cert_file.empty() ? "HTTP" : "HTTPS"));
 }
 
 }  // namespace
@@ -229,6 +269,7 @@ int run_deploy(const DeployOptions& options) {
                                     : options.output;
   write_deployed(files, directory, options.file);
   ignore_secrets(deployment, directory, kubernetes);
+  print_health_checks(service);
   warn_of_removed_boxes(deployment, directory);
   for (const std::string& warning : warnings)
     print_error(fmt::format("warning: {}\n", base::on_one_line(warning)));

@@ -29,6 +29,7 @@ struct Deployment {
   config::Configuration service;
   std::map<std::string, BoxSecrets> secrets{};  ///< for every box
   std::optional<Exporter> exporter{};           ///< none if it would lack a key
+  DeployedFiles code{};                         ///< of applications, relative to the service file
 };
 
 }  // namespace ovid::app

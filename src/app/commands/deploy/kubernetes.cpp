@@ -1,6 +1,7 @@
 #include "app/commands/deploy/kubernetes.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <sstream>
@@ -13,6 +14,7 @@
 
 #include "core/base/base64.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/text_hash.hpp"
 #include "drivers/net/resolver.hpp"
 #include "ovid/agent/state.hpp"
 #include "server/security/password_file.hpp"
@@ -38,7 +40,7 @@ constexpr const char* kHeadlessService = R"(spec:
 constexpr const char* kGatewayService = R"(spec:
   selector: {{{}}}
   ports:
-    - {{port: {}, targetPort: {}}}
+    - {{port: {}, targetPort: {}{}}}
 )";
 
 constexpr const char* kDisruptionBudget = R"(spec:
@@ -124,7 +126,7 @@ constexpr const char* kStatefulSet = R"(spec:
             sources:
               - configMap: {{name: "{name}"}}
               # Without `items`, so that a running pod receives new secrets.
-              - secret: {{name: "{name}-{box}"}}
+              - secret: {{name: "{name}-{box}"}}{code}
   volumeClaimTemplates:
     - metadata: {{name: data}}
       spec:
@@ -132,6 +134,11 @@ constexpr const char* kStatefulSet = R"(spec:
         resources:
           requests: {{storage: {volume}Gi}}
 )";
+
+constexpr const char* kCodeSource = R"(
+              - configMap:
+                  name: "{}-{}"
+                  items:)";
 
 constexpr const char* kProbeSocket = "/var/lib/ovid/probe.socket";
 
@@ -258,6 +265,12 @@ std::string target_port(const config::Configuration& service, const config::Gate
   return ports.size() == 1 ? std::to_string(*ports.begin()) : port_name(gateway);
 }
 
+/// Tells an ingress or a service mesh how to reach the gateway.
+const char* app_protocol(const config::Gateway& gateway) {
+  if (gateway.protocol != "http") return "";
+  return gateway.tls_cert_file.empty() ? ", appProtocol: http" : ", appProtocol: https";
+}
+
 std::string shared_objects(const config::Configuration& service) {
   const std::string labels = labels_of(service);
   std::string text = object_header(service, "v1", "ConfigMap");
@@ -269,7 +282,8 @@ std::string shared_objects(const config::Configuration& service) {
     for (const config::Box& box : service.boxes)
       if (const config::Endpoint* endpoint = exposed_at(gateway, box.name)) {
         text += object_header(service, "v1", "Service", gateway.name);
-        text += fmt::format(kGatewayService, labels, endpoint->port, target_port(service, gateway));
+        text += fmt::format(kGatewayService, labels, endpoint->port, target_port(service, gateway),
+                            app_protocol(gateway));
         break;
       }
   return text + object_header(service, "policy/v1", "PodDisruptionBudget") +
@@ -285,6 +299,44 @@ std::string gateway_ports(const config::Configuration& service, const std::strin
   return ports;
 }
 
+/// The contents of a Secret or a ConfigMap, which have separate fields for text and for base64.
+std::string data_fields(const DeployedFiles& entries, const std::string& text_field,
+                        const std::string& binary_field) {
+  std::string texts;
+  std::string binaries;
+  for (const auto& [name, contents] : entries)
+    if (const auto text = yaml_string(contents))
+      texts += fmt::format("  \"{}\": {}\n", name, *text);
+    else
+      binaries += fmt::format("  \"{}\": \"{}\"\n", name, base::in_base64(contents));
+  return (texts.empty() ? "" : text_field + ":\n" + texts) +
+         (binaries.empty() ? "" : binary_field + ":\n" + binaries);
+}
+
+struct CodeMap {
+  std::string object;
+  std::string volume_source;
+};
+
+/// The name of the ConfigMap depends on its contents, so a pod keeps its code until it is deleted.
+CodeMap code_map(const config::Configuration& service, const DeployedFiles& code) {
+  if (code.empty()) return {};
+  DeployedFiles entries;
+  std::string items;
+  std::uint64_t hash = 0;
+  for (const auto& [path, contents] : code) {
+    const std::string key = flat_file_name(path);
+    entries[key] = contents;
+    items += fmt::format("\n                    - {{key: \"{}\", path: {}}}", key,
+                         yaml_string(path).value());
+    hash = base::text_hash(contents, base::text_hash(path, hash));
+  }
+  const std::string part = fmt::format("code-{:016x}", hash);
+  return {object_header(service, "v1", "ConfigMap", part) + "immutable: true\n" +
+              data_fields(entries, "data", "binaryData"),
+          fmt::format(kCodeSource, service.name, part) + items};
+}
+
 std::string secret_object(const config::Configuration& service, const std::string& owner,
                           const BoxSecrets& secrets) {
   constexpr std::size_t kEntryNameBytesMax = 253;
@@ -295,16 +347,7 @@ std::string secret_object(const config::Configuration& service, const std::strin
       throw base::CannotStart("the path of password_file is too long for a Secret: " + path);
     entries[name] = contents;
   }
-  std::string texts;
-  std::string binaries;
-  for (const auto& [name, contents] : entries)
-    if (const auto text = yaml_string(contents))
-      texts += fmt::format("  \"{}\": {}\n", name, *text);
-    else
-      binaries += fmt::format("  \"{}\": \"{}\"\n", name, base::in_base64(contents));
-  return object_header(service, "v1", "Secret", owner) +
-         (texts.empty() ? "" : "stringData:\n" + texts) +
-         (binaries.empty() ? "" : "data:\n" + binaries);
+  return object_header(service, "v1", "Secret", owner) + data_fields(entries, "stringData", "data");
 }
 
 std::string exporter_objects(const config::Configuration& service, const std::string& name,
@@ -355,7 +398,8 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
   const config::Configuration& service = deployment.service;
   const auto quoted_image = yaml_string(image);
   if (!quoted_image) throw base::CannotStart("--image is not valid UTF-8");
-  std::string objects = shared_objects(service);
+  const CodeMap code = code_map(service, deployment.code);
+  std::string objects = shared_objects(service) + code.object;
   std::string secrets;
   for (const config::Box& box : service.boxes) {
     secrets += secret_object(service, box.name, deployment.secrets.at(box.name));
@@ -365,7 +409,7 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
                     fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
                     fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
                     fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
-                    fmt::arg("volume", volume_gib));
+                    fmt::arg("volume", volume_gib), fmt::arg("code", code.volume_source));
   }
   if (const auto& exporter = deployment.exporter) {
     BoxSecrets own;

@@ -2,11 +2,15 @@
 // Kubernetes manifests. Each box is a StatefulSet of one pod, so that it mounts only its own key,
 // and any box can be removed without renaming another.
 
+#include <cstddef>
 #include <string>
 
 #include "app/commands/deploy/deployment.hpp"
 
 namespace ovid::app {
+
+/// `kubectl apply` repeats a ConfigMap in an annotation, which holds at most 256 KiB.
+inline constexpr std::size_t kConfigMapCodeBytesMax = std::size_t{160} << 10;
 
 /// The service file with the addresses and password files of the pods. Throws base::CannotStart if
 /// one of its names is not valid in Kubernetes.

@@ -85,6 +85,8 @@ DeployedFiles systemd_files(const Deployment& deployment) {
           contents;
     for (const auto& [path, contents] : secrets.passwords)
       files[fmt::format("{}/etc/{}", box, path)] = contents;
+    for (const auto& [path, contents] : deployment.code)
+      files[fmt::format("{}/etc/{}", box, path)] = contents;
   }
   if (deployment.exporter) add_exporter(files, deployment.service, *deployment.exporter);
   return files;
