@@ -1,7 +1,7 @@
 gateways_files = files(
   'gateways.cpp',
-  'resp_gateway.cpp',
   'routing_ids.cpp',
+  'tcp_gateway.cpp',
   'tls.cpp',
   'zmq_gateway.cpp',
 )

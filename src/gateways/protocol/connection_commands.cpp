@@ -16,14 +16,6 @@ using resp::is_keyword;
 
 constexpr std::size_t kClientNameBytesMax = 1024;
 
-/// Its duration does not depend on how much of the attempt is correct.
-bool is_password(std::string_view attempt, std::string_view password) {
-  std::size_t difference = attempt.size() ^ password.size();
-  for (std::size_t i = 0; i < attempt.size(); ++i)
-    difference |= static_cast<unsigned char>(attempt[i] ^ password[i % password.size()]);
-  return difference == 0;
-}
-
 }  // namespace
 
 void ConnectionCommands::reset() {
@@ -39,9 +31,8 @@ std::string ConnectionCommands::auth(const resp::Arguments& args) {
     return resp::error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
-  const auto matches = [&](const std::string& each) { return is_password(args.back(), each); };
   if ((args.size() == 3 && args[1] != "default") ||
-      (!passwords.empty() && std::ranges::none_of(passwords, matches)))
+      (!passwords.empty() && !is_password(args.back(), passwords)))
     return resp::error("WRONGPASS invalid username-password pair or user is disabled.");
   authenticated_ = true;
   return std::string(resp::kOk);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "gateways/protocol/resp_session.hpp"
+
 namespace ovid::gateways {
 
 RespServer::RespServer(cluster::Calls& to_store, Settings given)
@@ -12,6 +14,16 @@ RespServer::RespServer(cluster::Calls& to_store, Settings given)
 
 RespServer::~RespServer() {
   if (listener_) calls.disconnect(*listener_);
+}
+
+std::unique_ptr<StreamSession> RespServer::open(std::uint64_t id, std::function<void()> on_output,
+                                                std::string address) {
+  return std::make_unique<RespSession>(*this, id, std::move(on_output), std::move(address));
+}
+
+std::string RespServer::refuse_connection() {
+  ++counters.rejected_connections;
+  return resp::error("ERR max number of clients reached");
 }
 
 void RespServer::begin_turn(base::Time now) {

@@ -11,14 +11,13 @@
 
 #include "cluster/layout/calls.hpp"
 #include "gateways/protocol/blocked_pop.hpp"
-#include "gateways/protocol/sentinel.hpp"
+#include "gateways/protocol/stream_session.hpp"
 #include "gateways/protocol/subscriptions.hpp"
 #include "kvs/script_cache.hpp"
 
 namespace ovid::gateways {
 
-/// Outlives its sessions. Its driver calls begin_turn(), runs them, and calls end_turn().
-class RespServer {
+class RespServer final : public StreamServer {
  public:
   struct Settings {
     std::string box;
@@ -44,14 +43,15 @@ class RespServer {
   RespServer(cluster::Calls& to_store, Settings given);
   RespServer(const RespServer&) = delete;
   RespServer& operator=(const RespServer&) = delete;
-  ~RespServer();
+  ~RespServer() override;
 
-  void begin_turn(base::Time now);
-  void end_turn() { subscriptions.flush(now_); }
-  /// Call it inside a turn.
-  void show_members(Sentinel::View view);
-  /// When the next turn is needed.
-  base::Time deadline() const;
+  std::unique_ptr<StreamSession> open(std::uint64_t id, std::function<void()> on_output,
+                                      std::string address) override;
+  std::string refuse_connection() override;
+  void begin_turn(base::Time now) override;
+  void end_turn() override { subscriptions.flush(now_); }
+  void show_members(Sentinel::View view) override;
+  base::Time deadline() const override;
   /// Whether the box reaches neither a leader of the store nor a majority. Its sessions then close,
   /// because nothing else makes Sentinel clients look for another box.
   bool is_isolated() const { return isolated_at_.has_value(); }

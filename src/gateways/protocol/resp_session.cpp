@@ -21,7 +21,6 @@ constexpr std::size_t kPausedInputBytesMax = std::size_t{32} << 20;
 constexpr std::size_t kReadAheadBytes = std::size_t{16} << 10;
 constexpr std::size_t kBlockedReadAheadBytes = std::size_t{1} << 20;
 constexpr std::size_t kSubscriberBacklogBytesMax = std::size_t{32} << 20;
-constexpr std::size_t kRetainedBufferBytes = std::size_t{8} << 10;
 constexpr int kCommandsPerTurn = 512;
 constexpr std::string_view kResendCode = "-CLUSTERDOWN";
 constexpr std::string_view kNoResendCode = "-NOTEXECUTED";
@@ -51,13 +50,6 @@ std::string failure_reply(const cluster::Result& result) {
 }
 
 }  // namespace
-
-void RespSession::Buffer::consume(std::size_t count) {
-  consumed += count;
-  if (2 * consumed < bytes.size()) return;
-  bytes.erase(0, std::exchange(consumed, 0));
-  if (bytes.capacity() > kRetainedBufferBytes + 4 * bytes.size()) bytes.shrink_to_fit();
-}
 
 RespSession::RespSession(RespServer& server, std::uint64_t id, std::function<void()> on_output,
                          std::string address)

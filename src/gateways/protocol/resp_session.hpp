@@ -32,43 +32,31 @@
 
 namespace ovid::gateways {
 
-class RespSession final : private RespClient {
+class RespSession final : public StreamSession, private RespClient {
  public:
-  /// Borrows `server`. `on_output` is called after each event that may have added to output(), or
-  /// made can_run() or finished() true. With blocking pops or Pub/Sub, it must not use the session.
+  /// Borrows `server`. See StreamServer::open.
   RespSession(RespServer& server, std::uint64_t id, std::function<void()> on_output,
               std::string address = {});
   RespSession(const RespSession&) = delete;
   RespSession& operator=(const RespSession&) = delete;
   ~RespSession() override;
 
-  bool wants_input() const;
-  /// Whether receive() can take input that is not wanted yet, in search of its end.
-  bool can_read_ahead() const;
-  /// Empty: the client has closed its side. Its complete commands are still answered.
-  void receive(std::string_view bytes);
-  /// The client has closed its side, though input may be left. Blocking commands pop nothing more.
-  void hang_up();
-  /// Takes no more input. Complete commands are still answered, and blocking ones stop waiting.
-  void shut_down() { end_input("the box is shutting down"); }
-
-  /// Whether the session takes no more input until the client reads its replies.
-  bool is_blocked() const;
-  /// For a client that will not read before it has written everything: accepts any amount of input
-  /// until the next sent(). False if the client is not authenticated; close the connection then.
-  bool unblock();
-
-  bool can_run() const;
-  /// Starts a bounded number of commands, and may add to output(). Call it inside a turn, after
-  /// receive() has got the input that is available and wanted. A session that is closing waits
-  /// for the rest of a pipeline if `has_more_input`.
-  void run(bool has_more_input = false);
-
-  std::string_view output() const { return output_.view(); }
-  void sent(std::size_t bytes);
-  /// The connection can be closed.
-  bool finished() const;
-  std::size_t buffered_bytes() const;
+  bool wants_input() const override;
+  bool can_read_ahead() const override;
+  void receive(std::string_view bytes) override;
+  void hang_up() override;
+  void shut_down() override { end_input("the box is shutting down"); }
+  bool is_blocked() const override;
+  /// Only an authenticated client may write everything before it reads.
+  bool unblock() override;
+  bool can_run() const override;
+  /// A session that is closing waits for the rest of a pipeline if `has_more_input`.
+  void run(bool has_more_input) override;
+  void run() { run(false); }
+  std::string_view output() const override { return output_.view(); }
+  void sent(std::size_t bytes) override;
+  bool finished() const override;
+  std::size_t buffered_bytes() const override;
 
  private:
   /// Leaves room for the slot range that a shard's part begins with, and a plain envelope.
@@ -92,14 +80,7 @@ class RespSession final : private RespClient {
   struct Dropped {};
   using Lifecycle = std::variant<Open, Closing, HalfClosed, Draining, ClientGone, Dropped>;
 
-  struct Buffer {
-    std::string_view view() const { return std::string_view(bytes).substr(consumed); }
-    void consume(std::size_t count);
-
-    std::string bytes;
-    std::size_t consumed = 0;
-  };
-  struct Input : Buffer {
+  struct Input : StreamBuffer {
     bool is_starved = true;     // it has no complete command
     bool is_unlimited = false;  // see unblock()
   };
@@ -235,7 +216,7 @@ class RespSession final : private RespClient {
   RespParser parser_;
   Lifecycle lifecycle_{Open{}};
   Input input_;
-  Buffer output_;
+  StreamBuffer output_;
   Pace pace_ = Pace::Free;
   base::Fifo<OpenCall> open_;
   base::Fifo<SplitCommand> splits_;  // of the open parts

@@ -1,4 +1,4 @@
-#include "gateways/resp_gateway.hpp"
+#include "gateways/tcp_gateway.hpp"
 
 #include <algorithm>
 #include <array>
@@ -19,11 +19,12 @@ namespace ovid::gateways {
 namespace {
 
 constexpr std::size_t kReceiveBytes = std::size_t{64} << 10;
-constexpr std::size_t kRespBufferedBytesMax = std::size_t{256} << 20;
+constexpr std::size_t kBufferedBytesMax = std::size_t{256} << 20;
 constexpr int kAcceptsPerTurn = 256;
 constexpr std::chrono::milliseconds kAcceptRetry{100};
 /// A blocked client that reads nothing for this long is taken to be waiting for its write to end.
 constexpr std::chrono::seconds kBlockedTimeMax{2};
+constexpr std::chrono::seconds kQuietTime{1};
 constexpr std::chrono::seconds kHandshakeTimeMax{10};
 /// Each may take a millisecond, for which the whole box waits.
 constexpr int kHandshakesPerTurn = 8;
@@ -36,31 +37,31 @@ std::string peer_text(const sockaddr_storage& peer, socklen_t size) {
   return std::string(host.data()) + ":" + port.data();
 }
 
-/// False if no more input can come.
-bool discard_input(int socket) {
-  const ssize_t count = recv(socket, nullptr, kRespBufferedBytesMax, MSG_TRUNC);
-  return count > 0 || (count < 0 && errno == EAGAIN);
+/// Returns the number of bytes, or nullopt if no more input can come.
+std::optional<ssize_t> discard_input(int socket) {
+  const ssize_t count = recv(socket, nullptr, kBufferedBytesMax, MSG_TRUNC);
+  if (count > 0) return count;
+  return count < 0 && errno == EAGAIN ? std::optional<ssize_t>(0) : std::nullopt;
 }
 
 }  // namespace
 
-RespGateway::Connection::Connection(RespGateway& gateway, disk::Descriptor accepted,
-                                    std::string address)
+TcpGateway::Connection::Connection(TcpGateway& gateway, disk::Descriptor accepted,
+                                   std::string address, base::Time now)
     : socket(std::move(accepted)),
-      session(
-          gateway.server_, ++gateway.accepted_, [this, &gateway] { gateway.activate(*this); },
-          std::move(address)) {
+      session(gateway.server_->open(
+          ++gateway.accepted_, [this, &gateway] { gateway.activate(*this); }, std::move(address))) {
   if (!gateway.tls_) return;
   tls.emplace(gateway.tls_);
-  handshake_by = gateway.server_.now() + kHandshakeTimeMax;
+  handshake_by = now + kHandshakeTimeMax;
   gateway.unblock_at_ = std::min(gateway.unblock_at_, handshake_by);
 }
 
-RespGateway::RespGateway(disk::Descriptor listener, RespServer::Settings settings,
-                         cluster::Calls& calls, net::ClientLimit limit, Warn warn, TlsContext tls)
+TcpGateway::TcpGateway(disk::Descriptor listener, std::unique_ptr<StreamServer> server,
+                       net::ClientLimit limit, Warn warn, TlsContext tls)
     : listener_(std::move(listener)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
-      server_(calls, std::move(settings)),
+      server_(std::move(server)),
       limit_(limit),
       warn_(std::move(warn)),
       tls_(std::move(tls)),
@@ -69,21 +70,22 @@ RespGateway::RespGateway(disk::Descriptor listener, RespServer::Settings setting
     throw base::CannotStart(std::string("epoll: ") + std::strerror(errno));
 }
 
-bool RespGateway::watch(int descriptor, Connection* connection) {
+bool TcpGateway::watch(int descriptor, Connection* connection) {
   epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                     .data = {.ptr = connection}};
   return epoll_ctl(epoll_.number(), EPOLL_CTL_ADD, descriptor, &event) == 0;
 }
 
-net::Source::Wait RespGateway::wait(bool accepts_input) {
-  return {epoll_.number(), accepts_input && !active_.empty()
-                               ? base::Time{}
-                               : std::min({accept_at_, unblock_at_, poll_at_, server_.deadline()})};
+net::Source::Wait TcpGateway::wait(bool accepts_input) {
+  return {epoll_.number(),
+          accepts_input && !active_.empty()
+              ? base::Time{}
+              : std::min({accept_at_, unblock_at_, poll_at_, server_->deadline()})};
 }
 
-void RespGateway::read(const Turn& turn) {
+void TcpGateway::read(const Turn& turn) {
   if (turn.readable) take_events();
-  server_.begin_turn(turn.now);
+  server_->begin_turn(turn.now);
   close_connections(turn.now);
   if (poll_at_ <= turn.now || (accept_at_ <= turn.now && !lingering_.empty() && !limit_.has_room()))
     poll_lingering(turn.now);
@@ -95,23 +97,23 @@ void RespGateway::read(const Turn& turn) {
     Connection& connection = *active_[i];
     if (connection.handshake_by == base::kNever || ++handshakes <= kHandshakesPerTurn)
       receive(connection);
-    if (connection.hung_up) connection.session.hang_up();
-    connection.session.run(connection.readable);
+    if (connection.hung_up) connection.session->hang_up();
+    connection.session->run(connection.readable);
   }
-  server_.end_turn();
+  server_->end_turn();
 }
 
-void RespGateway::shut_down() {
+void TcpGateway::shut_down() {
   epoll_ctl(epoll_.number(), EPOLL_CTL_DEL, listener_.number(), nullptr);
   listener_ = {};
   accept_at_ = base::kNever;
   for (auto& [descriptor, connection] : connections_) {
-    connection.session.shut_down();
+    connection.session->shut_down();
     activate(connection);
   }
 }
 
-bool RespGateway::is_delivering(base::Time now) {
+bool TcpGateway::is_delivering(base::Time now) {
   bool any = !lingering_.empty();
   for (auto& [descriptor, connection] : connections_)
     if (connection.progress.is_delivering(descriptor, now))
@@ -121,7 +123,7 @@ bool RespGateway::is_delivering(base::Time now) {
   return any;
 }
 
-void RespGateway::close_connections(base::Time now) {
+void TcpGateway::close_connections(base::Time now) {
   std::vector<int> closing;
   std::erase_if(active_, [&](const Connection* connection) {
     if (connection->closing) closing.push_back(connection->socket.number());
@@ -131,7 +133,7 @@ void RespGateway::close_connections(base::Time now) {
     // Closing is not enough if a child process shares the socket.
     epoll_ctl(epoll_.number(), EPOLL_CTL_DEL, descriptor, nullptr);
     Connection& connection = connections_.at(descriptor);
-    if (connection.session.finished() && shutdown(descriptor, SHUT_WR) == 0 &&
+    if (connection.session->finished() && shutdown(descriptor, SHUT_WR) == 0 &&
         discard_input(descriptor)) {
       lingering_.push_back({std::move(connection.socket), now + kDeliveryTimeMax});
       poll_at_ = std::min(poll_at_, now + kDeliveryPollInterval);
@@ -140,18 +142,22 @@ void RespGateway::close_connections(base::Time now) {
   }
 }
 
-void RespGateway::poll_lingering(base::Time now) {
+void TcpGateway::poll_lingering(base::Time now) {
   std::erase_if(lingering_, [this, now](Lingering& each) {
     const int socket = each.socket.number();
-    if (!discard_input(socket)) return true;
-    if (each.progress.is_delivering(socket, now) && now < each.close_at) return false;
+    const auto discarded = discard_input(socket);
+    if (!discarded) return true;
+    // A reset would fail the write of a rejected request, before its client has read the reason.
+    if (*discarded > 0 && listener_ && limit_.has_room()) each.quiet_at = now + kQuietTime;
+    if ((each.progress.is_delivering(socket, now) || now < each.quiet_at) && now < each.close_at)
+      return false;
     if (!listener_ && each.progress.has_undelivered()) warn_(kUndeliveredWarning);
     return true;
   });
   poll_at_ = lingering_.empty() ? base::kNever : now + kDeliveryPollInterval;
 }
 
-void RespGateway::take_events() {
+void TcpGateway::take_events() {
   std::array<epoll_event, 1024> events;
   const int count = epoll_wait(epoll_.number(), events.data(), static_cast<int>(events.size()), 0);
   for (int i = 0; i < count; ++i) {
@@ -168,7 +174,7 @@ void RespGateway::take_events() {
   }
 }
 
-void RespGateway::accept_clients(base::Time now) {
+void TcpGateway::accept_clients(base::Time now) {
   for (int left = kAcceptsPerTurn; left > 0; --left) {
     sockaddr_storage peer{};
     socklen_t size = sizeof peer;
@@ -180,9 +186,8 @@ void RespGateway::accept_clients(base::Time now) {
       return;
     }
     if (!limit_.admits(descriptor)) {
-      const std::string error = resp::error("ERR max number of clients reached");
+      const std::string error = server_->refuse_connection();
       ::send(descriptor, error.data(), error.size(), MSG_NOSIGNAL);
-      ++server_.counters.rejected_connections;
       warn_(kTooManyClientsWarning);
       continue;
     }
@@ -194,25 +199,25 @@ void RespGateway::accept_clients(base::Time now) {
     set(IPPROTO_TCP, TCP_KEEPIDLE, net::kKeepAliveIdleSeconds);
     set(IPPROTO_TCP, TCP_KEEPCNT, net::kKeepAliveProbes);
     set(IPPROTO_TCP, TCP_KEEPINTVL, net::kKeepAliveProbeSeconds);
-    if (!watch(
-            descriptor,
-            &connections_.try_emplace(descriptor, *this, std::move(socket), peer_text(peer, size))
-                 .first->second))
+    if (!watch(descriptor,
+               &connections_
+                    .try_emplace(descriptor, *this, std::move(socket), peer_text(peer, size), now)
+                    .first->second))
       connections_.erase(descriptor);
   }
 }
 
-void RespGateway::activate(Connection& connection) {
+void TcpGateway::activate(Connection& connection) {
   if (!std::exchange(connection.active, true)) active_.push_back(&connection);
 }
 
 /// The socket signals the end of plain input, but TLS announces it among the data.
-bool RespGateway::can_receive(const Connection& connection) {
-  return connection.readable && (connection.session.wants_input() ||
-                                 (connection.tls && connection.session.can_read_ahead()));
+bool TcpGateway::can_receive(const Connection& connection) {
+  return connection.readable && (connection.session->wants_input() ||
+                                 (connection.tls && connection.session->can_read_ahead()));
 }
 
-void RespGateway::receive(Connection& connection) {
+void TcpGateway::receive(Connection& connection) {
   if (!can_receive(connection)) return;
   const ssize_t count = recv(connection.socket.number(), scratch_.data(), scratch_.size(), 0);
   // A short read has emptied the socket, which saves the call that would fail with EAGAIN.
@@ -220,19 +225,19 @@ void RespGateway::receive(Connection& connection) {
   if (count < 0 && errno == EAGAIN) return;
   const std::string_view bytes(scratch_.data(),
                                static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
-  connection.tls&& count > 0 ? decrypt(connection, bytes) : connection.session.receive(bytes);
+  connection.tls&& count > 0 ? decrypt(connection, bytes) : connection.session->receive(bytes);
 }
 
-void RespGateway::decrypt(Connection& connection, std::string_view bytes) {
+void TcpGateway::decrypt(Connection& connection, std::string_view bytes) {
   TlsStream& tls = *connection.tls;
   if (const std::string plaintext = tls.receive(bytes); !plaintext.empty())
-    connection.session.receive(plaintext);
+    connection.session->receive(plaintext);
   if (tls.is_established) connection.handshake_by = base::kNever;
-  if (tls.has_ended) connection.session.receive({});
+  if (tls.has_ended) connection.session->receive({});
   if (!tls.error.empty()) warn_("closed a TLS connection: " + tls.error);
 }
 
-std::size_t RespGateway::write(Connection& connection, std::string_view bytes) {
+std::size_t TcpGateway::write(Connection& connection, std::string_view bytes) {
   if (connection.writable && !connection.reset && !bytes.empty()) {
     const ssize_t count =
         ::send(connection.socket.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
@@ -247,39 +252,39 @@ std::size_t RespGateway::write(Connection& connection, std::string_view bytes) {
   return connection.reset ? bytes.size() : 0;
 }
 
-void RespGateway::send_encrypted(Connection& connection) {
+void TcpGateway::send_encrypted(Connection& connection) {
   TlsStream& tls = *connection.tls;
-  if (const auto part = connection.session.output().substr(0, kReceiveBytes);
+  if (const auto part = connection.session->output().substr(0, kReceiveBytes);
       connection.encrypted == 0 && !part.empty()) {
     tls.send(part);
     connection.encrypted = part.size();
   }
   if (!tls.output.erase(0, write(connection, tls.output)).empty()) return;
-  connection.session.sent(std::exchange(connection.encrypted, 0));
-  if (!tls.error.empty() && !std::exchange(tls.has_ended, true)) connection.session.receive({});
-  if (!connection.session.finished()) return;
+  connection.session->sent(std::exchange(connection.encrypted, 0));
+  if (!tls.error.empty() && !std::exchange(tls.has_ended, true)) connection.session->receive({});
+  if (!connection.session->finished()) return;
   tls.close();
   tls.output.erase(0, write(connection, tls.output));
 }
 
-void RespGateway::send(Connection& connection) {
+void TcpGateway::send(Connection& connection) {
   if (connection.tls)
     send_encrypted(connection);
-  else if (const std::size_t count = write(connection, connection.session.output()))
-    connection.session.sent(count);
-  connection.closing |= connection.session.finished();
+  else if (const std::size_t count = write(connection, connection.session->output()))
+    connection.session->sent(count);
+  connection.closing |= connection.session->finished();
   buffered_ -= connection.buffered;
   connection.buffered = connection.closing
                             ? 0
-                            : connection.session.buffered_bytes() +
+                            : connection.session->buffered_bytes() +
                                   (connection.tls ? connection.tls->output.size() : 0);
   buffered_ += connection.buffered;
 }
 
-void RespGateway::flush(base::Time now) {
+void TcpGateway::flush(base::Time now) {
   std::erase_if(active_, [this, now](Connection* connection) {
     send(*connection);
-    const RespSession& session = connection->session;
+    const StreamSession& session = *connection->session;
     if (connection->readable && session.is_blocked()) {
       connection->unblock_at = std::min(connection->unblock_at, now + kBlockedTimeMax);
       unblock_at_ = std::min(unblock_at_, connection->unblock_at);
@@ -290,17 +295,17 @@ void RespGateway::flush(base::Time now) {
          (!session.output().empty() || (connection->tls && !connection->tls->output.empty())));
     return !connection->active;
   });
-  while (buffered_ > kRespBufferedBytesMax) evict_largest();
+  while (buffered_ > kBufferedBytesMax) evict_largest();
 }
 
 /// Their input then grows until they read, or until evict_largest() disconnects them. Also ends
 /// stalled handshakes.
-void RespGateway::unblock_writers(base::Time now) {
+void TcpGateway::unblock_writers(base::Time now) {
   unblock_at_ = base::kNever;
   for (auto& [descriptor, connection] : connections_) {
     if (connection.unblock_at <= now) {
       connection.unblock_at = base::kNever;
-      connection.closing |= !connection.session.unblock();
+      connection.closing |= !connection.session->unblock();
       activate(connection);
     }
     if (connection.handshake_by <= now) {
@@ -311,7 +316,7 @@ void RespGateway::unblock_writers(base::Time now) {
   }
 }
 
-void RespGateway::evict_largest() {
+void TcpGateway::evict_largest() {
   Connection& largest = std::ranges::max_element(connections_, {}, [](const auto& each) {
                           return each.second.buffered;
                         })->second;

@@ -1,32 +1,34 @@
 #pragma once
 
-// The TCP listener for Redis clients. A turn reads and writes each active connection at most once;
-// idle connections cost nothing.
+// The TCP listener for Redis and HTTP clients. A turn reads and writes each active connection at
+// most once; idle connections cost nothing.
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <list>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "drivers/disk/descriptor.hpp"
 #include "drivers/net/descriptors.hpp"
 #include "gateways/gateway.hpp"
-#include "gateways/protocol/resp_session.hpp"
+#include "gateways/protocol/stream_session.hpp"
 #include "gateways/send_progress.hpp"
 #include "gateways/tls.hpp"
 
 namespace ovid::gateways {
 
-class RespGateway final : public Gateway {
+class TcpGateway final : public Gateway {
  public:
   using Warn = std::function<void(const std::string&)>;
 
-  /// Borrows `calls`. Throws CannotStart.
-  RespGateway(disk::Descriptor listener, RespServer::Settings settings, cluster::Calls& calls,
-              net::ClientLimit limit, Warn warn, TlsContext tls = nullptr);
+  /// Throws CannotStart.
+  TcpGateway(disk::Descriptor listener, std::unique_ptr<StreamServer> server,
+             net::ClientLimit limit, Warn warn, TlsContext tls = nullptr);
 
   Wait wait(bool accepts_input) override;
   void read(const Turn& turn) override;
@@ -34,14 +36,14 @@ class RespGateway final : public Gateway {
   void shut_down() override;
   bool has_requests() const override { return !connections_.empty(); }
   bool is_delivering(base::Time now) override;
-  void show_members(const Sentinel::View& view) override { server_.show_members(view); }
+  void show_members(const Sentinel::View& view) override { server_->show_members(view); }
 
  private:
   struct Connection {
-    Connection(RespGateway& gateway, disk::Descriptor accepted, std::string address);
+    Connection(TcpGateway& gateway, disk::Descriptor accepted, std::string address, base::Time now);
 
     disk::Descriptor socket;
-    RespSession session;
+    const std::unique_ptr<StreamSession> session;
     std::optional<TlsStream> tls;
     std::size_t encrypted = 0;  // of the session's output, which keeps it until it is written
     base::Time handshake_by = base::kNever;
@@ -61,6 +63,7 @@ class RespGateway final : public Gateway {
     disk::Descriptor socket;
     base::Time close_at;
     SendProgress progress{};
+    base::Time quiet_at{};  // Until then the client counts as still sending.
   };
 
   bool watch(int descriptor, Connection* connection);
@@ -81,7 +84,7 @@ class RespGateway final : public Gateway {
 
   disk::Descriptor listener_;     // closed by shut_down()
   const disk::Descriptor epoll_;  // edge-triggered
-  RespServer server_;
+  const std::unique_ptr<StreamServer> server_;
   const net::ClientLimit limit_;
   const Warn warn_;
   const TlsContext tls_;  // may be null
