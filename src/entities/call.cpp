@@ -3,17 +3,23 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <deque>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
 #include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
 #include "core/base/words.hpp"
 
 namespace ovid::entities {
 namespace {
 
+constexpr std::size_t kNestingMax = 100;
 constexpr std::string_view kIdempotencyOption = "idempotency_key=";
 constexpr std::array<std::string_view, 8> kStatusNames{
     "ok", "refused", "not-yet", "invalid", "not-found", "conflict", "unavailable", "failed"};
@@ -31,7 +37,77 @@ std::string percent_encoded(std::string_view text, std::string_view also = {}) {
   return encoded;
 }
 
-/// Returns false if a percent sign lacks its two hexadecimal digits.
+/// Writes each value as the parser reports it. A tree would round integers beyond 64 bits.
+class ArgumentWriter {
+ public:
+  using Json = nlohmann::json;
+
+  bool null() { return add("null"); }
+  bool boolean(bool value) { return add(value ? "true" : "false"); }
+  bool number_integer(std::int64_t value) { return add(std::to_string(value)); }
+  bool number_unsigned(std::uint64_t value) { return add(std::to_string(value)); }
+  bool number_float(double value, const std::string& source) {
+    return add(source.find_first_of(".eE") == std::string::npos ? source : Json(value).dump());
+  }
+  bool string(const std::string& value) { return add(Json(value).dump()); }
+  bool binary(const Json::binary_t& /*value*/) { return fail("are not JSON"); }
+  bool start_object(std::size_t /*size*/) { return open(); }
+  bool start_array(std::size_t /*size*/) { return open(); }
+  bool key(const std::string& name) {
+    const auto [member, is_new] = open_.back().members.try_emplace(name, Json(name).dump() + ':');
+    open_.back().current = &member->second;
+    return is_new || fail(fmt::format("have the name \"{}\" twice", base::shown(name)));
+  }
+  bool end_object() {
+    for (const auto& [name, member] : open_.back().members) open_.back().append(member);
+    return close('{', '}');
+  }
+  bool end_array() { return close('[', ']'); }
+  bool parse_error(std::size_t position, const std::string& /*token*/,
+                   const Json::exception& /*error*/) {
+    return fail(fmt::format("are not valid JSON, at byte {}", position));
+  }
+
+  std::string text;
+  std::string error;
+
+ private:
+  struct Container {
+    void append(std::string_view item) { items.append(items.empty() ? "" : ",").append(item); }
+
+    std::string items;
+    std::map<std::string, std::string> members;
+    std::string* current = nullptr;  // the member whose value is next
+  };
+
+  bool open() {
+    open_.emplace_back();
+    return open_.size() <= kNestingMax ||
+           fail(fmt::format("are nested more than {} levels deep", kNestingMax));
+  }
+  bool close(char left, char right) {
+    text = left + open_.back().items + right;
+    open_.pop_back();
+    return open_.empty() || add(text);
+  }
+  bool add(std::string_view value) {
+    if (open_.empty()) return fail(R"(are not a JSON object, such as {"count": 3})");
+    if (std::string* member = open_.back().current)
+      member->append(value);
+    else
+      open_.back().append(value);
+    return true;
+  }
+  bool fail(const std::string& why) {
+    error = "the arguments " + why;
+    return false;
+  }
+
+  std::deque<Container> open_;
+};
+
+}  // namespace
+
 bool percent_decode(std::string_view text, std::string& decoded) {
   for (std::size_t at = text.find('%'); at != std::string_view::npos; at = text.find('%')) {
     const std::string_view digits = text.substr(at + 1, 2);
@@ -46,7 +122,17 @@ bool percent_decode(std::string_view text, std::string& decoded) {
   return true;
 }
 
-}  // namespace
+std::string normalize_arguments(std::string& arguments) {
+  // The parser would take a null byte for the end of its input.
+  if (arguments.find('\0') != std::string::npos) return "the arguments contain a null byte";
+  ArgumentWriter writer;
+  if (nlohmann::json::sax_parse(arguments, &writer)) arguments = std::move(writer.text);
+  return writer.error;
+}
+
+std::string notice_of(const EntityId& entity) {
+  return fmt::format("{:x}", base::text_hash(entity.key, base::text_hash(entity.type)) >> 16);
+}
 
 std::string path_of(const EntityId& entity) {
   return percent_encoded(entity.type, "@") + "/" + percent_encoded(entity.key);
@@ -101,18 +187,23 @@ std::optional<Reply> parse_reply(std::string_view text) {
 }
 
 std::variant<Event, Reply> event_of(const Call& call, const Schema& schema) {
+  const auto is_exposed = [](const Schema::Method& method) {
+    return method.access != Schema::Access::Internal;
+  };
   std::vector<std::string_view> known;
   const Schema::Type* type = schema.type_named(call.entity.type);
   if (!type) {
-    for (const Schema::Type& each : schema.types) known.push_back(each.name);
+    for (const Schema::Type& each : schema.types)
+      if (std::ranges::any_of(each.methods, is_exposed)) known.push_back(each.name);
+    if (known.empty()) known.emplace_back("no public methods");
     return Reply{Status::NotFound,
                  fmt::format("unknown type \"{}\"; the application has {}",
                              base::shown(call.entity.type), fmt::join(known, ", "))};
   }
   const Schema::Method* method = type->method_named(call.method);
-  if (!method || method->access == Schema::Access::Internal) {
+  if (!method || !is_exposed(*method)) {
     for (const Schema::Method& each : type->methods)
-      if (each.access != Schema::Access::Internal) known.push_back(each.name);
+      if (is_exposed(each)) known.push_back(each.name);
     if (known.empty()) known.emplace_back("none");
     return Reply{Status::NotFound,
                  fmt::format("{} has no public method \"{}\"; it has {}", type->name,

@@ -35,6 +35,15 @@ std::string text_of(const Call& call);
 std::string path_of(const EntityId& entity);
 /// Accepts any bytes. Returns the call, or why the text is none.
 std::variant<Call, std::string> parse_call(std::string_view text);
+/// Appends to `decoded`. Returns false if a percent sign lacks its two hexadecimal digits.
+bool percent_decode(std::string_view text, std::string& decoded);
+/// Rewrites a JSON object or array with sorted names and without white space, so that a retry
+/// matches its idempotency key. Returns why it cannot, or else an empty string.
+std::string normalize_arguments(std::string& arguments);
+
+/// Returns the notice (agent::kListeners) that a shard emits when this entity's state changes. Two
+/// entities rarely have the same one. The type has its stored name.
+std::string notice_of(const EntityId& entity);
 
 /// Only a call that is answered with Ok has changed anything.
 enum class Status : std::uint8_t {

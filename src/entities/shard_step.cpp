@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "core/agent/callers.hpp"
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 
@@ -79,12 +80,15 @@ std::uint64_t ShardStep::write(const EntityId& entity, const Outcome& outcome) {
   for (const Task& task : outcome.tasks) write_task(entity, task, sequence++);
   if (outcome.deletes) {
     remove_entity(entity);
+    effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
     return first;
   }
   for (const TimerChange& timer : outcome.timers) write_timer(entity, timer);
   std::string key = prefix_of(Space::Entity, entity);
   const StoredState state{host.version, outcome.state};
-  if (records.get<StoredState>(key) != state) records.put(std::move(key), state);
+  if (records.get<StoredState>(key) == state) return first;
+  records.put(std::move(key), state);
+  effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
   return first;
 }
 

@@ -114,6 +114,10 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
     box_.count_state("read sent through the log for the time");
     return {Outcome::NeedsLog};
   }
+  // A failed query of an application is a normal step, so its traceback is in these notes alone.
+  for (const Operation& each : step.operations)
+    if (each.kind == Operation::Kind::Note && machine.is_keyed())
+      applier_.note(static_cast<base::Severity>(each.id), each.text);
   std::erase_if(step.operations,
                 [](const Operation& each) { return each.kind == Operation::Kind::Note; });
   const bool replies = step.operations.size() == 1 &&

@@ -1,13 +1,11 @@
 #include "app/commands/operate/call_command.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <variant>
 
 #include "entities/call.hpp"
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 #include <unistd.h>
 
 #include "app/commands/operate/progress.hpp"
@@ -62,27 +60,14 @@ int report_reply(const entities::Reply& reply) {
   return fail_call(1, "the method failed, and changed nothing", reply.text);
 }
 
-/// Sorts the names and removes white space, so that a retry matches its idempotency key. Returns an
-/// empty string unless the text is a JSON object or array.
-std::string normalized_arguments(const std::string& text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  if (!json.is_structured()) return {};
-  // The parser would round an integer that exceeds 64 bits.
-  const auto is_digit = [](char each, int) { return each >= '0' && each <= '9'; };
-  return std::search_n(text.begin(), text.end(), 19, 0, is_digit) == text.end() ? json.dump()
-                                                                                : text;
-}
-
 int call_application(CallClient& client, const OperatorOptions& options) {
   auto parsed = entities::parse_call(options.text +
                                      (options.arguments.empty() ? "" : " " + options.arguments));
   if (const auto* why = std::get_if<std::string>(&parsed))
     return report_reply({entities::Status::Invalid, *why});
   auto& call = std::get<entities::Call>(parsed);
-  call.arguments = normalized_arguments(call.arguments);
-  if (call.arguments.empty())
-    return report_reply({entities::Status::Invalid,
-                         R"(the arguments are not a JSON object, such as '{"count": 3}')"});
+  if (const std::string why = entities::normalize_arguments(call.arguments); !why.empty())
+    return report_reply({entities::Status::Invalid, why});
   if (!options.idempotency_key.empty()) call.idempotency_key = options.idempotency_key;
   for (const base::Time end = net::now() + from_seconds(options.wait_seconds);;
        std::this_thread::sleep_for(kQueryPollInterval)) {
