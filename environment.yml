@@ -28,6 +28,7 @@ dependencies:
   - zlib
   - libedit
   - openssl
+  - libboost-headers
   - ncurses
   - prometheus-cpp
   - cpp-httplib
@@ -37,6 +38,7 @@ dependencies:
   - gtest
   - rapidcheck
   - expat
+  - curl
   - git
   - pytest
   - redis-server  # has redis-cli

@@ -1,0 +1,209 @@
+#include "gateways/http/parser.hpp"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <utility>
+
+#include <fmt/format.h>
+
+#ifdef OVID_HAS_BEAST
+// No input may end the box, so the library's assertions run only in tests with sanitizers.
+#ifndef OVID_SANITIZED
+#define BOOST_DISABLE_ASSERTS
+#endif
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+#endif
+
+namespace ovid::gateways::http {
+
+using Progress = RequestParser::Progress;
+
+std::string lower_case(std::string_view text) {
+  std::string lower(text);
+  for (char& each : lower)
+    if (each >= 'A' && each <= 'Z') each = static_cast<char>(each - 'A' + 'a');
+  return lower;
+}
+
+#ifdef OVID_HAS_BEAST
+
+namespace {
+
+namespace beast = boost::beast;
+
+constexpr std::string_view kLastChunk = "0\r\n\r\n";
+
+std::string_view view_of(beast::string_view text) {
+  return {text.data(), text.size()};
+}
+
+std::string body_limit_text() {
+  return fmt::format("the limit is {} bytes", kBodyBytesMax);
+}
+
+}  // namespace
+
+struct RequestParser::Beast {
+  Beast() {
+    parser.header_limit(kHeadBytesMax);
+    parser.body_limit(kBodyBytesMax);
+    parser.on_chunk_header(check_chunk);
+  }
+
+  /// Beast allows a line feed in a quoted extension, where other parsers would end the line.
+  std::function<void(std::uint64_t, beast::string_view, beast::error_code&)> check_chunk =
+      [this](std::uint64_t size, beast::string_view extensions, beast::error_code& error) {
+        if (size > kBodyBytesMax - parser.get().body().size())
+          error = beast::http::error::body_limit;
+        if (view_of(extensions).find('\n') != std::string_view::npos)
+          error = beast::http::error::bad_chunk_extension;
+      };
+  beast::http::request_parser<beast::http::string_body> parser;
+};
+
+bool is_supported() {
+  return true;
+}
+
+Progress RequestParser::parse_head(std::string_view head) {
+  beast_ = std::make_unique<Beast>();
+  beast::error_code error;
+  beast_->parser.put(boost::asio::const_buffer(head.data(), head.size()), error);
+  request_.method = head.substr(0, head.find(' '));
+  if (error == beast::http::error::body_limit) return reject(kBodyTooLarge, body_limit_text());
+  if (error) return reject(kBadRequest, "malformed request: " + error.message());
+  // Beast would count a chunk again at each attempt to parse its header, so check_chunk counts.
+  beast_->parser.body_limit(boost::none);
+  return read_headers();
+}
+
+Progress RequestParser::read_headers() {
+  const auto& parser = beast_->parser;
+  request_.target = view_of(parser.get().target());
+  request_.is_http_10 = parser.get().version() < 11;
+  request_.keeps_alive = parser.keep_alive();
+  request_.has_body = !parser.is_done();
+  std::optional<std::string> length;
+  std::optional<std::string> coding;
+  std::optional<std::string> expectation;
+  const std::array<std::pair<std::string_view, std::optional<std::string>*>, 10> wanted{
+      {{"host", &request_.host},
+       {"authorization", &request_.authorization},
+       {"content-type", &request_.content_type},
+       {"content-encoding", &request_.content_encoding},
+       {"idempotency-key", &request_.idempotency_key},
+       {"origin", &request_.origin},
+       {"sec-fetch-site", &request_.fetch_site},
+       {"content-length", &length},
+       {"transfer-encoding", &coding},
+       {"expect", &expectation}}};
+  for (const auto& field : parser.get())
+    for (const auto& [name, value] : wanted) {
+      if (!beast::iequals(field.name_string(), {name.data(), name.size()})) continue;
+      if (value->has_value()) return reject(kBadRequest, fmt::format("two {} headers", name));
+      value->emplace(view_of(field.value()));
+    }
+  if (!request_.host && !request_.is_http_10) return reject(kBadRequest, "no Host header");
+  if (length && length->find_first_not_of("0123456789") != std::string::npos)
+    return reject(kBadRequest, "Content-Length is not one number");
+  if (coding && (length || request_.is_http_10 || !parser.chunked()))
+    return reject(kBadRequest, "the length of the body is ambiguous");
+  if (coding && lower_case(*coding) != "chunked")
+    return reject(kUnknownCoding, "the only transfer coding is chunked");
+  if (!expectation || request_.is_http_10) return Progress::Head;
+  request_.expects_continue = request_.has_body;
+  return lower_case(*expectation) == "100-continue"
+             ? Progress::Head
+             : reject(kUnmetExpectation, "the only expectation is 100-continue");
+}
+
+Progress RequestParser::parse_body(std::string_view& input) {
+  auto& parser = beast_->parser;
+  while (!parser.is_done()) {
+    // Beast asserts that it gets the last chunk whole, and every chunked body ends with one.
+    if (input.size() < (parser.chunked() ? kLastChunk.size() : 1)) return Progress::NeedsInput;
+    const std::string_view window = input.substr(0, kHeadBytesMax);
+    beast::error_code error;
+    const std::size_t used =
+        parser.put(boost::asio::const_buffer(window.data(), window.size()), error);
+    input.remove_prefix(used);
+    if (error == beast::http::error::need_more && used == 0)
+      return window.size() < kHeadBytesMax
+                 ? Progress::NeedsInput
+                 : reject(kHeadTooLarge, "a chunk's header or the trailers are too long");
+    if (error == beast::http::error::body_limit) return reject(kBodyTooLarge, body_limit_text());
+    if (error && error != beast::http::error::need_more)
+      return reject(kBadRequest, "malformed body: " + error.message());
+  }
+  request_.body = std::move(parser.get().body());
+  return Progress::Complete;
+}
+
+std::size_t RequestParser::buffered_bytes() const {
+  return beast_ ? kHeadBytesMax + beast_->parser.get().body().size() : 0;
+}
+
+#else
+
+struct RequestParser::Beast {};
+
+bool is_supported() {
+  return false;
+}
+
+Progress RequestParser::parse_head(std::string_view /*head*/) {
+  return reject(kNotExecuted, "this build has no HTTP parser");
+}
+
+Progress RequestParser::parse_body(std::string_view& input) {
+  return parse_head(input);
+}
+
+std::size_t RequestParser::buffered_bytes() const {
+  return scanned_;
+}
+
+#endif
+
+RequestParser::RequestParser() = default;
+RequestParser::~RequestParser() = default;
+
+Progress RequestParser::parse(std::string_view& input) {
+  return beast_ ? parse_body(input) : find_head(input);
+}
+
+/// Beast gets only complete heads. It would unfold continued lines, and keep waiting for a client
+/// that ends its lines without a carriage return.
+Progress RequestParser::find_head(std::string_view& input) {
+  while (scanned_ == 0 && input.starts_with("\r\n")) input.remove_prefix(2);
+  if (input.starts_with('\x16')) return reject(kBadRequest, "this gateway does not use TLS");
+  const std::string_view window = input.substr(0, kHeadBytesMax);
+  for (std::size_t end = 0; (end = window.find('\n', scanned_)) != std::string_view::npos;) {
+    const std::string_view line = window.substr(scanned_, end - scanned_);
+    scanned_ = end + 1;
+    if (!line.ends_with('\r')) return reject(kBadRequest, "a line does not end with CRLF");
+    if (line.starts_with(' ') || line.starts_with('\t'))
+      return reject(kBadRequest, "a line begins with white space");
+    if (line.size() > 1) continue;
+    input.remove_prefix(scanned_);
+    return parse_head(window.substr(0, std::exchange(scanned_, 0)));
+  }
+  if (window.size() < kHeadBytesMax) return Progress::NeedsInput;
+  return reject(scanned_ == 0 ? kTargetTooLong : kHeadTooLarge,
+                fmt::format("the request line and the headers may have {} bytes", kHeadBytesMax));
+}
+
+Progress RequestParser::reject(const Problem& problem, std::string_view detail) {
+  rejection_ = response_for(problem, detail);
+  return Progress::Rejected;
+}
+
+void RequestParser::reset() {
+  beast_.reset();
+  scanned_ = 0;
+  std::exchange(request_, {});  // An assignment would keep the capacity of the body.
+}
+
+}  // namespace ovid::gateways::http

@@ -1,0 +1,113 @@
+#include "gateways/http/response.hpp"
+
+#include <iterator>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+namespace ovid::gateways::http {
+namespace {
+
+std::string_view reason_phrase(int status) {
+  static const std::map<int, std::string_view> kPhrases{{200, "OK"},
+                                                        {202, "Accepted"},
+                                                        {400, "Bad Request"},
+                                                        {401, "Unauthorized"},
+                                                        {403, "Forbidden"},
+                                                        {404, "Not Found"},
+                                                        {405, "Method Not Allowed"},
+                                                        {408, "Request Timeout"},
+                                                        {409, "Conflict"},
+                                                        {413, "Content Too Large"},
+                                                        {414, "URI Too Long"},
+                                                        {415, "Unsupported Media Type"},
+                                                        {417, "Expectation Failed"},
+                                                        {422, "Unprocessable Content"},
+                                                        {431, "Request Header Fields Too Large"},
+                                                        {500, "Internal Server Error"},
+                                                        {501, "Not Implemented"},
+                                                        {503, "Service Unavailable"},
+                                                        {504, "Gateway Timeout"}};
+  return kPhrases.at(status);
+}
+
+}  // namespace
+
+Response response_for(const Problem& problem, std::string_view detail) {
+  const std::string quoted =
+      nlohmann::json(detail).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return {problem.status,
+          fmt::format(R"({{"type":"{}{}","title":"{}","status":{},"detail":{}}})",
+                      kProblemTypePrefix, problem.name, problem.title, problem.status, quoted)};
+}
+
+Response response_for(entities::Reply reply) {
+  switch (reply.status) {
+    case entities::Status::Ok:
+      return {.body = std::move(reply.text)};
+    case entities::Status::Refused:
+      return response_for(kRefused, reply.text);
+    case entities::Status::NotYet:
+      return response_for(kNotYet, reply.text);
+    case entities::Status::Invalid:
+      return response_for(kBadRequest, reply.text);
+    case entities::Status::NotFound:
+      return response_for(kNotFound, reply.text);
+    case entities::Status::Conflict:
+      return response_for(kKeyReused, reply.text);
+    case entities::Status::Unavailable:
+      return response_for(kNotExecuted, reply.text);
+    case entities::Status::Failed:
+      break;
+  }
+  // The text of an exception may reveal state that no public method does.
+  return response_for(kHandlerFailed, "the error is in the log of the box that leads the shard");
+}
+
+Response response_for(const cluster::Result& result, bool is_query) {
+  const Problem& unknown = is_query ? kNotExecuted : kOutcomeUnknown;
+  if (result.outcome != cluster::Outcome::Replied)
+    return response_for(result.outcome == cluster::Outcome::Unknown ? unknown : kNotExecuted,
+                        result.text);
+  auto reply = entities::parse_reply(result.text);
+  return reply ? response_for(*std::move(reply))
+               : response_for(unknown, "the agent behind this gateway is not an application");
+}
+
+void append_response(std::string& output, const Response& response, const Framing& framing) {
+  const auto end = std::back_inserter(output);
+  // The body ends with a line feed, for terminals.
+  fmt::format_to(end,
+                 "HTTP/1.1 {} {}\r\nContent-Type: application/{}\r\nContent-Length: {}\r\n"
+                 "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n",
+                 response.status, reason_phrase(response.status),
+                 response.status == 200 ? "json" : "problem+json", response.body.size() + 1);
+  if (!framing.date.empty()) fmt::format_to(end, "Date: {}\r\n", framing.date);
+  if (!response.allow.empty()) fmt::format_to(end, "Allow: {}\r\n", response.allow);
+  if (response.status == kUnauthorized.status) output += "WWW-Authenticate: Bearer\r\n";
+  if (response.status == kNotExecuted.status) output += "Retry-After: 1\r\n";
+  if (framing.closes)
+    output += "Connection: close\r\n";
+  else if (framing.is_http_10)
+    output += "Connection: keep-alive\r\n";
+  output += "\r\n";
+  if (!framing.omits_body) output.append(response.body).push_back('\n');
+}
+
+std::string date_text(std::chrono::seconds unix_time) {
+  const std::chrono::sys_days day(std::chrono::floor<std::chrono::days>(unix_time));
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss clock(unix_time - day.time_since_epoch());
+  const auto name = [](std::string_view names, std::size_t index) {
+    return names.substr(3 * index, 3);
+  };
+  return fmt::format(
+      "{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
+      name("SunMonTueWedThuFriSat", std::chrono::weekday(day).c_encoding()), unsigned{date.day()},
+      name("JanFebMarAprMayJunJulAugSepOctNovDec", unsigned{date.month()} - 1), int{date.year()},
+      clock.hours().count(), clock.minutes().count(), clock.seconds().count());
+}
+
+}  // namespace ovid::gateways::http
