@@ -1,0 +1,203 @@
+#include "gateways/http/route.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "core/base/shown.hpp"
+#include "core/base/words.hpp"
+#include "gateways/http/openapi.hpp"
+#include "gateways/protocol/stream_session.hpp"
+#include "ovid/agent/effects.hpp"
+
+namespace ovid::gateways::http {
+namespace {
+
+std::string_view without_spaces(std::string_view text) {
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
+  return text.substr(0, text.find_last_not_of(" \t") + 1);
+}
+
+/// A web page can point a domain name of its own at any address (DNS rebinding), but no address,
+/// no name under localhost, and no name without a dot, such as that of a proxy's upstream.
+bool is_safe_host(std::string_view authority, const Access& access) {
+  if (authority.starts_with('[')) return true;
+  const std::string name = lower_case(base::halves_of(authority, ':').first);
+  return name.find('.') == std::string::npos || name.ends_with(".localhost") ||
+         name.find_first_not_of("0123456789.") == std::string::npos ||
+         std::ranges::any_of(access.host_names,
+                             [&](const std::string& own) { return lower_case(own) == name; });
+}
+
+/// Browsers send Sec-Fetch-Site where they can, and otherwise an Origin with every POST.
+bool is_cross_origin(const Request& request, std::string_view authority) {
+  if (request.fetch_site)
+    return *request.fetch_site != "same-origin" && *request.fetch_site != "none";
+  if (!request.origin) return false;
+  const std::string origin = lower_case(*request.origin);
+  return origin != "http://" + lower_case(authority) &&
+         origin != "https://" + lower_case(authority);
+}
+
+Response wrong_method(std::string_view allow, std::string_view detail) {
+  Response response = response_for(kWrongMethod, detail);
+  response.allow = allow;
+  return response;
+}
+
+std::optional<Response> read_body(const Request& request, entities::Call& call) {
+  if (!Target(request).query.empty())
+    return response_for(kBadRequest, "the arguments of a POST belong in its body, as JSON");
+  if (request.idempotency_key) {
+    std::string_view key = *request.idempotency_key;
+    // The IETF's draft of this header quotes the key, and most clients do not.
+    if (key.size() > 1 && key.starts_with('"') && key.ends_with('"'))
+      key = key.substr(1, key.size() - 2);
+    if (key.empty() || key.size() > entities::kIdempotencyKeyBytesMax)
+      return response_for(kBadRequest, fmt::format("an Idempotency-Key must have 1 to {} bytes",
+                                                   entities::kIdempotencyKeyBytesMax));
+    call.idempotency_key = key;
+  }
+  if (request.body.empty()) return std::nullopt;
+  if (request.content_encoding && lower_case(*request.content_encoding) != "identity")
+    return response_for(kNotJson, "the body must not be compressed");
+  if (request.content_type &&
+      lower_case(without_spaces(base::halves_of(*request.content_type, ';').first)) !=
+          "application/json")
+    return response_for(kNotJson, "send Content-Type: application/json, as curl --json does");
+  call.arguments = request.body;
+  return std::nullopt;
+}
+
+bool decode_form(std::string_view encoded, std::string& decoded) {
+  std::string text(encoded);
+  std::ranges::replace(text, '+', ' ');
+  return entities::percent_decode(text, decoded);
+}
+
+std::optional<base::Duration> wait_in(std::string_view text) {
+  double seconds = -1;
+  const char* const end = text.data() + text.size();
+  if (std::from_chars(text.data(), end, seconds).ptr == end && seconds >= 0 &&
+      seconds <= static_cast<double>(kWaitMax.count()))
+    return std::chrono::ceil<base::Duration>(std::chrono::duration<double>(seconds));
+  return std::nullopt;
+}
+
+std::optional<Response> read_query(const Request& request, const entities::Schema::Method& method,
+                                   entities::Call& call, base::Duration& wait) try {
+  if (!request.body.empty())
+    return response_for(kBadRequest, "the arguments of a GET belong in its URL, not in a body");
+  std::string members;
+  std::optional<base::Duration> given_wait;
+  nlohmann::json parameters;
+  for (std::string_view rest = Target(request).query; !rest.empty();) {
+    const auto [pair, later] = base::halves_of(rest, '&');
+    rest = later;
+    if (pair.empty()) continue;
+    std::string name;
+    std::string value;
+    if (const auto [left, right] = base::halves_of(pair, '=');
+        !decode_form(left, name) || !decode_form(right, value))
+      return response_for(kBadRequest, "a percent sign lacks its two hexadecimal digits");
+    if (name == kWaitParameter) {
+      if (std::exchange(given_wait, wait_in(value)) || !given_wait)
+        return response_for(kBadRequest, fmt::format("wait must be one number of seconds, from 0 "
+                                                     "to {}",
+                                                     kWaitMax.count()));
+      continue;
+    }
+    if (parameters.is_null()) parameters = schema_of(method.parameters)["properties"];
+    // The parser skips a byte order mark, and stops at a null byte.
+    const bool is_json = !takes_only_text(parameters[name]) && !value.starts_with("\xef\xbb\xbf") &&
+                         value.find('\0') == std::string::npos && nlohmann::json::accept(value);
+    members += fmt::format("{}{}:{}", members.empty() ? "" : ",", nlohmann::json(name).dump(),
+                           is_json ? value : nlohmann::json(value).dump());
+  }
+  call.arguments = "{" + members + "}";
+  wait = given_wait.value_or(base::Duration());
+  return std::nullopt;
+} catch (const nlohmann::json::type_error&) {
+  return response_for(kBadRequest, "an argument is not UTF-8");
+}
+
+}  // namespace
+
+Target::Target(const Request& request) {
+  std::tie(path, query) = base::halves_of(request.target, '?');
+  if (request.host) authority = *request.host;
+  const std::size_t scheme = path.starts_with('/') ? std::string_view::npos : path.find("://");
+  if (scheme == std::string_view::npos) return;
+  path.remove_prefix(scheme + 3);
+  authority = path.substr(0, path.find('/'));
+  path.remove_prefix(authority.size());
+}
+
+std::optional<Response> denial_of(const Request& request, const Access& access) {
+  const Target target(request);
+  if (target.authority.find_first_of(" \t/@,") != std::string_view::npos)
+    return response_for(kBadRequest, "the host is malformed");
+  if (target.path == kHealthPath) return std::nullopt;
+  if (!access.tokens.empty()) {
+    const std::string credentials = request.authorization.value_or("");
+    const auto [scheme, token] = base::first_word(credentials);
+    if (lower_case(scheme) == "bearer" && is_password(without_spaces(token), access.tokens))
+      return std::nullopt;
+    return response_for(kUnauthorized,
+                        "send Authorization: Bearer, with a line of the gateway's password_file");
+  }
+  if (is_cross_origin(request, target.authority))
+    return response_for(kCrossOrigin, "a gateway without a token serves no other origin's pages");
+  if (is_safe_host(target.authority, access)) return std::nullopt;
+  return response_for(kCrossOrigin,
+                      fmt::format("a gateway without a token does not answer to the name {}; use "
+                                  "its address as the Host, or give it a password_file",
+                                  base::shown(target.authority)));
+}
+
+std::optional<Response> rejection_unless_read(const Request& request) {
+  if (request.method == "GET" || request.method == "HEAD") return std::nullopt;
+  return wrong_method("GET, HEAD", "this path only reads; use GET");
+}
+
+std::variant<Invocation, Response> invocation_of(const Request& request,
+                                                 const entities::Schema& schema) {
+  const std::string_view path = Target(request).path;
+  if (!path.starts_with('/') || std::ranges::count(path, '/') != 3)
+    return response_for(kNotFound, fmt::format("expected /TYPE/KEY/METHOD, {} or {}; write %2F for "
+                                               "a slash in a key",
+                                               kOpenApiPath, kHealthPath));
+  if (request.target.find('#') != std::string::npos)
+    return response_for(kBadRequest, "the target has a fragment; write %23 for a number sign");
+  auto parsed = entities::parse_call(path.substr(1));
+  if (const auto* why = std::get_if<std::string>(&parsed)) return response_for(kBadRequest, *why);
+  auto& call = std::get<entities::Call>(parsed);
+  auto resolved = entities::event_of(call, schema);
+  if (auto* reply = std::get_if<entities::Reply>(&resolved)) return response_for(std::move(*reply));
+  const auto& event = std::get<entities::Event>(resolved);
+
+  Invocation invocation{.text = {}, .is_query = event.cause == entities::Event::Cause::Query};
+  std::optional<Response> rejection;
+  if (!invocation.is_query)
+    rejection = request.method == "POST"
+                    ? read_body(request, call)
+                    : wrong_method("POST", "this method may change the entity; use POST");
+  else if (rejection = rejection_unless_read(request); !rejection)
+    rejection = read_query(request, *schema.type_named(call.entity.type)->method_named(call.method),
+                           call, invocation.wait);
+  if (rejection) return *std::move(rejection);
+  if (const std::string why = entities::normalize_arguments(call.arguments); !why.empty())
+    return response_for(kBadRequest, why);
+  if (!call.arguments.starts_with('{'))
+    return response_for(kBadRequest, "the body must be a JSON object, with the arguments by name");
+  invocation.text = text_of(call);
+  if (call.arguments.size() > kBodyBytesMax || invocation.text.size() > agent::kContentsBytesMax)
+    return response_for(kBodyTooLarge, fmt::format("the call exceeds {} bytes", kBodyBytesMax));
+  if (invocation.wait > base::Duration()) invocation.notice = entities::notice_of(event.entity);
+  return invocation;
+}
+
+}  // namespace ovid::gateways::http

@@ -1,0 +1,52 @@
+#pragma once
+
+// What a request means: who may make it, and which call of the application it stands for.
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "gateways/http/parser.hpp"
+
+namespace ovid::gateways::http {
+
+inline constexpr std::string_view kHealthPath = "/health";
+inline constexpr std::string_view kOpenApiPath = "/openapi.json";
+inline constexpr std::string_view kWaitParameter = "wait";
+inline constexpr std::chrono::seconds kWaitMax{3600};
+
+/// The parts of a request's target, which stay percent-encoded. It borrows the request.
+struct Target {
+  explicit Target(const Request& request);
+
+  std::string_view authority;  ///< that of an absolute target, or else the Host header
+  std::string_view path;
+  std::string_view query;
+};
+
+struct Access {
+  std::vector<std::string>
+      tokens{};  ///< Any of them is accepted. If it is empty, none is required.
+  /// Without tokens, these are the only domain names under which the gateway answers.
+  std::vector<std::string> host_names{};
+};
+/// Judges a request by its head. Returns the response that denies it, or nullopt.
+std::optional<Response> denial_of(const Request& request, const Access& access);
+
+/// Returns the response with status 405 unless the request is a GET or a HEAD.
+std::optional<Response> rejection_unless_read(const Request& request);
+
+struct Invocation {
+  std::string text;  ///< the request to the application
+  bool is_query = false;
+  base::Duration wait{};
+  std::string notice{};  ///< announces a change of the entity, if the query waits
+};
+/// Returns the call that a complete request stands for, or the response that rejects it.
+std::variant<Invocation, Response> invocation_of(const Request& request,
+                                                 const entities::Schema& schema);
+
+}  // namespace ovid::gateways::http
