@@ -46,6 +46,7 @@ subdir('entities')
 subdir('exec')
 subdir('explore')
 subdir('gateways')
+subdir('gateways/http')
 subdir('gateways/protocol')
 subdir('harness')
 subdir('harness/checkers')
@@ -181,6 +182,11 @@ openssl = dependency('openssl', method: 'pkg-config', include_type: 'system',
   required: false)
 gateways = static_library('ovid_gateways', gateways_files, gateways_protocol_files,
   cpp_args: openssl.found() ? '-DOVID_HAS_OPENSSL' : [], dependencies: [net_dep, openssl])
+# Only the headers of Boost.Beast are needed.
+has_beast = cpp.has_header('boost/beast/http/parser.hpp', dependencies: nlohmann_json)
+http_args = has_beast ? ['-DOVID_HAS_BEAST'] : []
+http = static_library('ovid_http', gateways_http_files, cpp_args: http_args,
+  override_options: cold, dependencies: [core_dep, nlohmann_json])
 
 version_args = '-DOVID_VERSION="@0@"'.format(meson.project_version())
 
@@ -213,7 +219,7 @@ server = static_library('ovid_server', compat_json_box_files, compat_json_kvs_fi
 hosting = static_library('ovid_hosting', kinds_files, kinds_agents_files, kinds_examples_files,
   compat_json_files, server_service_files,
   harness_files, harness_checkers_files, harness_clients_files, harness_faults_files,
-  override_options: cold, cpp_args: version_args, dependencies: net_dep)
+  override_options: cold, cpp_args: version_args, dependencies: [net_dep, nlohmann_json])
 # Ninja starts the units in this order, so the large ones come before the small ones.
 commands = static_library('ovid_commands',
   app_files,
@@ -261,7 +267,7 @@ tools = static_library('ovid_tools', server_security_files, app_commands_deploy_
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, search, drivers, paxos, cluster, kvs, entities, sim, three_phase_commit, server,
-  gateways, hosting, analysis, config, operator, exec, maelstrom, tools, web, commands]
+  gateways, http, hosting, analysis, config, operator, exec, maelstrom, tools, web, commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

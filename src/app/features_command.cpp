@@ -5,6 +5,7 @@
 
 #include "config/kind_loader.hpp"
 #include "drivers/net/curve.hpp"
+#include "gateways/http/parser.hpp"
 #include "gateways/tls.hpp"
 #include "kvs/script.hpp"
 
@@ -56,7 +57,8 @@ std::string feature_table(const AgentKinds& kinds) {
            Feature{"stepper", web::can_serve(), "the pages of ovid explore and status --serve",
                    "cpp-httplib"},
            Feature{"compression", kHasZlib, "the HTML pages of ovid draw", "zlib"},
-           Feature{"tls", gateways::has_tls(), "TLS for Redis clients", "OpenSSL"},
+           Feature{"http", gateways::http::is_supported(), "the HTTP gateway", "Boost.Beast"},
+           Feature{"tls", gateways::has_tls(), "TLS for Redis and HTTP clients", "OpenSSL"},
            Feature{"curve", net::has_curve(), "authentication and encryption",
                    "a libzmq with CURVE"},
            Feature{"python", loader_of(kinds, "python:") != nullptr, "agents in Python",

@@ -8,7 +8,8 @@
 #include <sys/socket.h>
 
 #include "cluster/layout/layout.hpp"
-#include "gateways/resp_gateway.hpp"
+#include "gateways/protocol/resp_server.hpp"
+#include "gateways/tcp_gateway.hpp"
 #include "gateways/zmq_gateway.hpp"
 
 namespace ovid::gateways {
@@ -28,7 +29,7 @@ Gateways::~Gateways() {
 
 void Gateways::show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of) {
   for (const auto& [name, running] : running_)
-    if (running.gateway.protocol == "resp") running.source->show_members(view_of(wanted_.at(name)));
+    if (running.gateway.protocol != "zmq") running.source->show_members(view_of(wanted_.at(name)));
 }
 
 std::vector<std::string> Gateways::certificate_warnings() const {
@@ -151,13 +152,8 @@ net::Address Gateways::address_of(const config::Gateway& gateway) {
 
 std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway, const net::Address& address,
                                         const Secrets& secrets) {
-  RespServer::Settings server{.box = settings_.box,
-                              .agent = gateway.to,
-                              .gateway = gateway.name,
-                              .passwords = secrets.passwords,
-                              .splits_commands = gateway.splits_commands,
-                              .port = gateway.listen.at(settings_.box).port,
-                              .connections_max = connections_max_};
+  if (gateway.protocol == "http" && !http::is_supported())
+    throw base::CannotStart("this build has no HTTP gateway; install Boost's headers and rebuild");
   settings_.loop.authenticator().set_server_key("gateway " + gateway.name, secrets.server_key);
   // An outdated gateway gives up its port only after everything else has been checked.
   if (!disk::Descriptor(net::listen_at({address.host, 0}, 1, 0)))
@@ -175,8 +171,30 @@ std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway, const ne
     authenticator.warn(fmt::format("gateway {}: {}", name, text));
   };
   if (!secrets.warning.empty()) warn(secrets.warning);
-  return std::make_unique<RespGateway>(std::move(listener), std::move(server), settings_.calls,
-                                       settings_.loop.client_limit(), warn, secrets.tls.context);
+  return std::make_unique<TcpGateway>(std::move(listener), server_for(gateway, secrets),
+                                      settings_.loop.client_limit(), warn, secrets.tls.context);
+}
+
+std::unique_ptr<StreamServer> Gateways::server_for(const config::Gateway& gateway,
+                                                   const Secrets& secrets) const {
+  const config::Endpoint& own = gateway.listen.at(settings_.box);
+  if (gateway.protocol == "http")
+    return std::make_unique<http::Server>(
+        settings_.calls,
+        http::Server::Settings{
+            .box = settings_.box,
+            .agent = gateway.to,
+            .code = std::bind_front(settings_.code, gateway.to),
+            .access = {secrets.passwords, {own.host, settings_.host}},
+            .unix_time = [] { return std::chrono::system_clock::now().time_since_epoch(); }});
+  return std::make_unique<RespServer>(
+      settings_.calls, RespServer::Settings{.box = settings_.box,
+                                            .agent = gateway.to,
+                                            .gateway = gateway.name,
+                                            .passwords = secrets.passwords,
+                                            .splits_commands = gateway.splits_commands,
+                                            .port = own.port,
+                                            .connections_max = connections_max_});
 }
 
 }  // namespace ovid::gateways

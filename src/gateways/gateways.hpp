@@ -13,6 +13,7 @@
 #include "drivers/net/loop.hpp"
 #include "drivers/net/resolver.hpp"
 #include "gateways/gateway.hpp"
+#include "gateways/http/server.hpp"
 #include "gateways/tls.hpp"
 #include "ovid/config/configuration.hpp"
 
@@ -35,6 +36,9 @@ class Gateways {
     std::string box;
     /// Called whenever a gateway opens. Throws base::CannotStart.
     std::function<Secrets(const config::Gateway&)> secrets;
+    /// Returns this box's code of the application with that name.
+    std::function<http::Code(const std::string&)> code;
+    std::string host;  ///< of the box
   };
 
   explicit Gateways(Settings settings);
@@ -46,7 +50,7 @@ class Gateways {
   /// for each that could not be opened, which keeps its previous settings if it has any; call it
   /// again to retry. Only the first call waits for name resolution.
   std::vector<std::string> configure(const std::vector<config::Gateway>& gateways);
-  /// Tells each Redis gateway where its counterparts are. Call it inside a turn.
+  /// Tells each gateway where its counterparts are. Call it inside a turn.
   void show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of);
   /// About the certificates in use, each with the name of its gateway.
   std::vector<std::string> certificate_warnings() const;
@@ -74,6 +78,8 @@ class Gateways {
   void refuse_invalid_replacement(const std::string& name, const Tls& tls) const;
   std::unique_ptr<Gateway> open(const config::Gateway& gateway, const net::Address& address,
                                 const Secrets& secrets);
+  std::unique_ptr<StreamServer> server_for(const config::Gateway& gateway,
+                                           const Secrets& secrets) const;
 
   const Settings settings_;
   const int connections_max_;  // an estimate for INFO; the loop's ClientLimit decides

@@ -46,6 +46,7 @@ _PURE: Dict[str, Set[str]] = {
                          "cluster/replica", "cluster/box", "kvs", "operator"},
     "config/service": {*_KIND, "cluster/layout", "config"},
     "gateways/protocol": {*_AGENT, "cluster/layout", "kvs"},
+    "gateways/http": {*_AGENT, "cluster/layout", "entities", "gateways/protocol"},
     "labs/chatroom": _AGENT,
     "labs/paxos": {*_AGENT, "paxos"},
     "labs/three_phase_commit": _AGENT,
@@ -81,7 +82,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "sim": {*_NODE, "core/record", "sim/network"},  # with its checkers and faults
     "drivers/disk": {"core/record", "core/store"},
     "drivers/net": {*_NODE, "analysis/feed", "drivers/disk"},
-    "gateways": {*_KIND, *_DRIVERS, "cluster/layout", "gateways/protocol"},
+    "gateways": {*_KIND, *_DRIVERS, "cluster/layout", "gateways/http", "gateways/protocol"},
     "os": {"core/observe", *_DRIVERS},
     "cli": {"core/config", "core/wire", "os"},
     "compat/json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/config", "core/record",
@@ -130,6 +131,8 @@ _IMPURE_NAMES = re.compile(
 
 # Keeps a trap for each thread, so that a failed check ends one seed of a parallel campaign.
 _CHECKS = "src/core/base/check.hpp"
+# Uses the parser of Boost.Beast, which performs no I/O.
+_HTTP_PARSER = "src/gateways/http/parser.cpp"
 # Uses C libraries, and keeps an interpreter for each thread, but stays deterministic.
 _SCRIPTING = "src/kvs/lua/"
 
@@ -161,7 +164,7 @@ def check(root: pathlib.Path) -> List[Finding]:
             continue
         found += _misplaced(root, name)
         for line, target, angled in cpp_text.includes(source):
-            if not (angled and name.startswith(_SCRIPTING)):
+            if not (angled and name.startswith((_SCRIPTING, _HTTP_PARSER))):
                 found += (Finding(name, line, what) for what in _wrong(layer, target, angled))
         if layer in _PURE and not name.startswith((_CHECKS, _SCRIPTING)):
             code = cpp_text.code(source)

@@ -11,6 +11,7 @@
 #include <fmt/ranges.h>
 #include <malloc.h>
 
+#include "config/registry.hpp"
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/now.hpp"
 #include "gateways/send_progress.hpp"
@@ -52,6 +53,15 @@ bool has_secrets(const BoxOptions& box) try {
   return true;
 } catch (const std::runtime_error&) {
   return false;
+}
+
+gateways::http::Code code_of(const AgentKinds& kinds, const cluster::Supervisor& supervisor,
+                             const std::string& agent) {
+  const auto& agents = supervisor.layout().spec.agents;
+  const auto found = agents.find(agent);
+  if (found == agents.end() || found->second.logging != cluster::Logging::Keyed) return {};
+  const AgentKind& kind = kind_of(kinds, found->second.type);
+  return {kind.application ? &kind.application->schema() : nullptr, kind.version};
 }
 
 cluster::ClockValues read_system_clocks() {
@@ -109,7 +119,10 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .context = parts.context,
                  .calls = parts.supervisor.calls(),
                  .box = name_,
-                 .secrets = std::bind_front(read_secrets, std::cref(parts.options.box))}),
+                 .secrets = std::bind_front(read_secrets, std::cref(parts.options.box)),
+                 .code = std::bind_front(code_of, std::cref(parts.options.box.kinds),
+                                         std::cref(parts.supervisor)),
+                 .host = local_.boxes.at(parts.options.box.box).host}),
       operators_(parts.supervisor, {local_.name, name_, net::now, [this] { return condition(); },
                                     [this](const std::string& file) {
                                       return file_objection(parse_applied({file}),

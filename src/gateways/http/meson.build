@@ -1,0 +1,8 @@
+gateways_http_files = files(
+  'openapi.cpp',
+  'parser.cpp',
+  'response.cpp',
+  'route.cpp',
+  'server.cpp',
+  'session.cpp',
+)

@@ -1,0 +1,82 @@
+#include "gateways/http/server.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "gateways/http/openapi.hpp"
+#include "gateways/http/session.hpp"
+
+namespace ovid::gateways::http {
+namespace {
+
+/// The polls of all waiting queries are this far apart, on average.
+constexpr base::Duration kPollSpacing = std::chrono::milliseconds(5);
+
+}  // namespace
+
+Server::~Server() {
+  if (listener_) calls_.disconnect(*listener_);
+}
+
+std::unique_ptr<StreamSession> Server::open(std::uint64_t id, std::function<void()> on_output,
+                                            std::string /*address*/) {
+  return std::make_unique<Session>(*this, id, std::move(on_output));
+}
+
+std::string Server::refuse_connection() {
+  std::string bytes;
+  append_response(bytes, response_for(kNotExecuted, "the box has too many connections"),
+                  {.closes = true, .date = date()});
+  return bytes;
+}
+
+void Server::begin_turn(base::Time now) {
+  now_ = now;
+  while (const auto id = timers_.pop_due(now)) sessions_.at(*id)->on_timer();
+}
+
+std::variant<Invocation, Response> Server::route(const Request& request) const {
+  const std::string_view path = Target(request).path;
+  if (path == kHealthPath || path == kOpenApiPath)
+    if (auto rejection = rejection_unless_read(request)) return *std::move(rejection);
+  const Code code = settings_.code();
+  if (!code.schema || (path == kHealthPath && !is_connected_))
+    return response_for(kNotExecuted,
+                        fmt::format("box {} cannot reach {}", settings_.box, settings_.agent));
+  if (path == kHealthPath) return Response{.body = R"({"status":"ok"})"};
+  if (path == kOpenApiPath)
+    return Response{.body = openapi_document(*code.schema, settings_.agent, code.version,
+                                             !settings_.access.tokens.empty())};
+  return invocation_of(request, *code.schema);
+}
+
+void Server::watch(const std::string& notice, std::uint64_t session) {
+  waiting_.emplace(notice, session);
+  if (!listener_)
+    listener_ =
+        calls_.listen(settings_.agent, [this](const cluster::Notice& each) { receive(each); });
+}
+
+void Server::receive(const cluster::Notice& notice) {
+  if (notice.kind != cluster::Notice::Kind::Text) {
+    for (const auto& [text, session] : waiting_) sessions_.at(session)->wake();
+    return;
+  }
+  for (auto each = waiting_.lower_bound({std::string(notice.text), 0});
+       each != waiting_.end() && each->first == notice.text; ++each)
+    sessions_.at(each->second)->wake();
+}
+
+base::Duration Server::poll_delay() const {
+  return std::max(settings_.poll_interval, kPollSpacing * std::ssize(waiting_));
+}
+
+std::string_view Server::date() {
+  if (!settings_.unix_time) return {};
+  const auto second = std::chrono::floor<std::chrono::seconds>(settings_.unix_time());
+  if (std::exchange(date_second_, second) != second) date_ = date_text(second);
+  return date_;
+}
+
+}  // namespace ovid::gateways::http

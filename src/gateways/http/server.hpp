@@ -1,0 +1,85 @@
+#pragma once
+
+// What the connections of one HTTP gateway share: its settings, their timers, and the queries that
+// wait. A query waits in its gateway, and is read again at each notice of its entity. Unlike an
+// open call, that survives a failover, a move and a change of the code.
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "cluster/layout/calls.hpp"
+#include "core/base/timers.hpp"
+#include "gateways/http/route.hpp"
+#include "gateways/protocol/stream_session.hpp"
+
+namespace ovid::gateways::http {
+
+class Session;
+
+/// The version of the application that a box has.
+struct Code {
+  const entities::Schema* schema = nullptr;  ///< null while the box knows no such application
+  std::uint32_t version = 0;
+};
+
+class Server final : public StreamServer {
+ public:
+  struct Settings {
+    std::string box;
+    std::string agent;
+    std::function<Code()> code;
+    Access access{};
+    /// If it is set, responses have a Date.
+    std::function<base::Duration()> unix_time{};
+    /// A result may also depend on the time or on the code, whose changes have no notice. So a
+    /// waiting query is read at least this often, or less often if very many wait.
+    base::Duration poll_interval = std::chrono::seconds(1);
+  };
+
+  /// Borrows `calls`.
+  Server(cluster::Calls& calls, Settings settings)
+      : calls_(calls), settings_(std::move(settings)) {}
+  Server(const Server&) = delete;
+  Server& operator=(const Server&) = delete;
+  ~Server() override;
+
+  std::unique_ptr<StreamSession> open(std::uint64_t id, std::function<void()> on_output,
+                                      std::string address) override;
+  std::string refuse_connection() override;
+  void begin_turn(base::Time now) override;
+  void show_members(Sentinel::View view) override { is_connected_ = view.is_connected; }
+  base::Time deadline() const override { return timers_.next(); }
+
+  std::size_t waiting_queries() const { return waiting_.size(); }
+
+ private:
+  friend class Session;
+
+  /// Returns the call that a complete request stands for, or else its response.
+  std::variant<Invocation, Response> route(const Request& request) const;
+  /// From now on the session is woken by this notice, and whenever one may have been lost.
+  void watch(const std::string& notice, std::uint64_t session);
+  void receive(const cluster::Notice& notice);
+  base::Duration poll_delay() const;
+  std::string_view date();
+
+  cluster::Calls& calls_;
+  const Settings settings_;
+  std::map<std::uint64_t, Session*> sessions_;
+  base::Timers<std::uint64_t> timers_;                       // by session
+  std::set<std::pair<std::string, std::uint64_t>> waiting_;  // notices, with their sessions
+  std::optional<base::ClientId> listener_;                   // from the first waiting query on
+  bool is_connected_ = false;
+  base::Time now_{};
+  std::chrono::seconds date_second_{-1};
+  std::string date_;
+};
+
+}  // namespace ovid::gateways::http
