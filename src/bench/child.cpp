@@ -5,9 +5,11 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
-#include <system_error>
+#include <map>
+#include <sstream>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -38,6 +40,23 @@ std::vector<std::string> last_lines(const std::string& text) {
     end = before;
   }
   return lines;
+}
+
+/// Includes threads that have exited; 0 if the process is gone.
+Seconds processor_time_of(pid_t pid) {
+  clockid_t clock{};
+  timespec used{};
+  if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0) return {};
+  return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+}
+
+/// A field of /proc/PID/status, where sizes are in KiB; 0 if the process is gone.
+std::uint64_t status_number(pid_t pid, const std::string& field) {
+  std::ifstream status(fmt::format("/proc/{}/status", pid));
+  std::uint64_t number = 0;
+  for (std::string word; status >> word;)
+    if (word == field) status >> number;
+  return number;
 }
 
 }  // namespace
@@ -147,24 +166,31 @@ std::int64_t hear(const Child& from, const std::vector<Child>& group) {
 }
 
 Seconds Child::processor_time() const {
-  // proc(5) counts ticks of 10 ms in stat; schedstat has nanoseconds, but for each thread.
-  std::uint64_t total = 0;
-  std::error_code gone;
-  const auto folder = std::filesystem::path("/proc") / std::to_string(process_.pid()) / "task";
-  for (const auto& thread : std::filesystem::directory_iterator(folder, gone)) {
-    std::uint64_t nanoseconds = 0;
-    std::ifstream(thread.path() / "schedstat") >> nanoseconds;
-    total += nanoseconds;
-  }
-  return std::chrono::nanoseconds(total);
+  return processor_time_of(process_.pid());
 }
 
-std::uint64_t Child::status_bytes(const std::string& field) const {
-  std::ifstream status(fmt::format("/proc/{}/status", process_.pid()));
-  std::uint64_t kibibytes = 0;
-  for (std::string word; status >> word;)
-    if (word == field) status >> kibibytes;
-  return kibibytes << 10;
+std::uint64_t Child::resident_bytes() const {
+  return status_number(process_.pid(), "VmRSS:") << 10;
+}
+
+std::uint64_t Child::peak_resident_bytes() const {
+  return status_number(process_.pid(), "VmHWM:") << 10;
+}
+
+Usage Child::usage() const {
+  std::multimap<pid_t, pid_t> children;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc"))
+    if (pid_t pid = 0; std::istringstream(entry.path().filename()) >> pid)
+      children.emplace(static_cast<pid_t>(status_number(pid, "PPid:")), pid);
+  Usage total;
+  for (std::vector<pid_t> pending{process_.pid()}; !pending.empty();) {
+    const pid_t pid = pending.back();
+    pending.pop_back();
+    total += {processor_time_of(pid), status_number(pid, "VmRSS:") << 10};
+    for (auto [child, end] = children.equal_range(pid); child != end; ++child)
+      pending.push_back(child->second);
+  }
+  return total;
 }
 
 }  // namespace ovid::bench

@@ -54,6 +54,18 @@ enum class Sessions : std::uint8_t {
   Shared,  ///< all are in that of this process
 };
 
+/// What a group of processes consumes.
+struct Usage {
+  Seconds processor_time{};
+  std::uint64_t resident_bytes = 0;  ///< a shared page counts once for each process
+
+  Usage& operator+=(const Usage& other) {
+    processor_time += other.processor_time;
+    resident_bytes += other.resident_bytes;
+    return *this;
+  }
+};
+
 /// Killed and reaped when destroyed; killed by the kernel if this process ends before.
 class Child {
  public:
@@ -76,15 +88,15 @@ class Child {
   /// Processor time used so far by all its threads.
   Seconds processor_time() const;
   /// Resident bytes now.
-  std::uint64_t resident_bytes() const { return status_bytes("VmRSS:"); }
+  std::uint64_t resident_bytes() const;
   /// The most resident bytes since the program started.
-  std::uint64_t peak_resident_bytes() const { return status_bytes("VmHWM:"); }
+  std::uint64_t peak_resident_bytes() const;
+  /// Of the child and all its running descendants.
+  Usage usage() const;
 
  private:
   Child(Sessions sessions, Channel channel, const std::function<void()>& body);
   std::string last_output() const;
-  /// A size in /proc/PID/status; 0 if the process has exited.
-  std::uint64_t status_bytes(const std::string& field) const;
 
   Channel channel_;
   Descriptor errors_;  // a file in memory: writing to it never makes the child wait
