@@ -24,7 +24,8 @@ void run(const bench::Options& options) {
   for (const char* variable : app::kNodeVariables) unsetenv(variable);
   bench::measure(choice, table);
   const bool may_skip = choice.figures.contains(bench::Figure::Pipeline) ||
-                        choice.figures.contains(bench::Figure::Redis);
+                        choice.figures.contains(bench::Figure::Redis) ||
+                        choice.figures.contains(bench::Figure::Http);
   if (table.empty() && !may_skip)
     throw bench::BenchError("nothing to measure: a grid of one has no peers");
   if (options.json) app::print_result(table.json());

@@ -12,6 +12,7 @@
 #include "bench/contenders.hpp"
 #include "bench/gateway_figures.hpp"
 #include "bench/grid_figures.hpp"
+#include "bench/http_figures.hpp"
 #include "bench/node_latency.hpp"
 #include "bench/recovery_figures.hpp"
 #include "bench/redis_figures.hpp"
@@ -221,6 +222,7 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Latency)) measure_latency(choice, table);
   for (const int nodes : choice.nodes) measure_grids(choice, nodes, table);
   if (choice.figures.contains(Figure::Get)) measure_log(choice, table);
+  if (choice.figures.contains(Figure::Http)) measure_http(choice, table);
   const bool broadcasts =
       choice.figures.contains(Figure::One) || choice.figures.contains(Figure::All);
   if (broadcasts && choice.nats.empty() && !table.empty())

@@ -36,7 +36,8 @@ enum class Figure : std::uint8_t {
   Shards,
   Slow,
   Repair,
-  Restart
+  Restart,
+  Http
 };
 
 struct Choice {
@@ -50,11 +51,14 @@ struct Choice {
   std::chrono::seconds seconds{10};  ///< of each run of a replicated service
   std::int64_t keys = 1'000'000;
   Sessions sessions = Sessions::Own;
-  std::string folder = ".";  ///< where the figures `store` and `service` write
-  std::string program;       ///< measured as "ovid"
-  std::string against;       ///< another such program, measured in turn; empty: none
-  std::string nats;          ///< the path of nats-server; empty: NATS core is skipped
-  std::string etcd;          ///< the path of etcd; empty: it is skipped
+  std::string folder = ".";           ///< where the figures `store` and `service` write
+  std::string program;                ///< measured as "ovid"
+  std::string against;                ///< another such program, measured in turn; empty: none
+  std::string nats;                   ///< the path of nats-server; empty: NATS core is skipped
+  std::string etcd;                   ///< the path of etcd; empty: it is skipped
+  std::string restate;                ///< the directory with its node_modules; empty: it is skipped
+  std::vector<std::string> counters;  ///< application types that `http` compares with Python's
+  std::string counter_directory = ".";
 };
 
 /// BenchError if something cannot be measured.

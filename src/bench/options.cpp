@@ -25,7 +25,8 @@ const std::map<std::string, Figure> kFigures{
     {"failover", Figure::Failover}, {"absent", Figure::Absent},   {"resp", Figure::Resp},
     {"pipeline", Figure::Pipeline}, {"size", Figure::Size},       {"curve", Figure::Curve},
     {"changes", Figure::Changes},   {"shards", Figure::Shards},   {"slow", Figure::Slow},
-    {"repair", Figure::Repair},     {"restart", Figure::Restart}, {"redis", Figure::Redis}};
+    {"repair", Figure::Repair},     {"restart", Figure::Restart}, {"redis", Figure::Redis},
+    {"http", Figure::Http}};
 
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
@@ -100,6 +101,21 @@ void declare(CLI::App& command, Choice& choice) {
   app::add(command, "--against", "FILE",
            take_path(choice.against, std::filesystem::exists, "does not exist"),
            "another ovid executable to compare with in one, all and redis");
+  app::add(command, "--restate", "DIR",
+           take_path(choice.restate, std::filesystem::is_directory, "is not a directory"),
+           "compare `http` with the Restate server and SDK in DIR/node_modules");
+  app::add(
+      command, "--counter", "TYPE",
+      [&choice](const std::string& called, const std::vector<std::string>& texts) {
+        for (const std::string& text : texts)
+          if (text.empty()) app::refuse(called, text, "is not an application type");
+        choice.counters = texts;
+      },
+      "another application for `http` to compare with its Python counter; may be repeated");
+  app::add(command, "--counter-dir", "DIR",
+           take_path(choice.counter_directory, std::filesystem::is_directory, "is not a directory"),
+           "directory with the code of each --counter")
+      .shown_default(choice.counter_directory);
 }
 
 }  // namespace
@@ -113,14 +129,15 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       "benchmarks to run (default: every one). one, all: broadcasts from one node or from all; "
       "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
       "services; failover, absent, resp, pipeline, redis, size, curve, changes, shards, slow, "
-      "repair, restart: the store of a service file; also latency, start, crash, stop, idle, get, "
+      "repair, restart: the store of a service file; http: applications over HTTP; also latency, "
+      "start, crash, stop, idle, get, "
       "store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");
   app::add_help(
       command,
-      {"[figures] [options]", "benchmark Ovid against bare libzmq, plain TCP, NATS, etcd and Redis",
+      {"[figures] [options]", "benchmark Ovid against libzmq, TCP, NATS, etcd, Redis and Restate",
        "--nodes --bytes --rounds --against --json", "one latency --nodes 3,8"},
       "ovid-bench " OVID_VERSION);
   try {

@@ -15,9 +15,20 @@ namespace ovid::bench {
 
 ServiceGrid::ServiceGrid(const Choice& choice, const StoreShape& shape)
     : choice_(choice), folder_(choice.folder), port_(free_ports(2 * kShapeBoxesMax)) {
+  if (!shape.code.empty()) link_code(shape.code);
   configure(shape);
   leader();
   for (const auto& [box, child] : boxes_) connect_to(gateway_port(box), child);
+}
+
+void ServiceGrid::link_code(const std::string& code) const {
+  namespace fs = std::filesystem;
+  for (const fs::path& entry : fs::directory_iterator(fs::absolute(code))) {
+    // The grid writes its file and its data, which must not reach the user's through a link.
+    if (entry.stem() == "store" && (!entry.has_extension() || entry.extension() == ".toml"))
+      continue;
+    fs::create_symlink(entry, folder_.path() / entry.filename());
+  }
 }
 
 void ServiceGrid::configure(const StoreShape& shape) {
@@ -45,11 +56,13 @@ std::string ServiceGrid::text_for(const StoreShape& shape) const {
     listeners += fmt::format("listen.{} = '{}'\n", name(box), box_at(gateway_port(box)));
     if (box + 1 < shape.boxes) hosts += fmt::format("'{}',", name(box));
   }
+  const bool is_store = shape.application.empty();
   std::string text = fmt::format(
       "name = 'store'\n[boxes]\n{}"
-      "[gateways.redis]\nprotocol = 'resp'\nto = 'kv'\n{}"
-      "[agents.kv]\ntype = 'kvs'\nreplicas = {}\nshards = {}\n",
-      boxes, listeners, shape.replicas, shape.shards);
+      "[gateways.front]\nprotocol = '{}'\nto = 'kv'\n{}"
+      "[agents.kv]\ntype = {}\nreplicas = {}\nshards = {}\n",
+      boxes, is_store ? "resp" : "http", listeners,
+      nlohmann::json(is_store ? "kvs" : shape.application).dump(), shape.replicas, shape.shards);
   if (shape.capacity > 0) text += fmt::format("attrs.capacity = {}\n", shape.capacity);
   if (shape.client)
     text += fmt::format(
@@ -91,6 +104,18 @@ int ServiceGrid::leader() const {
 Seconds ServiceGrid::processor_time() const {
   Seconds total{};
   for (const auto& [box, child] : boxes_) total += child.processor_time();
+  return total;
+}
+
+std::vector<int> ServiceGrid::ports() const {
+  std::vector<int> ports;
+  for (const auto& [box, child] : boxes_) ports.push_back(gateway_port(box));
+  return ports;
+}
+
+Usage ServiceGrid::usage() const {
+  Usage total;
+  for (const auto& [box, child] : boxes_) total += child.usage();
   return total;
 }
 

@@ -1,10 +1,12 @@
 #pragma once
-// The key-value store of a service file on loopback, controlled with the commands of `ovid`.
+// The key-value store or the application of a service file on loopback, controlled with the
+// commands of `ovid`.
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "bench/folder.hpp"
 #include "bench/measure.hpp"
@@ -21,9 +23,12 @@ struct StoreShape {
   bool slow_disks = false;  ///< the boxes obey delay_syncs_on_request()
   /// If set, the last box hosts only an agent of this kind, whose route 1 leads to the store.
   std::function<app::AgentKind(const Channel& parent)> client{};
+  std::string application{};  ///< if set, the type of an application that replaces the store
+  std::string code{};         ///< the directory whose entries appear beside its service file
 };
 
-/// Boxes are numbered from 0, and each has a `resp` gateway. Failures throw BenchError.
+/// Boxes are numbered from 0, and each has a gateway: `resp` for the store, `http` for an
+/// application. Failures throw BenchError.
 class ServiceGrid {
  public:
   /// Returns once the grid is healthy. Borrows `choice`.
@@ -41,14 +46,19 @@ class ServiceGrid {
   /// The box that leads the first shard. Waits until the grid is healthy.
   int leader() const;
   int gateway_port(int box) const { return port_ + kShapeBoxesMax + box; }
+  /// Of all gateways.
+  std::vector<int> ports() const;
   const Child& process(int box) const { return boxes_.at(box); }
   /// Of all boxes.
   Seconds processor_time() const;
+  /// Of all boxes and their workers.
+  Usage usage() const;
   std::uint64_t disk_bytes(int box) const;
 
  private:
   static constexpr int kShapeBoxesMax = 5;
   std::string text_for(const StoreShape& shape) const;
+  void link_code(const std::string& code) const;
   Child spawn(int box) const;
 
   const Choice& choice_;

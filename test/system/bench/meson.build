@@ -5,6 +5,13 @@ test('bench', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid
   env: bench_env, suite: 'bench', timeout: 300)
 test('bench long', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid, ovid_bench],
   kwargs: long_test + {'env': bench_env + long_test['env']})
+if python_package.length() > 0
+  test('bench http', python, args: ['-B', files('http_test.py'), '-v'],
+    depends: [ovid, ovid_bench, python_package], env: bench_env, suite: 'bench', timeout: 300)
+  test('bench http long', python, args: ['-B', files('http_test.py'), '-v', '-k', 'compared'],
+    depends: [ovid, ovid_bench, python_package],
+    kwargs: long_test + {'env': bench_env + long_test['env']})
+endif
 test('bench plot', python, args: ['-B', files('plot_test.py')], suite: 'bench', timeout: 120)
 if get_option('b_sanitize') == 'none'
   idle_feed = executable('idle_feed', 'idle_feed.cpp', dependencies: app_dep)

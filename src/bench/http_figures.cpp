@@ -1,0 +1,228 @@
+#include "bench/http_figures.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <sstream>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "bench/http_clients.hpp"
+#include "bench/restate_cluster.hpp"
+#include "bench/service_grid.hpp"
+#include "os/files.hpp"
+
+namespace ovid::bench {
+namespace {
+
+constexpr int kHttpClients = 64;
+constexpr std::int64_t kCounterKeys = 10'000;
+
+constexpr std::string_view kPythonCounter = R"py(import ovid
+
+
+class Counter(ovid.Entity):
+    count: int = 0
+
+    @ovid.public
+    def add(self, amount: int) -> int:
+        self.count += amount
+        return self.count
+
+    @ovid.query
+    def value(self) -> int:
+        return self.count
+)py";
+
+/// Numbers the jobs of several runs consecutively, from 0.
+class HttpLoad {
+ public:
+  using Job = std::function<std::vector<HttpCall>(std::int64_t number)>;
+  HttpLoad(std::vector<int> ports, Job job) : ports_(std::move(ports)), job_(std::move(job)) {}
+
+  /// Between runs, every one of these jobs has been acknowledged.
+  std::int64_t jobs() const { return jobs_; }
+
+  Commits run_many_clients(Clock::duration length) {
+    CommitTimes times(Clock::now());
+    run_http_jobs(ports_, kHttpClients, jobs_for(length), times);
+    return times.summary();
+  }
+
+  /// The client spends the same time at each node, since a call costs less at its leader.
+  Commits run_one_client(Clock::duration length) {
+    CommitTimes times(Clock::now());
+    for (const int port : ports_)
+      run_http_jobs({port}, 1, jobs_for(length / std::ssize(ports_)), times);
+    return times.summary();
+  }
+
+  void run_until_job(std::int64_t end) {
+    const HttpJobs next = [&] { return jobs_ < end ? job_(jobs_++) : std::vector<HttpCall>(); };
+    CommitTimes ignored(Clock::now());
+    run_http_jobs(ports_, kHttpClients, next, ignored);
+  }
+
+ private:
+  HttpJobs jobs_for(Clock::duration length) {
+    return [this, first = jobs_, end = Clock::now() + length] {
+      return jobs_ == first || Clock::now() < end ? job_(jobs_++) : std::vector<HttpCall>();
+    };
+  }
+
+  const std::vector<int> ports_;
+  const Job job_;
+  std::int64_t jobs_ = 0;
+};
+
+/// The samples of one round, or the rows of all rounds.
+using HttpSamples = std::vector<Row>;
+
+Row http_row(std::string figure, std::string unit, double sample) {
+  return {std::move(figure), "", 3, 0, std::move(unit), {sample}};
+}
+
+/// Begins with a warm-up of half the measured time.
+template <class Servers>
+HttpSamples measure_many_clients(const Choice& choice, const Servers& servers, HttpLoad& load,
+                                 const std::string& name, const std::string& counted) {
+  load.run_many_clients(Clock::duration(choice.seconds) / 2);
+  const std::int64_t jobs_before = load.jobs();
+  const Seconds time_before = servers.usage().processor_time;
+  const Commits commits = load.run_many_clients(choice.seconds);
+  const Seconds time = servers.usage().processor_time - time_before;
+  const std::string figure = fmt::format("{}, {} conn.", name, kHttpClients);
+  return {http_row(figure, counted + "s/s", commits.per_s),
+          http_row(figure + ", p99", "ms", commits.p99_us / 1e3),
+          http_row(figure + ", servers", "us CPU/" + counted,
+                   1e6 * time.count() / static_cast<double>(load.jobs() - jobs_before)),
+          http_row(figure + ", client", "us CPU/" + counted, commits.client_us)};
+}
+
+std::string counter_target(std::int64_t call, const char* method) {
+  return fmt::format("/Counter/{}/{}", CommitPlan{.keys = kCounterKeys}.key(call), method);
+}
+
+/// Throws BenchError unless each counter that was called equals its acknowledged calls.
+void check_counters(const std::vector<int>& ports, std::int64_t calls) {
+  HttpLoad reads(ports, [calls](std::int64_t key) {
+    const std::int64_t count = calls / kCounterKeys + (key < calls % kCounterKeys ? 1 : 0);
+    return std::vector<HttpCall>{{counter_target(key, "value"), "", std::to_string(count)}};
+  });
+  reads.run_until_job(std::min(calls, kCounterKeys));
+}
+
+template <class Servers>
+HttpSamples measure_counters(const Choice& choice, const Servers& servers) {
+  HttpLoad load(servers.ports(), [](std::int64_t call) {
+    return std::vector<HttpCall>{{counter_target(call, "add"), R"({"amount":1})"}};
+  });
+  // These calls wait for every partition to start, which must not shorten the warm-up.
+  load.run_until_job(std::int64_t{4} * kHttpClients);
+  HttpSamples samples = measure_many_clients(choice, servers, load, "add", "call");
+  const Commits alone = load.run_one_client(choice.seconds);
+  samples.push_back(http_row("add, 1 conn., median", "ms", alone.median_us / 1e3));
+  samples.push_back(http_row("add, 1 conn., p99", "ms", alone.p99_us / 1e3));
+  samples.push_back(http_row("add, memory", "MiB", mebibytes(servers.usage().resident_bytes)));
+  check_counters(servers.ports(), load.jobs());
+  return samples;
+}
+
+HttpSamples measure_orders(const Choice& choice, const std::string& shop) {
+  const ServiceGrid grid(choice, {.shards = 2, .application = "python:shop", .code = shop});
+  HttpLoad stock(grid.ports(), [](std::int64_t) {
+    return std::vector<HttpCall>{{"/Stock/tea/add", R"({"count":1000000000})"}};
+  });
+  stock.run_until_job(1);
+  HttpLoad orders(grid.ports(), [](std::int64_t order) {
+    return std::vector<HttpCall>{
+        {fmt::format("/Order/{}/place", order), R"({"item":"tea","cents":450})"},
+        {fmt::format("/Order/{}/result?wait=30", order), "", R"("paid")"}};
+  });
+  return measure_many_clients(choice, grid, orders, "shop", "order");
+}
+
+struct HttpContender {
+  std::string name;
+  std::function<HttpSamples()> measure;
+  HttpSamples rows{};
+
+  void run_round() {
+    try {
+      const HttpSamples round = measure();
+      if (rows.empty())
+        for (const Row& row : round) rows.push_back({row.figure, name, row.nodes, 0, row.unit, {}});
+      for (std::size_t i = 0; i < rows.size(); ++i) rows[i].samples.push_back(round[i].samples[0]);
+    } catch (const BenchError& error) {
+      throw BenchError(fmt::format("{}: {}", name, error.what()));
+    }
+  }
+};
+
+HttpContender ovid_counters(const Choice& choice, const std::string& name, const std::string& type,
+                            const std::string& code) {
+  return {name, [&choice, type, code] {
+            const ServiceGrid grid(choice, {.application = type, .code = code});
+            return measure_counters(choice, grid);
+          }};
+}
+
+bool runs_python(const Choice& choice) {
+  std::istringstream features(output_of({choice.program, "features"}));
+  for (std::string name, available, rest; std::getline(features >> name >> available, rest);)
+    if (name == "python") return available == "yes";
+  return false;
+}
+
+/// A higher rate is better, and a lower value of any other figure.
+Row better_restate_row(const Row& one, const Row& other) {
+  const bool one_is_higher = median(one.samples) > median(other.samples);
+  Row better = one_is_higher == one.unit.ends_with("/s") ? one : other;
+  better.of = "Restate, best";
+  return better;
+}
+
+}  // namespace
+
+void measure_http(const Choice& choice, Table& table) {
+  if (!runs_python(choice)) return table.skip("http", "this build has no Python package");
+  const Folder code(choice.folder);
+  app::write_file(code.make("counter") + "/counter.py", kPythonCounter);
+  output_of({choice.program, "examples", code.path() + "/examples"});
+  std::vector<HttpContender> restate, others;
+  if (!choice.restate.empty())
+    for (const int partitions : {24, 3})
+      restate.push_back({fmt::format("Restate, {} partitions", partitions), [&choice, partitions] {
+                           return measure_counters(choice, RestateCluster(choice, partitions));
+                         }});
+  for (const std::string& type : choice.counters)
+    others.push_back(ovid_counters(choice, type, type, choice.counter_directory));
+  HttpContender python = ovid_counters(choice, "ovid", "python:counter", code.path() + "/counter");
+  HttpContender shop{"ovid",
+                     [&] { return measure_orders(choice, code.path() + "/examples/shop"); }};
+  for (int round = 0; round < choice.rounds; ++round) {
+    for (HttpContender& each : restate) each.run_round();
+    for (HttpContender& each : others) each.run_round();
+    python.run_round();
+    shop.run_round();
+  }
+  for (std::size_t i = 0; i < python.rows.size(); ++i) {
+    table.add(python.rows[i]);
+    for (const HttpContender& each : others) {
+      table.add(each.rows[i]);
+      table.add_ratio(each.rows[i], python.rows[i]);
+    }
+    if (restate.empty()) continue;
+    for (const HttpContender& each : restate) table.add(each.rows[i]);
+    table.add_ratio(python.rows[i], better_restate_row(restate[0].rows[i], restate[1].rows[i]));
+  }
+  for (const Row& row : shop.rows) table.add(row);
+  if (restate.empty()) table.skip("Restate", std::string(kHowToInstallRestate));
+}
+
+}  // namespace ovid::bench

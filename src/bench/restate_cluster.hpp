@@ -1,0 +1,36 @@
+#pragma once
+// The baseline of `ovid-bench http`: three Restate nodes on loopback, and one Node.js process that
+// serves their counters.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "bench/folder.hpp"
+#include "bench/measure.hpp"
+
+namespace ovid::bench {
+
+inline constexpr std::string_view kHowToInstallRestate =
+    "with Node.js 22 in PATH, run `npm install --ignore-scripts --prefix DIR "
+    "@restatedev/restate-server @restatedev/restate-sdk`, and pass --restate DIR";
+
+/// Failures throw BenchError.
+class RestateCluster {
+ public:
+  /// Uses the installation in `choice.restate`. Returns once every node serves the counters.
+  RestateCluster(const Choice& choice, int partitions);
+
+  /// The HTTP ingress of each node.
+  std::vector<int> ports() const;
+  Usage usage() const;
+
+ private:
+  std::string configuration(int node, int partitions) const;
+
+  const Folder folder_;
+  const int port_;
+  std::vector<Child> processes_;
+};
+
+}  // namespace ovid::bench

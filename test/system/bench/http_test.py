@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""`ovid-bench http` without Restate: its rows, its check of the counters, and its options."""
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from support import LONG
+
+OVID_BENCH = os.path.abspath(os.environ.get("OVID_BENCH", "build/ovid-bench"))
+
+COUNTER = """
+import ovid
+
+class Counter(ovid.Entity):
+    count: int = 0
+
+    @ovid.public
+    def add(self, amount: int) -> int:
+        {add}
+        return self.count
+
+    @ovid.query
+    def value(self) -> int:
+        return self.count
+"""
+
+# The task gives each box a worker, which imports the module as well.
+BALLAST = """
+MEMORY = b"x" * (40 << 20)
+
+@ovid.task(timeout=1, fake=[None])
+def idle(task: ovid.Task) -> None:
+    pass
+"""
+
+
+class HttpBenchTest(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.directory = pathlib.Path(directory.name)
+
+    def bench(self, *arguments, status=0):
+        """Runs one round in the test's directory, which it must leave as it was."""
+        before = self.files()
+        done = subprocess.run(
+            [OVID_BENCH, "http", "--json", "--rounds", "1", "--seconds", "1", *arguments],
+            cwd=self.directory, capture_output=True, text=True, timeout=200, check=False)
+        self.assertEqual(done.returncode, status, done.stderr)
+        self.assertEqual(self.files(), before)
+        return done
+
+    def files(self):
+        return {path: path.is_file() and path.read_bytes() for path in self.directory.rglob("*")}
+
+    def counter(self, add, rest=""):
+        (self.directory / "other.py").write_text(COUNTER.format(add=add) + rest, encoding="utf-8")
+        return "--counter", "python:other"
+
+    def test_ovid_is_measured_alone_and_the_output_says_how_to_get_restate(self):
+        done = self.bench()
+        rows = json.loads(done.stdout)
+        self.assertLessEqual({("add, 64 conn.", "calls/s"), ("add, 1 conn., median", "ms"),
+                              ("add, memory", "MiB"), ("shop, 64 conn.", "orders/s")},
+                             {(row["figure"], row["unit"]) for row in rows})
+        for row in rows:
+            self.assertEqual(row["of"], "ovid")
+            self.assertGreater(row["median"], 0, row)
+        self.assertRegex(done.stderr, "skipped: Restate: .*npm install.* --restate DIR")
+
+    def test_a_counter_that_loses_the_calls_to_one_key_fails_the_run(self):
+        # The service file of the benchmark has the same name.
+        (self.directory / "store.toml").write_text("# mine\n", encoding="utf-8")
+        counter = self.counter('self.count += 0 if self.key == "k00000005761" else amount')
+        self.assertIn("python:other: /Counter/k00000005761/value returned 0; expected ",
+                      self.bench(*counter, status=1).stderr)
+
+    def test_an_error_reply_fails_the_run(self):
+        counter = self.counter('raise ovid.Refused("closed")')
+        self.assertRegex(self.bench(*counter, status=1).stderr, "/add: 409.*closed")
+
+    def test_a_directory_without_restate_is_reported(self):
+        self.assertRegex(self.bench("--restate", ".", status=1).stderr,
+                         "no restate-server in .*npm install")
+
+    @unittest.skipUnless(LONG, "the comparison of two counters is tested in suite long")
+    def test_another_counter_is_compared_and_its_memory_includes_the_workers(self):
+        done = self.bench(*self.counter("self.count += amount", BALLAST))
+        of = {(row["figure"], row["of"]): row["median"] for row in json.loads(done.stdout)}
+        self.assertEqual(of["add, 64 conn.", "python:other / ovid"],
+                         of["add, 64 conn.", "python:other"] / of["add, 64 conn.", "ovid"])
+        self.assertGreater(of["add, memory", "python:other"] - of["add, memory", "ovid"], 5 * 40)
+
+
+if __name__ == "__main__":
+    unittest.main()
