@@ -1,0 +1,303 @@
+#include <chrono>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "held_calls.hpp"
+#include <gtest/gtest.h>
+
+#include "gateways/http/session.hpp"
+
+namespace ovid::gateways::http {
+namespace {
+
+using std::chrono::seconds;
+using Visibility = entities::Schema::Access;
+
+const entities::Schema kShopSchema{
+    .types = {{"Order",
+               "Order",
+               {{"place", "place", Visibility::Public, R"({"type":"object"})", "{}"},
+                {"expire", "expire"},
+                {"result", "result", Visibility::Query,
+                 R"({"properties":{"name":{"type":"string"},"n":{"type":"integer"}}})", "{}"}}},
+              {"Hidden", "Hidden", {{"run", "run"}}}}};
+
+std::string http_get(const std::string& target, const std::string& headers = {}) {
+  return "GET " + target + " HTTP/1.1\r\nHost: localhost\r\n" + headers + "\r\n";
+}
+
+std::string http_post(const std::string& body, const std::string& headers = {}) {
+  return "POST /Order/17/place HTTP/1.1\r\nHost: localhost\r\n" + headers +
+         "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
+}
+
+std::string chunked_post(const std::string& chunks) {
+  return "POST /Order/17/place HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n" + chunks;
+}
+
+/// One connection to a gateway of its own.
+class HttpClient {
+ public:
+  explicit HttpClient(std::vector<std::string> tokens = {})
+      : server(calls, {.box = "a",
+                       .agent = "shop",
+                       .code =
+                           [] {
+                             return Code{&kShopSchema, 1};
+                           },
+                       .access = {std::move(tokens), {"a.example.org"}},
+                       .poll_interval = seconds(10)}),
+        session(server.open(1, [] {}, {})) {}
+
+  /// These three return the status of the next response, or 0 if there is none.
+  int send(const std::string& bytes) {
+    session->receive(bytes);
+    return pass({});
+  }
+  int reply(const std::string& text, cluster::Outcome outcome = cluster::Outcome::Replied) {
+    calls.complete({outcome, text});
+    return pass({});
+  }
+  int pass(base::Duration time) {
+    server.begin_turn(now += time);
+    while (session->can_run()) session->run(false);
+    received = session->output();
+    session->sent(received.size());
+    return received.empty() ? 0 : std::stoi(received.substr(9, 3));
+  }
+  std::string called() const { return calls.open.size() == 1 ? calls.open.front().second : ""; }
+  bool has(std::string_view text) const { return received.find(text) != std::string::npos; }
+
+  HeldCalls calls;
+  Server server;
+  std::unique_ptr<StreamSession> session;
+  base::Time now{};
+  std::string received;
+};
+
+class HttpSession : public testing::Test, public HttpClient {
+  void SetUp() override {
+    if (!is_supported()) GTEST_SKIP() << "this build has no Boost.Beast";
+  }
+};
+
+TEST_F(HttpSession, APostBecomesACallWithNormalizedArguments) {
+  send(http_post(R"({ "b": [1.50, "\u00e9"], "a": 123456789012345678901234567890 })",
+                 "Idempotency-Key: \"k 1\"\r\nContent-Type: Application/JSON; charset=utf-8\r\n"));
+  EXPECT_EQ(called(),
+            "Order/17/place?idempotency_key=k%201 "
+            R"({"a":123456789012345678901234567890,"b":[1.5,"é"]})");
+  EXPECT_EQ(reply("ok \"paid\""), 200);
+  EXPECT_TRUE(received.ends_with("\r\n\r\n\"paid\"\n"));
+  EXPECT_FALSE(session->finished());
+}
+
+TEST_F(HttpSession, StatusesTellWhatHasHappened) {
+  for (const auto& [text, status] : {std::pair{"refused no", 409},
+                                     {"invalid no", 400},
+                                     {"conflict no", 422},
+                                     {"unavailable no", 503},
+                                     {"failed secret", 500},
+                                     {"nonsense", 504}}) {
+    send(http_post(""));
+    EXPECT_EQ(reply(text), status);
+    EXPECT_TRUE(has("application/problem+json"));
+    EXPECT_FALSE(has("secret"));
+  }
+  send(http_post(""));
+  EXPECT_EQ(reply("", cluster::Outcome::NotExecuted), 503);
+  send(http_post(""));
+  EXPECT_EQ(reply("", cluster::Outcome::Unknown), 504);
+  send(http_get("/Order/17/result"));
+  EXPECT_EQ(reply("", cluster::Outcome::Unknown), 503);
+}
+
+TEST_F(HttpSession, AQueryReadsItsArgumentsByTheirTypes) {
+  send(http_get("http://localhost/Order/a%2Fb+c/result?name=17+%22&n=17"));
+  EXPECT_EQ(called(), R"(Order/a%2Fb+c/result {"n":17,"name":"17 \""})");
+}
+
+TEST_F(HttpSession, ABadRequestMakesNoCallAndKeepsTheConnection) {
+  for (const auto& [request, status] : {std::pair{http_get("/Order/17/place"), 405},
+                                        {http_get("/Order/17/expire"), 404},
+                                        {http_get("/Nothing/17/result"), 404},
+                                        {http_get("/Order/17"), 404},
+                                        {http_get("/@visit/17/x"), 404},
+                                        {http_get("/Order/%0A/result"), 400},
+                                        {http_get("/Order/%G/result"), 400},
+                                        {http_get("/Order/17/result?n=1&n=2"), 400},
+                                        {http_get("/Order/17/result?name=%FF"), 400},
+                                        {http_get("/Order/17/result?wait=nan"), 400},
+                                        {http_get("/Order/17/result?wait=-1"), 400},
+                                        {http_get("/Order/17/result?wait=1&wait=1"), 400},
+                                        {http_post("[1]"), 400},
+                                        {http_post("1"), 400},
+                                        {http_post(R"({"a":1,"a":2})"), 400},
+                                        {http_post(std::string("{}\0x", 4)), 400},
+                                        {http_post("{\"a\":" + std::string(5000, '[')), 400},
+                                        {http_post("{}", "Idempotency-Key:\r\n"), 400},
+                                        {http_post("{}", "Content-Type: text/plain\r\n"), 415}}) {
+    EXPECT_EQ(send(request), status) << request;
+    EXPECT_FALSE(has("Hidden") || has("Connection: close")) << request;
+  }
+  EXPECT_TRUE(calls.open.empty());
+}
+
+TEST_F(HttpSession, AnAmbiguousOrOversizedRequestEndsItsConnection) {
+  const std::string post = "POST /Order/17/place HTTP/1.1\r\nHost: h\r\n";
+  for (const auto& [request, status] :
+       {std::pair{http_post("{}", "Content-Length: 2\r\n"), 400},
+        {http_post("{}", "Transfer-Encoding: chunked\r\n"), 400},
+        {http_post("{}", "Transfer-Encoding: identity\r\n"), 400},
+        {http_post("{}", "Host: other\r\n"), 400},
+        {http_post("{}", "A: b\r\n c\r\n"), 400},
+        {http_post("{}", "A : b\r\n"), 400},
+        {http_post("{}", "Expect: more\r\n"), 417},
+        {post + "Content-Length: +2\r\n\r\n{}", 400},
+        {post + "Content-Length: 2, 2\r\n\r\n{}", 400},
+        {post + "Content-Length: 18446744073709551618\r\n\r\n{}", 400},
+        {post + "Content-Length: 1048577\r\n\r\n", 413},
+        {post + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 501},
+        {post + "Transfer-Encoding: chunked, gzip\r\n\r\n0\r\n\r\n", 400},
+        {chunked_post("10000000000000002\r\n{}\r\n0\r\n\r\n"), 400},
+        {chunked_post("2;a=\"\n\"\r\n{}\r\n0\r\n\r\n"), 400},
+        {chunked_post("2\r\n{}xx0\r\n\r\n"), 400},
+        {chunked_post("100001\r\n"), 413},
+        {chunked_post("1\r\n{\r\n100000\r\n"), 413},
+        {chunked_post("1;" + std::string(kHeadBytesMax, 'a')), 431},
+        {"GET /health HTTP/1.1\r\n\r\n", 400},
+        {"GET /health HTTP/1.1\nHost: h\n\n", 400},
+        {http_get("/" + std::string(kHeadBytesMax, 'a')), 414},
+        {http_get("/", "A: " + std::string(kHeadBytesMax, 'a') + "\r\n"), 431}}) {
+    HttpClient client;
+    EXPECT_EQ(client.send(request + http_post("{}")), status) << request.substr(0, 200);
+    EXPECT_TRUE(client.session->finished() && client.calls.open.empty()) << request.substr(0, 200);
+  }
+}
+
+TEST_F(HttpSession, PipelinedRequestsRunInOrderHoweverTheyAreSplit) {
+  for (const char byte :
+       chunked_post("1;x=y\r\n{\r\n6\r\n\"a\":1}\r\n0\r\nIdempotency-Key: k\r\n\r\n") +
+           "\r\nHEAD /Order/17/result HTTP/1.0\r\n\r\n")
+    EXPECT_EQ(send({byte}), 0);
+  EXPECT_EQ(called(), R"(Order/17/place {"a":1})");
+  EXPECT_EQ(reply("ok null"), 200);
+  EXPECT_EQ(called(), "Order/17/result");
+  EXPECT_EQ(reply("ok 12"), 200);
+  EXPECT_TRUE(has("Content-Length: 3\r\n") && received.ends_with("Connection: close\r\n\r\n"));
+  EXPECT_TRUE(session->finished());
+}
+
+TEST_F(HttpSession, AChunkThatArrivesInPiecesCountsOnce) {
+  for (const char byte : chunked_post("80001;a=\"\r\nabc\"")) EXPECT_EQ(send({byte}), 0);
+  EXPECT_EQ(send("\r\n"), 400);
+}
+
+TEST_F(HttpSession, OnlyAnAcceptableRequestIsAskedToContinue) {
+  const std::string request = http_post("{}", "Expect: 100-continue\r\n");
+  const std::string head = request.substr(0, request.size() - 2);
+  EXPECT_EQ(send(head), 100);
+  send("{}");
+  EXPECT_EQ(called(), "Order/17/place");
+  HttpClient stranger({"token"});
+  EXPECT_EQ(stranger.send(head), 401);
+  EXPECT_TRUE(stranger.session->finished());
+}
+
+TEST_F(HttpSession, ATokenProtectsEverythingButHealth) {
+  HttpClient client({"old", "new"});
+  EXPECT_EQ(client.send(http_get("/openapi.json")), 401);
+  EXPECT_EQ(client.send(http_get("/Nothing/1/x", "Authorization: Bearer ne\r\n")), 401);
+  EXPECT_EQ(client.send(http_get("/openapi.json", "Authorization: bearer new\r\n")), 200);
+  EXPECT_FALSE(client.has("expire") || client.has("Hidden"));
+  EXPECT_EQ(client.send(http_get("/health")), 503);
+  client.server.show_members({.is_connected = true});
+  EXPECT_EQ(client.send(http_get("/health")), 200);
+}
+
+TEST_F(HttpSession, WithoutATokenNoOtherOriginIsServed) {
+  for (const auto& [headers, status] :
+       {std::pair{"Host: localhost\r\nOrigin: http://localhost:3000", 403},
+        {"Host: localhost\r\nOrigin: null", 403},
+        {"Host: localhost\r\nSec-Fetch-Site: same-site", 403},
+        {"Host: rebound.example.org\r\nOrigin: http://rebound.example.org", 403},
+        {"Host: 127.0.0.1.example.org", 403},
+        {"Host: 127.0.0.1:80\r\nOrigin: http://127.0.0.1:80", 200},
+        {"Host: upstream\r\nOrigin: https://shop.example.org\r\nSec-Fetch-Site: same-origin", 200},
+        {"Host: A.example.org:8081", 200},
+        {"Host: [::1]:8081", 200}})
+    EXPECT_EQ(send(std::string("GET /openapi.json HTTP/1.1\r\n") + headers + "\r\n\r\n"), status)
+        << headers;
+}
+
+TEST_F(HttpSession, AWaitingQueryIsReadAgainAtItsNoticeAndAfterAGap) {
+  const std::string own = entities::notice_of({"Order", "17"});
+  send(http_get("/Order/17/result?wait=30"));
+  calls.notify({.text = own});
+  EXPECT_EQ(reply("not-yet "), 0);
+  EXPECT_EQ(reply("not-yet "), 0);
+  calls.notify({.text = entities::notice_of({"Order", "18"})});
+  pass(seconds(1));
+  EXPECT_EQ(called(), "");
+  calls.notify({cluster::Notice::Kind::Gap});
+  pass({});
+  EXPECT_EQ(reply("no majority", cluster::Outcome::NotExecuted), 0);
+  pass(seconds(1));
+  EXPECT_EQ(reply("not-yet "), 0);
+  pass(seconds(10));
+  EXPECT_EQ(reply("ok 1"), 200);
+  EXPECT_EQ(server.waiting_queries(), 0U);
+}
+
+TEST_F(HttpSession, AWaitEndsAtItsDeadlineOrWithItsBox) {
+  send(http_get("/Order/17/result?wait=2.5"));
+  reply("not-yet ");
+  EXPECT_EQ(server.deadline(), now + std::chrono::milliseconds(2500));
+  EXPECT_EQ(pass(seconds(3)), 202);
+  send(http_get("/Order/17/result?wait=30"));
+  reply("not-yet ");
+  session->shut_down();
+  EXPECT_EQ(pass({}), 503);
+  EXPECT_TRUE(session->finished());
+}
+
+TEST_F(HttpSession, ACallThatHasBegunIsAnsweredDuringAShutdown) {
+  send(http_post("{}") + http_post("{}"));
+  session->shut_down();
+  EXPECT_EQ(reply("ok null"), 200);
+  EXPECT_TRUE(has("Connection: close") && session->finished() && calls.open.empty());
+}
+
+TEST_F(HttpSession, SlowAndIdleClientsAreDisconnected) {
+  send("GET /hea");
+  pass(kTransferTimeMax - seconds(1));
+  send("l");
+  EXPECT_EQ(pass(seconds(1)), 408);
+  EXPECT_TRUE(session->finished());
+  HttpClient idle;
+  idle.pass(kIdleTimeMax - seconds(1));
+  idle.send(http_get("/health"));
+  idle.pass(kIdleTimeMax - seconds(1));
+  EXPECT_FALSE(idle.session->finished());
+  EXPECT_EQ(idle.pass(seconds(1)), 0);
+  EXPECT_TRUE(idle.session->finished());
+}
+
+TEST_F(HttpSession, AClientThatDoesNotReadHoldsLittleMemory) {
+  std::string requests;
+  for (int i = 0; i < 1000; ++i) requests += http_get("/");
+  session->receive(requests);
+  while (session->can_run()) session->run(false);
+  EXPECT_LT(session->output().size(), std::size_t{70} << 10);
+  EXPECT_FALSE(session->wants_input());
+  server.begin_turn(now + kTransferTimeMax);
+  EXPECT_TRUE(session->finished());
+}
+
+TEST(HttpDate, HasTheFormOfRfc9110) {
+  EXPECT_EQ(date_text(seconds(1'709'210'096)), "Thu, 29 Feb 2024 12:34:56 GMT");
+}
+
+}  // namespace
+}  // namespace ovid::gateways::http
