@@ -11,6 +11,7 @@
 #include "harness/box_services.hpp"
 #include "harness/checkers/entity_checker.hpp"
 #include "harness/checkers/expiry_checker.hpp"
+#include "harness/checkers/http_checker.hpp"
 #include "harness/checkers/message_checker.hpp"
 #include "harness/checkers/progress_checker.hpp"
 #include "harness/checkers/salvage_checker.hpp"
@@ -64,6 +65,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_wrong_clocks(*this));
   plugins_.push_back(std::make_unique<FakeTasks>(*this));
   plugins_.push_back(std::make_unique<EntityChecker>(*this));
+  plugins_.push_back(std::make_unique<HttpChecker>(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));
   plugins_.push_back(make_redis_waiters(*this));

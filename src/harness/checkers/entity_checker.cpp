@@ -138,6 +138,11 @@ cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind) {
   return simulated;
 }
 
+base::Finding rejected_call_warning(const std::string& agent, const std::string& reason) {
+  return base::warning("rejected-calls",
+                       fmt::format("{} rejected a call of the workload: {}", agent, reason));
+}
+
 EntityChecker::EntityChecker(ServiceRun& run) : run_(run) {
   FakeTasks& tasks = *run.find<FakeTasks>();
   for (const auto& [id, plan] : run.grid.agents)
@@ -232,9 +237,7 @@ void EntityChecker::check_call(Checked& application, const cluster::Wiring& wiri
     throw EntityModel::Violation(
         fmt::format("the call {} failed: {}", base::shown(request), reply->text));
   if (reply->status == Status::Invalid || reply->status == Status::NotFound) {
-    run_.coverage.warnings[base::warning(
-        "rejected-calls",
-        fmt::format("{} rejected a call of the workload: {}", wiring.plan.agent, reply->text))] = 1;
+    run_.coverage.warnings[rejected_call_warning(wiring.plan.agent, reply->text)] = 1;
     return;
   }
   if (!logged) return;

@@ -19,6 +19,8 @@ namespace ovid::harness {
 /// the run if the outcomes differ.
 cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind);
 
+base::Finding rejected_call_warning(const std::string& agent, const std::string& reason);
+
 /// Needs the plugin FakeTasks.
 class EntityChecker final : public Plugin {
  public:

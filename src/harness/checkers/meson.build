@@ -7,6 +7,7 @@ harness_checkers_files = files(
   'entity_partition.cpp',
   'expiry_checker.cpp',
   'group_checker.cpp',
+  'http_checker.cpp',
   'inspection.cpp',
   'message_checker.cpp',
   'progress_checker.cpp',

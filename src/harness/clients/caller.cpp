@@ -14,6 +14,7 @@
 #include "core/base/text_hash.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
 #include "harness/clients/checked_calls.hpp"
+#include "harness/clients/http_client.hpp"
 #include "kinds/service_spec.hpp"
 #include "kvs/store_operation.hpp"
 
@@ -51,6 +52,9 @@ class Callers::Caller final : public Client {
     const app::AgentKind& kind = run_.kind_of(id);
     if (!workload_)
       workload_ = kind.calls ? kind.calls(context_) : app::TerminalWorkload{context_.unique};
+    if (run_.find<HttpChecker>()->covers(agent_))
+      http_.emplace(run_, box, calls_, agent_,
+                    [this](const cluster::Result& result) { complete(result); });
   }
   Caller(const Caller&) = delete;
   ~Caller() override {
@@ -87,11 +91,18 @@ class Callers::Caller final : public Client {
 
   bool intercept(const agent::Event& event, agent::Effects& /*effects*/) override {
     const auto* timer = std::get_if<agent::Timer>(&event);
-    if (planned_ && timer && timer->id == agent::kTurnEnd) follow_plan();
+    if (!timer || timer->id != agent::kTurnEnd) return false;
+    if (planned_) follow_plan();
+    if (http_) http_->send();
     return false;
   }
 
+  void turn_ended() override {
+    if (http_) http_->receive();
+  }
+
   std::optional<std::string> pending() const override {
+    if (auto what = http_ ? http_->pending() : std::nullopt) return what;
     if (workload_->final_lines.empty() || !box_.serves(agent_)) return std::nullopt;
     return fmt::format("{} does not answer \"{}\"", agent_,
                        base::shown(workload_->final_lines.front()));
@@ -192,7 +203,7 @@ class Callers::Caller final : public Client {
       operation->invoked = ++all_.moment;
       open_.back().operation = all_.history.invoke(*std::move(operation));
     }
-    gateway_.receive("dealer", {request});
+    http_ ? http_->call(request) : gateway_.receive("dealer", {request});
   }
 
   void read_replies() {
@@ -243,6 +254,7 @@ class Callers::Caller final : public Client {
   std::optional<app::TerminalWorkload>& workload_;
   CheckedCalls calls_;
   gateways::ZmqSessions gateway_;
+  std::optional<HttpClient> http_;  // If it is set, gateway_ gets no requests.
   std::deque<Open> open_;
   base::Time idle_since_ = base::kNever;
   bool failed_ = false;     // since the last tick

@@ -1,7 +1,7 @@
 #pragma once
 
-// Simulated clients that call agents through the sessions of the ZeroMQ gateway, with the requests
-// of AgentKind::calls.
+// Simulated clients that call agents through the sessions of the ZeroMQ gateway, or of the HTTP
+// gateway that an application has, with the requests of AgentKind::calls.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,6 +1,7 @@
 harness_clients_files = files(
   'call_plan.cpp',
   'caller.cpp',
+  'http_client.cpp',
   'operator.cpp',
   'operator_network.cpp',
   'redis_clients.cpp',

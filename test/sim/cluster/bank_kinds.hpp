@@ -82,6 +82,8 @@ class Bank final : public entities::Application {
 
  private:
   using Access = entities::Schema::Access;
+  /// HTTP sorts arguments by name, which must keep them in this order.
+  static constexpr const char* kParameters = R"({"properties":{"account":{},"cents":{}}})";
 
   static std::string list(std::int64_t number) { return fmt::format("[{}]", number); }
   static base::Duration some_time(entities::Environment& environment) {
@@ -120,6 +122,8 @@ class Bank final : public entities::Application {
       outcome.tasks = {{"notify", list(own.cents), notified, notified}};
     } else if (method == "balance" || method == "clock") {
       outcome.text = std::to_string(method == "clock" ? environment.now().count() : own.cents);
+      if (method == "balance" && !arguments.empty() && own.cents < arguments.at(1))
+        outcome.end = Outcome::End::NotYet;
     } else if (method != "notified") {
       outcome.end = Outcome::End::Invalid;
     }
@@ -149,11 +153,11 @@ class Bank final : public entities::Application {
   const std::uint32_t version_;
   const entities::Schema schema_{{{"Account",
                                    "Account",
-                                   {{"transfer", "transfer", Access::Public},
-                                    {"deposit", "deposit", Access::Public},
-                                    {"close", "close", Access::Public},
-                                    {"balance", "balance", Access::Query},
-                                    {"clock", "clock", Access::Query}}},
+                                   {{"transfer", "transfer", Access::Public, kParameters},
+                                    {"deposit", "deposit", Access::Public, kParameters},
+                                    {"close", "close", Access::Public, kParameters},
+                                    {"balance", "balance", Access::Query, kParameters},
+                                    {"clock", "clock", Access::Query, kParameters}}},
                                   {"Escrow", "Escrow"}},
                                  {{"notify", "notify", std::chrono::milliseconds(700), 2},
                                   {"clear", "clear", std::chrono::milliseconds(1500), 4}}};

@@ -23,7 +23,7 @@ test('fresh seeds runner', python, args: ['-B', files('fresh_seeds_test.py')], s
 
 # The libraries that may hold bugs of planted.txt. Only those that do are compiled again.
 plantable = [core_sources, cluster_sources, kvs_files, entities_files,
-  [gateways_files, gateways_protocol_files], operator_sources]
+  [gateways_files, gateways_protocol_files], operator_sources, gateways_http_files]
 planted_units = ['planted_table.cpp']
 plant_arguments = ['@INPUT@', '@OUTPUT0@']
 foreach sources : plantable
@@ -33,7 +33,8 @@ endforeach
 planted_cluster = custom_target('planted_cluster', input: 'planted.txt', output: planted_units,
   depend_files: plant, command: [python, '-B', plant, plant_arguments])
 cluster_planted = executable('cluster_planted', 'planted_test.cpp', planted_cluster,
-  link_with: planted_search, build_by_default: false, kwargs: planted_settings)
+  link_with: planted_search, build_by_default: false,
+  kwargs: planted_settings + {'cpp_args': ['-w', http_args]})
 if get_option('b_sanitize') == 'none'
   test('cluster planted scripted', cluster_planted, args: '--scripted',
     workdir: meson.project_source_root(), suite: 'sim', timeout: 600)

@@ -91,8 +91,45 @@ def test_a_mistake_fails_the_run_and_is_named(tmp_path, parts, finding, cause):
     assert re.search(finding, done.stdout) and cause in done.stdout, done.stdout
 
 
-def test_calls_that_the_application_rejects_are_a_warning(tmp_path):
-    done = sim(tmp_path, "--seeds 1..1 --seconds 8 --faults none --json",
+WEB = '[gateways.web]\nprotocol = "http"\nto = "app"\nlisten = { a = "127.0.0.1:8081" }\n'
+OVER_HTTP = r'''
+TEXT = 'a b&"c\\,]+%\u00e9'
+
+class Gate(ovid.Entity):
+    is_open: bool = False
+
+    @ovid.public
+    def open(self, text: str, count: int) -> None:
+        assert (text, count) in ((TEXT, 10 ** 30), ("by position", 2))
+        self.is_open = True
+
+    @ovid.query
+    def passed(self, text: str, digits: str, counts: list[int]) -> bool:
+        assert (text, digits, counts) == (TEXT, "12", [1, 10 ** 30])
+        if not self.is_open:
+            raise ovid.NotYet
+        return True
+
+def workload(caller):
+    while True:
+        key = caller.unique() + "/#? "
+        yield caller.call(Gate.passed, key, TEXT, "12", [1, 10 ** 30])
+        yield caller.call(Gate.open, key, TEXT, 10 ** 30)
+        yield b'Gate/a/open ["by position", 2]'
+'''
+
+
+def test_an_http_gateway_carries_the_workload_unchanged_and_its_queries_wait(tmp_path):
+    if not re.search(r"(?m)^http +yes", run(tmp_path, "features").stdout):
+        pytest.skip("this build has no HTTP gateway")
+    done = sim(tmp_path, "--seeds 1..2 --seconds 14 --coverage", WEB, ON_IMPORT=OVER_HTTP)
+    assert done.returncode == 0 and "warning" not in done.stdout, done.stdout + done.stderr
+    assert re.search(r"(?m)^ +[1-9]\d*  waiting HTTP query answered$", done.stdout)
+
+
+@pytest.mark.parametrize("tables", ["", WEB], ids=["directly", "over_http"])
+def test_calls_that_the_application_rejects_are_a_warning(tmp_path, tables):
+    done = sim(tmp_path, "--seeds 1..1 --seconds 8 --faults none --json", tables,
                ON_IMPORT="def workload(caller):\n    yield b'Cart/a/missing'")
     assert "rejected-calls" in [each["kind"] for each in json.loads(done.stdout)["findings"]]
 

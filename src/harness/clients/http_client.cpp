@@ -1,0 +1,264 @@
+#include "harness/clients/http_client.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "core/base/shown.hpp"
+#include "gateways/http/openapi.hpp"
+#include "harness/checkers/entity_checker.hpp"
+
+namespace ovid::harness {
+namespace {
+
+namespace http = gateways::http;
+
+constexpr std::size_t kWaitingQueriesMax = 4;
+constexpr base::Duration kSegmentDelay = std::chrono::microseconds(200);
+constexpr std::string_view kHttpHeaders = " HTTP/1.1\r\nHost: localhost\r\n";
+
+std::string url_encoded(std::string_view text) {
+  std::string encoded;
+  for (const char each : text)
+    if ((each >= '0' && each <= '9') || ((each | ' ') >= 'a' && (each | ' ') <= 'z'))
+      encoded += each;
+    else
+      encoded += fmt::format("%{:02X}", static_cast<unsigned char>(each));
+  return encoded;
+}
+
+/// Returns the elements or members of normalized JSON. A tree would round large integers.
+std::vector<std::string_view> json_items(std::string_view json) {
+  std::vector<std::string_view> items;
+  int depth = 0;
+  bool is_quoted = false;
+  for (std::size_t at = 0, first = 1; at < json.size(); ++at) {
+    const char each = json[at];
+    is_quoted ^= each == '"';
+    if (each == '\\') ++at;
+    if (is_quoted) continue;
+    if (each == '[' || each == '{') ++depth;
+    if (each == ']' || each == '}') --depth;
+    if (at == first || (depth > 0 && (depth > 1 || each != ','))) continue;
+    items.push_back(json.substr(first, at - first));
+    first = at + 1;
+  }
+  return items;
+}
+
+const entities::Schema::Method* method_of(const entities::Call& call,
+                                          const entities::Schema& schema) {
+  const entities::Schema::Type* type = schema.type_named(call.entity.type);
+  return type ? type->method_named(call.method) : nullptr;
+}
+
+nlohmann::ordered_json parameters_of(const entities::Schema::Method& method) {
+  auto schema = nlohmann::ordered_json::parse(method.parameters, nullptr, false);
+  return schema.is_object() ? schema["properties"] : nlohmann::ordered_json();
+}
+
+/// A workload may pass arguments by position, but HTTP only by name.
+void name_arguments(std::string& arguments, const entities::Schema::Method& method) {
+  if (!entities::normalize_arguments(arguments).empty() || !arguments.starts_with('[')) return;
+  const auto parameters = parameters_of(method);
+  std::string members;
+  auto parameter = parameters.begin();
+  for (const std::string_view value : json_items(arguments)) {
+    if (parameter == parameters.end()) return;
+    members += fmt::format("{}\"{}\":{}", members.empty() ? "" : ",", (parameter++).key(), value);
+  }
+  arguments = "{" + members + "}";
+  entities::normalize_arguments(arguments);
+}
+
+std::string target_of(const entities::Call& call) {
+  return fmt::format("/{}/{}/{}", url_encoded(call.entity.type), url_encoded(call.entity.key),
+                     url_encoded(call.method));
+}
+
+std::string get_request(const entities::Call& call, const entities::Schema::Method& method,
+                        std::chrono::seconds wait) {
+  std::string target = fmt::format("{}?wait={}", target_of(call), wait.count());
+  nlohmann::json parameters = http::schema_of(method.parameters)["properties"];
+  for (const std::string_view member : json_items(call.arguments)) {
+    const std::size_t end = member.find("\":");
+    const std::string name(member.substr(1, end - 1));
+    std::string value(member.substr(end + 2));
+    if (http::takes_only_text(parameters[name])) {
+      const auto parsed = nlohmann::json::parse(value, nullptr, false);
+      if (parsed.is_null()) continue;
+      if (parsed.is_string()) value = parsed.get<std::string>();
+    }
+    target += fmt::format("&{}={}", url_encoded(name), url_encoded(value));
+  }
+  return fmt::format("GET {}{}\r\n", target, kHttpHeaders);
+}
+
+std::string post_request(const entities::Call& call, bool is_chunked) {
+  std::string head =
+      fmt::format("POST {}{}Content-Type: application/json\r\n", target_of(call), kHttpHeaders);
+  if (!call.idempotency_key.empty()) head += "Idempotency-Key: " + call.idempotency_key + "\r\n";
+  const std::string& body = call.arguments;
+  return is_chunked ? fmt::format("{}Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{}\r\n0\r\n\r\n",
+                                  head, body.size(), body)
+                    : fmt::format("{}Content-Length: {}\r\n\r\n{}", head, body.size(), body);
+}
+
+}  // namespace
+
+HttpClient::HttpClient(ServiceRun& run, SimulatedBox& box, cluster::Calls& calls, std::string agent,
+                       cluster::Calls::OnResult on_result)
+    : run_(run),
+      box_(box),
+      agent_(std::move(agent)),
+      schema_(run.kind_of(run.id_of(agent_)).application->schema()),
+      checker_(*run.find<HttpChecker>()),
+      on_result_(std::move(on_result)),
+      // Polls would hide a lost wake-up.
+      server_(calls, {.box = box.name,
+                      .agent = agent_,
+                      .code = [this] { return http::Code{&schema_}; },
+                      .poll_interval = http::kWaitMax}) {
+  server_.show_members({.is_connected = true});
+}
+
+void HttpClient::call(const std::string& text) {
+  auto parsed = entities::parse_call(text);
+  // The gateway is to reject a malformed call.
+  entities::Call call = std::holds_alternative<entities::Call>(parsed)
+                            ? std::get<entities::Call>(std::move(parsed))
+                            : entities::Call{{text, "?"}, "?"};
+  const entities::Schema::Method* method = method_of(call, schema_);
+  if (method) name_arguments(call.arguments, *method);
+  if (one_in(4)) enqueue(main_, {}, fmt::format("GET {}{}\r\n", http::kHealthPath, kHttpHeaders));
+  const bool is_query = method && method->access == entities::Schema::Access::Query &&
+                        call.arguments.starts_with('{');
+  call.idempotency_key = is_query ? "" : url_encoded(call.idempotency_key);
+  if (is_query) return enqueue(main_, {call, true}, get_request(call, *method, {}));
+  checker_.posted(agent_, call);
+  enqueue(main_, {call}, post_request(call, one_in(3)));
+}
+
+void HttpClient::wait_for(const entities::Call& query) {
+  if (waiting_.size() == kWaitingQueriesMax) waiting_.pop_front();
+  const std::chrono::seconds wait = one_in(4) ? std::chrono::seconds(1) : http::kWaitMax;
+  enqueue(waiting_.emplace_back(), {query, true, run_.world().now() + wait},
+          get_request(query, *method_of(query, schema_), wait));
+}
+
+void HttpClient::enqueue(Connection& connection, Request request, const std::string& bytes) {
+  connection.open.push_back(std::move(request));
+  connection.unsent += bytes;
+}
+
+void HttpClient::send() {
+  server_.begin_turn(run_.world().now());
+  if (!box_.stopping_since && !box_.serves(agent_)) waiting_.clear();
+  send(main_);
+  for (Connection& each : waiting_) send(each);
+}
+
+void HttpClient::send(Connection& connection) {
+  if (connection.open.empty()) return;
+  if (!connection.session)
+    connection.session = server_.open(
+        ++connections_, [] {}, "client");
+  gateways::StreamSession& session = *connection.session;
+  if (box_.stopping_since) session.shut_down();
+  if (!connection.unsent.empty() && session.wants_input()) {
+    const std::size_t all = connection.unsent.size();
+    const std::size_t size = one_in(3) ? 1 + run_.random(all) : all;
+    session.receive(std::string_view(connection.unsent).substr(0, size));
+    connection.unsent.erase(0, size);
+  }
+  const std::size_t calls_before = box_.open_calls;
+  while (session.can_run()) session.run(false);
+  if (box_.open_calls == calls_before) return;
+  connection.called_at = checker_.moment();
+  if (&connection != &main_ || run_.world().idle() || !run_.world().has_had_fault() || !one_in(24))
+    return;
+  ++run_.coverage.states[HttpChecker::kDisconnected];
+  disconnect(connection);
+}
+
+void HttpClient::receive() {
+  receive(main_);
+  for (Connection& each : waiting_) receive(each);
+  std::erase_if(waiting_, [](const Connection& each) { return each.open.empty(); });
+  const auto has_work = [](const Connection& each) {
+    if (!each.session) return !each.open.empty();
+    return !each.open.empty() &&
+           (each.session->can_run() || (!each.unsent.empty() && each.session->wants_input()));
+  };
+  const base::Time at = has_work(main_) || std::ranges::any_of(waiting_, has_work)
+                            ? run_.world().now() + kSegmentDelay
+                            : server_.deadline();
+  if (at != base::kNever) run_.world().wake_at({box_.number}, at);
+}
+
+void HttpClient::receive(Connection& connection) {
+  if (!connection.session) return;
+  constexpr std::string_view kLength = "Content-Length: ";
+  for (std::string_view output; !(output = connection.session->output()).empty();) {
+    if (connection.open.empty())
+      return run_.fail("an HTTP response has no request: " + base::shown(output));
+    const std::string head(output.substr(0, output.find("\r\n\r\n") + 4));
+    const int status = std::stoi(head.substr(head.find(' ')));
+    const std::size_t length = std::stoul(head.substr(head.find(kLength) + kLength.size()));
+    const std::string body(output.substr(head.size(), length - 1));  // without its line feed
+    connection.session->sent(head.size() + length);
+    const Request request = std::move(connection.open.front());
+    connection.open.pop_front();
+    &connection == &main_ ? complete(request, status, body) : end_wait(request, status);
+  }
+  if (connection.session->finished()) disconnect(connection);
+}
+
+void HttpClient::complete(const Request& request, int status, const std::string& body) {
+  const bool is_unserved = status == http::kNotExecuted.status || status == http::kTooSlow.status;
+  if (!request.call) {
+    if (status != 200 && !is_unserved) run_.fail("an HTTP health check got the response " + body);
+    return;
+  }
+  if (!request.is_query) checker_.answered(agent_, *request.call, status, body);
+  if (request.is_query && status == http::kNotYet.status) wait_for(*request.call);
+  if (status == http::kBadRequest.status || status == http::kNotFound.status)
+    run_.coverage.warnings[rejected_call_warning(
+        agent_, nlohmann::json::parse(body)["detail"].get<std::string>())] = 1;
+  if (status == http::kOutcomeUnknown.status) return on_result_({cluster::Outcome::Unknown, body});
+  on_result_({is_unserved ? cluster::Outcome::NotExecuted : cluster::Outcome::Replied, body});
+}
+
+void HttpClient::end_wait(const Request& request, int status) {
+  if (status == 200) ++run_.coverage.states[HttpChecker::kWaitAnswered];
+  const bool gives_up = status == http::kNotYet.status || status == http::kNotExecuted.status;
+  if (gives_up && run_.world().now() < request.waits_until && !box_.stopping_since)
+    run_.fail(fmt::format("{}: the waiting query {} got the status {} before its time was up",
+                          agent_, base::shown(text_of(*request.call)), status));
+}
+
+void HttpClient::disconnect(Connection& connection) {
+  const std::deque<Request> lost = std::move(connection.open);
+  connection = {};
+  for (const Request& each : lost)
+    if (each.call && &connection == &main_)
+      on_result_({cluster::Outcome::Unknown, "the connection was lost"});
+}
+
+std::optional<std::string> HttpClient::pending() const {
+  if (!box_.serves(agent_)) return std::nullopt;
+  for (const Connection& each : waiting_)
+    if (!each.open.empty() && checker_.has_changed(agent_, *each.open.front().call, each.called_at))
+      return fmt::format("{}: the waiting query {} was not read again after its entity had changed",
+                         agent_, base::shown(text_of(*each.open.front().call)));
+  return std::nullopt;
+}
+
+}  // namespace ovid::harness

@@ -1,0 +1,69 @@
+#pragma once
+
+// Carries the calls of an application's workload through real sessions of its HTTP gateway.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "gateways/http/server.hpp"
+#include "harness/checkers/http_checker.hpp"
+
+namespace ovid::harness {
+
+/// It splits and pipelines its requests, and loses connections. A query that has no result yet is
+/// repeated on a connection of its own, where it waits. The caller that owns the client passes on
+/// the events of its box.
+class HttpClient {
+ public:
+  /// Borrows `calls`. `on_result` gets one result for each call, in order, and not from within it.
+  HttpClient(ServiceRun& run, SimulatedBox& box, cluster::Calls& calls, std::string agent,
+             cluster::Calls::OnResult on_result);
+
+  void call(const std::string& text);
+  /// Sends bytes and runs the sessions. Call it before the supervisor does the work of a turn.
+  void send();
+  /// Reads the responses. Call it after that work.
+  void receive();
+  /// Describes a waiting query that has not been read since its entity changed.
+  std::optional<std::string> pending() const;
+
+ private:
+  struct Request {
+    std::optional<entities::Call> call{};  // nullopt for a health check
+    bool is_query = false;
+    base::Time waits_until{};
+  };
+  struct Connection {
+    std::unique_ptr<gateways::StreamSession> session{};
+    std::string unsent{};
+    std::deque<Request> open{};
+    std::uint64_t called_at = 0;  // the checker's moment at the session's latest call
+  };
+
+  bool one_in(std::uint64_t count) const { return run_.random(count) == 0; }
+  void enqueue(Connection& connection, Request request, const std::string& bytes);
+  void wait_for(const entities::Call& query);
+  void send(Connection& connection);
+  void receive(Connection& connection);
+  void complete(const Request& request, int status, const std::string& body);
+  void end_wait(const Request& request, int status);
+  void disconnect(Connection& connection);
+
+  ServiceRun& run_;
+  SimulatedBox& box_;
+  const std::string agent_;
+  const entities::Schema& schema_;
+  HttpChecker& checker_;
+  const cluster::Calls::OnResult on_result_;
+  gateways::http::Server server_;
+  std::uint64_t connections_ = 0;
+  Connection main_;
+  std::list<Connection> waiting_;  // each has one query
+};
+
+}  // namespace ovid::harness
