@@ -12,6 +12,7 @@ import sys
 import cluster_seeds
 import config_seeds
 import frame_seeds
+import http_seeds
 import line_seeds
 import link_seeds
 import resp_seeds
@@ -28,6 +29,7 @@ def main() -> None:
     for target, seeds in (("cluster", cluster_seeds.messages()),
                           ("config", config_seeds.configurations()),
                           ("frame", frame_seeds.frames()), ("lines", line_seeds.lines()),
+                          ("http", http_seeds.streams()),
                           ("link", link_seeds.links()), ("resp", resp_seeds.streams()),
                           ("commands", resp_seeds.requests()), ("store", store_seeds.stores())):
         folder = FOLDER / target

@@ -5,6 +5,7 @@ fuzz_targets = {
   'commands': files('commands_fuzz.cpp'),
   'config': files('config_fuzz.cpp'),
   'frame': files('frame_fuzz.cpp'),
+  'http': files('http_fuzz.cpp'),
   'lines': files('lines_fuzz.cpp'),
   'link': files('link_account.cpp', 'link_fuzz.cpp', 'link_honest.cpp', 'link_network.cpp',
     'link_node.cpp', 'link_promises.cpp', 'link_world.cpp'),
@@ -14,7 +15,7 @@ fuzz_targets = {
 foreach target, sources : fuzz_targets
   test('fuzz corpus ' + target,
     executable('replay_' + target, sources, 'replay.cpp', link_args: test_linker,
-      override_options: test_options, link_with: [cluster, paxos, config, gateways, kvs],
+      override_options: test_options, link_with: [cluster, paxos, config, gateways, http, entities, kvs],
       dependencies: [sim_dep, nlohmann_json]),
     args: meson.current_source_dir() / 'corpus' / target, suite: 'fuzz', timeout: 120)
 endforeach
@@ -33,6 +34,9 @@ if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, kvs_files,
     cpp_args: fuzz_args, include_directories: includes, dependencies: [fmt, scripting],
     build_by_default: false)
+  fuzz_web = static_library('fuzz_web', gateways_http_files, entities_files,
+    cpp_args: [fuzz_args, http_args], include_directories: includes,
+    dependencies: [fmt, nlohmann_json], build_by_default: false)
   fuzz_replication = static_library('fuzz_replication', cluster_sources, paxos_files,
     cpp_args: fuzz_args, include_directories: includes, dependencies: fmt, build_by_default: false)
   # The simulated network and disk are compiled without coverage instrumentation: the fuzzers
@@ -42,7 +46,7 @@ if meson.get_compiler('cpp').get_id() == 'clang'
     include_directories: includes, dependencies: fmt, build_by_default: false)
   foreach target, sources : fuzz_targets
     executable('fuzz_' + target, sources, cpp_args: fuzz_args, link_args: '-fsanitize=fuzzer',
-      link_with: [fuzz_sim, fuzz_redis, fuzz_replication, fuzz_core],
+      link_with: [fuzz_sim, fuzz_redis, fuzz_web, fuzz_replication, fuzz_core],
       include_directories: includes,
       dependencies: [fmt, nlohmann_json], build_by_default: false)
   endforeach
