@@ -147,7 +147,7 @@ std::optional<Response> denial_of(const Request& request, const Access& access) 
     if (lower_case(scheme) == "bearer" && is_password(without_spaces(token), access.tokens))
       return std::nullopt;
     return response_for(kUnauthorized,
-                        "send Authorization: Bearer, with a line of the gateway's password_file");
+                        "send Authorization: Bearer, with the token in the password_file");
   }
   if (is_cross_origin(request, target.authority))
     return response_for(kCrossOrigin, "a gateway without a token serves no other origin's pages");

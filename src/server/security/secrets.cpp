@@ -9,6 +9,7 @@
 
 #include "drivers/net/connection.hpp"
 #include "drivers/net/resolver.hpp"
+#include "gateways/http/parser.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/node_keys.hpp"
 #include "server/security/password_file.hpp"
@@ -64,6 +65,8 @@ std::vector<std::string> gateway_warnings(const config::Configuration& grid,
   Rehearsal start;
   const std::filesystem::path directory = service_directory(location);
   for (const config::Gateway& gateway : grid.gateways) {
+    if (gateway.protocol == "http" && !gateways::http::is_supported())
+      start.warn(fmt::format("gateway {} needs an `ovid` with the feature `http`", gateway.name));
     // Unlike a box, this continues after the first file that cannot be used.
     start.attempt([&] { start.warn(gateway_password(gateway, location).warning); });
     start.attempt([&] { gateway_key(grid, gateway, location); });
