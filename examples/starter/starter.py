@@ -6,7 +6,7 @@ class Account(ovid.Entity):
 
     cents: int = 0
 
-    @ovid.public  # ovid call starter.toml starter Account/alice/deposit '{"cents": 500}'
+    @ovid.public  # curl localhost:8081/Account/alice/deposit --json '{"cents": 500}'
     def deposit(self, cents: int) -> None:
         if cents <= 0:
             raise ovid.Refused("the amount must be positive")
@@ -22,7 +22,7 @@ class Account(ovid.Entity):
     def receive(self, cents: int) -> None:
         self.cents += cents
 
-    @ovid.query
+    @ovid.query  # curl localhost:8081/Account/alice/balance
     def balance(self) -> int:
         return self.cents
 

@@ -1,12 +1,19 @@
 """Follows each Python tutorial in one shell."""
 import re
+import shutil
 
 import pytest
-from support import ROOT
+from support import ROOT, has_feature
 from support.manual import SHELLS, Shell
 
 BLOCK = re.compile(r"(?:(Create|Replace|Append to)?\s`([\w.]+)`:\n\n)?```(\w*)\n(.*?)```",
                    re.DOTALL)
+
+
+@pytest.fixture
+def http():
+    if not shutil.which("curl") or not has_feature("http"):
+        pytest.skip("needs curl and the feature http")
 
 
 def edit(project, diff):
@@ -36,6 +43,7 @@ def follow(page, directory, project, shell_name="bash"):
     return output
 
 
+@pytest.mark.usefixtures("http")
 @pytest.mark.parametrize("shell", SHELLS)
 def test_the_shop_tutorial_is_true_and_ends_with_the_example(tmp_path, monkeypatch, shell):
     monkeypatch.delenv("PYTHONPATH")
@@ -51,6 +59,18 @@ def test_a_new_application_passes_its_tests_which_notice_a_bug(tmp_path, monkeyp
         shell.run("python -m pytest -q", "...\n3 passed in ...\n")
         edit(tmp_path / "my_starter", "-        self.cents -= cents\n")
         shell.run("! python -m pytest -q", "...\n3 failed in ...\n")
+
+
+@pytest.mark.usefixtures("http")
+def test_a_new_application_answers_the_call_that_new_prints(tmp_path, monkeypatch):
+    monkeypatch.delenv("PYTHONPATH")
+    with Shell("bash", tmp_path) as shell:
+        [call] = re.findall("call it: (.*)", shell.run("ovid new bank && cd bank"))
+        shell.run("for box in a b c; do ovid run bank.toml $box --no-input & boxes+=($!); done")
+        shell.run("ovid status bank.toml --wait 60")
+        shell.run(call, "null\n")
+        shell.run("curl localhost:8082/Account/alice/balance", "500\n")
+        shell.run('kill "${boxes[@]}"; wait')
 
 
 @pytest.mark.parametrize("shell", SHELLS)

@@ -78,6 +78,9 @@ int run_new(const NewOptions& options) {
       "test it: cd {0} && {1}\nthen run it: {2} grid {0}.toml\n", name,
       options.cpp ? "meson setup build && ninja -C build all test" : python + " -m pytest",
       options.cpp ? "build/" + name : own_program_anywhere()));
+  if (!options.cpp && !options.python)
+    print_result(
+        "and call it: curl localhost:8081/Account/alice/deposit --json '{\"cents\": 500}'\n");
   return 0;
 }
 
