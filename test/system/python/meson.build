@@ -7,15 +7,16 @@ if python_package.length() > 0
   package_runner = ['-B', files('run.py')]
   foreach name : ['boxes', 'checks', 'codec', 'durable', 'entity_api', 'entity_client',
       'entity_sim',
-      'examples', 'handover', 'loading', 'mistakes',
-      'network', 'operating_entities', 'peers', 'readme', 'scripts', 'simulate', 'stepper', 'time', 'trace', 'tutorial',
+      'examples', 'handover', 'http', 'http_settings', 'loading', 'mistakes',
+      'network', 'operating_entities', 'peers', 'readme', 'scripts', 'simulate', 'status_page',
+      'stepper', 'time', 'trace', 'tutorial',
       'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], timeout: 300,
       suite: name in ['aliases', 'codec', 'entity_api', 'handover'] ? quick_system : 'system')
   endforeach
-  foreach name : ['examples', 'pip', 'transfers']
+  foreach name : ['examples', 'http', 'pip', 'transfers']
     test('package ' + name + ' long', package_python,
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},
       depends: [python_package, ovid, libovid], suite: 'long', timeout: 3600)

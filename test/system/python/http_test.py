@@ -1,0 +1,462 @@
+"""The HTTP gateway with real boxes and clients. The cases share a grid, and leave it healthy."""
+import contextlib
+import http.client
+import http.server
+import itertools
+import json
+import os
+import pathlib
+import re
+import resource
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import threading
+import urllib.error
+import urllib.parse
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import support
+from support import LONG, ROOT, TIMEOUT, wait_until
+from support.browser import Browser
+from support.processes import Process
+from support.service import Service
+
+HERE = pathlib.Path(__file__).parent
+PORTS = {"a": 8081, "b": 8082, "c": 8083}
+NGINX_PORT, TLS_PORT = 8080, 8443
+URL = f"http://127.0.0.1:{PORTS['a']}"
+JSON = {"Content-Type": "application/json"}
+
+
+def needs(*programs):
+    absent = [each for each in programs if not shutil.which(each)]
+    return pytest.mark.skipif(bool(absent), reason=f"{' and '.join(absent)} is not installed")
+
+
+@pytest.fixture(scope="module")
+def grid():
+    if not support.has_feature("http"):
+        pytest.skip("this build has no HTTP gateway")
+    listen = {box: f"127.0.0.1:{port}" for box, port in PORTS.items()}
+    with Service({"name": "test",
+                  "boxes": {box: f"127.0.0.1:{port}" for port, box in enumerate(PORTS, 5401)},
+                  "agents": {"it": {"type": "python:tallies", "replicas": 3}},
+                  "gateways": {"web": {"protocol": "http", "to": "it", "listen": listen}}}) as made:
+        shutil.copy(HERE / "tallies.py", made.directory)
+        made.start_all()
+        yield made
+
+
+@pytest.fixture(autouse=True)
+def logs(grid):
+    """pytest shows this output if the case has failed."""
+    yield
+    for box in PORTS:
+        print(*(f"{box} | {line[:300]}" for line in grid.log(box).splitlines()[-8:]), sep="\n")
+
+
+def apply(grid, change):
+    settings = grid.settings()
+    change(settings)
+    grid.configure(settings)
+    return grid.check("apply", grid.file, "--yes")
+
+
+def call(path, arguments=None, key=None, port=PORTS["a"]):
+    """Returns the status and the JSON. With arguments, the request is a POST."""
+    request = urllib.request.Request(
+        f"http://127.0.0.1:{port}{path}",
+        None if arguments is None else json.dumps(arguments).encode(),
+        {**JSON, "Idempotency-Key": key} if key else JSON)
+    try:
+        reply = urllib.request.urlopen(request, timeout=TIMEOUT)
+    except urllib.error.HTTPError as error:
+        reply = error
+    with reply:
+        is_json = reply.headers.get_content_type().endswith("json")
+        return reply.status, json.load(reply) if is_json else reply.read()
+
+
+def get_request(path):
+    return f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode()
+
+
+def post_request(path, **arguments):
+    body = json.dumps(arguments)
+    return (f"POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+            f"Content-Length: {len(body)}\r\n\r\n{body}").encode()
+
+
+class Connection(contextlib.AbstractContextManager):
+    """Sends any bytes, and reads pipelined replies."""
+
+    def __init__(self, box, data=b""):
+        self.socket = socket.create_connection(("127.0.0.1", PORTS[box]), TIMEOUT)
+        self.replies = self.socket.makefile("rb", 512)
+        self.socket.sendall(data)
+
+    def reply(self):
+        """Returns None if the connection ends first."""
+        if not (line := self.replies.readline()):
+            return None
+        size = int(http.client.parse_headers(self.replies)["Content-Length"])
+        return int(line.split()[1]), json.loads(self.replies.read(size))
+
+    def __exit__(self, *_):
+        self.replies.close()
+        self.socket.close()
+
+
+def output_of(*command, **options):
+    return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE,
+                          timeout=5 * TIMEOUT, **options).stdout
+
+
+def test_each_outcome_has_the_status_and_the_problem_type_of_the_manual(grid):
+    manual = (ROOT / "docs/reference/http.md").read_text()
+    assert call("/Tally/u/add", {"count": 2}, "k") == (200, 2)
+    assert call("/Tally/u/add", {"count": 2}, "k", PORTS["c"]) == (200, 2)
+    for expected, *request in [
+        (202, "/Tally/u/total?at_least=3&wait=0.1"),
+        (400, "/Tally/u/add", {"count": "1"}),
+        (400, "/Tally/u/total?at_least=many"),
+        (404, "/Tally/u/receive", {}),
+        (404, "/Nothing/u/total"),
+        (405, "/Tally/u/add?count=1"),
+        (409, "/Tally/u/add", {"count": -1}),
+        (422, "/Tally/u/add", {"count": 3}, "k"),
+        (500, "/Tally/u/fail", {}),
+    ]:
+        status, problem = call(*request)
+        assert status == problem["status"] == expected, request
+        assert re.search(rf"\| {status} \| `{problem['type'].rpartition(':')[2]}`", manual), problem
+    assert call("/Tally/u/total") == (200, 2)
+
+
+def test_a_traceback_is_in_the_log_and_not_in_the_reply(grid):
+    for what, *request in ("method", "/Tally/t/fail", {}), ("query", "/Tally/t/fail_to_read"):
+        status, problem = call(*request)
+        assert status == 500 and not re.search("secret|tallies.py|Traceback", str(problem))
+        wait_until(lambda: f'raise RuntimeError("a secret of the {what}")'
+                   in "".join(map(grid.log, PORTS)), "the traceback")
+
+
+@needs("curl")
+def test_curl(grid):
+    def curl(*arguments, **options):
+        return output_of("curl", "--silent", "--show-error", *arguments, **options)
+
+    add = URL + "/Tally/curl/add", "--json"
+    assert curl(*add, '{"count": 1}') == "1\n"
+    assert curl(*add, "@-", "-H", "Transfer-Encoding: chunked", input='{"count": 1}') == "2\n"
+    assert curl(*add, '{"count": 1}', "-H", "Expect: 100-continue", "--expect100-timeout", "600",
+                "--max-time", str(TIMEOUT)) == "3\n"
+    total = URL + "/Tally/curl/total"
+    assert curl(total, total, "-w", "%{num_connects}\n").split() == ["3", "1", "3", "0"]
+    assert curl(total, "--http1.0") == curl(total, "--http2") == "3\n"
+    assert "content-length: 2\n" in curl(total, "--head").lower()
+    assert json.loads(curl(URL + "/Tally/curl/add", "-d", "count=1"))["status"] == 415
+
+
+def test_requests(grid):
+    requests = pytest.importorskip("requests")
+    with requests.Session() as session:
+        key = "a/b ?%+é"
+        entity = f"{URL}/Tally/{urllib.parse.quote(key, safe='')}"
+        assert session.get(entity + "/name", params={"times": 2}).json() == 2 * key
+        assert session.post(entity + "/add", json={"count": 1}).json() == 1
+        assert session.post(entity + "/add", iter([b'{"cou', b'nt": 1}']), headers=JSON).json() == 2
+        assert session.post(entity + "/add", json={"count": "x" * 3_000_000}).status_code == 413
+        assert session.head(entity + "/total").content == b""
+        assert session.get(URL + "/Mirror/m/describe", params={
+            "text": "1 + 1", "number": -2, "flag": "true", "day": "2030-01-02", "colour": "red",
+            "row": "[1, 2]", "card": '{"number": "7"}', "note": "3"
+        }).json() == "'1 + 1' -2 True 02.01. RED [1, 2] 7 '3'"
+
+
+@needs("node")
+def test_fetch_of_node(grid):
+    assert output_of("node", "--no-warnings", "--input-type=module", "-", URL, input="""
+        const entity = `${process.argv[2]}/Tally/${encodeURIComponent("node/é")}`;
+        const waiting = fetch(`${entity}/total?at_least=20&wait=60`);
+        const add = (key) => fetch(`${entity}/add`, {
+          method: "POST", body: JSON.stringify({count: 1}),
+          headers: {"Content-Type": "application/json", "Idempotency-Key": key},
+        }).then((reply) => reply.json());
+        const results = await Promise.all(Array.from({length: 40}, (_, i) => add(`k${i % 20}`)));
+        console.log(new Set(results).size, Math.max(...results), await (await waiting).json());
+    """) == "20 20 20\n"
+
+
+@needs("go")
+def test_the_client_of_go(grid, tmp_path):
+    (tmp_path / "main.go").write_text("""package main
+        import ("io"; "net/http"; "os"; "strings")
+        func show(reply *http.Response, err error) {
+            if err != nil { panic(err) }
+            io.Copy(os.Stdout, reply.Body)
+            reply.Body.Close()
+        }
+        func main() {
+            entity, body := os.Args[1] + "/Tally/go%2F1/", `{"count": 2}`
+            show(http.Post(entity + "add", "application/json", strings.NewReader(body)))
+            chunked := io.MultiReader(strings.NewReader(body))
+            show(http.Post(entity + "add", "application/json; charset=utf-8", chunked))
+            show(http.Head(entity + "total"))
+            show(http.Get(entity + "name"))
+        }""")
+    environment = {**os.environ, "GOCACHE": str(tmp_path / "cache"), "GOPROXY": "off"}
+    assert output_of("go", "run", "main.go", URL, cwd=tmp_path, env=environment).split() == \
+        ["2", "4", '"go/1"']
+
+
+@needs("chromedriver")
+def test_a_page_of_another_origin_cannot_call(grid):
+    pages = http.server.ThreadingHTTPServer(("127.0.0.1", 0), http.server.BaseHTTPRequestHandler)
+    threading.Thread(target=pages.serve_forever).start()
+    with contextlib.ExitStack() as stack:
+        stack.callback(pages.server_close)
+        stack.callback(pages.shutdown)
+        browser = stack.enter_context(contextlib.closing(Browser()))
+        browser.visit(f"http://127.0.0.1:{pages.server_port}/")  # its error page will do
+        assert browser.run("""
+            const [entity, body] = [arguments[0], '{"count": 1}'];
+            const json = {"Content-Type": "application/json"};
+            return Promise.all([
+              fetch(entity + "add", {method: "POST", body, headers: json}),
+              fetch(entity + "total"),
+              fetch(entity + "add", {method: "POST", body, headers: json, mode: "no-cors"}),
+              fetch(entity + "add", {method: "POST", body: new Blob([body]), mode: "no-cors"}),
+            ].map((each) => each.then((reply) => reply.type, () => "failed")));
+        """, URL + "/Tally/page/")[:2] == ["failed", "failed"]
+        assert call("/Tally/page/total") == (200, 0)
+        browser.visit(URL + "/Tally/page/name")  # A person may type the address.
+        assert '"page"' in browser.run("return document.body.innerText")
+
+
+@needs("openssl")
+def test_a_gateway_with_tls_and_a_token_is_added_while_the_grid_runs(grid):
+    if not support.has_feature("tls"):
+        pytest.skip("this build has no TLS")
+    subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+                   "-subj /CN=it -addext subjectAltName=IP:127.0.0.1 "
+                   "-keyout web.key -out web.crt".split(),
+                   cwd=grid.directory, check=True, capture_output=True)
+    (grid.directory / "web.token").write_text("sesame\n")
+    assert "require the token in web.token" in apply(grid, lambda file: file["gateways"].update(
+        secure={"protocol": "http", "to": "it", "listen": {"b": f"127.0.0.1:{TLS_PORT}"},
+                "password_file": "web.token", "tls_cert_file": "web.crt",
+                "tls_key_file": "web.key"}))
+    context = ssl.create_default_context(cafile=grid.directory / "web.crt")
+
+    def get(path, authorization=None):
+        with contextlib.closing(http.client.HTTPSConnection(
+                "127.0.0.1", TLS_PORT, timeout=TIMEOUT, context=context)) as client:
+            client.request("GET", path, headers={"Authorization": authorization} if authorization
+                           else {})
+            reply = client.getresponse()
+            assert reply.status != 401 or reply.headers["WWW-Authenticate"].startswith("Bearer")
+            return reply.status, json.load(reply)
+
+    assert get("/Tally/tls/name?times=100000", "Bearer sesame") == (200, "tls" * 100_000)
+    for wrong in None, "Bearer sesam", "Bearer sesame2", "Basic sesame":
+        assert get("/Tally/tls/name", wrong)[0] == get("/openapi.json", wrong)[0] == 401
+    assert get("/health")[0] == 200
+    with pytest.raises((OSError, http.client.HTTPException)):
+        call("/health", port=TLS_PORT)
+
+
+def test_the_schemas_of_openapi_agree_with_the_gateway(grid):
+    jsonschema = pytest.importorskip("jsonschema")
+    document = call("/openapi.json")[1]
+    paths = document["paths"]
+    assert {path.split("/")[3] for path in paths if path.startswith("/Tally/")} == \
+        {"add", "add_and_forward", "fail", "fail_to_read", "total", "name"}
+
+    def check_schemas(node):
+        for key, each in node.items() if isinstance(node, dict) else enumerate(node):
+            if key == "schema":
+                jsonschema.Draft202012Validator.check_schema(each)
+            elif isinstance(each, (dict, list)):
+                check_schemas(each)
+
+    def fits(value, part):
+        schema = part["content"]["application/json"]["schema"]
+        return jsonschema.Draft202012Validator(schema).is_valid(value)
+
+    check_schemas(document)
+    reflect = paths["/Mirror/{key}/reflect"]["post"]
+    sample = {"text": "é", "number": 2**70, "ratio": 0.1, "flag": True, "data": "AP8=",
+              "nothing": None, "moment": "2030-01-02T03:04:05+00:00", "day": "2030-01-02",
+              "price": "1.50", "identifier": "12345678-1234-5678-1234-567812345678",
+              "colour": "blue", "size": 2, "cards": [{"number": "7", "holder": None}],
+              "pair": [1, "a"], "row": [1, 2, 3], "tags": ["x"], "by_name": {"a": 1},
+              "by_number": [[1, "a"]], "payment": {"Cash": {"cents": 5}}}
+    assert fits({"sample": sample}, reflect["requestBody"])
+    assert call("/Mirror/m/reflect", {"sample": sample}) == (200, sample)
+    assert fits(sample, reflect["responses"]["200"])
+    for name in sample:
+        wrong = {"sample": {**sample, name: [[]]}}
+        assert not fits(wrong, reflect["requestBody"]), name
+        assert call("/Mirror/m/reflect", wrong)[0] == 400, name
+
+
+def test_slow_clients_delay_nobody(grid):
+    request = post_request("/Tally/slow/add", count=1)
+    with contextlib.ExitStack() as stack:
+        cuts = range(1, len(request), 3)
+        writers = [stack.enter_context(Connection("a", request[:cut])) for cut in cuts]
+        large = get_request("/Tally/s/name?times=900000")
+        reader = stack.enter_context(Connection("a", large * 20))
+        assert call("/Tally/slow/add", {"count": 1}) == (200, 1)
+        for total, (writer, cut) in enumerate(zip(writers, cuts), 2):
+            writer.socket.sendall(request[cut:])
+            assert writer.reply() == (200, total)
+        assert all(reader.reply() == (200, "s" * 900_000) for _ in range(20))
+
+
+def leader(grid):
+    return next(group["leader"] for group in grid.status()["groups"] if group["application"])
+
+
+def test_a_box_that_stops_answers_what_it_has_executed(grid):
+    box = leader(grid)
+    wait = get_request("/Tally/drain/name") + get_request("/Tally/never/total?at_least=1&wait=60")
+    with Connection(box, wait) as waiter, \
+            Connection(box, post_request("/Tally/drain/add", count=1) * 300) as writer:
+        assert waiter.reply() == (200, "drain")
+        replies = [writer.reply()]
+        process = grid.processes[box]
+        process.interrupt(signal.SIGTERM)
+        replies += iter(writer.reply, None)
+        assert waiter.reply()[0] == 503
+    assert process.wait(TIMEOUT) == 0
+    grid.kill(box)
+    grid.start_all()
+    statuses = [status for status, _ in replies]
+    assert set(statuses) <= {200, 503, 504}
+    assert 0 <= call("/Tally/drain/total")[1] - statuses.count(200) <= statuses.count(504)
+
+
+def test_a_box_without_a_majority_is_unhealthy_and_executes_nothing(grid):
+    assert call("/health")[0] == 200
+    grid.kill("b", "c")
+    wait_until(lambda: call("/health")[0] == 503, "the health check to fail")
+    assert call("/Tally/alone/add", {"count": 1})[0] == 503
+    grid.start_all()
+    assert call("/health")[0] == 200
+    assert call("/Tally/alone/total") == (200, 0)
+
+
+def usage_of(process):
+    """Returns the number of threads, and the CPU seconds."""
+    fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
+    return int(fields[17]), (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def test_waiting_queries_cost_no_thread_and_survive_a_failover_and_a_resharding(grid):
+    count = 10_000
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if limit < count + 2_000:
+        pytest.skip(f"the limit of {limit} descriptors is too low")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+    batches = [range(first, first + 100) for first in range(0, count, 100)]
+    victim = leader(grid)
+    box = max(set(PORTS) - {victim})
+    process = grid.processes[box]
+    (threads, cpu), memory = usage_of(process), process.rss_kib()
+    with contextlib.ExitStack() as stack:
+        waiters = []
+        for batch in batches:  # so that the listener's backlog does not overflow
+            waiters += [stack.enter_context(Connection(box, get_request(
+                f"/Tally/w{each}/total?at_least=1&wait=300"))) for each in batch]
+            assert call("/Tally/w0/total", port=PORTS[box]) == (200, 0)
+        assert usage_of(process)[0] <= threads
+        print(f"{count} waiting: {process.rss_kib() - memory} KiB more, {threads} threads")
+        grid.kill(victim)
+        grid.start_all()
+        apply(grid, lambda file: file["agents"]["it"].update(shards=2))
+        assert usage_of(process)[0] <= threads
+        writers = [stack.enter_context(Connection(victim)) for _ in batches[0]]
+        for batch in batches:
+            for writer, each in zip(writers, batch):
+                writer.socket.sendall(post_request(f"/Tally/w{each}/add", count=each + 1))
+            assert [each.reply() for each in writers] == [(200, each + 1) for each in batch]
+        assert [each.reply() for each in waiters] == [(200, each + 1) for each in range(count)]
+    print(f"{usage_of(process)[1] - cpu:.1f} CPU seconds, peak {process.peak_kib()} KiB")
+
+
+@pytest.fixture
+def nginx(grid, tmp_path):
+    """Runs the configuration of the manual."""
+    [block] = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/reference/http.md").read_text(), re.S)
+    paths = "".join(f"{each}_temp_path {tmp_path};"
+                    for each in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    (tmp_path / "nginx.conf").write_text(
+        f"daemon off; master_process off; pid {tmp_path}/pid; events {{}}\n"
+        f"http {{ access_log off; {paths}\n{block} }}\n")
+    command = ["nginx", "-p", tmp_path, "-c", "nginx.conf", "-e", tmp_path / "errors"]
+    with contextlib.closing(Process(command)) as process, socket.socket() as probe:
+        address = "127.0.0.1", NGINX_PORT
+        wait_until(lambda: not process.running() or probe.connect_ex(address) == 0, "nginx")
+        assert process.running(), process.error_output()
+        yield
+
+
+@needs("nginx")
+def test_clients_that_retry_through_nginx_lose_and_double_nothing(grid, nginx):
+    assert call("/Tally/a%2Fb%20c/name", port=NGINX_PORT) == (200, "a/b c")
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", NGINX_PORT)) as rebound:
+        rebound.request("GET", "/Tally/a/name", headers={"Host": "other.example"})
+        assert rebound.getresponse().status == 403
+    done = threading.Event()
+    totals = [0] * 8
+    retries = []
+
+    def add(client, number):
+        """Returns the result, or None if the request must be repeated."""
+        status, result = call(f"/Tally/n{client}/add_and_forward", {"to": "sum"}, str(number),
+                              NGINX_PORT)
+        assert status in (200, 502, 503, 504), result
+        if status == 200:
+            return result
+        retries.append(status)
+        return None
+
+    def run(client):
+        for number in itertools.count(1):
+            assert wait_until(lambda: add(client, number), "a result") == number
+            totals[client] = number
+            if done.is_set():
+                return
+
+    def await_progress():
+        before = list(totals)
+        wait_until(lambda: any(each.done() for each in clients)
+                   or all(now > then + 5 for now, then in zip(totals, before)), "progress")
+
+    with ThreadPoolExecutor(len(totals)) as pool:
+        clients = [pool.submit(run, each) for each in range(len(totals))]
+        try:
+            for kills, box in enumerate([*PORTS] * 10):
+                if retries and kills >= (15 if LONG else 3):
+                    break
+                await_progress()
+                grid.kill(box)
+                await_progress()
+                grid.start_all()
+        finally:
+            done.set()
+        for each in clients:
+            each.result()
+    print(f"{sum(totals)} calls, {len(retries)} retries")
+    assert retries, "no kill has interrupted a call"
+    for client, total in enumerate(totals):
+        assert wait_until(lambda: add(client, 1), "the first result") == 1
+        assert call(f"/Tally/n{client}/total") == (200, total)
+    assert call(f"/Tally/sum/total?at_least={sum(totals)}&wait=50") == (200, sum(totals))
