@@ -106,6 +106,16 @@ class Browser:
         self._call("POST", "/actions", {"actions": [{"type": "key", "id": "keys", "actions": [
             {"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]}]})
 
+    def emulate(self, width: int, height: int, scheme: str = "light") -> None:
+        """Sets the size of the viewport, and the preferred color scheme."""
+        for command, parameters in {
+            "setDeviceMetricsOverride": {"width": width, "height": height, "deviceScaleFactor": 1,
+                                         "mobile": False},
+            "setEmulatedMedia": {"features": [{"name": "prefers-color-scheme", "value": scheme}]},
+        }.items():
+            self._call("POST", "/goog/cdp/execute",
+                       {"cmd": f"Emulation.{command}", "params": parameters})
+
     def errors(self) -> List[str]:
         """What the console has said since the last call."""
         return [entry["message"] for entry in self._call("POST", "/se/log", {"type": "browser"})]

@@ -1,0 +1,240 @@
+"""The page of `ovid status --serve`, in Chromium, on real boxes."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import urllib.parse
+
+import pytest
+import support
+from stepper_test import request
+from support import TIMEOUT, browser, eventually, wait_until
+from support.configurations import store_service
+
+MARKUP = "<img src=x onerror=alert(1)><b>&amp;"
+ENTER = "\ue007"
+# Replaces the grid on the page by one of 48 boxes and 240 groups, of which one has no leader.
+ENLARGE = """
+  const {view} = shown, [box] = view.boxes, [group] = view.groups;
+  view.boxes = Array.from({length: 48}, (_, at) => ({...box, name: `box${at}`}));
+  view.groups = Array.from({length: 240}, (_, at) => ({...group, name: `kv/shard${at}`,
+    leader: at === 230 ? null : `box${at % 48}`,
+    replicas: group.replicas.map((each, rank) => ({...each, box: `box${(at + rank) % 48}`}))}));
+  showView(view);
+"""
+
+
+@pytest.fixture(autouse=True)
+def has_server():
+    if not support.has_feature("stepper"):
+        pytest.skip("built without cpp-httplib")
+
+
+@pytest.fixture(scope="module")
+def page():
+    if not (shutil.which("chromium") and shutil.which("chromedriver")):
+        pytest.skip("needs chromium and chromedriver")
+    with contextlib.closing(browser.Browser()) as opened:
+        yield opened
+
+
+def serve(service, *options, name="page"):
+    terminal = service.spawn(name, "status", service.file, "--serve", *options)
+    return re.search(r"http://\S+", terminal.receive())[0]
+
+
+def news(address, seen=0):
+    return json.loads(request(address, "/status", str(seen))[1])
+
+
+def next_view(address):
+    """The result of the first survey that certainly begins after this call."""
+    wanted = news(address)["surveys"] + 2
+    wait_until(lambda: news(address)["surveys"] >= wanted, "a survey")
+    return news(address)["view"]
+
+
+def measured(address, kind):
+    """The number of requests that the rates add up to."""
+    samples = news(address)["samples"]
+    rates = [(sample["agents"]["kv"][kind], sample["time"] - before["time"])
+             for before, sample in zip(samples, samples[1:]) if sample["agents"]]
+    assert all(rate >= 0 for rate, _ in rates)
+    return sum(rate * seconds for rate, seconds in rates)
+
+
+def shows(page, element, text):
+    assert eventually(lambda: text in page.text(element), TIMEOUT, 0.05), page.text(element)
+
+
+def click(page, selector):
+    page.run("document.querySelector(arguments[0]).click()", selector)
+
+
+def photograph(page, name):
+    page.screenshot(pathlib.Path(os.environ["OVID_BUILD"]) / f"status-{name}.png")
+
+
+def test_the_server_answers_only_its_page_and_needs_no_grid(service):
+    service.configure(store_service())
+    for options in ["--port", "7000"], ["--serve", "--json"], ["--serve", "--box", "a"]:
+        assert service.run("status", service.file, *options).returncode == 2
+    address = serve(service, "--port", "7000")
+    status, text, headers = request(address, "/")
+    assert status == 200 and address.partition("#")[2] not in text
+    assert "default-src 'none'" in headers["Content-Security-Policy"]
+    assert request(address, "/", Host="site.invalid")[0] == 403
+    assert request(address, "/status", "0", Origin="http://site.invalid")[0] == 403
+    assert request(address, "/status", "0", **{"X-Ovid-Token": ""})[0] == 403
+    assert request(address, "/status")[0] == 404
+    for body in "", "[]", '{"agent": 1}', '{"agent": "kv"}', '{"agent": "kv", "subject": "A/b"}':
+        assert request(address, "/show", body)[0] == 400
+    assert news(address, 10 ** 9)["samples"] == []
+    assert next_view(address)["problems"] == service.status()["problems"] != []
+    second = service.run("status", service.file, "--serve", "--port", "7000")
+    assert second.returncode == 1 and "cannot listen" in second.stderr
+    server = service.processes["page"]
+    service.stop("page", how=signal.SIGINT)
+    assert server.returncode == 0
+
+
+def test_the_page_follows_a_store_through_failures(service, page):
+    service.configure(store_service())
+    service.start_all()
+    address = serve(service)
+    page.visit(address)
+    shows(page, "verdict", "Healthy")
+    assert page.text("groups").count("★ leader") == 2
+    client = service.redis("a")
+
+    def is_measured():
+        client.pipeline([("set", "k", "v")] * 300)
+        client.pipeline([("get", "k")] * 100)
+        sent.append(True)
+        next_view(address)
+        return measured(address, "writes") > 0 and measured(address, "reads") > 0
+
+    sent = []
+    wait_until(is_measured, "rates")
+    leader = next(each["leader"] for each in service.status()["groups"] if each["agent"] == "kv")
+    service.kill(leader)
+    assert not next(box["up"] for box in next_view(address)["boxes"] if box["name"] == leader)
+    shows(page, "findings", f"box {leader}: connection refused")
+    shows(page, "findings", f"ovid run {service.file} {leader}")
+    page.run("getSelection().selectAllChildren(document.querySelector('#findings code'))")
+    frozen = "b" if leader == "a" else "a"
+    service.processes[frozen].send_signal(signal.SIGSTOP)
+    shows(page, "findings", f"box {frozen}: no ")
+    shows(page, "groups", "no leader")
+    assert page.run("return `${getSelection()}`").endswith(f"ovid run {service.file} {leader}")
+    photograph(page, "outage")
+    service.processes[frozen].send_signal(signal.SIGCONT)
+    service.start_all()
+    shows(page, "verdict", "Healthy")
+
+    service.kill("a", "b", "c")
+    shows(page, "verdict", "Unreachable")
+    service.start_all()
+    shows(page, "verdict", "Healthy")
+    next_view(address)
+    # Neither a new leader nor a replayed log has counted a request again.
+    assert measured(address, "writes") < 310 * len(sent)
+    assert measured(address, "reads") < 110 * len(sent)
+    page.visit("about:blank")
+    page.visit(address)
+    shows(page, "verdict", "Healthy")
+    assert page.run("return document.querySelectorAll('#chart .outage').length") > 0
+    assert page.errors() == []
+
+    service.processes["page"].send_signal(signal.SIGSTOP)
+    shows(page, "contact", "Lost contact")
+    assert "Healthy" not in page.text("verdict")
+    service.processes["page"].send_signal(signal.SIGCONT)
+    shows(page, "verdict", "Healthy")
+    service.kill("page")
+    shows(page, "contact", "Lost contact")
+
+    page.run(ENLARGE)
+    for width in 400, 1440:
+        page.emulate(width, 900, "dark")
+        page.run("showRates()")
+        assert page.run("return document.documentElement.scrollWidth") <= width
+    assert page.run("const all = byId('groups'); return all.scrollWidth <= all.clientWidth")
+    assert "kv/shard230" in page.run("return document.querySelector('#groups tbody tr').innerText")
+    assert "40 more groups" in page.text("groups")
+    photograph(page, "large")
+    page.run("byId('filter').focus()")
+    page.press("box7")
+    assert page.run("return document.querySelectorAll('#groups tbody tr').length") == 15
+
+
+def test_the_page_follows_a_change_of_plain_agents(service, page):
+    service.define("counters.Counters")
+    service.start_all()
+    page.visit(serve(service))
+    shows(page, "groups", "it")
+    settings = service.settings()
+    settings["boxes"]["d"] = "127.0.0.1:5404"
+    settings["agents"]["it"]["shards"] = 2
+    service.configure(settings)
+    shows(page, "findings", "this file differs")
+    service.spawn("apply", "apply", service.file, "--yes")
+    shows(page, "change", "box d")
+    assert "Prepare" in page.run("return document.querySelector('[aria-current]').innerText")
+    photograph(page, "change")
+    service.start("d")
+    shows(page, "groups", "it/shard2")
+    page.wait(lambda: page.text("change") == page.text("findings") == "")
+    assert "4 of 4" in page.text("summary")
+
+
+def test_an_application_shows_its_work_and_its_text_stays_text(service, page):
+    source = pathlib.Path(__file__).with_name("mailboxes.py").read_text()
+    (service.directory / "mailboxes.py").write_text(source.replace("a bad letter", MARKUP))
+    service.configure({**store_service(), "gateways": {},
+                       "agents": {"it": {"type": "python:mailboxes", "replicas": 3, "shards": 2}}})
+    service.check("keys", service.file)
+    service.check("keys", service.file, "--observer", "wall")
+    service.start_all()
+    entity = "Mailbox/" + urllib.parse.quote(MARKUP, safe="")
+    for method, arguments in [("post", {"to": MARKUP, "text": "bad"}),
+                              ("measure", {"path": MARKUP}),
+                              ("post", {"to": "other", "text": MARKUP})]:
+        service.check("call", service.file, "it", f"{entity}/{method}", json.dumps(arguments))
+    address = serve(service)
+    page.visit(address)
+    shows(page, "findings", "it has 1 parked event")
+    shows(page, "work", "▲ 1")
+    click(page, "#tasks")
+    shows(page, "found", "wait_for")
+    click(page, "#parked")
+    shows(page, "found", f"{MARKUP} (mailboxes.py")
+    click(page, "#found .link")
+    shows(page, "found", f'"sent {MARKUP}"')
+    assert f"Mailbox/{MARKUP}" in page.text("found") and "Open tasks: 1" in page.text("found")
+    assert page.run("return document.querySelectorAll('img, #found b').length") == 0
+    photograph(page, "application")
+
+    page.run("byId('entity').select()")
+    page.press("Mailbox/no")
+    seen = page.run("return shown.surveys")
+    page.wait(lambda: page.run("return shown.surveys") > seen)
+    page.press("body" + ENTER)
+    shows(page, "found", "Mailbox/nobody does not exist")
+    assert page.run("return indented('{\"n\":[9007199254740993],\"s\":\"a, \\\\\"{\"}')") == \
+        '{\n  "n": [\n    9007199254740993\n  ],\n  "s": "a, \\"{"\n}'
+
+    change = json.dumps({"agent": "it", "subject": entity, "action": "drop", "all": True})
+    assert [request(address, path, change)[0] for path in ("/drop", "/retry", "/parked")] == \
+        [404, 404, 200]
+    assert len(json.loads(service.check("entities", service.file, "it", "parked", "--json"))) == 1
+
+    key = next(service.directory.glob("*.keys/observer*.key_secret"))
+    address = serve(service, "--key", str(key), name="observer")
+    page.visit(address)
+    shows(page, "applications", "may not look up entities")
+    shows(page, "work", "▲ 1")
+    assert "requires an operator key" in request(address, "/show", change)[1]
