@@ -73,9 +73,10 @@ class StatusMonitor {
     std::this_thread::sleep_for(surveyed_at_ + kPageSurveyInterval - net::now());
     follow_file();
     surveyed_at_ = net::now();
-    // A box that its peers have given up does not get the whole grace period again.
-    const Survey survey = grid_->survey(has_absent_box_ ? kSurveyGrace : kPageSurveyGrace);
-    has_absent_box_ = survey.reports.size() < survey.layout.spec.boxes.size();
+    // A silent box that its peers have given up does not get the whole grace period again.
+    const Survey survey = grid_->survey(has_silent_box_ ? kSurveyGrace : kPageSurveyGrace);
+    has_silent_box_ = net::now() >= surveyed_at_ + kSurveyGrace &&
+                      survey.reports.size() < survey.layout.spec.boxes.size();
     StatusJson view = view_of(survey);
     const std::chrono::duration<double> time = surveyed_at_ - started_at_;
     StatusJson sample{{"time", time.count()},
@@ -183,7 +184,7 @@ class StatusMonitor {
   std::string file_error_;
   const base::Time started_at_ = net::now();
   base::Time surveyed_at_ = started_at_ - kPageSurveyInterval;
-  bool has_absent_box_ = false;
+  bool has_silent_box_ = false;
   RateMeter meter_;
   std::uint64_t change_token_ = 0;
   std::size_t slots_to_move_ = 0;  // the most that the running change has had left

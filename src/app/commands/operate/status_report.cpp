@@ -32,8 +32,8 @@ struct StatusProblems {
   }
   std::string start_remedy(const std::string& box) const {
     return fmt::format(
-        "Start it on its host with `ovid run {} {}`. If it runs, see its log and `ovid doctor`.",
-        shell_word(file), shell_word(box));
+        "Start it on its host with `{} run {} {}`. If it runs, see its log and `ovid doctor`.",
+        own_program(), shell_word(file), shell_word(box));
   }
 };
 

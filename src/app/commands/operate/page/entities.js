@@ -31,7 +31,7 @@ function workRow(name, groups) {
 function showApplications(view) {
   // While no box replies, the form stays, with what the user has typed.
   if (view.founded) {
-    byId("applications").hidden = view.applications.length === 0;
+    byId("applications").hidden = byId("internal").hidden = view.applications.length === 0;
     byId("application").hidden = view.applications.length < 2;
     render("application", view.applications.map((name) => html("option", {"data-key": name, value: name}, name)));
   }
@@ -105,7 +105,6 @@ async function lookUp(action, subject = "") {
   }
 }
 
-byId("applications").hidden = true;
 byId("lookup").addEventListener("submit", (event) => {
   event.preventDefault();
   lookUp("show", byId("entity").value.trim());
