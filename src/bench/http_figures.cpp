@@ -172,10 +172,10 @@ HttpContender ovid_counters(const Choice& choice, const std::string& name, const
           }};
 }
 
-bool runs_python(const Choice& choice) {
+bool has_feature(const Choice& choice, std::string_view feature) {
   std::istringstream features(output_of({choice.program, "features"}));
   for (std::string name, available, rest; std::getline(features >> name >> available, rest);)
-    if (name == "python") return available == "yes";
+    if (name == feature) return available == "yes";
   return false;
 }
 
@@ -190,7 +190,8 @@ Row better_restate_row(const Row& one, const Row& other) {
 }  // namespace
 
 void measure_http(const Choice& choice, Table& table) {
-  if (!runs_python(choice)) return table.skip("http", "this build has no Python package");
+  if (!has_feature(choice, "http") || !has_feature(choice, "python"))
+    return table.skip("http", "it needs the features http and python; see `ovid features`");
   const Folder code(choice.folder);
   app::write_file(code.make("counter") + "/counter.py", kPythonCounter);
   output_of({choice.program, "examples", code.path() + "/examples"});
