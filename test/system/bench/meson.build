@@ -5,7 +5,7 @@ test('bench', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid
   env: bench_env, suite: 'bench', timeout: 300)
 test('bench long', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid, ovid_bench],
   kwargs: long_test + {'env': bench_env + long_test['env']})
-if python_package.length() > 0
+if has_beast and python_package.length() > 0
   test('bench http', python, args: ['-B', files('http_test.py'), '-v'],
     depends: [ovid, ovid_bench, python_package], env: bench_env, suite: 'bench', timeout: 300)
   test('bench http long', python, args: ['-B', files('http_test.py'), '-v', '-k', 'compared'],
