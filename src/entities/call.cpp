@@ -65,7 +65,7 @@ class ArgumentWriter {
   bool end_array() { return close('[', ']'); }
   bool parse_error(std::size_t position, const std::string& /*token*/,
                    const Json::exception& /*error*/) {
-    return fail(fmt::format("are not valid JSON, at byte {}", position));
+    return fail(fmt::format("are not a JSON object: syntax error at byte {}", position));
   }
 
   std::string text;
