@@ -132,7 +132,7 @@ Progress RequestParser::parse_body(std::string_view& input) {
     if (error == beast::http::error::need_more && used == 0)
       return window.size() < kHeadBytesMax
                  ? Progress::NeedsInput
-                 : reject(kHeadTooLarge, "a chunk's header or the trailers are too long");
+                 : reject(kBadRequest, "a chunk's header or the trailers are too long");
     if (error == beast::http::error::body_limit) return reject(kBodyTooLarge, body_limit_text());
     if (error && error != beast::http::error::need_more)
       return reject(kBadRequest, "malformed body: " + error.message());

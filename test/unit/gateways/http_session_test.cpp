@@ -165,7 +165,7 @@ TEST_F(HttpSession, AnAmbiguousOrOversizedRequestEndsItsConnection) {
         {chunked_post("2\r\n{}xx0\r\n\r\n"), 400},
         {chunked_post("100001\r\n"), 413},
         {chunked_post("1\r\n{\r\n100000\r\n"), 413},
-        {chunked_post("1;" + std::string(kHeadBytesMax, 'a')), 431},
+        {chunked_post("1;" + std::string(kHeadBytesMax, 'a')), 400},
         {"GET /health HTTP/1.1\r\n\r\n", 400},
         {"GET /health HTTP/1.1\nHost: h\n\n", 400},
         {http_get("/" + std::string(kHeadBytesMax, 'a')), 414},
