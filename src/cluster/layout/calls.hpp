@@ -23,7 +23,7 @@ enum class Outcome : std::uint8_t {
   CrossShard,   ///< not executed: it spans several shards
   Redirected,   ///< between boxes only: not executed, because the slots have moved
   Parked,       ///< between boxes only: the reply is large, and has to be pulled
-  NeedsLog,     ///< between boxes only: a read has asked for the time
+  NeedsLog,     ///< between boxes only: a read has asked for the time, or was postponed
 };
 
 struct Result {

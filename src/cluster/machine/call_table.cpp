@@ -65,6 +65,15 @@ bool CallTable::admit(BoxNumber box, std::uint64_t number, Outbox out,
   return true;
 }
 
+void CallTable::postpone(std::uint16_t port, std::uint64_t executed, Outbox out) {
+  const Borrower call = ports_.extract(port).mapped();
+  CallSession& session = sessions_.at(call.box);
+  base::check(call.number == session.executed, "only the latest call of a session is postponed");
+  session.executed = executed;
+  --session.open;
+  if (out) response(call.box, out);
+}
+
 void CallTable::refuse(BoxNumber box, Outbox out) const {
   if (out) response(box, out).refused = sessions_.at(box).attempt;
 }

@@ -39,7 +39,7 @@ struct CallSession {
   std::uint64_t incarnation = 0;
   std::uint64_t id = 0;  ///< never reused, so the calls of a replaced session are never accepted
   std::uint64_t attempt = 0;
-  std::uint64_t executed = 0;  ///< never decreases; only such calls have results or ports
+  std::uint64_t executed = 0;  ///< rises from entry to entry; only such calls have results or ports
   std::uint64_t open = 0;      ///< calls that the box was last known to wait for
   std::vector<std::pair<std::uint64_t, Result>> results{};  ///< until the box acknowledges them
   std::uint64_t result_bytes = 0;
@@ -72,6 +72,9 @@ class CallTable {
   /// Marks a call as executed. False for a duplicate, and while too many results are
   /// unacknowledged. Those of fewer than `counted_bytes_min` do not count.
   bool admit(BoxNumber box, std::uint64_t number, Outbox out, std::size_t counted_bytes_min = 0);
+  /// Undoes the admission of the call that has just borrowed this port. `executed` is what its
+  /// session had before.
+  void postpone(std::uint16_t port, std::uint64_t executed, Outbox out);
   /// Makes the box send its remaining calls again.
   void refuse(BoxNumber box, Outbox out) const;
   void finish(BoxNumber box, std::uint64_t number, Result result, Outbox out);

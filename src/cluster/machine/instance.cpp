@@ -183,6 +183,14 @@ class Instance::Recording final : public agent::Effects,
   bool is_overdue() const override {
     return instance_.view_.is_overdue && instance_.view_.is_overdue();
   }
+  agent::StepTime peek_time() const override { return time_; }
+  void discard_effects() override { step_.operations.clear(); }
+  void postpone() override {
+    const auto* event = std::get_if<agent::Event>(&input_);
+    base::check(std::get_if<agent::Delivery>(event) || std::get_if<agent::Timer>(event),
+                "only a call or a timer is postponed");
+    if (!ended()) step_ = {{}, Step::End::Postponed};
+  }
 
  private:
   bool is_large_reply(const agent::Destination& to, std::size_t bytes) const {
@@ -222,7 +230,7 @@ Step Instance::run(const Input& input, agent::StepTime time, Chooser* chooser,
                    [&](const Boot& start) { boot(start, effects); },
                    [&](const Import* import) { import_pieces(*import, effects); },
                    [&](const Drop& drop) {
-                     if (dynamic_cast<table::Keyed*>(agent_.get())) return;
+                     if (keyed_) return;
                      dynamic_cast<agent::Shardable&>(*agent_).drop_slots(drop.slots, effects);
                    },
                    [&](const RaiseLevel& raise) { tell_level(*agent_, raise.level); },
@@ -259,16 +267,16 @@ void Instance::boot(const Boot& boot, Recording& effects) {
   if (effects.ended()) return;
   agent_ = std::move(made);
   prefetching_ = dynamic_cast<const agent::Prefetching*>(agent_.get());
+  keyed_ = dynamic_cast<table::Keyed*>(agent_.get());
   parked_ = {};
 }
 
 void Instance::import_pieces(const Import& import, Recording& effects) {
   const base::Duration shift =
       import.time ? effects.step_time().elapsed - import.time->elapsed : base::Duration();
-  auto* const keyed = dynamic_cast<table::Keyed*>(agent_.get());
   for (const std::string_view piece : import.pieces)
-    keyed ? keyed->imported(piece, shift, effects)
-          : dynamic_cast<agent::Shardable&>(*agent_).import_shifted(piece, shift, effects);
+    keyed_ ? keyed_->imported(piece, shift, effects)
+           : dynamic_cast<agent::Shardable&>(*agent_).import_shifted(piece, shift, effects);
 }
 
 void Instance::prefetch(std::span<const Request> calls) const {

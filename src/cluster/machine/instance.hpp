@@ -61,8 +61,9 @@ agent::Effect effect_of(const Operation& operation);
 inline constexpr std::chrono::milliseconds kStepsCostMax{20};
 
 struct Step {
-  enum class End : std::uint8_t { Normal, CrashWhenSent, Crash, Failure };
-  std::vector<Operation> operations{};  ///< empty after Crash and Failure
+  /// For Postponed, see table::Access::postpone.
+  enum class End : std::uint8_t { Normal, CrashWhenSent, Crash, Failure, Postponed };
+  std::vector<Operation> operations{};  ///< empty after Crash, Failure and Postponed
   End end = End::Normal;
   std::string failure{};  ///< the exception or the breach of the contract
   bool asked_time = false;
@@ -133,6 +134,8 @@ class Instance {
   bool warm() const { return agent_ != nullptr; }
   const agent::Agent* agent() const { return agent_.get(); }
   void discard() { agent_.reset(); }
+  /// See table::Keyed::is_waiting.
+  bool is_waiting() const { return warm() && keyed_ && keyed_->is_waiting(); }
   /// For this agent and later ones; see agent::SlotOwner.
   void set_served_slots(const SlotSet& slots);
   /// The table is borrowed until the next step has ended.
@@ -168,6 +171,7 @@ class Instance {
   const CountState count_state_;
   std::unique_ptr<agent::Agent> agent_;
   const agent::Prefetching* prefetching_ = nullptr;  // the same agent, while it exists
+  table::Keyed* keyed_ = nullptr;                    // likewise
   bool needs_store_ = false;
   SlotSet served_slots_{agent::SlotRange{}};
   TableView view_;

@@ -147,13 +147,15 @@ void Machine::on(const Requests& requests) {
     // Only a leader that runs ahead of the log can add the entry again.
     if (is_costly()) return state_.calls.refuse(requests.box, results());
     delivering_ = name_of(requests, call);
+    const std::uint64_t executed = state_.calls.sessions().at(requests.box).executed;
     if (state_.calls.admit(requests.box, call.number, results(),
                            rules_of(state_.level).counted_result_bytes_min))
-      deliver_call(requests.box, call);
+      deliver_call(requests.box, call, executed);
+    if (!is_complete_) return;
   }
 }
 
-void Machine::deliver_call(BoxNumber box, const Request& call) {
+void Machine::deliver_call(BoxNumber box, const Request& call, std::uint64_t executed) {
   CallTable& calls = state_.calls;
   if (auto result = refusal(call))
     return calls.finish(box, call.number, *std::move(result), results());
@@ -166,7 +168,9 @@ void Machine::deliver_call(BoxNumber box, const Request& call) {
     ++state_.deliveries;
     if (tracer_) tracer_->from_caller(box);
     step(agent::Delivery{{*port}, call.text});
-    return;
+    if (is_complete_) return;
+    --state_.deliveries;
+    return calls.postpone(*port, executed, results());
   }
   calls.finish(box, call.number,
                {Outcome::NotExecuted, wiring_->plan.agent + " has too many unanswered calls"},
@@ -212,8 +216,9 @@ void Machine::on(const Datagram& datagram) {
 void Machine::on(const Fire& fire) {
   const auto timer = state_.timers.find(fire.id);
   if (timer == state_.timers.end() || timer->second.serial != fire.serial) return;
-  state_.timers.erase(timer);
+  auto fired = state_.timers.extract(timer);
   step(agent::Timer{fire.id});
+  if (!is_complete_) state_.timers.insert(std::move(fired));
 }
 
 void Machine::on(const TerminalInput& input) {
@@ -350,6 +355,10 @@ bool Machine::step(const Input& input) {
   state_.digest = done.digest(state_.digest);
   cost_ += done.cost;
   if (done.asked_time) record_use_of_time(input);
+  if (done.end == Step::End::Postponed) {
+    base::check(is_keyed(), "only the log of a keyed agent has postponed steps");
+    return is_complete_ = false;
+  }
   if (tracer_) tracer_->begin(*this, input, done);
   for (Operation& each : done.operations) {
     effect_bytes_ += each.text.size() + kOperationOverheadBytes;

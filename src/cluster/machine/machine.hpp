@@ -102,9 +102,9 @@ class Machine {
 
   Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image disk);
 
-  /// `out` may be null. False if effects or cost reached their limit before all calls or messages
-  /// of the entry were delivered; applying it again delivers the next ones. For `batch`, see
-  /// BatchCosts.
+  /// `out` may be null. False if effects or cost reached their limit, or a step was postponed,
+  /// before all inputs of the entry were delivered; applying it again delivers the next ones. For
+  /// `batch`, see BatchCosts.
   bool apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer = nullptr,
              std::uint64_t batch = 0);
 
@@ -146,8 +146,9 @@ class Machine {
   void on(const Timestamp& timestamp);
   void on(const ChangeVoters& /*change*/) {}
 
-  void deliver_call(BoxNumber box, const Request& call);
-  /// False if the agent is not running, or the step has ended it.
+  /// `executed` is what the session had before it admitted the call.
+  void deliver_call(BoxNumber box, const Request& call, std::uint64_t executed);
+  /// False if the agent is not running, or the step has ended it or is postponed.
   bool step(const Input& input);
   void record_use_of_time(const Input& input);
   void perform(Operation operation);

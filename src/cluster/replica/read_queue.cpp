@@ -114,6 +114,7 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
     box_.count_state("read sent through the log for the time");
     return {Outcome::NeedsLog};
   }
+  if (step.end == Step::End::Postponed) return {Outcome::NeedsLog};
   // A failed query of an application is a normal step, so its traceback is in these notes alone.
   for (const Operation& each : step.operations)
     if (each.kind == Operation::Kind::Note && machine.is_keyed())

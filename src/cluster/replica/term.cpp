@@ -127,6 +127,10 @@ bool Term::pauses_timers() const {
 }
 
 void Term::receive(const Requests& requests, std::string_view message) {
+  // Without any response, the box would soon take the group for unavailable.
+  if (is_waiting())
+    box_.post_results(requests.box,
+                      Results{group_, requests.box, requests.incarnation, requests.session});
   offer(message, requests.calls.empty() ? 0 : requests.calls.back().routed,
         !requests.calls.empty());
 }
@@ -291,6 +295,21 @@ bool Term::is_connecting() {
          });
 }
 
+bool Term::add_due_timers(Batch& batch, std::string& entry) {
+  // Those that do not fit wait for the next move.
+  const std::size_t bytes_max = batch.bytes + box_.settings.tuning.batch_bytes;
+  const base::Duration cost_max = batch.cost + kStepsCostMax;
+  while (batch.bytes < bytes_max && batch.cost < cost_max) {
+    const auto fire = applier_.take_due_timer();
+    if (!fire) break;
+    if (add(batch, tagged(*fire))) continue;
+    pending_bytes_ -= std::exchange(entry, tagged(*fire)).size();
+    pending_bytes_ += entry.size();
+    return false;
+  }
+  return true;
+}
+
 std::string Term::next_batch(const Timekeeper::Admission& admitted) {
   const std::size_t batch_bytes = box_.settings.tuning.batch_bytes;
   const Version configured = label_.configured;
@@ -303,14 +322,7 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
   for (std::size_t left = admitted.entries; left > 0; --left, pending_.pop_front()) {
     std::string& entry = pending_.front();
     if (entry == kDueTimers) {
-      // Those that do not fit wait for the next move.
-      const std::size_t bytes_max = batch.bytes + batch_bytes;
-      const base::Duration cost_max = batch.cost + kStepsCostMax;
-      while (batch.bytes < bytes_max && batch.cost < cost_max) {
-        const auto fire = applier_.take_due_timer();
-        if (!fire) break;
-        add(batch, tagged(*fire));
-      }
+      if (!add_due_timers(batch, entry)) break;
     } else if (batch.bytes >= batch_bytes || batch.cost >= kStepsCostMax) {
       break;
     } else if (entry.starts_with(Requests::kName) && label_.configured != configured) {
@@ -370,7 +382,7 @@ std::vector<std::string> Term::take_proposals() {
   const Tuning& tuning = box_.settings.tuning;
   if (!pauses_timers()) propose_due_timers();
   const bool has_room =
-      reads_.serve() && !closed_ &&
+      reads_.serve() && !closed_ && !is_waiting() &&
       proposed_.size() < (applier_.plan().is_durable() ? tuning.pipeline_slots : 1);
   if (has_room) add_own_entries();
   if (reads_.take_asked_time()) timekeeper_.expect_use();

@@ -86,6 +86,9 @@ class Term {
   /// Adds the entries that wait until there is room for a batch.
   void add_own_entries();
   std::string next_batch(const Timekeeper::Admission& admitted);
+  /// Returns false if the step of a timer is postponed; then `entry` becomes that timer's.
+  bool add_due_timers(Batch& batch, std::string& entry);
+  bool is_waiting() const { return applier_.executor().instance().is_waiting(); }
   bool takes_part_in_move() const;
   bool expires_by_timer() const;
   bool pauses_timers() const;

@@ -35,6 +35,13 @@ class Access {
   virtual bool is_backlogged() const = 0;
   /// Returns whether the step has taken so long that it should leave further work to the next one.
   virtual bool is_overdue() const = 0;
+  /// Returns what Effects::step_time() would, but does not count as a use of the time.
+  virtual agent::StepTime peek_time() const = 0;
+  /// Undoes all effects that the step has had so far.
+  virtual void discard_effects() = 0;
+  /// Ends a step for a call or a timer without any effects. The group takes no further step while
+  /// the agent is_waiting(), and then repeats this one first. A read is repeated as a write.
+  virtual void postpone() = 0;
 };
 
 /// A second base class of a keyed agent. The group replaces the agent whenever it discards steps,
@@ -45,6 +52,8 @@ class Keyed {
   /// The group has merged a page of another shard into the table. `shift` converts the elapsed time
   /// of that shard to this one's.
   virtual void imported(std::string_view page, base::Duration shift, agent::Effects& effects) = 0;
+  /// Returns whether what a postponed step needs is still missing. The box asks in each turn.
+  virtual bool is_waiting() const = 0;
 };
 
 }  // namespace ovid::table
