@@ -148,8 +148,12 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
   } catch (const std::exception& error) {
     outcome = {Outcome::End::Failed, error.what()};
   }
+  return checked_outcome(std::move(outcome), event, application.schema());
+}
+
+Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema) {
   if (outcome.end == Outcome::End::Returned) {
-    std::string violation = violation_by(outcome, event, application.schema());
+    std::string violation = violation_by(outcome, event, schema);
     if (violation.empty()) return outcome;
     outcome.end = Outcome::End::Failed;
     outcome.text = std::move(violation);

@@ -8,12 +8,14 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
 #include <vector>
 
+#include "ovid/agent/effects.hpp"
 #include "ovid/base/severity.hpp"
 #include "ovid/base/time.hpp"
 
@@ -187,6 +189,8 @@ class Environment {
   virtual base::Duration unix_time() = 0;
   /// Returns a number below `count`, which is positive.
   virtual std::uint32_t choose(std::uint32_t count) = 0;
+  /// Returns both times, for a handler that may not read them. If it does, call now() as well.
+  virtual agent::StepTime peek_time() { return {unix_time(), now()}; }
 };
 
 struct TaskAttempt {
@@ -207,6 +211,22 @@ struct TaskResult {
   auto operator<=>(const TaskResult&) const = default;
 };
 
+/// The end of a handler that runs in another process, and has outlasted its step.
+struct LateOutcome {
+  bool is_known = false;
+  std::optional<Outcome> outcome{};  ///< If it is known and empty, the handler has to run again.
+  bool used_time = false;
+};
+
+/// In a box, Application::handle may throw these two. Neither is a failure of the handler, so they
+/// are no std::exception. The first says that the outcome will be known in a later turn.
+struct Postponed {
+  std::shared_ptr<const LateOutcome> late;  ///< null only within a host, for a read
+};
+struct Unavailable {
+  std::string why;  ///< no handler can run for now
+};
+
 /// The code of one version of an application. A language binding implements it.
 class Application {
  public:
@@ -221,11 +241,15 @@ class Application {
   virtual TaskResult fake(const TaskAttempt& attempt, Environment& environment) = 0;
   /// Returns the command line of the process that runs the tasks.
   virtual std::vector<std::string> worker_command() const = 0;
+  /// Returns whether an earlier handler is still running, so that another would be postponed.
+  virtual bool is_busy() const { return false; }
 };
 
 /// Runs a handler. An exception, or a violation of the limits, becomes End::Failed.
 Outcome run_handler(Application& application, const Event& event, const StoredState* state,
                     Environment& environment);
+/// Applies the limits to what Application::handle has returned, as run_handler() does.
+Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema);
 
 /// Returns the event that the end of a task causes, or nullopt if the entity has not asked for one.
 std::optional<Event> event_after(const EntityId& entity, const Task& task,

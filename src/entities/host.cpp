@@ -307,16 +307,44 @@ void Host::step(const agent::Event& event, agent::Effects& effects) {
     // A new leader discards the effects of its start, so wakes_at stays unknown.
     return effects.timer(kWakeTimer, {}, {});
   }
-  ShardStep step(state_, effects);
-  if (std::holds_alternative<agent::Timer>(event)) wake(step);
-  if (const auto* call = std::get_if<agent::Delivery>(&event);
-      call && call->port.value >= agent::kFirstCallPort)
-    effects.send(agent::Route{{call->port.value}}, text_of(serve_text(step, call->contents)));
-  step.records.commit();
+  const HostState before = state_;
+  ShardStep step(state_, postponements_, effects);
+  const auto* call = std::get_if<agent::Delivery>(&event);
+  const auto reply = [&](const Reply& given) {
+    effects.send(agent::Route{{call->port.value}}, text_of(given));
+  };
+  try {
+    if (std::holds_alternative<agent::Timer>(event)) wake(step);
+    if (call && call->port.value >= agent::kFirstCallPort) reply(serve_text(step, call->contents));
+    step.records.commit();
+  } catch (const Postponed&) {
+    state_ = before;
+    effects.count_state("step postponed for a late handler");
+    return step.access.postpone();
+  } catch (const Unavailable& unavailable) {
+    state_ = before;
+    step.access.discard_effects();
+    if (call) {
+      reply({Status::Unavailable, unavailable.why});
+    } else {
+      state_.wakes_at = kNoDeadline;
+      step.wake_within(kPostponement);
+    }
+  }
+  if (step.access.is_read()) return;
+  postponements_.of_write.reset();
+  postponements_.handlers_max = 0;
+}
+
+bool Host::is_waiting() const {
+  const auto runs = [](const std::optional<LateHandler>& late) {
+    return late && !late->end->is_known;
+  };
+  return runs(postponements_.of_write) || runs(postponements_.of_read);
 }
 
 void Host::imported(std::string_view page, base::Duration shift, agent::Effects& effects) {
-  ShardStep step(state_, effects);
+  ShardStep step(state_, postponements_, effects);
   table::Table::scan_page(page, [&](table::Table::Entry entry) {
     if (static_cast<Space>(table::space_of(entry.key)) != Space::Header) return false;
     auto header = cluster::decode_stored<PartitionHeader>(entry.value);

@@ -33,6 +33,22 @@ struct HostState {
   std::bitset<kPartitions> retry_partitions{};  ///< those that were served when that search began
 };
 
+/// A handler that has outlasted its step, for the repetition of that step.
+struct LateHandler {
+  Event event;
+  std::optional<StoredState> state;
+  std::shared_ptr<const LateOutcome> end;
+};
+
+/// Unlike the rest of a host's memory, this is not undone when a step is postponed.
+struct Postponements {
+  std::optional<LateHandler> of_write{};
+  std::optional<LateHandler> of_read{};
+  /// The repeated step ends with the late handler. If it is postponed again, it ends with its
+  /// first, whose outcome then cannot depend on an earlier one. 0 means no limit.
+  int handlers_max = 0;
+};
+
 class Host final : public agent::Agent, public table::Keyed {
  public:
   Host(std::shared_ptr<Application> application, std::uint32_t version, std::uint32_t code_hash,
@@ -41,9 +57,11 @@ class Host final : public agent::Agent, public table::Keyed {
   bool needs_store() const override { return true; }
   void step(const agent::Event& event, agent::Effects& effects) override;
   void imported(std::string_view page, base::Duration shift, agent::Effects& effects) override;
+  bool is_waiting() const override;
 
  private:
   HostState state_;
+  Postponements postponements_;
 };
 
 }  // namespace ovid::entities

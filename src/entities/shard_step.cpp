@@ -29,17 +29,25 @@ class ShardStep::StepEnvironment final : public Environment {
   base::Duration now() override { return step_.asked_time_.emplace(step_.records.now(partition_)); }
   base::Duration unix_time() override { return step_.records.unix_time(); }
   std::uint32_t choose(std::uint32_t count) override { return step_.effects.choose(count); }
+  agent::StepTime peek_time() override {
+    agent::StepTime time = step_.access.peek_time();
+    const auto header = step_.records.get<PartitionHeader>(prefix_of(Space::Header, partition_));
+    if (header) time.elapsed += header->clock_offset;
+    return time;
+  }
 
  private:
   ShardStep& step_;
   const Partition partition_;
 };
 
-ShardStep::ShardStep(HostState& host_state, agent::Effects& step_effects)
+ShardStep::ShardStep(HostState& host_state, Postponements& postponements,
+                     agent::Effects& step_effects)
     : host(host_state),
       effects(step_effects),
       access(dynamic_cast<table::Access&>(step_effects)),
-      records(step_effects, access) {}
+      records(step_effects, access),
+      postponements_(postponements) {}
 
 Outcome ShardStep::run(const Event& event) {
   const Partition partition = partition_of(event.entity.key);
@@ -49,7 +57,33 @@ Outcome ShardStep::run(const Event& event) {
   if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
   const auto state = records.get<StoredState>(prefix_of(Space::Entity, event.entity));
   StepEnvironment environment(*this, partition);
-  return run_handler(*host.application, event, state ? &*state : nullptr, environment);
+  if (const auto late = take_late(event, state)) {
+    if (late->used_time) environment.now();
+    return checked_outcome(*late->outcome, event, host.application->schema());
+  }
+  if (access.is_read() && host.application->is_busy()) throw Postponed{};
+  try {
+    return run_handler(*host.application, event, state ? &*state : nullptr, environment);
+  } catch (const Postponed& postponed) {
+    base::check(postponed.late != nullptr, "a postponed handler has been started");
+    (access.is_read() ? postponements_.of_read : postponements_.of_write) = {event, state,
+                                                                             postponed.late};
+    if (!access.is_read())
+      postponements_.handlers_max = postponements_.handlers_max == 0 ? handlers_ : 1;
+    throw;
+  }
+}
+
+std::shared_ptr<const LateOutcome> ShardStep::take_late(const Event& event,
+                                                        const std::optional<StoredState>& state) {
+  const auto fits = [&](const std::optional<LateHandler>& late) {
+    return late && late->end->outcome && late->event == event && late->state == state;
+  };
+  std::optional<LateHandler>& write = postponements_.of_write;
+  if (!access.is_read() && fits(write)) return std::exchange(write, std::nullopt)->end;
+  // Any time may pass before a read is repeated, if it ever is.
+  std::optional<LateHandler>& read = postponements_.of_read;
+  return fits(read) && !read->end->used_time ? std::exchange(read, std::nullopt)->end : nullptr;
 }
 
 bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity capacity,
@@ -205,7 +239,7 @@ void ShardStep::review_parked() {
 
 bool ShardStep::is_exhausted() const {
   return handlers_ >= kHandlersPerStepMax || records.written_bytes() >= kStepBytesMax ||
-         (handlers_ > 0 && access.is_overdue());
+         (handlers_ > 0 && (handlers_ == postponements_.handlers_max || access.is_overdue()));
 }
 
 void ShardStep::report_failure(const Message& message, const Outcome& outcome,

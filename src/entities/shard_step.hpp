@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -21,9 +22,9 @@ inline constexpr base::Duration kSleepMax = std::chrono::seconds(5);
 /// Borrows its arguments, and lives for one step.
 class ShardStep {
  public:
-  ShardStep(HostState& host_state, agent::Effects& step_effects);
+  ShardStep(HostState& host_state, Postponements& postponements, agent::Effects& step_effects);
 
-  /// Runs the handler of an event, and changes nothing.
+  /// Runs the handler of an event, and changes nothing. Throws Postponed and Unavailable.
   Outcome run(const Event& event);
   enum class Capacity : std::uint8_t { Applies, Waived };
   /// Performs the outcome of a handler that has returned. Returns false, and changes nothing, if
@@ -61,6 +62,9 @@ class ShardStep {
  private:
   class StepEnvironment;
 
+  /// Returns what an earlier attempt at this step has started, if that still counts.
+  std::shared_ptr<const LateOutcome> take_late(const Event& event,
+                                               const std::optional<StoredState>& state);
   /// Returns the first sequence number that the sends and tasks have got.
   std::uint64_t write(const EntityId& entity, const Outcome& outcome);
   void write_send(const EntityId& from, const Send& send, std::uint64_t sequence);
@@ -70,6 +74,7 @@ class ShardStep {
   void park(const Message& message, const Outcome* failure);
   void write_log(const Event& event, const Outcome& outcome);
 
+  Postponements& postponements_;
   int handlers_ = 0;
   std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers
 };

@@ -35,6 +35,7 @@ class ApplicationProcess::Turn final : public entities::Environment {
     step.asked_time = true;
     return time.unix_time;
   }
+  agent::StepTime peek_time() override { return time; }
   std::uint32_t choose(std::uint32_t count) override {
     if (count == 1) return 0;
     if (combinations_ * count <= kHandlerCombinationsMax) {

@@ -40,6 +40,7 @@ class RecordedEnvironment final : public entities::Environment {
     was_asked = true;
     return outer_.unix_time();
   }
+  agent::StepTime peek_time() override { return outer_.peek_time(); }
   std::uint32_t choose(std::uint32_t count) override {
     if (choices_) return choices_->choose(count);
     was_asked = true;

@@ -93,7 +93,7 @@ class TestShard final : public agent::AsValues, public table::Access {
     }
   }
 
-  agent::StepTime step_time() override { return {std::chrono::hours(1000) + elapsed, elapsed}; }
+  agent::StepTime step_time() override { return peek_time(); }
   const table::Table& table() const override { return stored; }
   void put(std::string_view key, std::optional<std::string_view> value) override {
     written_bytes += key.size() + value.value_or("").size();
@@ -106,6 +106,14 @@ class TestShard final : public agent::AsValues, public table::Access {
   bool is_observed() const override { return false; }
   bool is_backlogged() const override { return hears_of_backlog; }
   bool is_overdue() const override { return false; }
+  agent::StepTime peek_time() const override {
+    return {std::chrono::hours(1000) + elapsed, elapsed};
+  }
+  void discard_effects() override { puts_.clear(); }
+  void postpone() override {
+    discard_effects();
+    reply_ = "postponed";
+  }
 
   const config::Attributes attributes;
   const std::shared_ptr<ScriptedApplication> application = std::make_shared<ScriptedApplication>();
