@@ -40,6 +40,7 @@
 #include "server/service/agent_recording.hpp"
 #include "server/service/service_box.hpp"
 #include "server/terminal/terminal_thread.hpp"
+#include "server/worker/worker_application.hpp"
 #include "sim/network/seeded_random.hpp"
 
 namespace ovid::app {
@@ -251,6 +252,7 @@ int program(int argc, char** argv, AgentKinds kinds) {
   try {
     Surroundings around = surroundings();
     if (!loader_of(kinds, maelstrom::kExecPrefix)) kinds.push_back(maelstrom::exec_kinds());
+    if (!loader_of(kinds, kWorkerPrefix)) kinds.push_back(worker_kinds());
     around.kinds = std::move(kinds);
     around.program = program_invocation_short_name;
     around.invocation = own_program();

@@ -1,0 +1,31 @@
+#pragma once
+
+// Checks a client's arguments against the JSON Schemas of a method, for all languages alike.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "entities/application.hpp"
+
+namespace ovid::entities {
+
+/// The parameters of a public method or a query. Several threads may use one at once.
+class Signature {
+ public:
+  Signature(const Schema::Type& type, const Schema::Method& method);
+
+  /// Rewrites a JSON object or array as an array with a value for every parameter, in which numbers
+  /// keep their digits. Returns why the arguments do not fit, or else an empty string.
+  std::string bind(std::string& arguments) const;
+
+ private:
+  struct Parameter;
+
+  std::string misuse(const std::string& problem) const;
+
+  std::string label_;
+  std::shared_ptr<const std::vector<Parameter>> parameters_;
+};
+
+}  // namespace ovid::entities

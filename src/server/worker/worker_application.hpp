@@ -1,0 +1,133 @@
+#pragma once
+
+// An application whose code is a program that speaks the worker protocol
+// (docs/internals/worker-protocol.md), and the loader of the types "worker:PROGRAM".
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "entities/application.hpp"
+#include "entities/signature.hpp"
+#include <nlohmann/json.hpp>
+
+#include "config/kind_loader.hpp"
+
+namespace ovid::app {
+
+class HandlerWorker;
+class WorkerApplication;
+
+inline constexpr const char* kWorkerPrefix = "worker:";
+
+/// Returns the worker that a box keeps for the handlers of an application.
+using FindHandlerWorker = std::function<HandlerWorker&(const WorkerApplication&)>;
+
+/// Outside a box, every call blocks. Any thread may call, also in a forked process: each starts its
+/// own children when it first needs them, and their output goes to standard error.
+class WorkerApplication final : public entities::Application {
+ public:
+  /// A thread's children are separate processes, which share no global variables.
+  enum class Child : std::uint8_t { First, Second };
+
+  /// Runs the program once, for its description. `name` is what messages call it. Throws
+  /// base::CannotStart.
+  WorkerApplication(std::string name, std::vector<std::string> command);
+  WorkerApplication(const WorkerApplication&) = delete;
+  WorkerApplication& operator=(const WorkerApplication&) = delete;
+  ~WorkerApplication() override;
+
+  const std::string& name() const { return name_; }
+  /// Returns the whole reply to `hello`.
+  const nlohmann::json& hello() const { return hello_; }
+  std::uint32_t code_version() const { return code_version_; }
+  std::uint32_t code_hash() const { return code_hash_; }
+
+  /// Returns the reply to a request, which needs no id. If the request exceeds the deadline, or
+  /// keeps ending its process, the reply is an `error` that says so. Throws base::CannotStart if
+  /// the program no longer starts. Not for a box.
+  nlohmann::json ask(const nlohmann::json& request, Child child = Child::First);
+  /// The same, but it sets `choices`, and repeats the request until `choose`, which is like
+  /// Environment::choose, has decided every draw.
+  nlohmann::json ask(nlohmann::json request,
+                     const std::function<std::uint32_t(std::uint32_t)>& choose,
+                     Child child = Child::First);
+  /// These two are what handle() and fake() do with the first child.
+  entities::Outcome handle_in(Child child, const entities::Event& event,
+                              const entities::StoredState* state,
+                              entities::Environment& environment);
+  entities::TaskResult fake_in(Child child, const entities::TaskAttempt& attempt,
+                               entities::Environment& environment);
+
+  /// While `find` is not empty, handle() uses that worker, and waits for a few milliseconds only.
+  void run_in_box(FindHandlerWorker find) { find_in_box_ = std::move(find); }
+
+  const entities::Schema& schema() const override { return schema_; }
+  entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
+                           entities::Environment& environment) override;
+  std::string decoding_error(const entities::EntityId& entity,
+                             const entities::StoredState& state) override;
+  entities::TaskResult fake(const entities::TaskAttempt& attempt,
+                            entities::Environment& environment) override;
+  std::vector<std::string> worker_command() const override { return command_; }
+  bool is_busy() const override;
+
+ private:
+  struct OwnChild;
+
+  entities::Outcome handle_in_box(nlohmann::json request, entities::Environment& environment);
+  OwnChild& own_child(Child child);
+
+  const std::string name_;
+  const std::vector<std::string> command_;
+  nlohmann::json hello_;
+  std::uint32_t code_version_ = 0;
+  std::uint32_t code_hash_ = 0;
+  entities::Schema schema_;
+  /// Of public methods and queries, by the stored names of the type and the method.
+  std::map<std::string, std::map<std::string, entities::Signature>> signatures_;
+  FindHandlerWorker find_in_box_;
+  std::mutex mutex_;                                                       // guards children_
+  std::map<std::pair<long, Child>, std::unique_ptr<OwnChild>> children_;  // by thread id
+};
+
+/// A box finds its loader with dynamic_cast, so derive from this class instead of wrapping it.
+class WorkerLoader : public KindLoader {
+ public:
+  void search_beside(const std::string& file) override;
+  const AgentKind& load(const std::string& type) override;
+  /// Calls WorkerApplication::run_in_box for all applications, including later ones.
+  void run_in_box(FindHandlerWorker find);
+  /// Returns null unless this type has been loaded.
+  std::shared_ptr<WorkerApplication> application(const std::string& type) const;
+
+ protected:
+  /// Called once for each new kind, in every command. May throw base::CannotStart.
+  virtual void extend(AgentKind& /*kind*/, const std::shared_ptr<WorkerApplication>& /*code*/) {}
+
+ private:
+  struct Loaded {
+    AgentKind kind;
+    std::shared_ptr<WorkerApplication> application;
+  };
+  struct Failure {
+    std::string why;
+    base::Time retry_at;
+  };
+
+  std::filesystem::path directory_;
+  std::map<std::string, Loaded> loaded_;
+  std::map<std::string, Failure> failures_;
+  FindHandlerWorker find_in_box_;
+};
+
+/// Returns the kind whose loader provides all "worker:" types.
+AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader = std::make_shared<WorkerLoader>());
+
+}  // namespace ovid::app
