@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <exception>
 
+#include "entities/signature.hpp"
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
@@ -90,6 +91,16 @@ std::string violation_by(const Outcome& outcome, const Event& event, const Schem
   return limits.violation();
 }
 
+/// Words the reply to a client's unfit arguments, so that it is the same in every language.
+std::string objection_to_arguments(const Event& event, const Schema& schema) {
+  const Schema::Type* type = schema.stored_type(event.entity.type);
+  const Schema::Method* method =
+      type ? item_with(type->methods, &Schema::Method::stored_name, event.method) : nullptr;
+  if (!method || method->parameters.empty()) return {};
+  std::string arguments = event.arguments;
+  return Signature(*type, *method).bind(arguments);
+}
+
 }  // namespace
 
 std::string text_of(const EntityId& entity) {
@@ -148,6 +159,9 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
   } catch (const std::exception& error) {
     outcome = {Outcome::End::Failed, error.what()};
   }
+  if (outcome.end == Outcome::End::Invalid && event.cause <= Event::Cause::Query)
+    if (std::string why = objection_to_arguments(event, application.schema()); !why.empty())
+      outcome.text = std::move(why);
   return checked_outcome(std::move(outcome), event, application.schema());
 }
 

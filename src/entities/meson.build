@@ -10,6 +10,7 @@ entities_files = files(
   'records.cpp',
   'relay.cpp',
   'shard_step.cpp',
+  'signature.cpp',
   'task_queue.cpp',
   'trace.cpp',
   'transaction.cpp',

@@ -13,6 +13,7 @@ namespace ovid::entities {
 /// The parameters of a public method or a query. Several threads may use one at once.
 class Signature {
  public:
+  /// The method's `parameters` must have no white space between their tokens.
   Signature(const Schema::Type& type, const Schema::Method& method);
 
   /// Rewrites a JSON object or array as an array with a value for every parameter, in which numbers
