@@ -92,11 +92,15 @@ void ChildProcess::send_signal(int signal) const {
   if (pid_ > 0) kill(pid_, signal);
 }
 
+bool ChildProcess::is_stopped() const {
+  return child_state(pid_, WSTOPPED | WNOWAIT | WNOHANG).si_code == CLD_STOPPED;
+}
+
 ChildProcess::Exit ChildProcess::wait() const {
   const siginfo_t state = child_state(pid_, WNOWAIT);
   const int status = state.si_status;
   if (state.si_code == CLD_EXITED) return {status, fmt::format("exit status {}", status)};
-  return {std::nullopt, fmt::format("killed by signal {} ({})", status, strsignal(status))};
+  return {std::nullopt, fmt::format("killed by signal {} ({})", status, strsignal(status)), status};
 }
 
 std::optional<ChildProcess::Exit> ChildProcess::wait_for(std::chrono::nanoseconds timeout) const {

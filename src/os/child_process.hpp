@@ -38,6 +38,7 @@ class ChildProcess {
   struct Exit {
     std::optional<int> status;  ///< nullopt: killed by a signal
     std::string text;           ///< "exit status 1", "killed by signal 9 (Killed)"
+    int signal = 0;             ///< that has killed it
   };
 
   /// Forks and runs `body`, which may only prepare an exec if the caller has other threads. The
@@ -49,6 +50,8 @@ class ChildProcess {
 
   pid_t pid() const { return pid_; }
   void send_signal(int signal) const;
+  /// Returns whether a signal such as SIGSTOP has suspended the child.
+  bool is_stopped() const;
   Exit wait() const;
   /// nullopt if the child is still running after the timeout.
   std::optional<Exit> wait_for(std::chrono::nanoseconds timeout) const;

@@ -48,6 +48,8 @@ class _Worker:
         end, text, trace = self._application.run_task(
             request["name"], request["arguments"], request["task_id"], request["entity_key"],
             request["attempt"])
+        if end == TASK_REFUSED:
+            text = json.loads(text)
         details = {"traceback": trace[-_TRACEBACK_CHARACTERS_MAX:]} if trace else {}
         self._reply(request, **{_FIELD_OF_END[end]: text}, **details)
 

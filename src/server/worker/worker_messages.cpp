@@ -1,0 +1,243 @@
+#include "server/worker/worker_messages.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <sstream>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::app {
+namespace {
+
+/// Returns null for a field that is left out.
+const nlohmann::json& reply_field(const nlohmann::json& object, std::string_view name) {
+  static const nlohmann::json kAbsent;
+  const auto found = object.find(name);
+  return found == object.end() ? kAbsent : *found;
+}
+
+template <typename Value>
+Value reply_field_or(const nlohmann::json& object, std::string_view name, Value fallback) {
+  const nlohmann::json& field = reply_field(object, name);
+  return field.is_null() ? std::move(fallback) : field.get<Value>();
+}
+
+std::string reply_text(const nlohmann::json& object, std::string_view name) {
+  return reply_field_or<std::string>(object, name, "");
+}
+
+double protocol_seconds(base::Duration duration) {
+  return std::chrono::duration<double>(duration).count();
+}
+
+/// A value that is out of range stays so, but cannot overflow.
+base::Duration protocol_duration(double seconds) {
+  const double clamped = std::clamp(seconds, -1.0, protocol_seconds(entities::kDelayMax) + 1);
+  return std::chrono::round<base::Duration>(std::chrono::duration<double>(clamped));
+}
+
+/// Reads the names of the types, of the tasks, or of one type's methods.
+class DescribedNames {
+ public:
+  explicit DescribedNames(std::string what) : what_(std::move(what)) {}
+
+  template <typename Item>
+  Item next(const nlohmann::json& described) {
+    Item item{described.at("name").get<std::string>(), reply_text(described, "stored_name")};
+    if (item.stored_name.empty()) item.stored_name = item.name;
+    for (const std::string& name : std::set{item.name, item.stored_name})
+      if (name.empty() || name.size() > entities::kNameBytesMax || base::on_one_line(name) != name)
+        throw std::runtime_error(
+            fmt::format("one of the {} has the invalid name \"{}\"", what_, base::shown(name)));
+    if (!names_.insert(item.name).second || !stored_names_.insert(item.stored_name).second)
+      throw std::runtime_error(fmt::format("two {} have the name {}", what_, item.stored_name));
+    return item;
+  }
+
+ private:
+  const std::string what_;
+  std::set<std::string> names_;
+  std::set<std::string> stored_names_;
+};
+
+std::string described_schema(const nlohmann::json& object, std::string_view name) {
+  const nlohmann::json& schema = reply_field(object, name);
+  return schema.is_object() ? schema.dump() : "{}";
+}
+
+/// Returns the JSON Schema of the arguments by name. It is written by hand, to keep their order.
+std::string described_parameters(const nlohmann::json& method, const std::string& label) {
+  std::string properties;
+  nlohmann::json required = nlohmann::json::array();
+  std::set<std::string> names;
+  for (const nlohmann::json& each : reply_field(method, "parameters")) {
+    const auto name = each.at("name").get<std::string>();
+    if (name == "wait" || !names.insert(name).second)
+      throw std::runtime_error(fmt::format("{} has a parameter with the {} name {}", label,
+                                           name == "wait" ? "reserved" : "repeated", name));
+    properties += fmt::format("{}{}:{}", properties.empty() ? "" : ",", each.at("name").dump(),
+                              described_schema(each, "schema"));
+    if (!reply_field(each, "schema").contains("default")) required.push_back(name);
+  }
+  return fmt::format(
+      R"({{"type":"object","properties":{{{}}},"required":{},"additionalProperties":false}})",
+      properties, required.dump());
+}
+
+void describe_methods(entities::Schema::Type& type, const nlohmann::json& methods) {
+  using Access = entities::Schema::Access;
+  DescribedNames names("methods of " + type.name);
+  for (const nlohmann::json& each : methods) {
+    auto& method = type.methods.emplace_back(names.next<entities::Schema::Method>(each));
+    const std::string label = type.name + "." + method.name;
+    const std::string access = reply_text(each, "access");
+    if (access == "internal") continue;
+    if (access != "public" && access != "query")
+      throw std::runtime_error(
+          fmt::format("{} has the unknown access \"{}\"", label, base::shown(access)));
+    method.access = access == "query" ? Access::Query : Access::Public;
+    method.parameters = described_parameters(each, label);
+    method.result = described_schema(each, "result");
+  }
+}
+
+std::optional<entities::Continuation> continuation_in(const nlohmann::json& next) {
+  if (next.is_null()) return std::nullopt;
+  return entities::Continuation{reply_text(next, "method"),
+                                reply_field_or<std::string>(next, "context", "[]")};
+}
+
+void read_effects(const nlohmann::json& reply, entities::Outcome& outcome) {
+  const auto arguments = [](const nlohmann::json& effect) {
+    return reply_field_or<std::string>(effect, "arguments", "[]");
+  };
+  outcome.state = reply_text(reply, "state");
+  outcome.deletes = reply_field_or(reply, "deletes", false);
+  for (const nlohmann::json& each : reply_field(reply, "sends"))
+    outcome.sends.push_back({{reply_text(each, "entity_type"), reply_text(each, "entity_key")},
+                             reply_text(each, "method"),
+                             arguments(each)});
+  for (const nlohmann::json& each : reply_field(reply, "timers")) {
+    outcome.timers.push_back({reply_text(each, "method"), arguments(each)});
+    if (const nlohmann::json& delay = reply_field(each, "delay"); !delay.is_null())
+      outcome.timers.back().delay = protocol_duration(delay.get<double>());
+  }
+  for (const nlohmann::json& each : reply_field(reply, "tasks"))
+    outcome.tasks.push_back({reply_text(each, "name"), arguments(each),
+                             continuation_in(reply_field(each, "then")),
+                             continuation_in(reply_field(each, "otherwise"))});
+}
+
+std::vector<entities::LogLine> log_in(const nlohmann::json& reply) {
+  using base::Severity;
+  std::vector<entities::LogLine> log;
+  for (const nlohmann::json& each : reply_field(reply, "log")) {
+    log.push_back({Severity::Info, reply_text(each, "text")});
+    for (const Severity severity : {Severity::Debug, Severity::Warning, Severity::Error})
+      if (reply_field(each, "severity") == base::text_of(severity)) log.back().severity = severity;
+  }
+  if (reply_field(reply, "traceback").is_null()) return log;
+  std::istringstream lines(reply_text(reply, "traceback"));
+  for (std::string line; std::getline(lines, line);) log.push_back({Severity::Error, line});
+  return log;
+}
+
+}  // namespace
+
+entities::Schema schema_in(const nlohmann::json& hello) {
+  constexpr std::uint32_t kDefaultConcurrency = 256;
+  entities::Schema schema;
+  DescribedNames types("types");
+  for (const nlohmann::json& each : reply_field(hello, "types"))
+    describe_methods(schema.types.emplace_back(types.next<entities::Schema::Type>(each)),
+                     reply_field(each, "methods"));
+  if (schema.types.empty()) throw std::runtime_error("it has no entity types");
+  DescribedNames tasks("tasks");
+  for (const nlohmann::json& each : reply_field(hello, "tasks")) {
+    auto& task = schema.tasks.emplace_back(tasks.next<entities::Schema::Task>(each));
+    task.timeout = protocol_duration(reply_field_or(each, "timeout", 0.0));
+    task.concurrency = reply_field_or(each, "concurrency", kDefaultConcurrency);
+    if (task.timeout <= base::Duration() || task.concurrency == 0)
+      throw std::runtime_error(
+          fmt::format("the timeout and the concurrency of task {} must be positive", task.name));
+  }
+  return schema;
+}
+
+nlohmann::json handle_request(const entities::Event& event, const entities::StoredState* state,
+                              agent::StepTime time) {
+  constexpr std::array kCauses{"call", "query", "send", "timer", "result"};
+  // An initializer list would allocate an array for each pair.
+  nlohmann::json request;
+  request["type"] = "handle";
+  request["cause"] = kCauses.at(static_cast<std::size_t>(event.cause));
+  request["entity_type"] = event.entity.type;
+  request["entity_key"] = event.entity.key;
+  request["method"] = event.method;
+  request["arguments"] = event.arguments;
+  request["state"] = state ? nlohmann::json(state->json) : nlohmann::json();
+  request["state_version"] = state ? state->version : 0;
+  request["now"] = protocol_seconds(time.elapsed);
+  request["unix_time"] = protocol_seconds(time.unix_time);
+  request["choices"] = nlohmann::json::array();
+  return request;
+}
+
+entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause) try {
+  using End = entities::Outcome::End;
+  constexpr std::array<std::pair<std::string_view, End>, 5> kEnds{{{"result", End::Returned},
+                                                                   {"refusal", End::Refused},
+                                                                   {"not_yet", End::NotYet},
+                                                                   {"invalid", End::Invalid},
+                                                                   {"error", End::Failed}}};
+  const auto* const end = std::ranges::find_if(
+      kEnds, [&](const auto& each) { return !reply_field(reply, each.first).is_null(); });
+  if (end == kEnds.end()) return {End::Failed, "the worker's reply has no outcome"};
+  entities::Outcome outcome{
+      .end = end->second, .text = reply_text(reply, end->first), .log = log_in(reply)};
+  if (outcome.end != End::Returned) return outcome;
+  read_effects(reply, outcome);
+  if (!nlohmann::json::accept(outcome.text))
+    return {End::Failed, "the worker's result is not JSON: " + base::shown(outcome.text)};
+  if (cause != entities::Event::Cause::Query && !outcome.deletes && outcome.state.empty())
+    return {End::Failed, "the worker's reply has no state"};
+  return outcome;
+} catch (const nlohmann::json::exception& error) {
+  return {entities::Outcome::End::Failed,
+          fmt::format("the worker's reply is malformed: {}", error.what())};
+}
+
+bool has_used_time(const nlohmann::json& reply) {
+  return reply_field(reply, "used_time") == true;
+}
+
+nlohmann::json task_request(const char* type, const entities::TaskAttempt& attempt) {
+  return {{"type", type},
+          {"name", attempt.name},
+          {"arguments", attempt.arguments},
+          {"task_id", attempt.id},
+          {"entity_type", attempt.entity.type},
+          {"entity_key", attempt.entity.key},
+          {"attempt", attempt.number},
+          {"timeout", protocol_seconds(attempt.timeout)}};
+}
+
+entities::TaskResult task_result_in(const nlohmann::json& reply) {
+  using End = entities::TaskResult::End;
+  if (!reply_field(reply, "result").is_null()) return {End::Returned, reply_text(reply, "result")};
+  if (!reply_field(reply, "refusal").is_null())
+    return {End::Refused, nlohmann::json(reply_text(reply, "refusal")).dump()};
+  return {End::Failed, reply.at("error").get<std::string>()};
+}
+
+}  // namespace ovid::app
