@@ -56,7 +56,10 @@ std::string type_advice(std::string_view type) {
   const auto quoted = [type](const std::string& meant) {
     return meant == type ? "" : fmt::format("\"{}\"", base::shown(meant));
   };
+  if (type.starts_with("worker:")) return "";
   std::string_view rest = type;
+  if (take_type_prefix(rest, {"worker", "go", "js", "node"}))
+    return quoted("worker:" + std::string(rest));
   if (take_type_prefix(rest, {"exec"}))
     return type.substr(0, type.size() - rest.size()) == "exec:" ? "" : quoted(as_exec_type(rest));
   if (!take_type_prefix(rest, {"python", "python3", "py"})) {

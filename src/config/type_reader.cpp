@@ -20,7 +20,8 @@ std::string names_of(std::span<const AgentType> types) {
     names.insert(names.end(), each.aliases.begin(), each.aliases.end());
   }
   if (std::ranges::any_of(types, [](const AgentType& each) { return each.load != nullptr; }))
-    names.insert(names.end(), {R"("python:module.Class")", R"("exec:./program")"});
+    names.insert(names.end(),
+                 {R"("python:module.Class")", R"("worker:program")", R"("exec:./program")"});
   return names.empty() ? "none" : either_of(names);
 }
 

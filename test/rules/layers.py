@@ -113,6 +113,7 @@ _PUBLIC = {"ovid/agent/peers": "core/config/peers",
 
 # Single headers that a layer may include although they are above it.
 _EXCEPTIONS = {
+    ("server", "exec/child.hpp"),  # explains why a file cannot be executed
     ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
     *((layer, SEAM) for layer in MAY_INCLUDE
       if layer not in _PURE and layer.startswith(_ABOVE_COMPAT)),

@@ -1,7 +1,8 @@
 #pragma once
 
-// The task workers of a box, one for each application that has tasks and may be placed there. They
-// start with the box, so that they load the same files, even if the box leads no shard for days.
+// The workers of a box: one for the tasks of each application that may be placed there, and one for
+// the handlers of each such program. They start with the box, so that they load the same files,
+// even if the box leads no shard for days.
 
 #include <map>
 #include <memory>
@@ -18,18 +19,24 @@
 
 namespace ovid::app {
 
+class HandlerWorker;
 class TaskWorker;
+class WorkerApplication;
+class WorkerLoader;
 
 /// Used on the loop's thread. It borrows its arguments, and outlives the relays that it makes.
 class TaskWorkers final : public net::Source {
  public:
-  TaskWorkers(const AgentKinds& kinds, Log& log) : kinds_(kinds), log_(log) {}
+  TaskWorkers(const AgentKinds& kinds, Log& log);
+  TaskWorkers(const TaskWorkers&) = delete;
+  TaskWorkers& operator=(const TaskWorkers&) = delete;
+  ~TaskWorkers() override;
 
   /// For cluster::Settings::make_relay.
   std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
   /// Starts the workers that this box needs, and ends those that no relay uses any more.
   void follow(const cluster::Spec& spec, const std::string& box);
-  /// Starts no further worker or attempt. For a box that shuts down.
+  /// Starts no further attempt of a task. For a box that shuts down.
   void stop() { is_stopped_ = true; }
   /// A worker that has never started is a problem, which halts a rollout. One that cannot start
   /// again is only a warning, since the rollout of changed files is its remedy.
@@ -42,10 +49,16 @@ class TaskWorkers final : public net::Source {
   void read(const Turn& turn) override;
   /// Returns the worker, which is created if necessary. Its first work() starts a process.
   std::shared_ptr<TaskWorker> worker_for(const Key& key, const AgentKind& kind);
+  HandlerWorker& handlers_of(const WorkerApplication& application);
+  /// Calls `visit` with each worker that still works.
+  template <typename Visit>
+  void for_each_worker(const Visit& visit);
 
   const AgentKinds& kinds_;
   Log& log_;
+  WorkerLoader* const loader_;  // may be null
   net::Epoll epoll_;
+  std::map<std::string, std::unique_ptr<HandlerWorker>> handlers_;  // by program
   std::map<Key, std::shared_ptr<TaskWorker>> workers_;
   bool is_booting_ = true;  // until its first workers have started
   bool is_stopped_ = false;

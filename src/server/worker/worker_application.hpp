@@ -76,12 +76,14 @@ class WorkerApplication final : public entities::Application {
   entities::TaskResult fake(const entities::TaskAttempt& attempt,
                             entities::Environment& environment) override;
   std::vector<std::string> worker_command() const override { return command_; }
+  bool can_be_late() const override { return true; }
   bool is_busy() const override;
 
  private:
   struct OwnChild;
 
-  entities::Outcome handle_in_box(nlohmann::json request, entities::Environment& environment);
+  entities::Outcome handle_in_box(nlohmann::json request, entities::Event::Cause cause,
+                                  entities::Environment& environment);
   OwnChild& own_child(Child child);
 
   const std::string name_;
@@ -93,7 +95,7 @@ class WorkerApplication final : public entities::Application {
   /// Of public methods and queries, by the stored names of the type and the method.
   std::map<std::string, std::map<std::string, entities::Signature>> signatures_;
   FindHandlerWorker find_in_box_;
-  std::mutex mutex_;                                                       // guards children_
+  std::mutex mutex_;                                                      // guards children_
   std::map<std::pair<long, Child>, std::unique_ptr<OwnChild>> children_;  // by thread id
 };
 

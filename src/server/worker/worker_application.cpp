@@ -1,0 +1,260 @@
+#include "server/worker/worker_application.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <limits>
+#include <optional>
+#include <stdexcept>
+#include <system_error>
+#include <tuple>
+
+#include "entities/kind.hpp"
+#include <fmt/format.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
+#include "drivers/net/now.hpp"
+#include "exec/child.hpp"
+#include "server/worker/handler_worker.hpp"
+#include "server/worker/worker_messages.hpp"
+
+namespace ovid::app {
+namespace {
+
+/// A box waits this long for a handler before it postpones the step.
+constexpr std::chrono::milliseconds kHandlerWaitMax{5};
+/// Each draw repeats the request.
+constexpr std::size_t kDecidedDrawsMax = 4096;
+/// A box stands still while it loads a program, so it spends at most this share on failing loads.
+constexpr int kFailingLoadsShare = 20;
+
+std::string worker_trouble(const std::string& name, const std::string& predicate) {
+  return fmt::format("the program {} {}", name, predicate);
+}
+
+/// Throws base::CannotStart.
+std::vector<std::string> worker_command_for(const std::string& name,
+                                            const std::filesystem::path& path) {
+  const auto refuse = [&](const std::string& why) {
+    throw base::CannotStart(worker_trouble(name, why));
+  };
+  std::error_code error;
+  const std::filesystem::path extension = path.extension();
+  const bool is_script = extension == ".js" || extension == ".mjs" || extension == ".cjs";
+  if (!exists(path, error) && !error)
+    refuse(fmt::format("is missing: there is no {}{}", path.string(),
+                       is_script ? "" : "; build it first"));
+  if (!is_script) {
+    if (const std::string why = exec::obstacle_to_running(path); !why.empty()) refuse(why);
+    return {path};
+  }
+  const std::string node = program_in_path("node");
+  if (node.empty()) refuse("needs Node.js, but there is no `node` in PATH");
+  return {std::filesystem::absolute(node), path};
+}
+
+}  // namespace
+
+struct WorkerApplication::OwnChild {
+  const pid_t parent = getpid();
+  std::optional<HandlerWorker> worker{};
+};
+
+WorkerApplication::WorkerApplication(std::string name, std::vector<std::string> command)
+    : name_(std::move(name)), command_(std::move(command)) {
+  const WorkerProcess::Setup setup{.command = command_,
+                                   .role = WorkerProcess::Role::Handlers,
+                                   .log = [](base::Severity, std::string_view) {}};
+  WorkerProcess process(setup, nullptr, net::now());
+  while (!process.has_greeted() && !process.end()) {
+    const base::Time now = net::now();
+    process.wait(std::max(process.deadline(), now) - now);
+    process.work(net::now());
+  }
+  if (!process.has_greeted()) throw base::CannotStart(worker_trouble(name_, *process.end()));
+  hello_ = process.hello();
+  code_version_ = process.code_version();
+  code_hash_ = process.code_hash();
+  try {
+    schema_ = schema_in(hello_);
+  } catch (const std::exception& error) {
+    throw base::CannotStart(
+        worker_trouble(name_, fmt::format("has an invalid description: {}", error.what())));
+  }
+  for (const entities::Schema::Type& type : schema_.types)
+    for (const entities::Schema::Method& method : type.methods)
+      if (method.access != entities::Schema::Access::Internal)
+        signatures_[type.stored_name].try_emplace(method.stored_name, type, method);
+}
+
+WorkerApplication::~WorkerApplication() {
+  // After a fork, the children of the original process are not this one's to kill.
+  for (auto& [key, child] : children_)
+    if (child->parent != getpid()) std::ignore = child.release();
+}
+
+WorkerApplication::OwnChild& WorkerApplication::own_child(Child child) {
+  const std::lock_guard lock(mutex_);
+  std::unique_ptr<OwnChild>& own = children_[{syscall(SYS_gettid), child}];
+  if (!own) own = std::make_unique<OwnChild>();
+  return *own;
+}
+
+nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child) {
+  std::optional<HandlerWorker>& worker = own_child(child).worker;
+  const auto log = [](base::Severity severity, std::string_view line) {
+    // The caller learns of everything but the worker's own output from the reply.
+    if (severity == base::Severity::Info) std::fputs((std::string(line) + '\n').c_str(), stderr);
+  };
+  if (!worker)
+    worker.emplace(WorkerProcess::Setup{command_, WorkerProcess::Role::Handlers, code_version_,
+                                        code_hash_, log},
+                   nullptr);
+  nlohmann::json reply;
+  worker->submit(request, [&reply](nlohmann::json& answer) { reply = std::move(answer); });
+  worker->wait(base::kNever);
+  if (!reply.is_null()) return reply;
+  const std::string why = worker_trouble(name_, worker->obstacle());
+  worker.reset();
+  throw base::CannotStart(why);
+}
+
+nlohmann::json WorkerApplication::ask(nlohmann::json request,
+                                      const std::function<std::uint32_t(std::uint32_t)>& choose,
+                                      Child child) {
+  nlohmann::json& choices = request["choices"] = nlohmann::json::array();
+  while (choices.size() <= kDecidedDrawsMax) {
+    nlohmann::json reply = ask(request, child);
+    const auto bounds = reply.find("choices");
+    if (bounds == reply.end() || !bounds->is_array() || bounds->size() <= choices.size())
+      return reply;
+    // Later bounds may depend on this draw.
+    const nlohmann::json& bound = (*bounds)[choices.size()];
+    if (!bound.is_number_unsigned() || bound == 0 ||
+        bound > std::numeric_limits<std::uint32_t>::max())
+      return {{"error", "it has drawn a number below the invalid bound " + bound.dump()}};
+    choices.push_back(choose(bound.get<std::uint32_t>()));
+  }
+  return {{"error", fmt::format("it has drawn over {} random numbers, which is the limit in a test",
+                                kDecidedDrawsMax)}};
+}
+
+entities::Outcome WorkerApplication::handle(const entities::Event& event,
+                                            const entities::StoredState* state,
+                                            entities::Environment& environment) {
+  return handle_in(Child::First, event, state, environment);
+}
+
+entities::Outcome WorkerApplication::handle_in(Child child, const entities::Event& event,
+                                               const entities::StoredState* state,
+                                               entities::Environment& environment) {
+  nlohmann::json request = handle_request(event, state, environment.peek_time());
+  if (event.cause <= entities::Event::Cause::Query)
+    if (const auto type = signatures_.find(event.entity.type); type != signatures_.end())
+      if (const auto method = type->second.find(event.method); method != type->second.end())
+        if (std::string why = method->second.bind(request["arguments"].get_ref<std::string&>());
+            !why.empty())
+          return {entities::Outcome::End::Invalid, std::move(why)};
+  if (find_in_box_) return handle_in_box(std::move(request), event.cause, environment);
+  const nlohmann::json reply = ask(
+      std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child);
+  if (has_used_time(reply)) environment.now();
+  return outcome_in(reply, event.cause);
+}
+
+entities::Outcome WorkerApplication::handle_in_box(nlohmann::json request,
+                                                   entities::Event::Cause cause,
+                                                   entities::Environment& environment) {
+  HandlerWorker& worker = find_in_box_(*this);
+  if (!worker.obstacle().empty())
+    throw entities::Unavailable{worker_trouble(name_, worker.obstacle())};
+  const auto late = std::make_shared<entities::LateOutcome>();
+  const bool begins = worker.is_idle();
+  worker.submit(std::move(request), [late, cause](const nlohmann::json& reply) {
+    late->is_known = true;
+    if (reply.is_null()) return;
+    late->outcome = outcome_in(reply, cause);
+    late->used_time = has_used_time(reply);
+  });
+  if (begins) worker.wait(net::now() + kHandlerWaitMax);
+  if (!late->outcome) throw entities::Postponed{late};
+  if (late->used_time) environment.now();
+  return *std::move(late->outcome);
+}
+
+bool WorkerApplication::is_busy() const {
+  return find_in_box_ && find_in_box_(*this).is_busy();
+}
+
+std::string WorkerApplication::decoding_error(const entities::EntityId& entity,
+                                              const entities::StoredState& state) {
+  const nlohmann::json error = ask({{"type", "decode"},
+                                    {"entity_type", entity.type},
+                                    {"entity_key", entity.key},
+                                    {"state", state.json},
+                                    {"state_version", state.version}})["error"];
+  return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
+}
+
+entities::TaskResult WorkerApplication::fake(const entities::TaskAttempt& attempt,
+                                             entities::Environment& environment) {
+  return fake_in(Child::First, attempt, environment);
+}
+
+entities::TaskResult WorkerApplication::fake_in(Child child, const entities::TaskAttempt& attempt,
+                                                entities::Environment& environment) try {
+  const auto choose = [&](std::uint32_t count) { return environment.choose(count); };
+  return task_result_in(ask(task_request("fake", attempt), choose, child));
+} catch (const nlohmann::json::exception& error) {
+  return {entities::TaskResult::End::Failed,
+          fmt::format("the worker's reply is malformed: {}", error.what())};
+}
+
+void WorkerLoader::search_beside(const std::string& file) {
+  std::error_code ignored;
+  directory_ = std::filesystem::absolute(file, ignored).parent_path();
+}
+
+const AgentKind& WorkerLoader::load(const std::string& type) {
+  if (const auto known = loaded_.find(type); known != loaded_.end()) return known->second.kind;
+  const base::Time began = net::now();
+  if (const auto failed = failures_.find(type);
+      failed != failures_.end() && began < failed->second.retry_at)
+    throw base::CannotStart(failed->second.why);
+  const std::string name = type.substr(std::string_view(kWorkerPrefix).size());
+  if (name.empty()) throw base::CannotStart("expected a program after \"worker:\"");
+  try {
+    const auto code = std::make_shared<WorkerApplication>(
+        name, worker_command_for(name, (directory_ / name).lexically_normal()));
+    code->run_in_box(find_in_box_);
+    AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
+    extend(kind, code);
+    return loaded_.emplace(type, Loaded{std::move(kind), code}).first->second.kind;
+  } catch (const std::runtime_error& error) {
+    failures_[type] = {error.what(), began + (net::now() - began) * kFailingLoadsShare};
+    throw base::CannotStart(error.what());
+  }
+}
+
+void WorkerLoader::run_in_box(FindHandlerWorker find) {
+  find_in_box_ = std::move(find);
+  for (const auto& [type, loaded] : loaded_) loaded.application->run_in_box(find_in_box_);
+}
+
+std::shared_ptr<WorkerApplication> WorkerLoader::application(const std::string& type) const {
+  const auto found = loaded_.find(type);
+  return found == loaded_.end() ? nullptr : found->second.application;
+}
+
+AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {
+  const auto load = [loader](const std::string& name) -> const config::AgentType& {
+    return loader->load(name).type;
+  };
+  return {.type = {.name = kWorkerPrefix, .built = false, .load = load},
+          .loader = std::move(loader)};
+}
+
+}  // namespace ovid::app
