@@ -37,6 +37,7 @@ struct HostState {
 struct LateHandler {
   Event event;
   std::optional<StoredState> state;
+  agent::StepTime time;
   std::shared_ptr<const LateOutcome> end;
 };
 

@@ -57,7 +57,7 @@ Outcome ShardStep::run(const Event& event) {
   if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
   const auto state = records.get<StoredState>(prefix_of(Space::Entity, event.entity));
   StepEnvironment environment(*this, partition);
-  if (const auto late = take_late(event, state)) {
+  if (const auto late = take_late(event, state, environment)) {
     if (late->used_time) environment.now();
     return checked_outcome(*late->outcome, event, host.application->schema());
   }
@@ -66,8 +66,8 @@ Outcome ShardStep::run(const Event& event) {
     return run_handler(*host.application, event, state ? &*state : nullptr, environment);
   } catch (const Postponed& postponed) {
     base::check(postponed.late != nullptr, "a postponed handler has been started");
-    (access.is_read() ? postponements_.of_read : postponements_.of_write) = {event, state,
-                                                                             postponed.late};
+    (access.is_read() ? postponements_.of_read : postponements_.of_write) = {
+        event, state, environment.peek_time(), postponed.late};
     if (!access.is_read())
       postponements_.handlers_max = postponements_.handlers_max == 0 ? handlers_ : 1;
     throw;
@@ -75,15 +75,16 @@ Outcome ShardStep::run(const Event& event) {
 }
 
 std::shared_ptr<const LateOutcome> ShardStep::take_late(const Event& event,
-                                                        const std::optional<StoredState>& state) {
+                                                        const std::optional<StoredState>& state,
+                                                        Environment& environment) {
   const auto fits = [&](const std::optional<LateHandler>& late) {
-    return late && late->end->outcome && late->event == event && late->state == state;
+    return late && late->end->outcome && late->event == event && late->state == state &&
+           (!late->end->used_time || late->time == environment.peek_time());
   };
   std::optional<LateHandler>& write = postponements_.of_write;
   if (!access.is_read() && fits(write)) return std::exchange(write, std::nullopt)->end;
-  // Any time may pass before a read is repeated, if it ever is.
   std::optional<LateHandler>& read = postponements_.of_read;
-  return fits(read) && !read->end->used_time ? std::exchange(read, std::nullopt)->end : nullptr;
+  return fits(read) ? std::exchange(read, std::nullopt)->end : nullptr;
 }
 
 bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity capacity,

@@ -64,7 +64,8 @@ class ShardStep {
 
   /// Returns what an earlier attempt at this step has started, if that still counts.
   std::shared_ptr<const LateOutcome> take_late(const Event& event,
-                                               const std::optional<StoredState>& state);
+                                               const std::optional<StoredState>& state,
+                                               Environment& environment);
   /// Returns the first sequence number that the sends and tasks have got.
   std::uint64_t write(const EntityId& entity, const Outcome& outcome);
   void write_send(const EntityId& from, const Send& send, std::uint64_t sequence);

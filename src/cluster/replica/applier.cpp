@@ -113,7 +113,8 @@ void Applier::apply_entry(const LoggedEntry& logged, base::FieldReader transcrip
     executor_->instance().prefetch(calls);
     if (!calls.empty()) calls = calls.subspan(1);
     Step step = executor_->step(input, transcript);
-    if (step.end != Step::End::Postponed) track_timers(input, step);
+    if (step.end == Step::End::Postponed) return step;
+    track_timers(input, step);
     for (const Operation& each : step.operations)
       if (each.is_notice()) notices_.add(each.text, box_.now());
     if (step.end == Step::End::Failure &&

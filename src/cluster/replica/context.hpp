@@ -30,7 +30,8 @@ inline constexpr base::Duration kTick = std::chrono::milliseconds(200);
 class Observer {
  public:
   virtual ~Observer() = default;
-  /// A replica applies step number `machine.state().steps`, or a leader serves a read.
+  /// A replica applies step number `machine.state().steps`, or a leader serves a read. Postponed
+  /// steps are left out.
   virtual void stepped(const Machine& machine, const Input& input, const Step& step,
                        bool is_read) = 0;
   /// A replica has applied an entry, with or without steps.

@@ -1,5 +1,6 @@
 #include "cluster/replica/effects_executor.hpp"
 
+#include <chrono>
 #include <optional>
 #include <stdexcept>
 #include <string_view>
@@ -83,11 +84,13 @@ std::unique_ptr<RunAhead> EffectsExecutor::begin_term() {
   return std::make_unique<RunAhead>(*this);
 }
 
-RunAhead::Transcript RunAhead::run(const Entry& entry) {
+RunAhead::Transcript RunAhead::run(const Entry& entry, base::Duration waited) {
   Transcript done;
   base::FieldWriter steps;
   const auto run_step = [&](const Input& input) {
     Step step = executor_.step_agent(input, machine_);
+    step.cost += std::chrono::floor<std::chrono::microseconds>(std::exchange(waited, {}));
+    done.is_postponed = step.end == Step::End::Postponed;
     if (Tracer* tracer = executor_.tracer())
       tracer->describe(machine_, executor_.instance().agent(), input, step);
     codec::put(steps, step);

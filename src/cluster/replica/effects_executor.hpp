@@ -53,13 +53,15 @@ class RunAhead {
     std::string steps{};
     base::Duration cost{};
     bool is_complete = true;  ///< see Machine::apply
+    bool is_postponed = false;
   };
 
   explicit RunAhead(EffectsExecutor& executor)
       : executor_(executor), machine_(executor.machine()) {}
 
   const Machine& machine() const { return machine_; }
-  Transcript run(const Entry& entry);
+  /// `waited` is added to the cost of the first step.
+  Transcript run(const Entry& entry, base::Duration waited);
   /// The entries since the last call make up the batch that ends with this part.
   void proposed(std::uint64_t part) { executor_.ran_ahead(part); }
 

@@ -267,8 +267,12 @@ void Term::tick() {
 
 bool Term::add(Batch& batch, std::string_view entry) {
   base::check(!closed_, "a change of voters is the last entry of a term");
-  const auto [steps, cost, is_complete] =
-      ahead_ ? ahead_->run(decode_stored<Entry>(entry)) : RunAhead::Transcript();
+  // The wait counts as cost, so the calls behind a slow handler get a later timestamp.
+  const base::Time began = postponed_at_.value_or(box_.now());
+  const auto [steps, cost, is_complete, is_postponed] =
+      ahead_ ? ahead_->run(decode_stored<Entry>(entry), box_.now() - began)
+             : RunAhead::Transcript();
+  postponed_at_ = is_postponed ? std::optional(began) : std::nullopt;
   batch.cost += cost;
   batch.entries.string(entry).string(steps);
   batch.bytes += entry.size() + steps.size();
@@ -393,7 +397,10 @@ std::vector<std::string> Term::take_proposals() {
   if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty()) &&
       !timekeeper_.wants_batch())
     return {};
-  const auto admitted = timekeeper_.admit(pending_.size(), proposed_.empty());
+  // A postponed step is repeated at the time that its handler has seen. Later entries may have
+  // arrived after that time was read.
+  const auto admitted = postponed_at_ ? std::optional(Timekeeper::Admission{1})
+                                      : timekeeper_.admit(pending_.size(), proposed_.empty());
   if (!admitted) return {};
 
   const std::size_t waiting = pending_.size();

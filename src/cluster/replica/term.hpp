@@ -115,7 +115,9 @@ class Term {
   std::size_t pending_bytes_ = 0;     // of pending_ and delayed_
   std::deque<Proposed> proposed_;     // batches that are not applied
   std::vector<std::string> delayed_;  // calls that wait for the agent's routes
-  base::Incarnation incarnation_;     // of the agent
+  /// Set if the last step was postponed: since when the first pending entry has kept its time.
+  std::optional<base::Time> postponed_at_;
+  base::Incarnation incarnation_;  // of the agent
   base::Time connect_deadline_{};
   base::Time next_connect_wait_{};  // calls that have waited in vain exempt the others until then
   std::uint64_t last_part_;

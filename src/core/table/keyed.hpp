@@ -40,7 +40,8 @@ class Access {
   /// Undoes all effects that the step has had so far.
   virtual void discard_effects() = 0;
   /// Ends a step for a call or a timer without any effects. The group takes no further step while
-  /// the agent is_waiting(), and then repeats this one first. A read is repeated as a write.
+  /// the agent is_waiting(), and then repeats this one first, at the same time. A read is repeated
+  /// as a write, unless the group is paused.
   virtual void postpone() = 0;
 };
 
