@@ -21,7 +21,8 @@ void ReadQueue::add(BoxNumber from, const Reads& reads, std::string_view message
   // A box waits only for its latest batch.
   std::erase_if(waiting_, [&](const Waiting& each) { return !each.on_image && each.from == from; });
   if (!reads.calls.empty())
-    waiting_.push_back({asked_.round + 1, reads.calls.back().routed, from, std::string(message)});
+    waiting_.push_back(
+        {asked_.round + 1, reads.calls.back().routed, from, reads.batch, std::string(message)});
 }
 
 std::size_t ReadQueue::batches() const {
@@ -36,6 +37,9 @@ void ReadQueue::confirm(BoxNumber voter, const Confirm& reply) {
 }
 
 void ReadQueue::tick() const {
+  if (applier_.executor().instance().is_waiting())
+    for (const Waiting& each : waiting_)
+      if (!each.on_image) box_.post_results(each.from, ReadResults{asked_.group, each.batch});
   if (confirmed_ == asked_.round) return;
   for (const auto& [box, id] : applier_.position().voters)
     if (!confirming_.contains(box)) box_.post(box, tagged(asked_));
@@ -73,9 +77,10 @@ bool ReadQueue::serve() {
     // A group that nobody could lead is replaced once its voters have stored the fence.
     if (box_.latest.groups.at(asked_.group).fenced && !machine.wiring().plan.fenced) break;
     if (awaits_timers()) break;
-    const Waiting next = std::move(waiting_.front());
+    if (!waiting_.front().on_image && !answer(waiting_.front())) break;
+    const OnImage on_image = std::move(waiting_.front().on_image);
     waiting_.pop_front();
-    next.on_image ? next.on_image(applier_.image()) : answer(next);
+    if (on_image) on_image(applier_.image());
   }
   return true;
 }
@@ -85,7 +90,7 @@ void ReadQueue::cancel() {
     if (each.on_image) each.on_image(std::nullopt);
 }
 
-void ReadQueue::answer(const Waiting& batch) {
+bool ReadQueue::answer(const Waiting& batch) {
   const auto reads = std::get<Reads>(decode_stored<Message>(batch.message));
   ReadResults done{reads.group, reads.batch};
   std::size_t bytes = 0;
@@ -93,17 +98,21 @@ void ReadQueue::answer(const Waiting& batch) {
   done.results.reserve(reads.calls.size());
   for (const Request& call : reads.calls) {
     applier_.executor().instance().prefetch(std::span(reads.calls).subspan(done.results.size()));
-    bytes += done.results.emplace_back(call.number, read(batch.from, call)).second.text.size();
+    auto result = read(batch.from, call);
+    if (!result) break;
+    bytes += done.results.emplace_back(call.number, *std::move(result)).second.text.size();
     if (bytes > kReadResultBytes || box_.turn_cost >= cost_max || !applier_.warm()) break;
   }
+  if (done.results.empty()) return false;
   for (auto& [number, result] : done.results) box_.park_if_large(batch.from, result);
   box_.post_results(batch.from, std::move(done));
+  return true;
 }
 
-Result ReadQueue::read(BoxNumber from, const Request& call) {
+std::optional<Result> ReadQueue::read(BoxNumber from, const Request& call) {
   Executor& executor = applier_.executor();
   const Machine& machine = applier_.machine();
-  if (auto refusal = machine.refusal(call)) return *std::move(refusal);
+  if (auto refusal = machine.refusal(call)) return refusal;
   base::check(applier_.warm() && !executor.is_ahead(), "a read sees only committed steps");
   agent::Port port{agent::kFirstCallPort};
   while (machine.wiring().reserved_ports.contains(port.value)) ++port.value;
@@ -112,9 +121,11 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
   if (step.asked_time) {  // only the log may show what time has caused
     asked_time_ = true;
     box_.count_state("read sent through the log for the time");
-    return {Outcome::NeedsLog};
+    return Result{Outcome::NeedsLog};
   }
-  if (step.end == Step::End::Postponed) return {Outcome::NeedsLog};
+  // The log of a paused group would refuse the read. No write can overtake it there.
+  if (step.end == Step::End::Postponed)
+    return applier_.plan().paused ? std::nullopt : std::optional(Result{Outcome::NeedsLog});
   // A failed query of an application is a normal step, so its traceback is in these notes alone.
   for (const Operation& each : step.operations)
     if (each.kind == Operation::Kind::Note && machine.is_keyed())
@@ -131,10 +142,11 @@ Result ReadQueue::read(BoxNumber from, const Request& call) {
     tracer->read(machine, executor.instance().agent(), from, input, step);
   failures_.record(FailureStreaks::Source::Read, step);
   ++metrics_.reads;
-  if (step.end == Step::End::Normal) return {Outcome::Replied, std::move(step.operations[0].text)};
+  if (step.end == Step::End::Normal)
+    return Result{Outcome::Replied, std::move(step.operations[0].text)};
   ++metrics_.failed_steps;
   executor.read_failed();
-  return {Outcome::NotExecuted, applier_.plan().agent + " " + step.failure};
+  return Result{Outcome::NotExecuted, applier_.plan().agent + " " + step.failure};
 }
 
 }  // namespace ovid::cluster

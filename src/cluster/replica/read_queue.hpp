@@ -32,7 +32,7 @@ class ReadQueue {
     waiting_.push_back({.round = asked_.round + 1, .on_image = std::move(done)});
   }
   void confirm(BoxNumber voter, const Confirm& reply);
-  /// Repeats the open round.
+  /// Repeats the open round, and tells boxes that their reads are behind a postponed step.
   void tick() const;
   /// False if a read waits for the agent's uncommitted steps, so that no more should be proposed.
   bool serve();
@@ -55,6 +55,7 @@ class ReadQueue {
     std::uint64_t round = 0;
     Version routed = 0;
     BoxNumber from = 0;
+    std::uint64_t batch = 0;
     std::string message{};
     OnImage on_image{};
   };
@@ -65,8 +66,9 @@ class ReadQueue {
   };
 
   bool awaits_timers() const;
-  void answer(const Waiting& batch);
-  Result read(BoxNumber from, const Request& call);
+  /// Returns false if the first read has to be repeated here in a later turn.
+  bool answer(const Waiting& batch);
+  std::optional<Result> read(BoxNumber from, const Request& call);
 
   Context& box_;
   Applier& applier_;
