@@ -241,6 +241,8 @@ class Application {
   virtual TaskResult fake(const TaskAttempt& attempt, Environment& environment) = 0;
   /// Returns the command line of the process that runs the tasks.
   virtual std::vector<std::string> worker_command() const = 0;
+  /// Returns whether handlers can be late in a box, so that the simulator makes them late too.
+  virtual bool can_be_late() const { return false; }
   /// Returns whether an earlier handler is still running, so that another would be postponed.
   virtual bool is_busy() const { return false; }
 };

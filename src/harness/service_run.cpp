@@ -25,6 +25,7 @@
 #include "harness/faults/change_stress.hpp"
 #include "harness/faults/disk_losses.hpp"
 #include "harness/faults/fake_tasks.hpp"
+#include "harness/faults/late_handlers.hpp"
 #include "harness/faults/planned_restarts.hpp"
 #include "harness/faults/scriptless_boxes.hpp"
 #include "harness/faults/upgrades.hpp"
@@ -64,6 +65,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   if (scenario.mix == sim::Mix::Features) plugins_.push_back(make_scriptless_boxes(*this));
   plugins_.push_back(make_wrong_clocks(*this));
   plugins_.push_back(std::make_unique<FakeTasks>(*this));
+  plugins_.push_back(make_late_handlers(*this));
   plugins_.push_back(std::make_unique<EntityChecker>(*this));
   plugins_.push_back(std::make_unique<HttpChecker>(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));

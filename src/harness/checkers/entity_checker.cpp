@@ -14,6 +14,7 @@
 
 #include "core/base/shown.hpp"
 #include "harness/faults/fake_tasks.hpp"
+#include "harness/faults/late_handlers.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "kinds/service_spec.hpp"
 #include "operator/applications.hpp"
@@ -35,6 +36,7 @@ class RepeatedChoices final : public entities::Environment {
 
   base::Duration now() override { return real_.now(); }
   base::Duration unix_time() override { return real_.unix_time(); }
+  agent::StepTime peek_time() override { return real_.peek_time(); }
   std::uint32_t choose(std::uint32_t count) override {
     if (next_ == choices_.size()) choices_.push_back(real_.choose(count));
     return choices_[next_++] % count;
@@ -131,9 +133,11 @@ cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind) {
   simulated.bypasses_channels = run.scenario.is_unreliable;
   if (kind.application)
     simulated.make =
-        app::cluster_kind(entities::kind_of(kind.type.name,
-                                            std::make_shared<RunTwice>(run, kind.application),
-                                            simulated.version, kind.code_hash))
+        app::cluster_kind(
+            entities::kind_of(kind.type.name,
+                              with_late_handlers(run, *kind.application,
+                                                 std::make_shared<RunTwice>(run, kind.application)),
+                              simulated.version, kind.code_hash))
             .make;
   return simulated;
 }

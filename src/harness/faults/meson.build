@@ -4,6 +4,7 @@ harness_faults_files = files(
   'change_stress.cpp',
   'disk_losses.cpp',
   'fake_tasks.cpp',
+  'late_handlers.cpp',
   'message_faults.cpp',
   'planned_restarts.cpp',
   'scriptless_boxes.cpp',

@@ -79,6 +79,7 @@ class Bank final : public entities::Application {
     return {};
   }
   std::vector<std::string> worker_command() const override { return {}; }
+  bool can_be_late() const override { return true; }
 
  private:
   using Access = entities::Schema::Access;
