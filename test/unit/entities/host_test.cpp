@@ -289,5 +289,77 @@ TEST(EntityHost, AFreezeStopsBothEndsOfALaneUntilItExpires) {
   EXPECT_EQ(offer(shard, "x", "a", 1, "take"), "ok 1");
 }
 
+/// Makes `method` late whenever it runs. The last element of `runs` then has its future outcome.
+void make_late(TestShard& shard, const std::string& method,
+               std::vector<std::shared_ptr<LateOutcome>>& runs, bool uses_time = false) {
+  shard.application->behaviors[method] = [&runs, uses_time](const Event&, Environment&,
+                                                            Outcome& outcome) {
+    runs.push_back(std::make_shared<LateOutcome>(LateOutcome{false, outcome, uses_time}));
+    throw Postponed{runs.back()};
+  };
+}
+
+TEST(EntityHost, ALateOutcomeCountsOnlyIfItIsKeptAndFitsTheTimeOfTheStep) {
+  TestShard shard;
+  std::vector<std::shared_ptr<LateOutcome>> runs;
+  make_late(shard, "act", runs, true);
+  EXPECT_EQ(shard.request("Box/a/act"), "postponed");
+  EXPECT_TRUE(shard.host->is_waiting());
+  *runs.back() = {.is_known = true};
+  EXPECT_FALSE(shard.host->is_waiting());
+  EXPECT_EQ(shard.request("Box/a/act"), "postponed");
+  runs.back()->is_known = true;
+  shard.elapsed += 1ms;
+  EXPECT_EQ(shard.request("Box/a/act"), "postponed");
+  EXPECT_EQ(shard.stored.bytes(), 0U);
+  runs.back()->is_known = true;
+  EXPECT_EQ(shard.request("Box/a/act"), "ok null");
+  EXPECT_EQ(runs.size(), 3U);
+  EXPECT_EQ(shard.state("a"), "act;");
+}
+
+TEST(EntityHost, ADeliveryMakesProgressEvenIfEveryHandlerBecomesLate) {
+  TestShard shard;
+  std::vector<std::string> messages;
+  for (const char* method : {"first", "second", "third"}) {
+    const std::uint64_t number = messages.size() + 1;
+    const Event event{Event::Cause::Send, {"Box", "b"}, method, "[]"};
+    messages.push_back(cluster::encode(Outgoing{Message{event, {"Box", "a"}, number, number, 1}}));
+  }
+  const Deliver deliver{partition_of("b"), {messages.begin(), messages.end()}};
+  std::vector<std::shared_ptr<LateOutcome>> runs;
+  for (const char* method : {"second", "first"}) {
+    make_late(shard, method, runs);
+    EXPECT_EQ(shard.request(deliver), "postponed");
+    runs.back()->is_known = true;
+  }
+  EXPECT_EQ(shard.request(deliver), "ok 1");
+  EXPECT_EQ(shard.request(deliver), "postponed");
+  runs.back()->is_known = true;
+  EXPECT_EQ(shard.request(deliver), "ok 2");
+  EXPECT_EQ(shard.request(deliver), "ok 3");
+  EXPECT_EQ(shard.state("b"), "first[];second[];third[];");
+}
+
+TEST(EntityHost, AnUnavailableWorkerLosesNoCallSendOrTimer) {
+  TestShard shard;
+  set_timer(shard, "[]", 1s);
+  int attempts = 0;
+  for (const char* method : {"act", "take", "ring"})
+    shard.application->behaviors[method] = [&](const Event&, Environment&, Outcome&) {
+      ++attempts;
+      throw Unavailable{"down"};
+    };
+  EXPECT_EQ(shard.request("Box/a/act?idempotency_key=k"), "unavailable down");
+  EXPECT_EQ(offer(shard, "b", "a", 1, "take"), "unavailable down");
+  shard.advance(3500ms);
+  EXPECT_EQ(attempts, 5);
+  shard.application->behaviors.clear();
+  EXPECT_EQ(shard.request("Box/a/act?idempotency_key=k"), "ok null");
+  EXPECT_EQ(offer(shard, "b", "a", 1, "take"), "ok 1");
+  shard.advance(10s);
+  EXPECT_EQ(shard.state("a"), "act;act;take[1];ring[];");
+}
+
 }  // namespace
 }  // namespace ovid::entities

@@ -109,7 +109,10 @@ class TestShard final : public agent::AsValues, public table::Access {
   agent::StepTime peek_time() const override {
     return {std::chrono::hours(1000) + elapsed, elapsed};
   }
-  void discard_effects() override { puts_.clear(); }
+  void discard_effects() override {
+    puts_.clear();
+    wakes_at = earlier_wake_;
+  }
   void postpone() override {
     discard_effects();
     reply_ = "postponed";
@@ -127,6 +130,7 @@ class TestShard final : public agent::AsValues, public table::Access {
 
  private:
   void run(const std::function<void()>& step) {
+    earlier_wake_ = wakes_at;
     step();
     for (const auto& [key, value] : std::exchange(puts_, {})) stored.put(key, value);
   }
@@ -136,6 +140,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   }
 
   std::vector<std::pair<std::string, std::optional<std::string>>> puts_;
+  std::optional<base::Duration> earlier_wake_;  // `wakes_at` before the current step
   std::string reply_;
   std::uint64_t starts_ = 0;
 };

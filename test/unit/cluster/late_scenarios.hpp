@@ -1,0 +1,153 @@
+#pragma once
+
+// Scenarios for steps that an application postpones, because a handler is late.
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "entities/kind.hpp"
+#include "probe.hpp"
+#include "scenario.hpp"
+
+namespace ovid::test::scenarios {
+
+/// Every handler but the query `get` increments a counter, and replies with it. `clock` replies
+/// with the time in milliseconds instead, and `arm` sets a timer.
+class SlowCounter final : public entities::Application {
+ public:
+  entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
+                           entities::Environment& environment) override {
+    ++runs;
+    entities::Outcome outcome{.text = state ? state->json : "0"};
+    if (event.method != "get")
+      outcome.text = outcome.state = std::to_string(std::stoi(outcome.text) + 1);
+    if (event.method == "arm") outcome.timers = {{"ring", "[]", std::chrono::seconds(1)}};
+    const bool uses_time = event.method == "clock";
+    if (uses_time)
+      outcome.text = std::to_string(environment.peek_time().elapsed / std::chrono::milliseconds(1));
+    if (std::exchange(is_next_late, false)) {
+      late_ = std::make_shared<entities::LateOutcome>();
+      end_ = {true, outcome, uses_time};
+      throw entities::Postponed{late_};
+    }
+    if (uses_time) environment.now();
+    return outcome;
+  }
+  bool is_busy() const override { return late_ != nullptr; }
+  void finish() { *std::exchange(late_, nullptr) = end_; }
+
+  const entities::Schema& schema() const override { return schema_; }
+  std::string decoding_error(const entities::EntityId&, const entities::StoredState&) override {
+    return {};
+  }
+  entities::TaskResult fake(const entities::TaskAttempt&, entities::Environment&) override {
+    return {};
+  }
+  std::vector<std::string> worker_command() const override { return {}; }
+
+  bool is_next_late = false;
+  int runs = 0;
+
+ private:
+  using Access = entities::Schema::Access;
+
+  std::shared_ptr<entities::LateOutcome> late_;
+  entities::LateOutcome end_;
+  const entities::Schema schema_{{{"Counter",
+                                   "Counter",
+                                   {{"add", "add", Access::Public},
+                                    {"arm", "arm", Access::Public},
+                                    {"clock", "clock", Access::Public},
+                                    {"get", "get", Access::Query}}}},
+                                 {}};
+};
+
+struct SlowGrid : ProbeGrid {
+  SlowGrid() : ProbeGrid("probe", false, "") {
+    kinds = app::kind_finder({entities::kind_of("counter", code, 1, 1)});
+    spec.agents["x"].type = "counter";
+    spec.agents["x"].logging = cluster::Logging::Keyed;
+    start("abc");
+    run(1500);
+  }
+  /// Returns once the handler of the call is running.
+  Pending begin_late(char at, const std::string& method) {
+    code->is_next_late = true;
+    Pending call = begin(at, "Counter/k/" + method);
+    until([this] { return code->is_busy(); });
+    return call;
+  }
+
+  const std::shared_ptr<SlowCounter> code = std::make_shared<SlowCounter>();
+};
+
+OVID_SCENARIO(calls_wait_in_order_behind_a_late_handler) {
+  SlowGrid grid;
+  const auto late = grid.begin_late('b', "add");
+  const auto write = grid.begin('c', "Counter/k/add");
+  grid.run(500);
+  const auto read = grid.begin('a', "Counter/k/get");
+  grid.run(3500);
+  grid.code->finish();
+  same(grid.await(late), "ok 1");
+  same(grid.await(write), "ok 2");
+  same(grid.await(read), "ok 2");
+  require(grid.code->runs == 3, "a handler has run again");
+}
+
+OVID_SCENARIO(a_postponed_step_keeps_its_time_and_the_next_call_does_not) {
+  SlowGrid grid;
+  grid.call('b', "Counter/k/clock");
+  const auto late = grid.begin('b', "Counter/k/clock");
+  const auto next = grid.begin_late('b', "clock");  // The entry has both calls.
+  grid.run(3000);
+  grid.code->finish();
+  const std::int64_t seen = std::stoll(grid.await(late).substr(3));
+  require(std::stoll(grid.await(next).substr(3)) >= seen + 3000, "the next call got an old time");
+  require(grid.code->runs == 3, "a handler has run again");
+}
+
+OVID_SCENARIO(the_next_leader_takes_a_postponed_call_or_timer_once) {
+  SlowGrid grid;
+  const auto late = grid.begin_late('b', "arm");
+  grid.run(200);
+  grid.kill("a");
+  same(grid.await(late), "ok 1");
+  grid.code->finish();
+  grid.start("a");
+  grid.code->is_next_late = true;
+  grid.until([&] { return grid.code->is_busy(); });
+  grid.run(200);
+  for (const char box : {'a', 'b', 'c'})
+    if (grid.status(box).leads) {
+      grid.kill({&box, 1});
+      grid.start({&box, 1});
+      break;
+    }
+  grid.run(3000);
+  same(grid.call('b', "Counter/k/add"), "ok 3");
+}
+
+OVID_SCENARIO(a_late_query_runs_once_also_while_its_application_is_paused) {
+  SlowGrid grid;
+  const auto query = [&] {
+    grid.code->runs = 0;
+    const auto late = grid.begin_late('b', "get");
+    grid.run(3500);
+    grid.code->finish();
+    same(grid.await(late), "ok 0");
+    require(grid.code->runs == 1, "the query has run again");
+  };
+  query();
+  grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
+    return box.restore("x", {{cluster::SlotSet(1)}}, true, token);
+  });
+  grid.settle();
+  contains(grid.call('b', "Counter/k/add"), "is paused");
+  query();
+}
+
+}  // namespace ovid::test::scenarios
