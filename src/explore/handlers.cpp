@@ -58,14 +58,6 @@ class RecordedEnvironment final : public entities::Environment {
   std::optional<std::size_t> next_;
 };
 
-bool have_equal_effects(const entities::Outcome& one, const entities::Outcome& other) {
-  const auto effects = [](const entities::Outcome& each) {
-    return std::tie(each.end, each.text, each.state, each.deletes, each.sends, each.timers,
-                    each.tasks);
-  };
-  return effects(one) == effects(other);
-}
-
 std::string results_text(const std::vector<entities::TaskResult>& results) {
   std::string text;
   for (const entities::TaskResult& each : results) text += (text.empty() ? "" : " or ") + each.text;
@@ -83,7 +75,33 @@ std::string outcome_text(const entities::Schema& schema, const entities::Event& 
   return fmt::format("{}", fmt::join(parts.begin() + 1, parts.end(), "; "));
 }
 
+std::string difference_text(const std::string& subject, const std::string& first,
+                            const std::string& second) {
+  return fmt::format(
+      "{} is not deterministic: two runs from the same state differ\n  first run:  {}\n"
+      "  second run: {}\n  Use only the entity's own fields, clock and random numbers, and no "
+      "global variables.",
+      subject, base::truncated(first, kDifferenceBytesMax),
+      base::truncated(second, kDifferenceBytesMax));
+}
+
 }  // namespace
+
+bool have_equal_effects(const entities::Outcome& one, const entities::Outcome& other) {
+  const auto effects = [](const entities::Outcome& each) {
+    return std::tie(each.end, each.text, each.state, each.deletes, each.sends, each.timers,
+                    each.tasks);
+  };
+  return effects(one) == effects(other);
+}
+
+std::string nondeterminism_text(const entities::Schema& schema, const entities::Event& event,
+                                const entities::Outcome& first, const entities::Outcome& second) {
+  const std::string method = schema.shown_method(event.entity.type, event.method);
+  return difference_text(text_of(schema.shown(event.entity)) + " " +
+                             entities::invocation_text(method, event.arguments),
+                         outcome_text(schema, event, first), outcome_text(schema, event, second));
+}
 
 Handlers::Handlers(std::shared_ptr<entities::Application> application, std::uint32_t code_version,
                    std::string& nondeterminism)
@@ -141,9 +159,7 @@ entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
   recorded.rewind();
   if (const entities::Outcome again = run_once(); !have_equal_effects(outcome, again))
     return {entities::Outcome::End::Failed,
-            note_difference(entity_text(event.entity) + " " + invocation_text(event),
-                            outcome_text(schema(), event, outcome),
-                            outcome_text(schema(), event, again))};
+            note_difference(nondeterminism_text(schema(), event, outcome, again))};
   known.next_check = known.uses * kRecheckFactor;
   if (!recorded.was_asked) known.outcome = outcome;
   return outcome;
@@ -159,7 +175,8 @@ std::vector<entities::TaskResult> Handlers::results_of(const Item& task,
   if (!is_cached || results.front().end == entities::TaskResult::End::Failed) return results;
   if (const auto again = enumerate_results(task, recorded); again != results)
     return {{entities::TaskResult::End::Failed,
-             note_difference("the fake of " + name, results_text(results), results_text(again))}};
+             note_difference(difference_text("the fake of " + name, results_text(results),
+                                             results_text(again)))}};
   known_bytes_ += name.size() + kKnownOverheadBytes;
   if (!recorded.was_asked) results_[number_of(task)] = results;
   return results;
@@ -186,15 +203,8 @@ std::vector<entities::TaskResult> Handlers::enumerate_results(const Item& task,
   return results;
 }
 
-std::string Handlers::note_difference(const std::string& subject, const std::string& first,
-                                      const std::string& second) {
-  if (nondeterminism_.empty())
-    nondeterminism_ = fmt::format(
-        "{} is not deterministic: two runs from the same state differ\n  first run:  {}\n"
-        "  second run: {}\n  Use only the entity's own fields, clock and random numbers, and no "
-        "global variables.",
-        subject, base::truncated(first, kDifferenceBytesMax),
-        base::truncated(second, kDifferenceBytesMax));
+std::string Handlers::note_difference(std::string report) {
+  if (nondeterminism_.empty()) nondeterminism_ = std::move(report);
   return "it is not deterministic";
 }
 

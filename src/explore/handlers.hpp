@@ -16,6 +16,12 @@
 
 namespace ovid::explore {
 
+/// Returns whether two outcomes differ at most in their logs.
+bool have_equal_effects(const entities::Outcome& one, const entities::Outcome& other);
+/// Returns a report on a handler that has had both outcomes. Its last line is advice.
+std::string nondeterminism_text(const entities::Schema& schema, const entities::Event& event,
+                                const entities::Outcome& first, const entities::Outcome& second);
+
 /// Owned by a Model, and used on its thread.
 class Handlers {
  public:
@@ -68,8 +74,8 @@ class Handlers {
 
   std::vector<entities::TaskResult> enumerate_results(const Item& task,
                                                       entities::Environment& environment);
-  std::string note_difference(const std::string& subject, const std::string& first,
-                              const std::string& second);
+  /// Keeps the first report, and returns the error of the step.
+  std::string note_difference(std::string report);
 
   const std::shared_ptr<entities::Application> application_;
   std::string& nondeterminism_;

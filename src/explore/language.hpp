@@ -76,9 +76,11 @@ class MixedChecks {
   virtual std::vector<CheckStatus> statuses() = 0;
   /// Drops the final checks whose setting for further calls differs from this one.
   virtual void keep_only(std::optional<bool> allows_further_calls) = 0;
+  /// Returns whether the checkers of several kinds run the same checks.
+  virtual bool is_shared_by_kinds() const { return true; }
 };
 
-/// A second base class of an app::KindLoader.
+/// A second base class of an app::KindLoader, or see application_checks.hpp.
 class Language {
  public:
   virtual ~Language() = default;
@@ -89,12 +91,15 @@ class Language {
   virtual bool read_fields(const agent::Agent& agent, std::vector<Field>& fields) = 0;
   /// Returns whether the user has written a workload for this application.
   virtual bool has_workload(const Model& model, std::uint32_t agent) = 0;
+  /// Returns lines for the summary that name the checks which exist, but do not run.
+  virtual std::string skipped_checks() const = 0;
 
   // The remaining functions serve the exhaustive search.
   /// Forgets any earlier search, and turns searching on.
   virtual void begin_search(const Model& model) = 0;
   /// While searching is on, the checkers of the kinds leave the language's checks to judge().
   virtual void set_searching(bool on) = 0;
+  virtual void end_search() { set_searching(false); }
   virtual bool has_checks() const = 0;
   virtual bool has_final_checks() const = 0;
   virtual bool hosts(const agent::Agent& agent) const = 0;

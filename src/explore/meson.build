@@ -1,4 +1,5 @@
 explore_files = files(
+  'application_checks.cpp',
   'application_process.cpp',
   'application_state.cpp',
   'deadlines.cpp',

@@ -8,6 +8,7 @@
 
 #include "config/kind_loader.hpp"
 #include "config/registry.hpp"
+#include "explore/application_checks.hpp"
 #include "explore/handlers.hpp"
 #include "kinds/service_spec.hpp"
 #include "sim/network/seeded_random.hpp"
@@ -41,6 +42,8 @@ Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery
                       app::cluster_kind(kind),
                       {.agent = plan.name, .logging = spec.agents.at(plan.name).logging}});
   }
+  own_language_ = with_application_checks(*this, language);
+  if (own_language_) language = own_language_.get();
   for (Index from = 0; from < agents.size(); ++from) {
     Actor& actor = agents[from];
     for (const auto& [route, targets] : spec.agents.at(actor.name).routes)

@@ -117,6 +117,7 @@ class Model {
   Index add_channel(Index from, Index to);
 
   const app::AgentKinds kinds_;
+  std::unique_ptr<Language> own_language_;  // may be null; it borrows from the kinds
 };
 
 /// The requests of all callers. They depend on the seed, but not on the schedule.

@@ -321,10 +321,10 @@ Properties Invariants::leads_to() const {
 
 std::vector<CheckStatus> Invariants::statuses() const {
   std::vector<CheckStatus> all;
-  bool has_mixed = false;  // The MixedChecks of all kinds share the same checks.
+  bool has_shared = false;
   for (const auto& [type, promises] : by_type_) {
     if (auto* mixed = dynamic_cast<MixedChecks*>(promises.get())) {
-      if (!std::exchange(has_mixed, true))
+      if (!mixed->is_shared_by_kinds() || !std::exchange(has_shared, true))
         std::ranges::move(mixed->statuses(), std::back_inserter(all));
       continue;
     }

@@ -374,7 +374,7 @@ SearchResult search_once(const Model& model, const SearchOptions& options, bool 
   if (!model.language) return result;
   result.omissions.merge(model.language->omissions());
   result.remarks.merge(model.language->remarks());
-  model.language->set_searching(false);
+  model.language->end_search();
   return result;
 }
 

@@ -6,6 +6,7 @@
 #include "python/fields.hpp"
 #include "python/hosted_agent.hpp"
 
+#include "explore/application_checks.hpp"
 #include "explore/process.hpp"
 
 namespace ovid::python {
@@ -81,7 +82,7 @@ void PythonLanguage::begin_search(const explore::Model& model) {
   search_ = hold(bound_->attr("new_search")(agent_names(model)));
   applications_.clear();
   for (std::size_t agent = 0; agent < model.agents.size(); ++agent) {
-    if (!model.agents[agent].handlers) continue;
+    if (!model.agents[agent].handlers || explore::checks_of(*model.agents[agent].kind)) continue;
     const auto read = [this, &model, agent](int kind, std::string_view type) {
       model.compares_calls |= kind == static_cast<int>(explore::ApplicationState::Kind::Call);
       return items_of(*applications_.at(shown_.at(agent)), kind, type);

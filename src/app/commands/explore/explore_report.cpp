@@ -142,8 +142,7 @@ std::string skipped_in_replay(const explore::Model& model, const explore::Schedu
   for (const auto& [why, names] :
        {std::pair("in a replay", checks), std::pair("agents without invariants", agents)})
     if (!names.empty()) lines += fmt::format("not checked: {} ({})\n", why, fmt::join(names, ", "));
-  const auto* const runner = dynamic_cast<const Interpreter*>(model.language);
-  return runner ? lines + runner->skipped_checks() : lines;
+  return model.language ? lines + model.language->skipped_checks() : lines;
 }
 
 }  // namespace
@@ -291,8 +290,7 @@ std::string describe_checks(const explore::Model& model) {
   std::string lines;
   for (const auto& [what, names] : agents)
     lines += fmt::format("{} ({})\n", what, fmt::join(names, ", "));
-  const auto* const runner = dynamic_cast<const Interpreter*>(model.language);
-  return runner ? lines + runner->skipped_checks() : lines;
+  return model.language ? lines + model.language->skipped_checks() : lines;
 }
 
 }  // namespace ovid::app
