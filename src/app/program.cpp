@@ -13,6 +13,7 @@
 #include <sysexits.h>
 
 #include "app/commands/chat/chat.hpp"
+#include "app/commands/sim/worker_checks.hpp"
 #include "app/options.hpp"
 #include "cli/results.hpp"
 #include "compat/json/interface.hpp"
@@ -252,7 +253,7 @@ int program(int argc, char** argv, AgentKinds kinds) {
   try {
     Surroundings around = surroundings();
     if (!loader_of(kinds, maelstrom::kExecPrefix)) kinds.push_back(maelstrom::exec_kinds());
-    if (!loader_of(kinds, kWorkerPrefix)) kinds.push_back(worker_kinds());
+    if (!loader_of(kinds, kWorkerPrefix)) kinds.push_back(checked_worker_kinds());
     around.kinds = std::move(kinds);
     around.program = program_invocation_short_name;
     around.invocation = own_program();

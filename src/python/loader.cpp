@@ -13,6 +13,7 @@
 #include "python/simulation.hpp"
 
 #include "app/commands/sim/interpreter.hpp"
+#include "app/commands/sim/worker_checks.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "maelstrom/exec_kind.hpp"
@@ -172,6 +173,9 @@ app::AgentKinds kinds_with_python(const py::object& runtime) {
     };
     for (app::AgentKind& kind : kinds) extend(kind);
     kinds.push_back(maelstrom::exec_kinds(extend));
+    kinds.push_back(app::checked_worker_kinds(
+        "the invariants and workloads that a Python test passes cannot see this application; "
+        "declare them in its program, and those of Python agents in their modules"));
   }
   const auto loader = std::make_shared<Loader>(runtime);
   const auto load = [loader](const std::string& name) -> const config::AgentType& {

@@ -74,7 +74,8 @@ _COMMANDS = {
     "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "explore",
                              "explore/stepper", "maelstrom"},
     "app/commands/maelstrom": {*_BELOW_COMMANDS, "app/commands/sim", "maelstrom"},
-    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "harness", "maelstrom"},
+    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "explore", "harness",
+                         "maelstrom"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
     **_PURE,

@@ -103,11 +103,16 @@ WorkerApplication::OwnChild& WorkerApplication::own_child(Child child) {
   return *own;
 }
 
+void WorkerApplication::end_child(Child child) {
+  own_child(child).worker.reset();
+}
+
 nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child) {
   std::optional<HandlerWorker>& worker = own_child(child).worker;
-  const auto log = [](base::Severity severity, std::string_view line) {
+  const auto log = [child](base::Severity severity, std::string_view line) {
     // The caller learns of everything but the worker's own output from the reply.
-    if (severity == base::Severity::Info) std::fputs((std::string(line) + '\n').c_str(), stderr);
+    if (severity == base::Severity::Info && child == Child::First)
+      std::fputs((std::string(line) + '\n').c_str(), stderr);
   };
   if (!worker)
     worker.emplace(WorkerProcess::Setup{command_, WorkerProcess::Role::Handlers, code_version_,

@@ -33,7 +33,8 @@ using FindHandlerWorker = std::function<HandlerWorker&(const WorkerApplication&)
 /// own children when it first needs them, and their output goes to standard error.
 class WorkerApplication final : public entities::Application {
  public:
-  /// A thread's children are separate processes, which share no global variables.
+  /// A thread's children are separate processes, which share no global variables. The second only
+  /// repeats requests, so its output is dropped.
   enum class Child : std::uint8_t { First, Second };
 
   /// Runs the program once, for its description. `name` is what messages call it. Throws
@@ -64,6 +65,13 @@ class WorkerApplication final : public entities::Application {
                               entities::Environment& environment);
   entities::TaskResult fake_in(Child child, const entities::TaskAttempt& attempt,
                                entities::Environment& environment);
+
+  /// The next request to this child starts a new process.
+  void end_child(Child child);
+  /// Takes the stored names of a type, and of one of its public methods or queries.
+  const entities::Signature& signature(const std::string& type, const std::string& method) const {
+    return signatures_.at(type).at(method);
+  }
 
   /// While `find` is not empty, handle() uses that worker, and waits for a few milliseconds only.
   void run_in_box(FindHandlerWorker find) { find_in_box_ = std::move(find); }

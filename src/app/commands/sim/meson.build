@@ -2,6 +2,7 @@ app_commands_sim_files = files(
   'chat_masters.cpp',
   'lab_simulation.cpp',
   'playlist_masters.cpp',
+  'repeated_steps.cpp',
   'replay_command.cpp',
   'report.cpp',
   'seed_runs.cpp',
@@ -9,5 +10,6 @@ app_commands_sim_files = files(
   'sim_options.cpp',
   'sim_recording.cpp',
   'sim_setting.cpp',
+  'worker_checks.cpp',
   'workers.cpp',
 )

@@ -84,6 +84,7 @@ void RunReport::warn(const base::Finding& warning) {
 
 int RunReport::fail(const std::string& subject, const std::string& problem) {
   interpreter_ = nullptr;  // its traceback is that of another run
+  traceback_.clear();
   add({"run-failure", base::Finding::Severity::Error, problem});
   print_result(base::printable_lines((subject.empty() ? "" : subject + ": ") + problem + "\n"));
   return 1;
@@ -91,6 +92,7 @@ int RunReport::fail(const std::string& subject, const std::string& problem) {
 
 int RunReport::finish(int status) {
   if (interpreter_ && status == 1) print_result(base::printable_lines(interpreter_->traceback()));
+  if (status == 1) print_result(base::printable_lines(traceback_));
   if (status != 2)
     finish_as(status == 0 ? "passed" : status == 1 ? "failed" : "interrupted");
   else if (output_ >= 0)
@@ -112,6 +114,11 @@ std::string RunReport::end_capture() {
   dup2(output_, STDOUT_FILENO);
   ::close(std::exchange(output_, -1));
   return text;
+}
+
+void RunReport::set_traceback(const std::string& text) {
+  if (current_report)
+    current_report->traceback_ = text.empty() || text.ends_with('\n') ? text : text + '\n';
 }
 
 void RunReport::give_up(const std::string& problem) {

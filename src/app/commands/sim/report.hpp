@@ -63,6 +63,8 @@ class RunReport {
   void finish_as(const char* result);
   /// Ends the run, or the worker, with this failure. On any thread.
   [[noreturn]] static void give_up(const std::string& problem);
+  /// Sets the traceback of a worker's check in the latest run, which follows a violation.
+  static void set_traceback(const std::string& text);
 
   nlohmann::json fields{{"warnings", nlohmann::json::array()},
                         {"findings", nlohmann::json::array()}};
@@ -72,6 +74,7 @@ class RunReport {
   std::string end_capture();
 
   const Interpreter* interpreter_;
+  std::string traceback_;
   int output_ = -1;  // the real standard output, while that is captured
 };
 

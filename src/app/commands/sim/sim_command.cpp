@@ -99,7 +99,8 @@ int report_failure(const SimOptions& options, std::uint64_t seed, RunReport& rep
   sim::CampaignOptions campaign = options.campaign;
   const Stopwatch clock;
   const auto go_on = [&] {
-    return !options.has_programs || clock.seconds() < kProgramShrinkSeconds;
+    return !(options.has_programs || options.has_workers) ||
+           clock.seconds() < kProgramShrinkSeconds;
   };
   if (options.shrink && std::holds_alternative<sim::ServiceMode>(campaign.mode))
     campaign = sim::shrink_service(std::move(campaign), seed, go_on);
@@ -145,6 +146,11 @@ int run_range(const SimOptions& options, RunReport& report) {
                        *runs.failure.violation +
                            "\nA second run of this seed differed. Does a program use files outside "
                            "its directory?");
+  if (runs.failed && options.has_workers &&
+      !sim::run_seed(options.campaign, *runs.failed).violation)
+    return report.fail(fmt::format("seed {}", *runs.failed),
+                       "a failure does not repeat: " + *runs.failure.violation +
+                           "\n  Handlers, checks, fakes and workloads must be deterministic.");
   if (runs.failed) return report_failure(options, *runs.failed, report);
   report.fields.update({{"seeds", runs.seeds},
                         {"delivered", runs.delivered},

@@ -9,9 +9,11 @@
 #include <fmt/ranges.h>
 
 #include "cli/arguments.hpp"
+#include "config/registry.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
+#include "explore/application_checks.hpp"
 #include "harness/campaign.hpp"
 #include "kinds/agents/echo.hpp"
 #include "kinds/agents/echo_promises.hpp"
@@ -174,7 +176,14 @@ void simulate_files(const RawSim& raw, std::vector<config::Configuration> files,
   if (!raw.script.empty()) options.campaign.faults.clear();  // the harness injects none of its own
   for (const config::Configuration& file : files)
     options.has_programs |= maelstrom::has_programs(file);
-  options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign);
+  std::string skipped;
+  for (const auto& [id, plan] : files.front().agents) {
+    if (!loader_of(raw.kinds, plan.type)) continue;
+    const AgentKind& kind = kind_of(raw.kinds, plan);
+    options.has_workers |= explore::checks_of(kind) != nullptr;
+    skipped += explore::skipped_checks_of(kind, plan.name, false);
+  }
+  options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign) + skipped;
   if (const Interpreter* interpreter = interpreter_of(raw.kinds))
     options.checks += interpreter->skipped_checks();
 }

@@ -68,6 +68,7 @@ struct SimOptions {
   bool json = false;
   bool shrink = true;
   bool has_programs = false;  ///< some agents are processes
+  bool has_workers = false;   ///< the handlers of some applications run in processes
   std::string checks;         ///< lines for the summary of a configuration
   std::string note;           ///< for standard error, after all seeds have passed
   std::string only_faults;    ///< as typed

@@ -1,0 +1,59 @@
+#pragma once
+
+// Finds handlers of a worker that are not deterministic. Ovid can neither look into that program
+// nor shift its clock, so it repeats steps: at once, to vary the order of Go's maps, and later in a
+// new process, to vary the clock and the global variables.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "server/worker/worker_application.hpp"
+
+namespace ovid::app {
+
+/// Used on one thread. A difference ends the command, through RunReport::give_up.
+class RepeatedSteps {
+ public:
+  /// Borrows the application.
+  explicit RepeatedSteps(WorkerApplication& code) : code_(code) {}
+
+  /// Runs a handler, and compares its outcome with all that the same step has had.
+  entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
+                           entities::Environment& environment);
+  /// Repeats a sample of all steps in a new process, if that sample has grown. The first few times,
+  /// it waits for the next second of the clock.
+  void repeat_sample();
+
+ private:
+  class Answers;
+  struct Step {
+    entities::Event event;
+    std::optional<entities::StoredState> state;
+    agent::StepTime time{};
+    bool has_used_time = false;
+    std::vector<std::uint32_t> choices{};
+    entities::Outcome outcome{};
+  };
+
+  void examine_new(Step step);
+  void repeat(Step& step);
+  void compare(const entities::Event& event, const entities::Outcome& first,
+               const entities::Outcome& second) const;
+
+  WorkerApplication& code_;
+  std::unordered_map<std::string, entities::Outcome> outcomes_;  // by all inputs of a step
+  std::size_t outcomes_bytes_ = 0;
+  std::map<std::string, std::uint64_t> steps_by_shape_;
+  std::vector<Step> sample_;
+  /// The end of the second in which the sample has last grown, unless it was repeated since.
+  std::optional<std::chrono::system_clock::time_point> sample_due_;
+  int waits_ = 0;
+};
+
+}  // namespace ovid::app
