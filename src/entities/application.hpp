@@ -245,6 +245,8 @@ class Application {
   virtual bool can_be_late() const { return false; }
   /// Returns whether an earlier handler is still running, so that another would be postponed.
   virtual bool is_busy() const { return false; }
+  /// Returns whether handle() would throw Unavailable.
+  virtual bool is_unavailable() const { return false; }
 };
 
 /// Runs a handler. An exception, or a violation of the limits, becomes End::Failed.

@@ -59,6 +59,7 @@ class Host final : public agent::Agent, public table::Keyed {
   void step(const agent::Event& event, agent::Effects& effects) override;
   void imported(std::string_view page, base::Duration shift, agent::Effects& effects) override;
   bool is_waiting() const override;
+  bool is_unavailable() const override { return state_.application->is_unavailable(); }
 
  private:
   HostState state_;

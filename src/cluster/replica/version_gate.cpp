@@ -146,6 +146,9 @@ bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
       applier.machine().state().cause == Cause::CannotStart &&
       count_peers(applier, has_other_code) > 0)
     yields_until_ = box_.now() + kYieldFor;
+  if (leads && applier.executor().instance().is_unavailable() &&
+      count_peers(applier, [](const ReplicaStatus& peer) { return peer.is_ready(); }) > 0)
+    yields_until_ = box_.now() + kYieldFor;
   return box_.now() < yields_until_;
 }
 

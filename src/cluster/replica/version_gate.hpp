@@ -31,6 +31,7 @@ class VersionGate {
   /// Whether a voter waits to switch the group to a later version than this replica has.
   bool has_successor(const Applier& applier) const;
   /// For a while after this code has failed to start as the leader, if a voter has other code.
+  /// Likewise after the leader's code has become unavailable, if another voter is ready.
   bool yields_to_other_code(const Applier& applier, bool leads);
   /// The peer whose snapshot should replace this replica's state, although that does not lag.
   std::optional<BoxNumber> donor(const Applier& applier, const LogTail& tail);

@@ -55,6 +55,8 @@ class Keyed {
   virtual void imported(std::string_view page, base::Duration shift, agent::Effects& effects) = 0;
   /// Returns whether what a postponed step needs is still missing. The box asks in each turn.
   virtual bool is_waiting() const = 0;
+  /// Returns whether this box cannot run the agent's code for now, so that another should lead.
+  virtual bool is_unavailable() const { return false; }
 };
 
 }  // namespace ovid::table

@@ -18,6 +18,7 @@
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
 #include "exec/child.hpp"
+#include "os/files.hpp"
 #include "server/worker/handler_worker.hpp"
 #include "server/worker/worker_messages.hpp"
 
@@ -42,8 +43,7 @@ std::vector<std::string> worker_command_for(const std::string& name,
     throw base::CannotStart(worker_trouble(name, why));
   };
   std::error_code error;
-  const std::filesystem::path extension = path.extension();
-  const bool is_script = extension == ".js" || extension == ".mjs" || extension == ".cjs";
+  const bool is_script = is_node_script(path);
   if (!exists(path, error) && !error)
     refuse(fmt::format("is missing: there is no {}{}", path.string(),
                        is_script ? "" : "; build it first"));
@@ -56,7 +56,25 @@ std::vector<std::string> worker_command_for(const std::string& name,
   return {std::filesystem::absolute(node), path};
 }
 
+/// Returns the relative paths after `from`, `import` and `require` in JavaScript source.
+std::vector<std::string> relative_imports(std::string_view source) {
+  std::vector<std::string> paths;
+  for (const std::string_view word : {"from", "import", "require"})
+    for (std::size_t at = source.find(word); at != source.npos; at = source.find(word, at + 1)) {
+      const std::string_view rest = source.substr(
+          std::min(source.find_first_not_of(" \t\r\n(", at + word.size()), source.size()));
+      if (rest.starts_with("\".") || rest.starts_with("'."))
+        paths.emplace_back(rest.substr(1, rest.find(rest.front(), 1) - 1));
+    }
+  return paths;
+}
+
 }  // namespace
+
+bool is_node_script(const std::filesystem::path& program) {
+  const std::filesystem::path extension = program.extension();
+  return extension == ".js" || extension == ".mjs" || extension == ".cjs";
+}
 
 struct WorkerApplication::OwnChild {
   const pid_t parent = getpid();
@@ -194,6 +212,10 @@ bool WorkerApplication::is_busy() const {
   return find_in_box_ && find_in_box_(*this).is_busy();
 }
 
+bool WorkerApplication::is_unavailable() const {
+  return find_in_box_ && !find_in_box_(*this).obstacle().empty();
+}
+
 std::string WorkerApplication::decoding_error(const entities::EntityId& entity,
                                               const entities::StoredState& state) {
   const nlohmann::json error = ask({{"type", "decode"},
@@ -242,6 +264,30 @@ const AgentKind& WorkerLoader::load(const std::string& type) {
     failures_[type] = {error.what(), began + (net::now() - began) * kFailingLoadsShare};
     throw base::CannotStart(error.what());
   }
+}
+
+std::map<std::string, std::string> WorkerLoader::application_files(const std::string& type) const {
+  constexpr std::size_t kProgramBytesMax = std::size_t{1} << 30;
+  const std::filesystem::path program = loaded_.at(type).application->name();
+  std::map<std::string, std::string> files;
+  std::vector<std::filesystem::path> wanted{program};
+  // Node.js reads from this file whether a .js file is a module.
+  if (is_node_script(program)) wanted.push_back(program.parent_path() / "package.json");
+  while (!wanted.empty()) {
+    const std::filesystem::path path = wanted.back().lexically_normal();
+    wanted.pop_back();
+    std::string bytes;
+    if (path.is_absolute() || *path.begin() == ".." || files.contains(path) ||
+        !read_file(directory_ / path, bytes, kProgramBytesMax).empty())
+      continue;
+    if (is_node_script(path))
+      for (const std::string& imported : relative_imports(bytes))
+        for (const char* ending : {"", ".js", ".json", "/index.js"})
+          wanted.push_back(path.parent_path() / (imported + ending));
+    files.emplace(path, std::move(bytes));
+  }
+  if (!files.contains(program.lexically_normal())) files.clear();
+  return files;
 }
 
 void WorkerLoader::run_in_box(FindHandlerWorker find) {

@@ -26,6 +26,9 @@ class WorkerApplication;
 
 inline constexpr const char* kWorkerPrefix = "worker:";
 
+/// Returns whether `node` runs this program, or the program of this type.
+bool is_node_script(const std::filesystem::path& program);
+
 /// Returns the worker that a box keeps for the handlers of an application.
 using FindHandlerWorker = std::function<HandlerWorker&(const WorkerApplication&)>;
 
@@ -86,6 +89,7 @@ class WorkerApplication final : public entities::Application {
   std::vector<std::string> worker_command() const override { return command_; }
   bool can_be_late() const override { return true; }
   bool is_busy() const override;
+  bool is_unavailable() const override;
 
  private:
   struct OwnChild;
@@ -112,6 +116,8 @@ class WorkerLoader : public KindLoader {
  public:
   void search_beside(const std::string& file) override;
   const AgentKind& load(const std::string& type) override;
+  /// Returns an executable, or a script with the modules that it imports by relative paths.
+  std::map<std::string, std::string> application_files(const std::string& type) const override;
   /// Calls WorkerApplication::run_in_box for all applications, including later ones.
   void run_in_box(FindHandlerWorker find);
   /// Returns null unless this type has been loaded.
