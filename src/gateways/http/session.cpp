@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t kUnreadBytesMax = std::size_t{64} << 10;
 constexpr int kRequestsPerTurn = 16;
 constexpr base::Duration kReadRetryDelay = std::chrono::milliseconds(500);
+/// It exceeds the deadline of a worker, so that a handler that hangs gets 500 and not 504.
+constexpr base::Duration kHttpReplyTimeout = std::chrono::seconds(15);
 
 }  // namespace
 
@@ -23,8 +25,9 @@ Session::Session(Server& server, std::uint64_t id, std::function<void()> on_outp
       id_(id),
       on_output_(std::move(on_output)),
       active_at_(server.now_),
-      caller_(server.calls_, server.settings_.agent,
-              [this](const cluster::Result& result) { complete(result); }) {
+      caller_(
+          server.calls_, server.settings_.agent,
+          [this](const cluster::Result& result) { complete(result); }, kHttpReplyTimeout) {
   base::check(server_.sessions_.emplace(id_, this).second, "sessions have distinct ids");
   set_timer();
 }

@@ -18,8 +18,12 @@ namespace ovid::gateways {
 /// Connects at the first call, and disconnects when it is destroyed.
 class Caller {
  public:
-  Caller(cluster::Calls& calls, std::string agent, cluster::Calls::OnResult on_result)
-      : calls_(calls), agent_(std::move(agent)), on_result_(std::move(on_result)) {}
+  Caller(cluster::Calls& calls, std::string agent, cluster::Calls::OnResult on_result,
+         base::Duration timeout = cluster::Calls::kReplyTimeout)
+      : calls_(calls),
+        agent_(std::move(agent)),
+        on_result_(std::move(on_result)),
+        timeout_(timeout) {}
   Caller(const Caller&) = delete;
   Caller& operator=(const Caller&) = delete;
   ~Caller() { abandon(); }
@@ -37,8 +41,7 @@ class Caller {
   void call(std::string_view request) {
     if (!client_)
       client_ = calls_.connect(
-          agent_, [this](cluster::Result result) { complete(std::move(result)); },
-          cluster::Calls::kReplyTimeout);
+          agent_, [this](cluster::Result result) { complete(std::move(result)); }, timeout_);
     open_.push_back(request.size());
     open_bytes_ += request.size();
     calls_.call(*client_, request);
@@ -57,6 +60,7 @@ class Caller {
   cluster::Calls& calls_;
   const std::string agent_;
   const cluster::Calls::OnResult on_result_;
+  const base::Duration timeout_;
   std::optional<base::ClientId> client_;
   base::Fifo<std::size_t> open_;  // the sizes of the requests
   std::size_t open_bytes_ = 0;
