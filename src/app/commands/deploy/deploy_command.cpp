@@ -26,6 +26,7 @@
 #include "server/security/credentials.hpp"
 #include "server/security/password_file.hpp"
 #include "server/service/service_files.hpp"
+#include "server/worker/worker_application.hpp"
 
 namespace ovid::app {
 namespace {
@@ -66,31 +67,42 @@ std::optional<Exporter> exporter_of(const config::Configuration& service,
   return exporter;
 }
 
-DeployedFiles code_of(const config::Configuration& service, const DeployOptions& options,
-                      Warnings& warnings) {
+void add_code(Deployment& deployment, const DeployOptions& options, Warnings& warnings) {
+  const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
   DeployedFiles code;
-  for (const auto& [id, agent] : service.agents)
+  for (const auto& [id, agent] : deployment.service.agents)
     if (const KindLoader* loader = loader_of(options.kinds, agent.type);
         loader && kind_of(options.kinds, agent).application) {
       DeployedFiles files = loader->application_files(agent.type);
+      const bool is_worker = agent.type.starts_with(kWorkerPrefix);
+      deployment.runs_node |= is_worker && is_node_script(agent.type);
+      if (is_worker && !is_node_script(agent.type) && !files.empty()) {
+        if (kubernetes)
+          throw base::CannotStart(fmt::format(
+              "a ConfigMap cannot hold the executable of {}; install it in the image and here, and "
+              "name it by that absolute path, such as \"worker:/opt/{}\"",
+              agent.name, std::filesystem::path(files.begin()->first).filename().string()));
+        deployment.executables.insert(files.begin()->first);
+      }
       if (files.empty())
         warnings.insert(
             fmt::format("the code of {} is not in the directory of {}, so install it for every box",
                         agent.name, options.file));
       code.merge(files);
     }
-  const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
   std::size_t size = 0;
   for (const auto& [path, contents] : code) {
     if (!kubernetes && path.starts_with("environment/"))
       throw base::CannotStart("cannot deploy " + path + ": the name environment is reserved");
     size += 2 * path.size() + contents.size();
   }
-  if (!kubernetes || size <= kConfigMapCodeBytesMax) return code;
-  warnings.insert(fmt::format(
-      "the code of the applications exceeds the {} KiB of a ConfigMap, so install it in the image",
-      kConfigMapCodeBytesMax >> 10));
-  return {};
+  if (!kubernetes || size <= kConfigMapCodeBytesMax)
+    deployment.code = std::move(code);
+  else
+    warnings.insert(
+        fmt::format("the code of the applications exceeds the {} KiB of a ConfigMap, so install it "
+                    "in the image",
+                    kConfigMapCodeBytesMax >> 10));
 }
 
 Deployment deployment_of(const config::Configuration& service, const DeployOptions& options,
@@ -114,7 +126,7 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
           add_secret(secrets.passwords, gateway, key, gateway.*path, options.file, warnings);
     }
   }
-  deployment.code = code_of(service, options, warnings);
+  add_code(deployment, options, warnings);
   deployment.exporter = exporter_of(service, location);
   if (!deployment.exporter)
     warnings.insert(fmt::format(
@@ -200,6 +212,11 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
           kubernetes ? ""
                      : "; install a wheel outside /home and /root, which the unit cannot see "
                        "(ProtectHome)"));
+    else if (agent.type.starts_with(kWorkerPrefix))
+      warnings.insert(fmt::format(
+          "agent {} needs {}, and any data files that its code uses", agent.name,
+          is_node_script(agent.type) ? "`node` in PATH, its npm packages"
+                                     : "a program that is built for each box's system"));
     else if (agent.type.starts_with("exec:"))
       warnings.insert(
           fmt::format("agent {} needs its program on each host; a relative path starts at the "

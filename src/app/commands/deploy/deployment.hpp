@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "ovid/config/configuration.hpp"
@@ -30,6 +31,8 @@ struct Deployment {
   std::map<std::string, BoxSecrets> secrets{};  ///< for every box
   std::optional<Exporter> exporter{};           ///< none if it would lack a key
   DeployedFiles code{};                         ///< of applications, relative to the service file
+  std::set<std::string> executables{};          ///< among the code
+  bool runs_node = false;
 };
 
 }  // namespace ovid::app

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "os/invocation.hpp"
 #include "server/security/credentials.hpp"
 
 namespace ovid::app {
@@ -13,10 +14,16 @@ set -eu
 cd "$(dirname "$0")"
 install -d -m 755 /etc/ovid
 install -d -m 750 -g ovid /etc/ovid/{0}-{1}
-cp -R etc/. /etc/ovid/{0}-{1}
+cp -Rf etc/. /etc/ovid/{0}-{1}
 chown -R root:ovid /etc/ovid/{0}-{1}
 chmod -R u=rwX,g=rX,o= /etc/ovid/{0}-{1}
-systemctl enable --now ovid@{0}-{1}.service
+{2}systemctl enable --now ovid@{0}-{1}.service
+)sh";
+
+constexpr const char* kNodeInstallSteps = R"sh(# Node.js compiles code at run time.
+install -d -m 755 /etc/systemd/system/ovid@{0}-{1}.service.d
+printf '[Service]\nMemoryDenyWriteExecute=no\n' >/etc/systemd/system/ovid@{0}-{1}.service.d/node.conf
+systemctl daemon-reload
 )sh";
 
 constexpr const char* kExporterInstallScript = R"sh(#!/bin/sh
@@ -77,7 +84,12 @@ void add_exporter(DeployedFiles& files, const config::Configuration& service,
 DeployedFiles systemd_files(const Deployment& deployment) {
   DeployedFiles files;
   for (const auto& [box, secrets] : deployment.secrets) {
-    files[box + "/install.sh"] = fmt::format(kInstallScript, deployment.service.name, box);
+    std::string steps;
+    for (const std::string& path : deployment.executables)
+      steps += fmt::format("chmod ug+x /etc/ovid/{}-{}/{}\n", deployment.service.name, box,
+                           shell_word(path));
+    if (deployment.runs_node) steps += fmt::format(kNodeInstallSteps, deployment.service.name, box);
+    files[box + "/install.sh"] = fmt::format(kInstallScript, deployment.service.name, box, steps);
     files[box + "/etc/environment"] = fmt::format("BOX={}\n", box);
     files[box + "/etc/service.toml"] = deployment.service.text;
     for (const auto& [name, contents] : secrets.keys)
