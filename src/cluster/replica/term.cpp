@@ -347,6 +347,20 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
   return batch.entries.take();
 }
 
+/// Otherwise a client that keeps repeating a call which hangs would queue hours of work. The
+/// entries keep their places, because the timekeeper counts them.
+void Term::refuse_pending_calls() {
+  for (std::string& entry : pending_) {
+    if (!entry.starts_with(Requests::kName)) continue;
+    auto requests = std::get<Requests>(decode_stored<Entry>(entry));
+    if (requests.calls.empty()) continue;
+    requests.after = std::exchange(requests.calls, {}).back().number;
+    pending_bytes_ -= std::exchange(entry, tagged(requests)).size();
+    pending_bytes_ += entry.size();
+    box_.count_state("calls refused after a long postponement");
+  }
+}
+
 void Term::propose_due_timers() {
   // Any time may have passed without a leader, and a restart has set the timers anew.
   if (!timekeeper_.is_stopped() && !std::exchange(has_checked_timers_, true) &&
@@ -409,7 +423,9 @@ std::vector<std::string> Term::take_proposals() {
     label_.time = admitted->timestamp->time;
     label.time.reset();
   }
+  const bool has_waited_long = postponed_at_ && box_.now() >= *postponed_at_ + Calls::kReplyTimeout;
   const std::string bytes = next_batch(*admitted);
+  if (has_waited_long && !postponed_at_) refuse_pending_calls();
   timekeeper_.taken(waiting - pending_.size());
   if (box_.settings.observer) box_.settings.observer->batched(bytes, tuning.batch_bytes);
   std::vector<std::string> commands;

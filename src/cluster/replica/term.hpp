@@ -88,6 +88,8 @@ class Term {
   std::string next_batch(const Timekeeper::Admission& admitted);
   /// Returns false if the step of a timer is postponed; then `entry` becomes that timer's.
   bool add_due_timers(Batch& batch, std::string& entry);
+  /// Makes the boxes send those of the pending calls again that they still wait for.
+  void refuse_pending_calls();
   bool is_waiting() const { return applier_.executor().instance().is_waiting(); }
   bool takes_part_in_move() const;
   bool expires_by_timer() const;

@@ -74,8 +74,8 @@ class LateHandlers final : public Plugin {
     if (!is_enabled_ || now >= quiet || random_(fault_odds_) != 0)
       return code.handle(event, state, environment);
 
-    // A few faults outlast the time after which a box gives up on a silent leader.
-    const std::uint64_t ms_max = random_(64) == 0 ? 4000 : std::uint64_t{1} << random_(8);
+    // A few faults outlast the timeouts of calls.
+    const std::uint64_t ms_max = random_(64) == 0 ? 8000 : std::uint64_t{1} << random_(8);
     worker.until = std::min(now + std::chrono::milliseconds(1 + random_(ms_max)), quiet);
     if (random_(8) == 0) {
       report("worker unavailable", code, event);

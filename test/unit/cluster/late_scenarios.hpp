@@ -89,13 +89,25 @@ OVID_SCENARIO(calls_wait_in_order_behind_a_late_handler) {
   const auto late = grid.begin_late('b', "add");
   const auto write = grid.begin('c', "Counter/k/add");
   grid.run(500);
-  const auto read = grid.begin('a', "Counter/k/get");
+  const auto read = grid.begin('c', "Counter/k/get");
   grid.run(3500);
   grid.code->finish();
   same(grid.await(late), "ok 1");
   same(grid.await(write), "ok 2");
   same(grid.await(read), "ok 2");
   require(grid.code->runs == 3, "a handler has run again");
+}
+
+OVID_SCENARIO(calls_that_time_out_behind_a_late_handler_are_dropped) {
+  SlowGrid grid;
+  grid.begin_late('b', "add");
+  const auto abandoned = grid.begin('b', "Counter/k/add");
+  grid.begin('c', "Counter/k/add");
+  same(grid.await(abandoned), "unknown: x did not reply in time");
+  const auto awaited = grid.begin('b', "Counter/k/add");
+  grid.run(1000);
+  grid.code->finish();
+  same(grid.await(awaited), "ok 2");
 }
 
 OVID_SCENARIO(a_postponed_step_keeps_its_time_and_the_next_call_does_not) {
