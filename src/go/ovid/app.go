@@ -1,0 +1,256 @@
+// Package ovid implements Ovid's entities in Go.
+//
+// An entity is a struct, of which Ovid stores one value for each key, starting with the zero
+// value. Its handlers are its exported methods of these forms:
+//
+//	func (e *E) Name(ctx *ovid.Context, args A) error
+//	func (e *E) Name(ctx *ovid.Context, args A) (R, error)
+//
+// Clients know PlaceOrder as place_order. A handler's changes and effects commit together if it
+// returns nil, and are discarded if it returns an error or panics. It must not block, and must be
+// deterministic: it may not depend on variables of the package, the clock or the order of a map.
+//
+// States, arguments and results are stored as by encoding/json, but whatever that would drop or
+// change is an error. A nil slice or map is stored as an empty one.
+package ovid
+
+import (
+	"errors"
+	"fmt"
+	"math/rand"
+	"reflect"
+	"regexp"
+	"strings"
+)
+
+// An App declares an application. Its program calls [App.Main].
+type App struct {
+	Version  int // the code version, which a rollout raises; 0 means 1
+	Entities []Entity
+	Tasks    []AnyTask
+	Checks   []Check
+
+	// Workload makes one round of a simulated caller's calls. A round without calls is the last.
+	// If it is nil, calls are drawn from the types of the public methods.
+	Workload func(*Caller)
+}
+
+// An Entity declares a type of entities.
+type Entity struct {
+	Type any // a value of the struct, such as Order{}
+
+	// Public and Queries list the handlers that clients may call, such as (*Order).Place. Each
+	// takes a struct, whose fields are the named arguments; pointers and those with omitempty are
+	// optional. A query may only read.
+	Public, Queries []any
+
+	// StoredName keeps the name of a renamed type. StoredMethods does so for methods, as in
+	// {"Submit": "place"}.
+	StoredName    string
+	StoredMethods map[string]string
+
+	// Upgrade edits a state that an earlier Version has written, before it is decoded. Its
+	// numbers are of type json.Number.
+	Upgrade func(state map[string]any, version int) error
+}
+
+// None is the argument or result of a handler or task that needs none.
+type None struct{}
+
+// Refused is the error with which a public method, a query or a task declines on purpose.
+type Refused string
+
+// Error returns the reason.
+func (r Refused) Error() string { return string(r) }
+
+// ErrNotYet means that a query has no result yet. A client can wait for one.
+var ErrNotYet = errors.New("not yet")
+
+// A program is a validated App. Apart from random, it never changes, so tasks can share it.
+type program struct {
+	App
+	codecs   codecs
+	types    map[string]*entityType // by stored name
+	handlers map[uintptr]*handler   // by the address of their code
+	tasks    map[string]*task
+	random   *rand.Rand
+
+	describedTypes, describedTasks []object
+}
+
+type entityType struct {
+	Entity
+	name     string
+	state    *codec
+	handlers map[string]*handler // by stored name
+}
+
+type handler struct {
+	owner                     *entityType
+	label, storedName, access string
+	function                  reflect.Value
+	parameters                []field
+	result                    *codec // nil if it returns only an error
+}
+
+func compile(app *App, seed int64) (*program, error) {
+	p := &program{App: *app, codecs: codecs{}, types: map[string]*entityType{},
+		handlers: map[uintptr]*handler{}, tasks: map[string]*task{},
+		random: rand.New(rand.NewSource(seed))}
+	p.Version = orDefault(p.Version, 1)
+	for _, entity := range app.Entities {
+		if err := p.addEntity(entity); err != nil {
+			return nil, err
+		}
+	}
+	for _, task := range app.Tasks {
+		if err := p.addTask(task.erased()); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+func (p *program) addEntity(entity Entity) (err error) {
+	typ := reflect.TypeOf(entity.Type)
+	if typ == nil || typ.Kind() != reflect.Struct || !reflect.ValueOf(entity.Type).IsZero() {
+		return fmt.Errorf("invalid Entity.Type %#v; expected a struct's zero value", entity.Type)
+	}
+	entity.StoredName = orDefault(entity.StoredName, typ.Name())
+	if p.types[entity.StoredName] != nil {
+		return fmt.Errorf("two entity types are stored as %s", entity.StoredName)
+	}
+	t := &entityType{Entity: entity, name: typ.Name(), handlers: map[string]*handler{}}
+	p.types[t.StoredName] = t
+	if t.state, err = p.codecs.of(typ); err != nil {
+		return fmt.Errorf("%s%w", t.name, err)
+	}
+	access := map[uintptr]string{}
+	for kind, listed := range [][]any{entity.Public, entity.Queries} {
+		for _, method := range listed {
+			access[codeOf(method)] = []string{"public", "query"}[kind]
+		}
+	}
+	var methods []object
+	listed, renamed := 0, 0
+	for i, pointer := 0, reflect.PointerTo(typ); i < pointer.NumMethod(); i++ {
+		m := pointer.Method(i)
+		if m.Type.NumIn() < 2 || m.Type.In(1) != typeOf[*Context]() {
+			continue
+		}
+		h := &handler{owner: t, label: t.name + "." + m.Name, function: m.Func,
+			storedName: orDefault(entity.StoredMethods[m.Name], snakeCase(m.Name)),
+			access:     orDefault(access[m.Func.Pointer()], "internal")}
+		if _, ok := typ.MethodByName(m.Name); ok {
+			return fmt.Errorf("%s needs a pointer receiver", h.label)
+		}
+		described := object{"name": snakeCase(m.Name), "stored_name": h.storedName}
+		if err := p.addHandler(h, described); err != nil {
+			return fmt.Errorf("%s: %w", h.label, err)
+		}
+		methods = append(methods, described)
+		if h.access != "internal" {
+			listed++
+		}
+		if entity.StoredMethods[m.Name] != "" {
+			renamed++
+		}
+	}
+	if listed != len(entity.Public)+len(entity.Queries) || renamed != len(entity.StoredMethods) {
+		return fmt.Errorf("%s: Public, Queries and StoredMethods may list only its exported "+
+			"methods that take an *ovid.Context, each once, as in (*%[1]s).Name", t.name)
+	}
+	p.describedTypes = append(p.describedTypes,
+		object{"name": t.name, "stored_name": t.StoredName, "methods": methods})
+	return nil
+}
+
+// addHandler reads the signature of h, and completes its description.
+func (p *program) addHandler(h *handler, described object) (err error) {
+	f := h.function.Type()
+	if f.NumIn() < 3 || f.IsVariadic() || f.NumOut() < 1 || f.NumOut() > 2 ||
+		f.Out(f.NumOut()-1) != typeOf[error]() {
+		return errors.New("a handler takes an *ovid.Context and an argument, which may be " +
+			"ovid.None, and returns error or (R, error); a helper must be unexported")
+	}
+	if other := h.owner.handlers[h.storedName]; other != nil {
+		return fmt.Errorf("%s is also stored as %s", other.label, h.storedName)
+	}
+	h.owner.handlers[h.storedName], p.handlers[h.function.Pointer()] = h, h
+	for i := 2; i < f.NumIn(); i++ {
+		parameter, err := p.codecs.parameter(f.In(i))
+		if err != nil {
+			return err
+		}
+		h.parameters = append(h.parameters, parameter)
+	}
+	described["access"], described["result"] = h.access, object{"type": "null"}
+	if f.NumOut() == 2 {
+		if h.result, err = p.codecs.of(f.Out(0)); err != nil {
+			return fmt.Errorf("result%w", err)
+		}
+		described["result"] = h.result.schema
+	}
+	if h.access == "internal" {
+		return nil
+	}
+	if c := h.parameters[0].codec; len(h.parameters) > 1 || c.custom || c.Kind() != reflect.Struct {
+		return errors.New("clients name their arguments, so it must take one struct of them")
+	}
+	described["parameters"], err = h.parameters[0].codec.describeFields()
+	return err
+}
+
+// handlerOf returns the handler for a method expression, and panics if there is none.
+func (p *program) handlerOf(method any) *handler {
+	h := p.handlers[codeOf(method)]
+	if h == nil {
+		panic(fmt.Sprintf("this %T is not an exported method of a type in App.Entities", method))
+	}
+	return h
+}
+
+// entityTypeOf returns the declaration of a struct, and panics if there is none.
+func (p *program) entityTypeOf(typ reflect.Type) *entityType {
+	for _, t := range p.types {
+		if t.state.Type == typ {
+			return t
+		}
+	}
+	panic(fmt.Sprintf("%v is not in App.Entities", typ))
+}
+
+func codeOf(function any) uintptr {
+	if v := reflect.ValueOf(function); v.Kind() == reflect.Func {
+		return v.Pointer()
+	}
+	return 0
+}
+
+var (
+	wordEnd    = regexp.MustCompile(`([a-z0-9])([A-Z])`)
+	acronymEnd = regexp.MustCompile(`([A-Z])([A-Z](?:[a-rt-z]|s[a-z]))`) // not in "IDs"
+)
+
+func snakeCase(name string) string {
+	name = acronymEnd.ReplaceAllString(name, "${1}_$2")
+	return strings.ToLower(wordEnd.ReplaceAllString(name, "${1}_$2"))
+}
+
+func typeOf[T any]() reflect.Type { return reflect.TypeOf((*T)(nil)).Elem() }
+
+func orDefault[T comparable](value, fallback T) T {
+	var zero T
+	if value == zero {
+		return fallback
+	}
+	return value
+}
+
+// must turns a programming error into a panic, which fails the current request.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}

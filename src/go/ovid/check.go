@@ -1,0 +1,199 @@
+package ovid
+
+import (
+	"fmt"
+	"reflect"
+)
+
+// A Check is a property that ovid sim or ovid explore verifies.
+type Check struct {
+	name, kind   string
+	furtherCalls *bool
+	run          func(*World, *reply) error
+}
+
+// Invariant returns a check that must pass after every step.
+func Invariant(name string, f func(*World) error) Check { return assertion(name, "invariant", f) }
+
+// AtEnd returns a check that must pass at the end of each run.
+func AtEnd(name string, f func(*World) error) Check { return assertion(name, "at_end", f) }
+
+// Eventually returns a check that must pass at some time after the faults have healed.
+func Eventually(name string, f func(*World) error) Check { return assertion(name, "eventually", f) }
+
+// Sometimes returns the check that a search reaches a state in which p is true.
+func Sometimes(name string, p func(*World) bool) Check { return predicate(name, "sometimes", p, nil) }
+
+// Constraint bounds an exhaustive search, which stops where p is false.
+func Constraint(name string, p func(*World) bool) Check {
+	return predicate(name, "constraint", p, nil)
+}
+
+// LeadsTo returns the check that whenever p is true, q is true then or later, in every fair run.
+func LeadsTo(name string, p, q func(*World) bool) Check { return predicate(name, "leads_to", p, q) }
+
+// FurtherCalls says whether a search may make more calls for AtEnd or Eventually to pass.
+func (c Check) FurtherCalls(allowed bool) Check {
+	c.furtherCalls = &allowed
+	return c
+}
+
+func assertion(name, kind string, f func(*World) error) Check {
+	return Check{name: name, kind: kind, run: func(w *World, rep *reply) error {
+		if err := f(w); err != nil {
+			return fmt.Errorf("%v", err) // Even a Refused is a failure here.
+		}
+		rep.Holds = true
+		return nil
+	}}
+}
+
+func predicate(name, kind string, p, goal func(*World) bool) Check {
+	return Check{name: name, kind: kind, run: func(w *World, rep *reply) error {
+		rep.Holds, rep.GoalHolds = p(w), goal != nil && goal(w)
+		return nil
+	}}
+}
+
+// A World is what a check sees. Its functions return copies.
+type World struct {
+	program *program
+	lists   map[string][]item
+	read    *[]string // Ovid sends only the lists that a check has read.
+}
+
+func (w *World) list(name string) []item {
+	for _, each := range *w.read {
+		if each == name {
+			return w.lists[name]
+		}
+	}
+	*w.read = append(*w.read, name)
+	return w.lists[name]
+}
+
+// Entities returns the existing entities of type E, by key.
+func Entities[E any](w *World) map[string]E {
+	t, entities := w.program.entityTypeOf(typeOf[E]()), map[string]E{}
+	for _, each := range w.list("entities") {
+		if each.EntityType == t.StoredName {
+			entities[each.EntityKey] = *must(w.program.load(each)).Interface().(*E)
+		}
+	}
+	return entities
+}
+
+// An Invocation is a call, a message, a timer or a task.
+type Invocation[A, R any] struct {
+	Key    string // the key of the entity that gets or has it
+	Args   A
+	Result R      // what a call has returned, or its refusal
+	Sender string // the sender of a message, such as "Order/17"
+}
+
+// Calls returns the successful calls of a public method.
+func Calls[E, A any](w *World, method func(*E, *Context, A) error) []Invocation[A, None] {
+	return invocations[A, None](w, "calls", method, false)
+}
+
+// Results is like [Calls], for a method with a result.
+func Results[E, A, R any](w *World, method func(*E, *Context, A) (R, error)) []Invocation[A, R] {
+	return invocations[A, R](w, "calls", method, false)
+}
+
+// Refusals returns the refused calls of a public method, whose argument is of type A.
+func Refusals[A any](w *World, method any) []Invocation[A, Refused] {
+	return invocations[A, Refused](w, "calls", method, true)
+}
+
+// Messages returns the undelivered sends to a method.
+func Messages[E, A any](w *World, method func(*E, *Context, A) error) []Invocation[A, None] {
+	return invocations[A, None](w, "messages", method, false)
+}
+
+// Timers returns the pending timers of a method.
+func Timers[E, A any](w *World, method func(*E, *Context, A) error) []Invocation[A, None] {
+	return invocations[A, None](w, "timers", method, false)
+}
+
+// Tasks returns the open runs of a task.
+func Tasks[A, R any](w *World, task *Task[A, R]) (found []Invocation[A, None]) {
+	t := w.program.taskOf(task.Name, task)
+	for _, each := range w.list("tasks") {
+		if each.Name == t.name {
+			args := must(decodeArguments(each.Arguments, t.parameters))[0].Interface().(A)
+			found = append(found, Invocation[A, None]{Key: each.EntityKey, Args: args})
+		}
+	}
+	return found
+}
+
+// Pending counts the work of all methods and tasks.
+func (w *World) Pending() (messages, timers, tasks int) {
+	return len(w.list("messages")), len(w.list("timers")), len(w.list("tasks"))
+}
+
+func invocations[A, R any](w *World, list string, method any, refused bool) []Invocation[A, R] {
+	h := w.program.handlerOf(method)
+	if list == "calls" && h.access != "public" {
+		panic(h.label + " is not in Public, so no calls of it are recorded")
+	}
+	var found []Invocation[A, R]
+	for _, each := range w.list(list) {
+		if each.EntityType != h.owner.StoredName || each.Method != h.storedName ||
+			list == "calls" && refused != (each.Result == "") {
+			continue
+		}
+		args := must(h.decode(each.Arguments, list == "calls"))[0].Interface().(A)
+		next := Invocation[A, R]{Key: each.EntityKey, Args: args}
+		if refused {
+			next.Result = any(Refused(each.Refusal)).(R)
+		} else if each.Result != "" {
+			if err := strictDecoder(each.Result).Decode(&next.Result); err != nil {
+				panic(err)
+			}
+		} else if sender := w.program.types[each.SenderType]; sender != nil {
+			next.Sender = sender.name + "/" + each.SenderKey
+		}
+		found = append(found, next)
+	}
+	return found
+}
+
+// A Caller is a simulated client, in one round of App.Workload.
+type Caller struct {
+	ID, Round int // Both count from 1.
+	Rand      *Rand
+	program   *program
+	calls     []item
+	words     int
+}
+
+// Unique returns a word that occurs only once in the run.
+func (c *Caller) Unique() string {
+	c.words++
+	return fmt.Sprintf("%d.%d.%d", c.ID, c.Round, c.words)
+}
+
+// Call adds a call of a public method to the round.
+func Call[E, A any](c *Caller, method func(*E, *Context, A) error, key string, args A) {
+	c.add(method, key, args)
+}
+
+// Ask is like [Call], for a query or a method with a result. The caller ignores the result.
+func Ask[E, A, R any](c *Caller, method func(*E, *Context, A) (R, error), key string, args A) {
+	c.add(method, key, args)
+}
+
+func (c *Caller) add(method any, key string, args any) {
+	h := c.program.handlerOf(method)
+	if h.access == "internal" {
+		panic(h.label + " is neither in Public nor in Queries")
+	}
+	fields := h.parameters[0].codec.fields
+	values := make([]reflect.Value, len(fields))
+	for i, f := range fields {
+		values[i] = reflect.ValueOf(args).FieldByIndex(f.index)
+	}
+	c.calls = append(c.calls, h.addressed(key, new(encoder).arguments(fields, values...)))
+}

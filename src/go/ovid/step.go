@@ -1,0 +1,268 @@
+package ovid
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand"
+	"reflect"
+	"time"
+	"unicode/utf8"
+)
+
+// A Context belongs to one step of one entity, and is valid until the handler returns. Its
+// functions panic if they are misused, which fails the step.
+type Context struct {
+	program *program
+	owner   *entityType
+	request *request
+	reply   *reply
+	effects effects
+}
+
+// Key returns the entity's key.
+func (c *Context) Key() string { return c.request.EntityKey }
+
+// Now returns the time of day in UTC. It is constant during a step, and may jump between steps.
+func (c *Context) Now() time.Time {
+	c.reply.UsedTime = true
+	return time.UnixMicro(int64(math.Round(c.request.UnixTime * 1e6))).UTC()
+}
+
+// Elapsed returns the time that timers follow. Compare it only within one entity.
+func (c *Context) Elapsed() time.Duration {
+	c.reply.UsedTime = true
+	return duration(c.request.Now)
+}
+
+// Rand returns the step's source of random numbers.
+func (c *Context) Rand() *Rand { return c.program.newRand(c.request, c.reply) }
+
+// A Level is the severity of a line in the log.
+type Level string
+
+// The levels, from the least severe.
+const (
+	Debug   Level = "debug"
+	Info    Level = "info"
+	Warning Level = "warning"
+	Error   Level = "error"
+)
+
+// Logf writes a line to the box's log, even if the step fails.
+func (c *Context) Logf(level Level, format string, args ...any) {
+	c.reply.Log = append(c.reply.Log, logLine{level, fmt.Sprintf(format, args...)})
+}
+
+// Delete drops the entity's state, timers and the results of its open tasks when the step ends.
+func (c *Context) Delete() { c.effects.Deletes = true }
+
+// Send calls a method of the entity with this key later, once, and after this entity's earlier
+// sends to it:
+//
+//	ovid.Send(ctx, (*Stock).Reserve, "tea", ctx.Key())
+func Send[E, A any](ctx *Context, method func(*E, *Context, A) error, key string, args A) {
+	h := ctx.target(method)
+	sent := h.addressed(key, new(encoder).arguments(h.parameters, reflect.ValueOf(args)))
+	ctx.effects.Sends = append(ctx.effects.Sends, sent)
+}
+
+// After sets a timer that calls a method of this entity. It replaces the timer with the same
+// method and arguments.
+func After[E, A any](ctx *Context, d time.Duration, method func(*E, *Context, A) error, args A) {
+	seconds := math.Max(0, d.Seconds())
+	ctx.setTimer(method, args, &seconds)
+}
+
+// Cancel removes the timer with this method and these arguments, if there is one.
+func Cancel[E, A any](ctx *Context, method func(*E, *Context, A) error, args A) {
+	ctx.setTimer(method, args, nil)
+}
+
+func (c *Context) setTimer(method, args any, delay *float64) {
+	h := c.ownTarget(method)
+	e := encoder{sparse: true} // so that a timer keeps its identity when its struct gains a field
+	text := e.arguments(h.parameters, reflect.ValueOf(args))
+	c.effects.Timers = append(c.effects.Timers,
+		item{Method: h.storedName, Arguments: text, Delay: delay})
+}
+
+func (c *Context) target(method any) *handler {
+	h := c.program.handlerOf(method)
+	if h.access == "query" {
+		panic(h.label + " is a query, which only clients can call")
+	}
+	return h
+}
+
+func (c *Context) ownTarget(method any) *handler {
+	h := c.target(method)
+	if h.owner != c.owner {
+		panic(fmt.Sprintf("expected a method of %s, not %s", c.owner.name, h.label))
+	}
+	return h
+}
+
+func (h *handler) addressed(key, arguments string) item {
+	if !utf8.ValidString(key) {
+		panic(fmt.Sprintf("the key %.40q is not valid UTF-8", key))
+	}
+	return item{EntityType: h.owner.StoredName, EntityKey: key, Method: h.storedName,
+		Arguments: arguments}
+}
+
+// A Rand draws random numbers that ovid sim can replay, and whose alternatives ovid explore tries.
+type Rand struct {
+	decided  []uint32
+	bounds   *[]uint32
+	fallback *rand.Rand
+}
+
+func (p *program) newRand(req *request, rep *reply) *Rand {
+	return &Rand{req.Choices, &rep.Choices, p.random}
+}
+
+// Intn returns a number in [0, n). It panics unless 0 < n < 2³².
+func (r *Rand) Intn(n int) int {
+	if n <= 0 || int64(n) > math.MaxUint32 {
+		panic(fmt.Sprintf("Intn(%d): expected 1 to 2³² - 1", n))
+	}
+	i := len(*r.bounds)
+	*r.bounds = append(*r.bounds, uint32(n))
+	if i < len(r.decided) {
+		return int(r.decided[i] % uint32(n))
+	}
+	return r.fallback.Intn(n)
+}
+
+// Float64 returns a number in [0, 1).
+func (r *Rand) Float64() float64 { return float64(r.Intn(math.MaxInt32)) / math.MaxInt32 }
+
+// Pick returns one of the values.
+func Pick[T any](r *Rand, values ...T) T { return values[r.Intn(len(values))] }
+
+// invalidCall means that a method is unknown, or that the arguments do not fit it.
+type invalidCall struct{ error }
+
+func (p *program) handle(req *request, rep *reply) error {
+	t := p.types[req.EntityType]
+	if t == nil || t.handlers[req.Method] == nil {
+		return invalidCall{fmt.Errorf("no method is stored as %s.%s; if it was renamed, set "+
+			"StoredName or StoredMethods", req.EntityType, req.Method)}
+	}
+	h := t.handlers[req.Method]
+	args, err := h.decode(req.Arguments, req.Cause == "call" || req.Cause == "query")
+	if err != nil {
+		return invalidCall{fmt.Errorf("%s: %w", h.label, err)}
+	}
+	var result string
+	isQuery := h.access == "query"
+	err = p.step(t, req, rep, isQuery, func(entity reflect.Value, ctx *Context) (err error) {
+		result, err = h.call(entity, ctx, args)
+		return err
+	})
+	switch {
+	case err == nil:
+		rep.Result = result
+	case !errors.Is(err, ErrNotYet):
+		return err
+	case isQuery:
+		rep.NotYet = new(string)
+	default:
+		return fmt.Errorf("%s is not a query, and so cannot return ErrNotYet", h.label)
+	}
+	return nil
+}
+
+// call returns the handler's result as JSON.
+func (h *handler) call(entity reflect.Value, ctx *Context, args []reflect.Value) (string, error) {
+	out := h.function.Call(append([]reflect.Value{entity, reflect.ValueOf(ctx)}, args...))
+	if err, _ := out[len(out)-1].Interface().(error); err != nil || h.result == nil {
+		return "null", err
+	}
+	return h.result.encode("the result of "+h.label, out[0])
+}
+
+// decode returns the handler's arguments. Those of a client are the fields of its struct, in order.
+// Otherwise the struct is one argument, so that pending work survives a reordering of its fields.
+func (h *handler) decode(text string, fromClient bool) ([]reflect.Value, error) {
+	if !fromClient || h.access == "internal" {
+		return decodeArguments(text, h.parameters)
+	}
+	c := h.parameters[0].codec
+	values, err := decodeArguments(text, c.fields)
+	args := reflect.New(c.Type).Elem()
+	for i, v := range values {
+		args.FieldByIndex(c.fields[i].index).Set(v)
+	}
+	return []reflect.Value{args}, err
+}
+
+// step runs a handler on the request's entity. If it succeeds, the reply gets its effects.
+func (p *program) step(t *entityType, req *request, rep *reply, readOnly bool,
+	run func(entity reflect.Value, ctx *Context) error) error {
+	entity, err := p.load(req.item)
+	if err != nil {
+		return err
+	}
+	var before string
+	if readOnly {
+		before = must(t.state.encode(t.name, entity.Elem()))
+	}
+	ctx := &Context{program: p, owner: t, request: req, reply: rep}
+	if err := run(entity, ctx); err != nil {
+		return err
+	}
+	done := ctx.effects
+	if !done.Deletes {
+		if done.State, err = t.state.encode(t.name, entity.Elem()); err != nil {
+			return err
+		}
+	}
+	if !readOnly {
+		rep.effects = done
+	} else if done.State != before || len(done.Sends)+len(done.Timers)+len(done.Tasks) > 0 {
+		return fmt.Errorf("the query %s has changed the state, or has had another effect; list "+
+			"it in Public instead", t.handlers[req.Method].label)
+	}
+	return nil
+}
+
+// load returns a pointer to the struct of a stored or new entity.
+func (p *program) load(stored item) (reflect.Value, error) {
+	t, text := p.types[stored.EntityType], stored.State
+	if t == nil {
+		return reflect.Value{}, fmt.Errorf("no type is stored as %s", stored.EntityType)
+	}
+	entity := reflect.New(t.state.Type)
+	if text == "" {
+		return entity, nil
+	}
+	var err error
+	if t.Upgrade != nil && stored.StateVersion < p.Version {
+		text, err = t.upgraded(text, stored.StateVersion)
+	}
+	if err == nil {
+		err = strictDecoder(text).Decode(entity.Interface())
+	}
+	if err != nil {
+		return entity, fmt.Errorf("cannot read the state of %s from version %d (see "+
+			"Entity.Upgrade): %v", t.name, stored.StateVersion, err)
+	}
+	return entity, nil
+}
+
+func (t *entityType) upgraded(text string, version int) (string, error) {
+	var state object
+	if err := strictDecoder(text).Decode(&state); err != nil {
+		return "", err
+	}
+	if err := t.Upgrade(state, version); err != nil {
+		return "", err
+	}
+	edited, err := json.Marshal(state)
+	return string(edited), err
+}
+
+func duration(seconds float64) time.Duration { return time.Duration(math.Round(seconds * 1e9)) }
