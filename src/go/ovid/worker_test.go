@@ -1,0 +1,299 @@
+package ovid
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/netip"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+type Cart struct {
+	Items []string           `json:"items"`
+	Sums  map[string]float64 `json:"sums,omitempty"`
+}
+
+type addArgs struct {
+	Item  string `json:"item"`
+	Count int    `json:"count,omitempty"`
+}
+
+func (c *Cart) AddItem(ctx *Context, args addArgs) error {
+	c.Items = append(c.Items, args.Item)
+	ctx.Logf(Info, "%d of %s", args.Count, args.Item)
+	switch args.Item {
+	case "effects":
+		Send(ctx, (*Cart).AddItem, "other", addArgs{Item: "<tea>"})
+		After(ctx, -time.Second, (*Cart).Clear, None{})
+		Cancel(ctx, (*Cart).AddItem, addArgs{Count: 2})
+		started := Run(ctx, price, "tea")
+		ThenWith(started, (*Cart).Priced, "tea")
+		Otherwise(started, (*Cart).Failed)
+	case "later":
+		After(ctx, time.Duration(args.Count)*time.Second, (*Cart).Clear, None{})
+	case "refuse":
+		return fmt.Errorf("wrapped: %w", Refused("no"))
+	case "wait":
+		return ErrNotYet
+	case "panic":
+		c.Sums["nil map"] = 1
+	case "nan":
+		c.Sums = map[string]float64{"a": math.NaN()}
+	case "bytes":
+		c.Items[0] = "\xff"
+	case "unexported":
+		Send(ctx, (*Cart).helper, "other", 1)
+	case "draw":
+		c.Items[0] = fmt.Sprint(ctx.Rand().Intn(6), Pick(ctx.Rand(), 7, 8), ctx.Now().UnixMilli())
+	}
+	return nil
+}
+
+func (c *Cart) Clear(ctx *Context, _ None) error         { ctx.Delete(); return nil }
+func (c *Cart) Priced(*Context, int, string) error       { return nil }
+func (c *Cart) Failed(*Context, Refused) error           { return nil }
+func (c *Cart) helper(*Context, int) error               { return nil }
+func (c *Cart) ItemIDs(*Context, None) ([]string, error) { return c.Items, nil }
+
+func (c *Cart) Pop(*Context, None) (string, error) {
+	if len(c.Items) == 0 {
+		return "", ErrNotYet
+	}
+	c.Items = c.Items[1:]
+	return "", nil
+}
+
+var price = &Task[string, int]{
+	Name: "price", Timeout: time.Second,
+	Func: func(ctx context.Context, attempt Attempt, item string) (int, error) {
+		if _, ok := ctx.Deadline(); !ok || item == "" {
+			return 0, Refused("no item")
+		}
+		return attempt.Number, nil
+	},
+	Fake: func(r *Rand, _ Attempt, _ string) (int, error) { return Pick(r, 10, 20), nil },
+}
+
+var carts = &App{
+	Version: 2,
+	Entities: []Entity{{
+		Type: Cart{}, StoredName: "Basket", StoredMethods: map[string]string{"Clear": "empty"},
+		Public: []any{(*Cart).AddItem}, Queries: []any{(*Cart).ItemIDs, (*Cart).Pop},
+		Upgrade: func(state map[string]any, _ int) error {
+			state["items"] = []any{state["item"]}
+			delete(state, "item")
+			return nil
+		},
+	}},
+	Tasks: []AnyTask{price},
+	Checks: []Check{
+		Invariant("report", func(w *World) error {
+			return errors.New(fmt.Sprint(Entities[Cart](w), Calls(w, (*Cart).AddItem),
+				Refusals[addArgs](w, (*Cart).AddItem), Messages(w, (*Cart).AddItem)))
+		}),
+		LeadsTo("priced", func(w *World) bool { return len(Tasks(w, price)) > 0 },
+			func(w *World) bool { return len(Timers(w, (*Cart).Clear)) == 0 }),
+	},
+	Workload: func(c *Caller) {
+		Call(c, (*Cart).AddItem, c.Unique(), addArgs{"tea", c.Rand.Intn(3)})
+		Ask(c, (*Cart).ItemIDs, "a", None{})
+	},
+}
+
+func event(cause, method, arguments, more string) string {
+	return fmt.Sprintf(`{"type":"handle","cause":%q,"entity_type":"Basket","entity_key":"k",
+		"method":%q,"arguments":%q%s}`, cause, method, arguments, more)
+}
+
+func add(item string) string { return event("call", "add_item", `["`+item+`"]`, "") }
+
+func TestReplies(t *testing.T) {
+	const stored = `,"state":"{\"items\":[\"tea\"]}","state_version":2`
+	// The wanted texts have no backslashes. One that begins with ! must not occur.
+	for line, want := range map[string][]string{
+		add("tea"): {`"state":"{"items":["tea"]}","result":"null"`, `"text":"0 of tea"`, "!used_time"},
+		add("effects"): {
+			`"entity_type":"Basket","entity_key":"other","method":"add_item","arguments":"[{"item":"<tea>"}]"`,
+			`"method":"empty","arguments":"[]","delay":0}`, `"arguments":"[{"count":2}]"}`,
+			`"then":{"method":"priced","context":"["tea"]"},"otherwise":{"method":"failed","context":"[]"}`},
+		add("refuse"):     {`"refusal":"no"`, "0 of refuse", "!state", "!result"},
+		add("wait"):       {`"error":"Cart.AddItem is not a query`},
+		add("panic"):      {`"error":"panic: assignment to entry`, "AddItem at ", "!state", "!0x"},
+		add("nan"):        {`"error":"Cart.Sums["a"]: json: unsupported value: NaN`, "!result"},
+		add("bytes"):      {`"error":"Cart.Items[0]: `, "not valid UTF-8"},
+		add("unexported"): {"is not an exported method"},
+		event("call", "add_item", `["draw"]`, `,"choices":[5,1],"unix_time":1.5`): {
+			`["5 8 1500"]`, `"used_time":true,"choices":[6,2]`},
+		event("call", "add_item", `[]`, ""):                       {`"invalid"`, "missing argument item"},
+		event("call", "add_item", `["a",1.5]`, ""):                {`"invalid"`, "argument count"},
+		event("call", "add_item", `["a",1,2]`, ""):                {`"invalid"`, "too many"},
+		event("send", "add_item", `[{"count":2,"item":"a"}]`, ""): {"2 of a"},
+		event("send", "add_item", `[{"colour":1}]`, ""):           {`"invalid"`, "colour"},
+		event("timer", "clear", `[]`, ""):                         {`"invalid"`, "Basket.clear"},
+		event("timer", "empty", `[]`, stored):                     {`"deletes":true`, "!state"},
+		event("result", "priced", `[1,"tea"]`, ""):                {`"state":"{"items":[]}"`},
+		event("query", "item_ids", `[]`, ""):                      {`"result":"[]"`, "!state"},
+		event("query", "pop", `[]`, ""):                           {`"not_yet":""`},
+		event("query", "pop", `[]`, stored):                       {`"error":"the query Cart.Pop has changed`},
+		event("query", "item_ids", `[]`, `,"state":"{\"item\":\"old\"}","state_version":1`): {
+			`"result":"["old"]"`},
+		`{"type":"decode","entity_type":"Basket","state":"{\"item\":1}","state_version":2}`: {
+			`unknown field "item"`},
+		`{"type":"task","name":"price","arguments":"[\"tea\"]","attempt":3}`: {`"result":"3"`},
+		`{"type":"task","name":"price","arguments":"[\"\"]"}`:                {`"refusal":"no item"`},
+		`{"type":"fake","name":"price","arguments":"[\"\"]","choices":[1]}`:  {`"result":"20","choices":[2]`},
+		`{"type":"workload","caller":2,"round":3,"choices":[1]}`: {
+			`"entity_key":"2.3.1","method":"add_item","arguments":"["tea",1]"`, `"item_ids","arguments":"[]"`},
+		`{"type":"check","check":0,"world":{
+			"entities":[{"entity_type":"Basket","entity_key":"a"` + stored + `}],
+			"calls":[{"entity_type":"Basket","entity_key":"b","method":"add_item","arguments":"[\"x\",1]","result":"null"},
+				{"entity_type":"Basket","entity_key":"c","method":"add_item","arguments":"[\"y\",2]","refusal":"no"}],
+			"messages":[{"entity_type":"Basket","entity_key":"d","method":"add_item","arguments":"[{\"item\":\"z\"}]",
+				"sender_type":"Basket","sender_key":"e"}]}}`: {
+			`"error":"map[a:{[tea] map[]}] [{b {x 1} {} }] [{c {y 2} no }] [{d {z 0} {} Cart/e}]"`,
+			`"read":["entities","calls","messages"]`},
+		`{"type":"check","check":1}`: {`{"id":0,"goal_holds":true,"read":["tasks","timers"]}`},
+		`{"type":"ping","id":7}`:     {`{"id":7}`},
+		`{"type":"dance"}`:           {`"error":"unknown request type`},
+	} {
+		var req request
+		if err := json.Unmarshal([]byte(line), &req); err != nil {
+			t.Fatal(line, err)
+		}
+		expect(t, line, must(compile(carts, 1)).answer(&req), want...)
+	}
+}
+
+func expect(t *testing.T, subject string, got any, want ...string) {
+	t.Helper()
+	var e encoder
+	if err := e.marshal(got); err != nil {
+		t.Fatal(err)
+	}
+	text := strings.ReplaceAll(e.String(), `\`, "")
+	for _, part := range want {
+		if strings.Contains(text, strings.TrimPrefix(part, "!")) == (part[0] == '!') {
+			t.Errorf("%s\ngot  %s\nwant %s", subject, text, part)
+		}
+	}
+}
+
+func TestDescription(t *testing.T) {
+	expect(t, "hello", must(compile(carts, 1)).hello(1), `"code_version":2`, `"workload":true`,
+		`{"access":"public","name":"add_item","parameters":[{"name":"item","schema":{"type":"string"}},`+
+			`{"name":"count","schema":{"default":0,"type":"integer"}}],"result":{"type":"null"}`,
+		`"name":"item_ids","parameters":[],"result":{"items":{"type":"string"},"type":"array"}`,
+		`"stored_name":"empty"`, `{"concurrency":256,"name":"price","timeout":1}`, "!helper")
+}
+
+type (
+	byValue    struct{}
+	noArgument struct{}
+	unnamed    struct{}
+	hidden     struct{ Lines []struct{ count int } }
+	stamped    struct {
+		time.Time
+		Count int
+	}
+	writeOnly int
+	Base      struct{ ID int }
+	node      struct{ Next *node }
+)
+
+func (byValue) Add(*Context, int) error        { return nil }
+func (*noArgument) Add(*Context) error         { return nil }
+func (*unnamed) Add(*Context, int) error       { return nil }
+func (writeOnly) MarshalText() ([]byte, error) { return nil, nil }
+
+func TestInvalidDeclarations(t *testing.T) {
+	for want, entity := range map[string]Entity{
+		"byValue.Add needs a pointer receiver": {Type: byValue{}},
+		"noArgument.Add: a handler takes":      {Type: noArgument{}},
+		"unnamed.Add: clients name":            {Type: unnamed{}, Public: []any{(*unnamed).Add}},
+		"unnamed: Public":                      {Type: unnamed{}, Public: []any{(*Cart).AddItem}},
+		"Cart: Public":                         {Type: Cart{}, StoredMethods: map[string]string{"Typo": "a"}},
+		"is also stored as pop":                {Type: Cart{}, StoredMethods: map[string]string{"Clear": "pop"}},
+		"zero value":                           {Type: Base{ID: 1}},
+		"hidden.Lines.count: JSON would drop":  {Type: hidden{}},
+		"stamped.Time: its methods":            {Type: stamped{}},
+		".A: JSON cannot hold func()":          {Type: struct{ A func() }{}},
+		".A: JSON cannot hold chan int":        {Type: struct{ A []chan int }{}},
+		".A: JSON would lose the type":         {Type: struct{ A map[string]any }{}},
+		".A: JSON cannot have keys":            {Type: struct{ A map[Base]int }{}},
+		".A: ovid.writeOnly needs":             {Type: struct{ A *writeOnly }{}},
+		".ID: another field has the JSON name": {Type: struct {
+			Base
+			ID int
+		}{}},
+	} {
+		_, err := compile(&App{Entities: []Entity{entity}}, 1)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v; want %s", err, want)
+		}
+	}
+}
+
+func TestValuesSurviveARoundTrip(t *testing.T) {
+	type all struct {
+		Base
+		At     time.Time
+		Bytes  []byte
+		Pair   [2]uint8
+		ByHost map[netip.Addr]float32
+		ByID   map[int]*node
+		Number json.Number
+		Raw    json.RawMessage
+	}
+	want := all{Base{math.MaxInt}, time.Unix(1, 2).UTC(), []byte{255}, [2]uint8{1, 2},
+		map[netip.Addr]float32{netip.MustParseAddr("127.0.0.1"): 0.1},
+		map[int]*node{-1: {&node{}}, 2: nil}, "1e400", []byte(`{"a":1}`)}
+	text := must(must(codecs{}.of(typeOf[all]())).encode("all", reflect.ValueOf(want)))
+	var got all
+	if err := strictDecoder(text).Decode(&got); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v from %s", got, err, text)
+	}
+}
+
+func TestACycleIsAnError(t *testing.T) {
+	var ring node
+	ring.Next = &ring
+	_, err := must(codecs{}.of(typeOf[node]())).encode("ring", reflect.ValueOf(ring))
+	if err == nil || !strings.HasPrefix(err.Error(), "ring.Next.Next") || len(err.Error()) > 200 {
+		t.Errorf("got %.300v", err)
+	}
+}
+
+func TestSnakeCase(t *testing.T) {
+	for name, want := range map[string]string{"Place": "place", "PlaceOrder": "place_order",
+		"HTTPGet": "http_get", "SetID": "set_id", "IDsOf": "ids_of", "Step2Done": "step2_done"} {
+		if got := snakeCase(name); got != want {
+			t.Errorf("snakeCase(%s) = %s; want %s", name, got, want)
+		}
+	}
+}
+
+func TestSandbox(t *testing.T) {
+	cart := NewSandbox(carts, "k", Cart{})
+	add := func(item string, count int) error {
+		return cart.Step(func(c *Cart, ctx *Context) error { return c.AddItem(ctx, addArgs{item, count}) })
+	}
+	if err := add("refuse", 0); !errors.Is(err, Refused("no")) || len(cart.State.Items) > 0 {
+		t.Errorf("a refused step left %+v, %v", cart.State, err)
+	}
+	for _, err := range []error{add("later", 5), add("later", 10), cart.Advance(9 * time.Second)} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(cart.State.Items) != 2 || len(Timers(cart.World, (*Cart).Clear)) != 1 {
+		t.Errorf("the first timer was not replaced: %+v", cart.State)
+	}
+	if err := cart.Advance(time.Second); err != nil || len(cart.State.Items) > 0 {
+		t.Errorf("the timer left %+v, %v", cart.State, err)
+	}
+}
