@@ -1,0 +1,46 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+
+	"example.com/starter/ovid"
+)
+
+func TestATransferSendsTheMoney(t *testing.T) {
+	alice := ovid.NewSandbox(app, "alice", Account{Cents: 500})
+	err := alice.Step(func(a *Account, ctx *ovid.Context) error {
+		return a.Transfer(ctx, TransferArgs{To: "bob", Cents: 200})
+	})
+	if err != nil || alice.State.Cents != 300 {
+		t.Errorf("got %+v, %v; want 300 cents", alice.State, err)
+	}
+	sent := ovid.Messages(alice.World, (*Account).Receive)
+	if len(sent) != 1 || sent[0].Key != "bob" || sent[0].Args != 200 {
+		t.Errorf("sent %+v; want 200 cents to bob", sent)
+	}
+}
+
+func TestEveryOrderOfEvents(t *testing.T) {
+	runOvid(t, "explore", "starter.toml", "--exhaustive", "--calls", "3")
+}
+
+func TestCrashesAndPartitions(t *testing.T) {
+	runOvid(t, "sim", "starter.toml", "--seeds", "1-5", "--seconds", "10")
+}
+
+// runOvid builds the program, and runs $OVID or else ovid.
+func runOvid(t *testing.T, args ...string) {
+	t.Helper()
+	program := os.Getenv("OVID")
+	if program == "" {
+		program = "ovid"
+	}
+	build := exec.Command("go", "build", "-trimpath", "-o", "starter")
+	for _, command := range []*exec.Cmd{build, exec.Command(program, args...)} {
+		if output, err := command.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", command, err, output)
+		}
+	}
+}
