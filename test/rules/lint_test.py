@@ -14,6 +14,8 @@ DEFECTS = {
     "test/unbuilt.cpp": ("bool a(int x) { return x == x; }\n", "misc-redundant-expression"),
     "test/a_test.py": ("import os\n", "F401"),
     "python/tool": ("#!/usr/bin/env python3\ndef f(x):\n    return x\n", "no-untyped-def"),
+    "src/vet.go": ("package a\n\nfunc f(x int) { x = x }\n", "self-assignment"),
+    "src/format.go": ("package  a\n", "+package a"),
     "script": ("#!/bin/sh\nls $1\n", "SC2086"),
     "src/a.js": ("missing();\n", "no-undef"),
 }
