@@ -1,0 +1,119 @@
+"""The Go library and its starter."""
+import json
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+
+import pytest
+import support
+from support import ROOT, TIMEOUT
+
+pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="go is not installed")
+
+WAITING = """
+func (a *Account) Hang(*ovid.Context, ovid.None) error {
+    fmt.Println("hanging")
+    for {
+    }
+}
+
+func init() {
+    meeting := make(chan int)
+    app.Tasks = []ovid.AnyTask{&ovid.Task[int, int]{Name: "meet", Timeout: 1e9,
+        Func: func(_ context.Context, _ ovid.Attempt, mine int) (int, error) {
+            select {
+            case meeting <- mine:
+                return mine, nil
+            case theirs := <-meeting:
+                return theirs, nil
+            }
+        }}}
+}
+"""
+
+
+def run(directory, *command):
+    return subprocess.run(command, cwd=directory, text=True, check=False, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, env=os.environ | {"OVID": support.OVID})
+
+
+def check(directory, *command):
+    done = run(directory, *command)
+    assert done.returncode == 0, done.stdout
+    return done.stdout
+
+
+def new_project(parent):
+    parent.mkdir(exist_ok=True)
+    assert "go test" in check(parent, support.OVID, "new", "log", "--go")
+    return parent / "log"
+
+
+def built(project, *replacements, appended=""):
+    text = (project / "main.go").read_text()
+    for old, new in replacements:
+        assert old in text
+        text = text.replace(old, new)
+    (project / "main.go").write_text(text + appended)
+    check(project, "go", "build", "-trimpath")
+    return project / "log"
+
+
+@pytest.fixture
+def project(tmp_path):
+    return new_project(tmp_path)
+
+
+def test_the_unit_tests_of_the_library():
+    assert check(ROOT / "src/go", "go", "test", "-trimpath", "./ovid").startswith("ok")
+
+
+def test_a_new_project_passes_its_tests(project):
+    library = ROOT / "src/go/ovid"
+    assert {each.name: each.read_text() for each in (project / "ovid").iterdir()} == {
+        each.name: each.read_text() for each in library.iterdir() if "_test" not in each.name}
+    assert check(project, "go", "test", "-trimpath", "-v").count("--- PASS") == 3
+
+
+def test_the_invariant_of_a_new_project_finds_a_bug(project):
+    built(project, ("a.Cents -= args.Cents", "a.Cents -= 1"))
+    done = run(project, support.OVID, "explore", "log.toml", "--exhaustive", "--calls", "3")
+    assert done.returncode == 1 and "2 deposited, 1 held, 2 in flight" in done.stdout
+
+
+def test_an_unexported_field_is_named(project):
+    program = built(project, ("type Account struct {", "type Account struct {\nowner string"))
+    by_hand, simulated = run(project, program), run(project, support.OVID, "sim", "log.toml")
+    assert by_hand.returncode == 2 and "worker:" in by_hand.stdout
+    assert simulated.returncode != 0
+    assert all("Account.owner: JSON would drop" in each.stdout for each in (by_hand, simulated))
+
+
+def test_equal_sources_give_equal_programs(tmp_path):
+    programs = [built(new_project(tmp_path / each)) for each in ("one", "another")]
+    assert len(set(map(pathlib.Path.read_bytes, programs))) == 1
+
+
+def test_tasks_run_concurrently_and_a_hanging_worker_exits_with_its_socket(project):
+    program = built(project, ('"fmt"', '"context"\n"fmt"'), appended=WAITING)
+    ours, theirs = socket.socketpair()
+    ours.settimeout(TIMEOUT)
+    with theirs:
+        worker = subprocess.Popen(["sh", "-c", 'exec "$0" 3<&0', program], stdin=theirs,
+                                  stdout=subprocess.PIPE)
+    try:
+        with ours, ours.makefile("rw") as lines:
+            for request in ({"id": 1, "type": "task", "name": "meet", "arguments": "[1]"},
+                            {"id": 2, "type": "task", "name": "meet", "arguments": "[2]"},
+                            {"id": 3, "type": "handle", "cause": "send", "entity_type": "Account",
+                             "method": "hang", "arguments": "[]"}):
+                print(json.dumps(request), file=lines, flush=True)
+            first, second = (json.loads(lines.readline()) for _ in range(2))
+            assert {first["id"], second["id"]} == {1, 2} and first["result"] == second["result"]
+            assert worker.stdout.readline() == b"hanging\n"
+        assert worker.wait(TIMEOUT) == 0
+    finally:
+        worker.kill()
+        worker.communicate()
