@@ -12,6 +12,12 @@ if python_package.length() > 0
   test('package explore applications', package_python,
     args: [package_runner, files('application_test.py')],
     env: package_env, depends: python_package, suite: 'system', timeout: 300)
+  worker_test = [package_runner, files('worker_test.py')]
+  test('package explore workers', package_python, args: worker_test,
+    env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 600)
+  test('package explore workers that hang', package_python, args: [worker_test, '-k', 'hang'],
+    env: package_env + {'OVID_LONG': '1'}, depends: [python_package, ovid], suite: 'long',
+    timeout: 900)
   test('package explore long', package_python, args: [explore_test, '-k', 'published'],
     env: package_env + {'OVID_LONG': '1'}, depends: [python_package, two_phase], suite: 'long',
     timeout: 1800)
