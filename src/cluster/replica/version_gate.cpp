@@ -146,10 +146,12 @@ bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
       applier.machine().state().cause == Cause::CannotStart &&
       count_peers(applier, has_other_code) > 0)
     yields_until_ = box_.now() + kYieldFor;
-  if (leads && applier.executor().instance().is_unavailable() &&
-      count_peers(applier, [](const ReplicaStatus& peer) { return peer.is_ready(); }) > 0)
-    yields_until_ = box_.now() + kYieldFor;
-  return box_.now() < yields_until_;
+  if (leads && applier.executor().instance().is_unavailable())
+    unavailable_until_ = box_.now() + kYieldFor;
+  if (box_.now() < unavailable_until_ &&
+      count_peers(applier, [](const ReplicaStatus& peer) { return peer.is_ready(); }) == 0)
+    unavailable_until_ = {};
+  return box_.now() < std::max(yields_until_, unavailable_until_);
 }
 
 /// Loading a snapshot stalls a voter, so all others must be up and fit to lead.

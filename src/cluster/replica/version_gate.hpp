@@ -31,7 +31,7 @@ class VersionGate {
   /// Whether a voter waits to switch the group to a later version than this replica has.
   bool has_successor(const Applier& applier) const;
   /// For a while after this code has failed to start as the leader, if a voter has other code.
-  /// Likewise after the leader's code has become unavailable, if another voter is ready.
+  /// Likewise after the leader's code has become unavailable, while another voter is ready.
   bool yields_to_other_code(const Applier& applier, bool leads);
   /// The peer whose snapshot should replace this replica's state, although that does not lag.
   std::optional<BoxNumber> donor(const Applier& applier, const LogTail& tail);
@@ -57,6 +57,7 @@ class VersionGate {
   Problem failure_;                     // of the last trial
   base::Time adopt_at_ = base::kNever;  // the leader's snapshot
   base::Time yields_until_{};
+  base::Time unavailable_until_{};
   Barrier installed_;  // the latest snapshot from a peer
 };
 

@@ -64,6 +64,12 @@ class LateHandlers final : public Plugin {
 
   bool is_busy() const { return is_enabled_ && workers_.at(box_).late != nullptr; }
 
+  bool is_unavailable() const {
+    const auto worker = workers_.find(box_);
+    return worker != workers_.end() && !worker->second.late &&
+           run_.world().now() < worker->second.until;
+  }
+
   entities::Outcome handle(entities::Application& code, const entities::Event& event,
                            const entities::StoredState* state, entities::Environment& environment) {
     Worker& worker = workers_.at(box_);
@@ -129,6 +135,7 @@ class SometimesLate final : public entities::Application {
     return run_.find<LateHandlers>()->handle(*code_, event, state, environment);
   }
   bool is_busy() const override { return run_.find<LateHandlers>()->is_busy(); }
+  bool is_unavailable() const override { return run_.find<LateHandlers>()->is_unavailable(); }
 
   const entities::Schema& schema() const override { return code_->schema(); }
   std::string decoding_error(const entities::EntityId& entity,
