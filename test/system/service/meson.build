@@ -14,6 +14,10 @@ foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
     suite: name in ['shutdown', 'troubleshooting'] ? quick_system : 'system')
 endforeach
+foreach name, cases : {'workers': ['Boxes', 'Commands'], 'shops': ['Shops']}
+  test('service ' + name, python, args: ['-B', files('workers_test.py'), cases],
+    env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
+endforeach
 foreign_lua = shared_module('foreign_lua', 'foreign_lua.cpp', override_options: ['b_sanitize=none'],
   dependencies: dependency('dl'))
 test('service scripts', python, args: ['-B', files('scripts_test.py')],

@@ -3,6 +3,7 @@ unit_entities = files(
   'host_test.cpp',
   'images_test.cpp',
   'relay_test.cpp',
+  'signature_test.cpp',
   'table_test.cpp',
   'workload_test.cpp',
 )

@@ -1,0 +1,339 @@
+"""Programs of the type "worker:" in real boxes, and in the commands that load them."""
+import http.client
+import itertools
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import support
+from support import ROOT, TIMEOUT, isolate, wait_until
+from support.processes import processes_with, runs
+from support.service import Service
+
+PORTS = {"a": 8081, "b": 8082, "c": 8083}
+PROBE = pathlib.Path(__file__).with_name("probe_worker.py")
+
+
+def call(path, arguments=None, box="a", key=None):
+    """Returns the status, and the result or the detail. With arguments, it is a POST."""
+    connection = http.client.HTTPConnection("127.0.0.1", PORTS[box], timeout=TIMEOUT)
+    try:
+        connection.request(
+            "GET" if arguments is None else "POST", path,
+            None if arguments is None else json.dumps(arguments),
+            {"Content-Type": "application/json", **({"Idempotency-Key": key} if key else {})})
+        reply = connection.getresponse()
+        body = json.load(reply)
+    finally:
+        connection.close()
+    return reply.status, body if reply.status == 200 else body.get("detail")
+
+
+def run(expression, key="k", box="a"):
+    return call(f"/Probe/{key}/run", {"expression": expression}, box)
+
+
+class Program(Service):
+    def __init__(self, boxes="a", program="probe", **agent):
+        super().__init__({
+            "name": "test", "boxes": {box: f"127.0.0.1:{5401 + i}" for i, box in enumerate(boxes)},
+            "agents": {"it": {"type": f"worker:{program}", "replicas": len(boxes), **agent},
+                       "kv": {"type": "kvs", "replicas": len(boxes)}},
+            "gateways": {"web": {"protocol": "http", "to": "it", "listen": {
+                box: f"127.0.0.1:{PORTS[box]}" for box in boxes}}}})
+        self.program = self.directory / program
+
+    def install(self, old="", new=""):
+        draft = self.directory / "draft"
+        source = PROBE.read_text().replace("/usr/bin/env python3", f"{sys.executable} -S")
+        assert old in source
+        draft.write_text(source.replace(old, new))
+        draft.chmod(0o755)
+        draft.replace(self.program)
+        return self
+
+    def children(self):
+        return processes_with(str(self.program))
+
+    def leader(self):
+        return wait_until(lambda: next(each["leader"] for each in self.status()["groups"]
+                                       if each["name"].startswith("it")), "a leader")
+
+    def await_log(self, text, times=1):
+        wait_until(lambda: self.log("a").count(text) >= times, f"{text!r} in the log")
+
+
+@unittest.skipUnless(support.has_feature("http"), "this build has no HTTP gateway")
+class Boxes(unittest.TestCase):
+    def start(self, boxes="a", **agent):
+        self.service = self.enterContext(Program(boxes, **agent).install())
+        self.service.start_all()
+        self.pool = self.enterContext(ThreadPoolExecutor())
+        return self.service
+
+    def assert_fails(self, reply, status, text):
+        self.assertEqual(reply[0], status, reply)
+        self.assertIn(text, reply[1])
+
+    def test_arguments_are_checked_and_completed(self):
+        self.start()
+        self.assertEqual(call("/Probe/k/echo", {"number": 10**30}), (200, [10**30, []]))
+        self.assertEqual(call("/Probe/k/echo", {"number": 1, "lines": [{"item": "rum"}]}), (
+            400, 'argument lines of Probe.echo: item 0: field item: expected "tea" or "jam", '
+            'not "rum"'))
+        self.assertEqual(call("/Probe/k/echo", {}),
+                         (400, "Probe.echo(number, lines): missing argument number"))
+
+    def test_tasks_have_their_own_process_and_may_refuse(self):
+        self.start()
+        for key, expression in ("a", "os.getpid()"), ("b", "False"):
+            self.assertEqual(call(f"/Probe/{key}/start", {"expression": expression}), (200, None))
+        self.assertCountEqual([call("/Probe/a/noted?wait=60")[1], run("os.getpid()")[1]],
+                              self.service.children())
+        self.assertEqual(call("/Probe/b/noted?wait=60"), (200, 'a "false" result'))
+
+    def test_printing_and_large_messages_are_harmless(self):
+        self.start()
+        self.assertEqual(run("os.write(1, (b'x' * 9999 + b'\\n') * 300)"), (200, 3000000))
+        self.assertEqual(run("os.write(2, b'hello\\n')"), (200, 6))
+        self.service.await_log("probe: handler worker: hello")
+        self.assertEqual(run(repr(text := "x" * 900000)), (200, text))
+        self.assertEqual(run("os.close(1), os.close(2), count"), (200, [None, None, 4]))
+
+    def test_a_handler_that_raises_or_ends_its_process_fails_one_call(self):
+        self.start()
+        self.assert_fails(run("1 / 0"), 500, "ZeroDivisionError")
+        self.assert_fails(run("os._exit(7)"), 500,
+                          "ended its process 3 times; the last one has ended (exit status 7)")
+        self.assert_fails(run("os.write(3, b'nonsense\\n')"), 500, "malformed reply: nonsense")
+        self.assertEqual(run("count"), (200, 1))
+
+    def test_a_killed_or_stopped_child_loses_nothing(self):
+        service = self.start(shards=2)
+        run("count")
+        slow = self.pool.submit(run, "wait_for('go'), count")
+        for times, how in enumerate([signal.SIGKILL] * 3 + [signal.SIGTERM, signal.SIGSTOP], 1):
+            service.await_log("waiting for", times)
+            child = int(service.log("a").rsplit("waiting for go in ", 1)[1].split()[0])
+            os.kill(child, how)
+        others = [self.pool.submit(run, "count", key) for key in "abcd"]
+        service.await_log("waiting for", 6)
+        self.assertEqual(service.call("kv", "put key 1"), "ok")
+        (service.directory / "go").touch()
+        self.assertEqual(slow.result(), (200, [None, 2]))
+        self.assertEqual([each.result() for each in others], [(200, 1)] * 4)
+
+    def test_a_slow_handler_succeeds_and_a_hanging_one_fails(self):
+        service = self.start("abc")
+        leader = service.leader()
+        follower = min(set(PORTS) - {leader})
+        self.assertEqual(run("time.sleep(3), count", box=follower), (200, [None, 1]))
+        self.assertEqual(call("/Probe/k/read?expression=time.sleep(.1),count"), (200, [None, 1]))
+        hanging = self.pool.submit(run, "wait_for('never')", box=follower)
+        wait_until(lambda: "waiting for" in service.log(leader), "the handler")
+        self.assertEqual(service.call("kv", "put key 1"), "ok")
+        self.assert_fails(hanging.result(), 500, "exceeded the deadline of 10 s")
+        self.assertEqual(run("count"), (200, 2))
+
+    def test_no_child_outlives_its_box(self):
+        service = self.start()
+        spin = "print('spinning', flush=True), sum(range(10**15))"
+        call("/Probe/k/start", {"expression": spin})
+        service.await_log("spinning")
+        self.pool.submit(run, spin)
+        service.await_log("spinning", 2)
+        children = service.children()
+        self.assertEqual(len(children), 2)
+        service.kill("a")
+        wait_until(lambda: not any(map(runs, children)), "the end of the children")
+
+    def test_a_changed_or_missing_program_is_named(self):
+        service = self.start()
+        child = run("os.getpid()")[1]
+        service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 1, 2")
+        os.kill(child, signal.SIGKILL)
+        self.assert_fails(run("count"), 503, "the program probe has found other code (version 2")
+        service.program.unlink()
+        wait_until(lambda: "probe cannot be run" in run("count")[1], "the next start")
+        self.assertIn("the handler worker of probe", service.run("status", service.file).stdout)
+        self.assertEqual(service.call("kv", "put key 1"), "ok")
+        service.check("doctor", service.file)
+        service.install()
+        self.assertEqual(wait_until(lambda: (reply := run("count"))[0] == 200 and reply, "a call"),
+                         (200, 2))
+
+    def test_a_leader_without_its_program_yields(self):
+        service = self.start("abc")
+        leader, child = service.leader(), run("os.getpid()")[1]
+        service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 1, 2")
+        os.kill(child, signal.SIGKILL)
+        wait_until(lambda: service.leader() != leader, "another leader")
+        self.assertEqual(run("count, VERSION"), (200, [2, 1]))
+        for box in PORTS:
+            service.wait_healthy()
+            service.stop(box)
+            service.start(box)
+        service.wait_healthy()
+        wait_until(lambda: call("/Probe/k/read?expression=count,VERSION") == (200, [2, 2]),
+                   "the new version")
+
+    def test_a_dry_run_decodes_the_entities(self):
+        service = self.start()
+        run("count")
+        service.check("backup", service.file, "it", "-o", "it.backup")
+        restore = "restore", service.file, "it", "it.backup", "--dry-run"
+        service.check(*restore)
+        service.install('"count": 0, "note"', '"note"')
+        result = service.run(*restore)
+        self.assertEqual(result.returncode, 1, result)
+        self.assertIn("Probe/k: unknown field count", result.stderr)
+
+
+class Commands(unittest.TestCase):
+    def setUp(self):
+        self.service = self.enterContext(Program())
+
+    def assert_refused(self, *texts):
+        for command in ("check", self.service.file), ("run", self.service.file, "a"):
+            result = self.service.run(*command)
+            self.assertNotEqual(result.returncode, 0, result)
+            for text in texts:
+                self.assertIn(text, result.stderr)
+        self.assertEqual(self.service.children(), [])
+
+    def test_an_unusable_program_is_named(self):
+        service = self.service
+        self.assert_refused("the program probe is missing")
+        service.install().program.chmod(0o644)
+        self.assert_refused("the program probe is not executable")
+        service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 0, 1")
+        self.assert_refused("the program probe speaks protocol 0, not 1")
+        service.install('"name": "echo"', '"name": "run"')
+        self.assert_refused("two methods of Probe have the name run")
+        service.program.write_text("#!/bin/sh\necho 'usage: probe FILE'\nexit 2\n")
+        self.assert_refused("the program probe has ended (exit status 2)",
+                            "it printed: usage: probe FILE")
+
+    def test_a_script_needs_node(self):
+        self.service = self.enterContext(Program(program="probe.mjs").install())
+        self.service.environment["PATH"] = str(self.service.directory)
+        self.assert_refused("the program probe.mjs needs Node.js")
+
+    def test_deploy_copies_the_program(self):
+        service = self.service.install()
+        service.check("deploy", service.file, "--to", "systemd", "-o", "out")
+        self.assertEqual((service.directory / "out/a/etc/probe").read_bytes(),
+                         service.program.read_bytes())
+        self.assertIn("\nchmod ug+x /etc/ovid/test-a/probe\n",
+                      (service.directory / "out/a/install.sh").read_text())
+
+    @unittest.skipUnless(shutil.which("node"), "node is not installed")
+    def test_deploy_copies_the_modules_of_a_script(self):
+        service = self.enterContext(Program(program="shop.mjs"))
+        shutil.copytree(ROOT / "examples/shop/js", service.directory, dirs_exist_ok=True)
+        service.check("deploy", service.file, "--to", "systemd", "-o", "out")
+        self.assertCountEqual(os.listdir(service.directory / "out/a/etc"),
+                              ["environment", "service.toml", "shop.mjs", "bank.mjs", "ovid.mjs"])
+        self.assertIn("MemoryDenyWriteExecute=no",
+                      (service.directory / "out/a/install.sh").read_text())
+
+
+@unittest.skipUnless(support.has_feature("http"), "this build has no HTTP gateway")
+class Shops(unittest.TestCase):
+    """Orders go on through a failover, a resharding, a version switch and the loss of children."""
+
+    ITEMS = 100000
+
+    def until_executed(self, path, arguments=None, key="1"):
+        boxes = itertools.cycle(PORTS)
+
+        def attempt():
+            try:
+                reply = call(path, arguments, next(boxes), key)
+            except (OSError, http.client.HTTPException):
+                return None
+            return reply if reply[0] not in (202, 503, 504) else None
+
+        return wait_until(attempt, path)
+
+    def order_until(self, done):
+        while not done.wait(0.02):
+            order = f"/Order/{self.orders}"
+            self.assertEqual(self.until_executed(f"{order}/place", {"item": "tea", "cents": 1}),
+                             (200, None))
+            self.assertEqual(self.until_executed(f"{order}/result?wait=5"), (200, "paid"))
+            self.orders += 1
+
+    def disrupt(self, service, build):
+        for child in service.children():
+            os.kill(child, signal.SIGKILL)
+        yield
+        service.kill(service.leader())
+        yield
+        service.start_all()
+        settings = service.settings()
+        settings["agents"]["it"]["shards"] = 3
+        service.configure(settings)
+        service.check("apply", service.file, "--yes")
+        yield
+        build(2)
+        for box in PORTS:
+            service.stop(box)
+            service.start_all()
+            yield
+
+    def check_shop(self, service, build):
+        build(1)
+        service.start_all()
+        self.until_executed("/Stock/tea/add", {"count": self.ITEMS})
+        self.orders, done = 0, threading.Event()
+        with ThreadPoolExecutor() as pool:
+            client = pool.submit(self.order_until, done)
+            try:
+                for _ in itertools.chain([None], self.disrupt(service, build)):
+                    goal = self.orders + 3
+                    wait_until(lambda: self.orders >= goal or client.done(), "further orders")
+            finally:
+                done.set()
+            client.result()
+        self.until_executed("/Stock/tea/add", {"count": 1}, key="2")
+        stock = json.loads(service.check("entities", service.file, "it", "show", "Stock/tea",
+                                         "--json"))
+        self.assertEqual((stock["state"], stock["version"]),
+                         ({"free": self.ITEMS + 1 - self.orders}, 2))
+
+    def shop(self, language, program, source, anchor, version):
+        service = self.enterContext(Program("abc", program, shards=2))
+        shutil.copytree(ROOT / "examples/shop" / language, service.directory, dirs_exist_ok=True)
+        text = (service.directory / source).read_text()
+        self.assertIn(anchor, text)
+
+        def build(number):
+            (service.directory / source).write_text(
+                text.replace(anchor, f"{anchor} {version}: {number},"))
+            if language == "go":
+                subprocess.run(["go", "build", "-trimpath", "-o", program], check=True,
+                               cwd=service.directory)
+
+        return service, build
+
+    @unittest.skipUnless(shutil.which("go"), "go is not installed")
+    def test_go(self):
+        self.check_shop(*self.shop("go", "shop", "main.go", "&ovid.App{", "Version"))
+
+    @unittest.skipUnless(shutil.which("node"), "node is not installed")
+    def test_javascript(self):
+        self.check_shop(*self.shop("js", "shop.mjs", "shop.mjs", "import.meta.url, {",
+                                   "codeVersion"))
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
