@@ -1,0 +1,959 @@
+// Ovid's entities for Node.js 18 and later. ovid.d.mts documents the API, and the manual's page
+// "The worker protocol" what this file exchanges with Ovid.
+
+import { createHash } from "node:crypto";
+import { existsSync, fstatSync, readFileSync, readSync, realpathSync, writeSync } from "node:fs";
+import { createRequire } from "node:module";
+import { Socket } from "node:net";
+import { basename } from "node:path";
+import { StringDecoder } from "node:string_decoder";
+import { setImmediate } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { inspect } from "node:util";
+
+const PROTOCOL = 1;
+const DESCRIPTOR = 3;
+const LINE_BYTES_MAX = 64 * 2 ** 20;
+const KEY_BYTES_MAX = 1024;
+const DELAY_SECONDS_MAX = 100 * 365 * 86400;
+const READS_PER_TURN = 64;
+const LEVELS = ["debug", "info", "warning", "error"];
+
+export class Refused extends Error {
+  name = "Refused";
+}
+
+export class NotYet extends Error {
+  name = "NotYet";
+}
+
+/** A method is unknown, or the arguments do not fit it. */
+class InvalidCall extends TypeError {}
+
+const show = (value) => inspect(value, { depth: 0, maxStringLength: 40, breakLength: Infinity });
+const isObject = (value) => typeof value === "object" && value !== null;
+const isRecord = (value) =>
+  isObject(value) && [null, Object.prototype].includes(Object.getPrototypeOf(value));
+const own = (object, key) => (Object.hasOwn(object, key) ? object[key] : undefined);
+const digest32 = (text) => createHash("sha256").update(text).digest().readUInt32BE();
+
+function fail(message, Type = TypeError) {
+  throw new Type(message);
+}
+
+/** Returns JSON with sorted keys. Whatever JSON would drop or change is an error. */
+function encode(value, path, ancestors = []) {
+  const isScalar = typeof value === "string" || typeof value === "boolean" || value === null;
+  if (isScalar || Number.isFinite(value)) return JSON.stringify(value);
+  const isArray = Array.isArray(value) && Object.getPrototypeOf(value) === Array.prototype;
+  if (!isArray && !isRecord(value)) {
+    const what = isObject(value) ? `an instance of ${value.constructor?.name}` : show(value);
+    fail(`${path} is ${what}, which JSON cannot store`);
+  }
+  if (ancestors.includes(value)) fail(`${path} is a cycle, which JSON cannot store`);
+  const inner = [...ancestors, value];
+  const keys = isArray ? [] : Object.keys(value).sort();
+  const items = isArray
+    ? Array.from(value, (item, index) => encode(item, `${path}[${index}]`, inner))
+    : keys.map((key) => `${JSON.stringify(key)}:${encode(value[key], `${path}.${key}`, inner)}`);
+  const all = Reflect.ownKeys(value);
+  if (all.length > items.length + (isArray ? 1 : 0)) {
+    const lost = isArray ? all.at(-1) : all.find((key) => !keys.includes(key));
+    fail(`${path} has the property ${String(lost)}, which JSON cannot store`);
+  }
+  return isArray ? `[${items.join()}]` : `{${items.join()}}`;
+}
+
+/** Removes the prototypes from parsed JSON, so that a key such as "constructor" is plain data. */
+function bare(value) {
+  if (!isObject(value)) return value;
+  Object.values(value).forEach(bare);
+  return Array.isArray(value) ? value : Object.setPrototypeOf(value, null);
+}
+
+const decode = (text) => bare(JSON.parse(text));
+
+/** Finds an integer in JSON that parsing would round. */
+function unsafeIntegerIn(text) {
+  if (!/\d{16}/.test(text)) return undefined;
+  const tokens = text.match(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\deE]+/g);
+  return tokens.find((token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)));
+}
+
+export const string = { type: "string" };
+export const integer = { type: "integer" };
+export const number = { type: "number" };
+export const boolean = { type: "boolean" };
+export const json = {};
+export const oneOf = (...values) => ({ enum: values });
+export const array = (items) => ({ type: "array", items });
+export const record = (values) => ({ type: "object", additionalProperties: values });
+export const nullable = (schema) => ({ anyOf: [schema, { type: "null" }] });
+export const withDefault = (schema, value) => ({ ...schema, default: value });
+export const object = (properties) => ({
+  type: "object",
+  properties,
+  required: Object.keys(properties).filter((key) => !("default" in properties[key])),
+  additionalProperties: false,
+});
+
+const IS_OF_TYPE = {
+  array: Array.isArray,
+  boolean: (value) => typeof value === "boolean",
+  integer: Number.isSafeInteger,
+  null: (value) => value === null,
+  number: Number.isFinite,
+  object: isRecord,
+  string: (value) => typeof value === "string",
+};
+
+/** Checks parsed JSON against a schema, and returns it with the defaults filled in. */
+function conform(schema, value, path) {
+  if (value === undefined) {
+    if (!("default" in schema)) fail(`${path} is missing`, InvalidCall);
+    value = decode(encode(schema.default, path));
+  }
+  if (schema.anyOf) return value === null ? null : conform(schema.anyOf[0], value, path);
+  if (schema.enum?.includes(value) === false || IS_OF_TYPE[schema.type]?.(value) === false) {
+    const expected = schema.type === "integer" ? "a safe integer" : schema.type;
+    fail(`${path} is ${show(value)}; expected ${expected ?? show(schema.enum)}`, InvalidCall);
+  }
+  if (schema.items) return value.map((item, at) => conform(schema.items, item, `${path}[${at}]`));
+  if (schema.type !== "object") return value;
+  const { properties = {}, additionalProperties } = schema;
+  for (const key of Object.keys({ ...properties, ...value })) {
+    const inner = own(properties, key) ?? additionalProperties;
+    if (!inner) fail(`${path}.${key} is unknown`, InvalidCall);
+    value[key] = conform(inner, value[key], `${path}.${key}`);
+  }
+  return value;
+}
+
+class Signature {
+  constructor(access, parameters, result) {
+    if (!parameters.every((each) => typeof each?.[0] === "string" && isRecord(each[1]))) {
+      fail(`ovid.${access} expects parameters such as ["count", ovid.integer]`);
+    }
+    if (!isRecord(result)) fail("returns expects a schema, such as ovid.integer");
+    Object.assign(this, { access, parameters, result });
+  }
+
+  returns(schema) {
+    return new Signature(this.access, this.parameters, schema);
+  }
+}
+
+const publicMethod = (...parameters) => new Signature("public", parameters, { type: "null" });
+export { publicMethod as public };
+export const query = (...parameters) => new Signature("query", parameters, json);
+
+class Task {
+  constructor({ run, timeout, fake, concurrency = 256, storedAs }) {
+    if (typeof run !== "function") fail("a task needs a function `run`");
+    if (!Number.isFinite(timeout) || timeout <= 0) fail("a task needs a `timeout` in seconds");
+    Object.assign(this, { run, timeout, fake, concurrency, storedAs });
+  }
+}
+
+export const task = (definition) => new Task(definition);
+
+function checkKey(key) {
+  const isPrintable = typeof key === "string" && /^[^\p{Cc}\p{Cs}]+$/u.test(key);
+  if (isPrintable && Buffer.byteLength(key) <= KEY_BYTES_MAX) return key;
+  fail(`invalid key ${show(key)}; expected 1 to 1,024 bytes of text without control characters`);
+}
+
+function synchronous(label, result) {
+  if (!(result instanceof Promise)) return result;
+  result.catch(() => {});
+  fail(`${label} has returned a promise; only a task may be async`);
+}
+
+/** Takes each number from `choices` while they last, and records its bound in `bounds`. */
+function randomFrom(choices, bounds, fraction = Math.random) {
+  const int = (count) => {
+    if (!Number.isInteger(count) || count < 1 || count >= 2 ** 32) {
+      fail(`cannot choose among ${show(count)} values; expected 1 to 2 ** 32 - 1`, RangeError);
+    }
+    return choices[bounds.push(count) - 1] ?? Math.floor(fraction() * count);
+  };
+  return { int, choice: (items) => items[int(items.length)], float: () => int(2 ** 31) / 2 ** 31 };
+}
+
+/** The inputs and the effects of one handler. */
+class Step {
+  isOpen = false;
+  usedTime = false;
+  deletes = false;
+  sends = [];
+  timers = [];
+  tasks = [];
+  log = [];
+
+  constructor(key, { now, unixTime, random } = {}) {
+    Object.assign(this, { key, now, unixTime, random });
+  }
+}
+
+const steps = new WeakMap();
+
+function stepOf(entity, action, { writes = true } = {}) {
+  const step = steps.get(entity);
+  if (!step?.isOpen) fail(`an entity can use ${action} only while one of its handlers runs`);
+  if (writes && step.isQuery) fail(`a query cannot use ${action}; declare it with ovid.public`);
+  return step;
+}
+
+function readClock(entity, clock) {
+  const step = stepOf(entity, clock, { writes: false });
+  step.usedTime = true;
+  return step[clock];
+}
+
+function ownMethod(entity, action, body) {
+  const method = typeOf(entity.constructor).methods.find((each) => each.body === body);
+  if (method && method.access !== "query") return method;
+  fail(`${action} expects a handler of this entity, such as this.expire, not ${show(body)}`);
+}
+
+export class Entity {
+  get key() {
+    return steps.get(this)?.key ?? fail("an entity has no key while it is being constructed");
+  }
+
+  get now() {
+    return readClock(this, "now");
+  }
+
+  get unixTime() {
+    return readClock(this, "unixTime");
+  }
+
+  get random() {
+    return stepOf(this, "random").random;
+  }
+
+  log(text, level = "info") {
+    if (!LEVELS.includes(level)) fail(`unknown level ${show(level)}; expected ${show(LEVELS)}`);
+    const line = { severity: level, text: typeof text === "string" ? text : inspect(text) };
+    stepOf(this, "log", { writes: false }).log.push(line);
+  }
+
+  send(Class, key) {
+    checkKey(key);
+    return typeOf(Class).stub((method, args) => {
+      if (method.access === "query") fail(`cannot send to the query ${method.label}`);
+      stepOf(this, "send").sends.push({ method, key, args: method.encodeArguments(args) });
+    });
+  }
+
+  after(seconds, body, ...args) {
+    const step = stepOf(this, "after");
+    if (typeof seconds !== "number" || !(seconds >= 0 && seconds <= DELAY_SECONDS_MAX)) {
+      fail(`the delay is ${show(seconds)}; expected 0 seconds to 100 years`, RangeError);
+    }
+    if (step.deletes) fail("a timer that is set after delete would never fire");
+    const method = ownMethod(this, "after", body);
+    step.timers.push({ method, args: method.encodeArguments(args), delay: seconds });
+  }
+
+  cancel(body, ...args) {
+    const method = ownMethod(this, "cancel", body);
+    stepOf(this, "cancel").timers.push({ method, args: method.encodeArguments(args) });
+  }
+
+  run(task, ...args) {
+    if (!(task instanceof Task)) fail(`run expects the result of ovid.task, not ${show(task)}`);
+    const start = { task, args: encode(args, "the task's arguments") };
+    stepOf(this, "run").tasks.push(start);
+    const continueWith = (action, body, context) => {
+      stepOf(this, action);
+      if (start[action]) fail(`a task can have only one ${action}`);
+      const method = ownMethod(this, action, body);
+      start[action] = { method, context: encode(context, `the context of ${method.label}`) };
+      return started;
+    };
+    const started = {
+      onResult: (body, ...context) => continueWith("onResult", body, context),
+      onRefusal: (body, ...context) => continueWith("onRefusal", body, context),
+    };
+    return started;
+  }
+
+  delete() {
+    stepOf(this, "delete").deletes = true;
+  }
+}
+
+const RESERVED = Object.getOwnPropertyNames(Entity.prototype);
+
+function byStoredName(items, what) {
+  const found = new Map();
+  for (const item of items) {
+    if (found.has(item.storedName)) fail(`two ${what} are stored as ${item.storedName}`);
+    found.set(item.storedName, item);
+  }
+  return found;
+}
+
+/** A handler. `property` is its name in the class, and `name` that for clients. */
+class Method {
+  constructor(type, property, body) {
+    const { name: className, api = {} } = type.Class;
+    const label = `${className}.${property}`;
+    if (RESERVED.includes(property)) fail(`${label} hides a member of Entity; write ${property}_`);
+    if (body[Symbol.toStringTag]) fail(`${label} is async or a generator; only a task may wait`);
+    const unescaped = property.replace(/_$/, "");
+    const name = RESERVED.includes(unescaped) ? unescaped : property;
+    const storedName = type.storedNameOf(property) ?? name;
+    Object.assign(this, { type, property, body, label, name, storedName, access: "internal" });
+    Object.assign(this, own(api, property));
+    if (this.parameters?.length < body.length)
+      fail(`${className}.api omits a parameter of ${name}`);
+  }
+
+  encodeArguments(args) {
+    const text = encode(args, `${this.label}: arguments`);
+    this.decodeArguments(text);
+    return text;
+  }
+
+  decodeArguments(text) {
+    const { label, parameters, body } = this;
+    const args = decode(text);
+    if (parameters ? args.length > parameters.length : args.length < body.length) {
+      const expected = (parameters ?? body).length;
+      fail(`${label} expects ${expected} arguments, not ${args.length}`, InvalidCall);
+    }
+    return (
+      parameters?.map(([name, type], at) => conform(type, args[at], `${label}: ${name}`)) ?? args
+    );
+  }
+
+  /** Runs one step, and returns its result and the new state as JSON. */
+  run(step, args, stored) {
+    const { type, label } = this;
+    const entity = type.decode(step, stored);
+    let value;
+    Object.assign(step, { isOpen: true, isQuery: this.access === "query" });
+    try {
+      value = synchronous(label, this.body.apply(entity, args));
+    } finally {
+      step.isOpen = false;
+    }
+    const state = type.encode(entity);
+    if (step.isQuery && state !== stored.state) {
+      const before = type.decode(step, stored);
+      const changed = type.fields.find(({ name }) => encode(before[name]) !== encode(entity[name]));
+      if (changed) fail(`the query ${label} has changed the field ${changed.name}`);
+    }
+    if (this.access === "internal") return { result: "null", state };
+    const path = `the result of ${label}`;
+    const result = encode(value ?? null, path);
+    if (this.result.type === "null" && result !== "null") fail(`declare ${path} with .returns()`);
+    conform(this.result, decode(result), path);
+    return { result, state };
+  }
+}
+
+/** Private fields are invisible to reflection, so this searches the source of the class. */
+function privateFieldOf(Class) {
+  const source = Function.prototype.toString.call(Class);
+  const declared = source.match(/(?<=(?:^|[{};/])\s*)#[\p{ID_Continue}$]+(?=\s*(?:[=;}]|$))/gmu);
+  return declared?.find((name) => source.includes(`this.${name}`));
+}
+
+/** What is known about a subclass of Entity. */
+class EntityType {
+  constructor(Class) {
+    if (!(Class?.prototype instanceof Entity)) fail(`${show(Class)} is not a subclass of Entity`);
+    this.Class = Class;
+    const bodies = new Map();
+    for (let each = Class; each !== Entity; each = Object.getPrototypeOf(each)) {
+      const hidden = privateFieldOf(each);
+      if (hidden) fail(`${Class.name}.${hidden} is a private field, which JSON cannot store`);
+      const members = Object.getOwnPropertyDescriptors(each.prototype);
+      for (const [name, { value }] of Object.entries(members)) {
+        const isHandler = typeof value === "function" && name !== "constructor" && name[0] !== "_";
+        if (isHandler && !bodies.has(name)) bodies.set(name, value);
+      }
+    }
+    for (const [name, signature] of Object.entries(Class.api ?? {})) {
+      if (bodies.has(name) && signature instanceof Signature) continue;
+      fail(`${Class.name}.api.${name} must be ovid.public() or ovid.query(), for a method`);
+    }
+    this.methods = [...bodies].map(([name, body]) => new Method(this, name, body));
+    this.storedMethods = byStoredName(this.methods, `methods of ${Class.name}`);
+
+    const defaults = new Class();
+    this.fields = Object.keys(defaults)
+      .map((name) => ({ name, storedName: this.storedNameOf(name) ?? name }))
+      .sort((a, b) => (a.storedName < b.storedName ? -1 : 1));
+    this.storedFields = byStoredName(this.fields, `fields of ${Class.name}`);
+    const hiding = this.fields.find(({ name }) => RESERVED.includes(name));
+    if (hiding) fail(`the field ${Class.name}.${hiding.name} hides a member of Entity; rename it`);
+    this.encode(defaults);
+  }
+
+  storedNameOf(property) {
+    return own(this.Class.storedNames ?? {}, property);
+  }
+
+  /** Returns an object with a function for each handler, which calls `action(method, args)`. */
+  stub(action) {
+    const stub = {};
+    for (const method of this.methods) stub[method.property] = (...args) => action(method, args);
+    return stub;
+  }
+
+  encode(entity) {
+    const { Class, fields } = this;
+    const members = fields.map(
+      ({ name, storedName }) =>
+        `${JSON.stringify(storedName)}:${encode(entity[name], `${Class.name}.${name}`)}`,
+    );
+    const keys = Reflect.ownKeys(entity);
+    if (keys.length > fields.length) {
+      const extra = String(keys.find((key) => !fields.some(({ name }) => name === key)));
+      fail(`${Class.name}.${extra} is not a field; declare it in the class, with a default`);
+    }
+    return `{${members.join()}}`;
+  }
+
+  /** `oldVersion` is set if earlier code has stored the state. */
+  decode(step, { state, oldVersion }) {
+    const { Class } = this;
+    let values = decode(state ?? "{}");
+    if (oldVersion && Class.upgradeState) {
+      values = Class.upgradeState(values, oldVersion);
+      if (!isRecord(values)) fail(`${Class.name}.upgradeState must return the state`);
+      values = decode(encode(values, Class.name));
+    }
+    const unknown = Object.keys(values).find((name) => !this.storedFields.has(name));
+    if (unknown !== undefined) {
+      fail(`${Class.name} lacks the stored field ${unknown}; use storedNames or upgradeState`);
+    }
+    const entity = new Class();
+    for (const { name, storedName } of this.fields) {
+      // A default is copied, because it may be an object that other entities share.
+      entity[name] = storedName in values ? values[storedName] : decode(encode(entity[name], name));
+    }
+    steps.set(entity, step);
+    return entity;
+  }
+}
+
+const types = new WeakMap();
+
+function typeOf(Class) {
+  if (!types.has(Class)) types.set(Class, new EntityType(Class));
+  return types.get(Class);
+}
+
+export const invariant = (holds) => ({ kind: "invariant", holds });
+export const atEnd = (holds, options) => ({ kind: "at_end", holds, ...options });
+export const eventually = (holds, options) => ({ kind: "eventually", holds, ...options });
+export const sometimes = (holds) => ({ kind: "sometimes", holds, isCondition: true });
+export const constraint = (holds) => ({ kind: "constraint", holds, isCondition: true });
+export const leadsTo = (holds, goal) => ({ kind: "leads_to", holds, goal, isCondition: true });
+
+/** What a check sees. It adds the name of each list that it uses to `read`. */
+function worldOf(application, lists, read) {
+  const select = (list, Class) => {
+    read.add(list);
+    const name = Class && application.storedNameOf(Class);
+    return (lists[list] ?? []).filter((item) => !Class || item.entity_type === name);
+  };
+  const entityOf = (Class, item) =>
+    Object.freeze(typeOf(Class).decode(new Step(item.entity_key), application.stored(item)));
+  const invocations = (list, Class, name) => {
+    const methods = Class && typeOf(Class).methods;
+    const wanted = name && methods.find((each) => each.property === name);
+    if (name && !wanted) fail(`${Class.name} has no handler ${name}`);
+    if (list === "calls" && wanted?.access !== "public") fail("callsTo expects a public method");
+    return select(list, Class)
+      .map((item) => [item, application.methodOf(item)])
+      .filter(([, method]) => !wanted || method === wanted)
+      .map(([item, method]) => ({
+        type: method.type.Class,
+        key: item.entity_key,
+        method: method.property,
+        args: method.decodeArguments(item.arguments),
+        ...("result" in item && { result: decode(item.result) }),
+        ...("refusal" in item && { reason: item.refusal }),
+        ...(item.sender_type && {
+          sender: `${application.entities.get(item.sender_type).name}/${item.sender_key}`,
+        }),
+      }));
+  };
+  return {
+    entities: (Class) => select("entities", Class).map((item) => entityOf(Class, item)),
+    entity(Class, key) {
+      const item = select("entities", Class).find((each) => each.entity_key === key);
+      return entityOf(Class, item ?? { entity_key: checkKey(key) });
+    },
+    callsTo: (Class, name) => invocations("calls", Class, name).filter((each) => "result" in each),
+    refusalsOf: (Class, name) =>
+      invocations("calls", Class, name).filter((each) => "reason" in each),
+    messages: (Class, name) => invocations("messages", Class, name),
+    timers: (Class, name) => invocations("timers", Class, name),
+    tasks: (task) =>
+      select("tasks")
+        .filter((item) => !task || item.name === application.storedNameOf(task))
+        .map((item) => ({ key: item.entity_key, args: decode(item.arguments) })),
+  };
+}
+
+function failure(error) {
+  const text = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+  return { error: text, traceback: inspect(error).slice(0, 16384) };
+}
+
+const refusalOrFailure = (error) =>
+  error instanceof Refused ? { refusal: String(error.message) } : failure(error);
+
+/** Hashes a module and those that it imports by a literal relative path or a subpath import. */
+function hashOf(main) {
+  let sources = "";
+  const files = new Set([main]);
+  for (const file of files) {
+    const source = readFileSync(file, "utf8");
+    sources += source;
+    const imports = source.matchAll(/\b(?:from|import|require)[\s(]*["'`]([.#][^"'`\n]+)/g);
+    for (const [, specifier] of imports) {
+      try {
+        files.add(createRequire(file).resolve(specifier));
+      } catch {
+        // The match was in a comment or a string, or the import is optional.
+      }
+    }
+  }
+  return digest32(sources);
+}
+
+/** Translates between the requests of the protocol and the code of an application. */
+class Application {
+  #storedNames = new Map();
+
+  constructor({ entities = {}, tasks = {}, checks = {}, workload, codeVersion = 1 }) {
+    if (!isRecord(entities) || !isRecord(tasks) || !isRecord(checks)) {
+      fail("entities, tasks and checks are objects, as in `entities: { Stock, Order }`");
+    }
+    const register = (members, what, details) => {
+      const entries = Object.entries(members).map(([name, member]) => {
+        const entry = { name, ...details(member), storedName: own(member, "storedAs") ?? name };
+        this.#storedNames.set(member, entry.storedName);
+        return entry;
+      });
+      return byStoredName(entries, what);
+    };
+    this.entities = register(entities, "classes", (Class) => ({ type: typeOf(Class) }));
+    this.tasks = register(tasks, "tasks", (task) =>
+      task instanceof Task ? task : fail(`${show(task)} is not the result of ovid.task`),
+    );
+    this.checks = Object.entries(checks).map(([name, check]) =>
+      check?.kind ? { name, ...check } : fail(`wrap the check ${name}, as in ovid.invariant(...)`),
+    );
+    Object.assign(this, { workload, codeVersion });
+  }
+
+  describe() {
+    const describeMethod = ({ name, storedName, access, parameters, result }) => ({
+      name,
+      stored_name: storedName,
+      access,
+      parameters: parameters?.map(([name, schema]) => ({ name, schema })),
+      result,
+    });
+    return {
+      code_version: this.codeVersion,
+      types: [...this.entities.values()].map(({ name, storedName, type }) => ({
+        name,
+        stored_name: storedName,
+        methods: type.methods.map(describeMethod),
+      })),
+      tasks: [...this.tasks.values()].map(({ name, storedName, timeout, concurrency }) => ({
+        name,
+        stored_name: storedName,
+        timeout,
+        concurrency,
+      })),
+      checks: this.checks.map(({ name, kind, furtherCalls }) => ({
+        name,
+        kind,
+        further_calls: furtherCalls,
+      })),
+      workload: Boolean(this.workload),
+    };
+  }
+
+  storedNameOf(member) {
+    if (this.#storedNames.has(member)) return this.#storedNames.get(member);
+    fail(`${member instanceof Task ? "the task" : show(member)} is not listed in ovid.serve`);
+  }
+
+  stored({ state, state_version: version }) {
+    return { state, oldVersion: state && version < this.codeVersion ? version : undefined };
+  }
+
+  typeOf({ entity_type: name }) {
+    const hint = "if it was renamed, set storedAs";
+    return this.entities.get(name)?.type ?? fail(`unknown class ${name}; ${hint}`, InvalidCall);
+  }
+
+  methodOf(request) {
+    const { storedMethods, Class } = this.typeOf(request);
+    if (storedMethods.has(request.method)) return storedMethods.get(request.method);
+    const hint = "if it was renamed, set storedNames";
+    fail(`${Class.name} has no method ${request.method}; ${hint}`, InvalidCall);
+  }
+
+  /** Returns the reply, or for a task a promise of it. It never throws. */
+  reply(request) {
+    try {
+      switch (request.type) {
+        case "handle":
+          return this.#handle(request);
+        case "decode":
+          this.typeOf(request).decode(new Step(request.entity_key), this.stored(request));
+          return {};
+        case "task":
+          return this.#runTask(request).catch(refusalOrFailure);
+        case "fake":
+          return this.#fakeTask(request);
+        case "check":
+          return this.#check(request);
+        case "workload":
+          return this.#nextCalls(request);
+        case "ping":
+          return {};
+        default:
+          return { error: `unknown request ${request.type}` };
+      }
+    } catch (error) {
+      const isInvalid = error instanceof InvalidCall && request.type === "handle";
+      return isInvalid ? { invalid: error.message } : failure(error);
+    }
+  }
+
+  #handle(request) {
+    const method = this.methodOf(request);
+    const isFromClient = request.cause === "call" || request.cause === "query";
+    if (method.access === (isFromClient ? "internal" : "query")) {
+      return { invalid: `a ${request.cause} cannot reach ${method.label}` };
+    }
+    const unsafe = isFromClient && unsafeIntegerIn(request.arguments);
+    if (unsafe)
+      return { invalid: `${method.label}: ${unsafe} is beyond JavaScript's safe integers` };
+    const args = method.decodeArguments(request.arguments);
+
+    const choices = [];
+    const random = randomFrom(request.choices ?? [], choices);
+    const step = new Step(request.entity_key, {
+      now: request.now,
+      unixTime: request.unix_time,
+      random,
+    });
+    let outcome;
+    try {
+      const { result, state } = method.run(step, args, this.stored(request));
+      outcome = step.isQuery ? { result } : { result, ...this.#effects(step, state) };
+    } catch (error) {
+      const isWaiting = error instanceof NotYet && step.isQuery;
+      outcome = isWaiting ? { not_yet: String(error.message) } : refusalOrFailure(error);
+    }
+    return { ...outcome, log: step.log, used_time: step.usedTime, choices };
+  }
+
+  #message({ method, key, args }) {
+    const type = this.storedNameOf(method.type.Class);
+    return { entity_type: type, entity_key: key, method: method.storedName, arguments: args };
+  }
+
+  #effects({ deletes, sends, timers, tasks }, state) {
+    const continuation = (next) =>
+      next && { method: next.method.storedName, context: next.context };
+    return {
+      ...(deletes ? { deletes } : { state }),
+      sends: sends.map((send) => this.#message(send)),
+      timers: timers.map(({ method, args, delay }) => ({
+        method: method.storedName,
+        arguments: args,
+        delay,
+      })),
+      tasks: tasks.map(({ task, args, onResult, onRefusal }) => ({
+        name: this.storedNameOf(task),
+        arguments: args,
+        then: continuation(onResult),
+        otherwise: continuation(onRefusal),
+      })),
+    };
+  }
+
+  #attempt({ name, task_id: id, attempt, entity_key: key, timeout, arguments: args }) {
+    const task =
+      this.tasks.get(name) ?? fail(`unknown task ${name}; if it was renamed, set storedAs`);
+    return { task, args: [{ id, attempt, key, timeout }, ...JSON.parse(args)] };
+  }
+
+  async #runTask(request) {
+    const { task, args } = this.#attempt(request);
+    return { result: encode((await task.run(...args)) ?? null, `the result of ${task.name}`) };
+  }
+
+  #fakeTask(request) {
+    const { task, args } = this.#attempt(request);
+    const choices = [];
+    try {
+      let options = task.fake;
+      if (typeof options === "function") {
+        const made = synchronous(`the fake of ${task.name}`, options(...args));
+        options = made?.[Symbol.toStringTag] === "Generator" ? [...made] : [made];
+      }
+      if (!options?.length) fail(`task ${task.name} needs fake results, as in fake: [true, false]`);
+      const random = randomFrom(request.choices ?? [], choices);
+      const result = options.length > 1 ? random.choice(options) : options[0];
+      if (result instanceof Refused) throw result;
+      return { result: encode(result ?? null, `the fake of ${task.name}`), choices };
+    } catch (error) {
+      return { ...refusalOrFailure(error), choices };
+    }
+  }
+
+  #check(request) {
+    const { name, holds, goal, isCondition } = this.checks[request.check];
+    const read = new Set();
+    const world = worldOf(this, request.world ?? {}, read);
+    const passes = (predicate) => {
+      const value = synchronous(name, predicate(world));
+      return Boolean(value) || (value === undefined && !isCondition);
+    };
+    try {
+      return { holds: passes(holds), goal_holds: goal && passes(goal), read: [...read] };
+    } catch (error) {
+      return { ...failure(error), read: [...read] };
+    }
+  }
+
+  #nextCalls({ caller, round, choices: given = [] }) {
+    const calls = [];
+    const choices = [];
+    let count = 0;
+    const call = (Class, key) =>
+      typeOf(Class).stub((method, args) => {
+        if (method.access === "internal") fail(`a client cannot call ${method.label}`);
+        calls.push(
+          this.#message({ method, key: checkKey(key), args: method.encodeArguments(args) }),
+        );
+      });
+    const unique = () => `${caller}.${round}.${++count}`;
+    const random = randomFrom(given, choices);
+    try {
+      synchronous("the workload", this.workload({ number: caller, round, random, unique, call }));
+      return { calls, choices };
+    } catch (error) {
+      return { ...failure(error), choices };
+    }
+  }
+}
+
+/** Returns a function that takes the next bytes of the stream, and returns complete requests. */
+function requestParser() {
+  const decoder = new StringDecoder();
+  let partial = "";
+  return (bytes) => {
+    const lines = decoder.write(bytes).split("\n");
+    lines[0] = partial + lines[0];
+    partial = lines.pop();
+    return lines.map((line) => JSON.parse(line));
+  };
+}
+
+function replyLine({ id }, reply) {
+  // A lone surrogate, as in a text that was cut short, would make the line malformed.
+  const text = JSON.stringify({ id, ...reply }).replace(
+    /(\\\\)|\\ud[89a-f]../g,
+    (_, backslash) => backslash ?? "\ufffd",
+  );
+  const line = Buffer.from(`${text}\n`);
+  if (line.length <= LINE_BYTES_MAX) return line;
+  return replyLine({ id }, { error: "the state, result, effects and log exceed 64 MiB" });
+}
+
+/** Performs a blocking read or write of the socket, and exits if that is closed. */
+function transfer(operation, buffer, offset) {
+  for (;;) {
+    try {
+      return operation(DESCRIPTOR, buffer, offset, buffer.length - offset, null) || process.exit(0);
+    } catch (error) {
+      if (error.code === "EPIPE" || error.code === "ECONNRESET") process.exit(0);
+      if (error.code !== "EINTR") throw error;
+    }
+  }
+}
+
+function serveTasks(application) {
+  const socket = new Socket({ fd: DESCRIPTOR });
+  const parse = requestParser();
+  for (const event of ["end", "error"]) socket.on(event, () => process.exit(0));
+  socket.on("data", (bytes) => {
+    parse(bytes).forEach(async (request) => {
+      socket.write(replyLine(request, await application.reply(request)));
+    });
+  });
+}
+
+async function work(file, definition) {
+  for (const stream of [process.stdout, process.stderr]) {
+    // Node.js would otherwise queue the output for a pipe in memory, and drop it at the exit.
+    stream._handle?.setBlocking?.(true);
+    stream.on("error", () => {});
+  }
+  await setImmediate(); // The rest of the main module runs first.
+  process.on("uncaughtException", (error) => console.error("uncaught exception:", error));
+  process.on("unhandledRejection", (error) => console.error("unhandled rejection:", error));
+
+  let application;
+  const greet = () => {
+    try {
+      application = new Application(definition);
+      return { protocol: PROTOCOL, code_hash: hashOf(file), ...application.describe() };
+    } catch (error) {
+      return { protocol: PROTOCOL, ...failure(error) };
+    }
+  };
+  const buffer = Buffer.alloc(2 ** 16);
+  const parse = requestParser();
+  for (let reads = 1; ; reads++) {
+    for (const request of parse(buffer.subarray(0, transfer(readSync, buffer, 0)))) {
+      const isHello = request.type === "hello";
+      const line = replyLine(request, isHello ? greet() : application.reply(request));
+      for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent);
+      if (isHello && request.role === "tasks") return serveTasks(application);
+    }
+    // Blocking reads are fastest, but console.log leaves callbacks that only the event loop frees.
+    if (reads % READS_PER_TURN === 0) await setImmediate();
+  }
+}
+
+function hasSocket() {
+  try {
+    return fstatSync(DESCRIPTOR).isSocket();
+  } catch {
+    return false;
+  }
+}
+
+export function serve(main, definition) {
+  if (typeof main !== "string") fail("serve expects import.meta.url as its first argument");
+  const file = main.startsWith("file:") ? fileURLToPath(main) : main;
+  const started = process.argv[1] ?? "";
+  if (!existsSync(started) || realpathSync(started) !== realpathSync(file)) return;
+  if (hasSocket()) {
+    work(file, definition).catch((error) => {
+      console.error(error);
+      process.exit(1);
+    });
+    return;
+  }
+  const names = [...new Application(definition).entities.values()].map(({ name }) => name);
+  console.error(
+    `${basename(file)} is an application for Ovid, with the entities ${names.join(", ")}.\n` +
+      `Write type = "worker:${basename(file)}" in a service file, and run \`ovid grid FILE\`.`,
+  );
+  process.exit(2);
+}
+
+export class Sandbox {
+  sends = [];
+  log = [];
+  #type;
+  #key;
+  #state;
+  #now = 0;
+  #timers = [];
+  #tasks = [];
+  #draws = 0;
+  #random = randomFrom([], [], () => digest32(String(this.#draws++)) / 2 ** 32);
+
+  constructor(Class, key, fields) {
+    this.#type = typeOf(Class);
+    this.#key = checkKey(key);
+    if (fields) this.#state = this.#type.encode(Object.assign(new Class(), fields));
+    this.call = this.#type.stub((method, args) => this.#step(method, method.encodeArguments(args)));
+  }
+
+  get state() {
+    const entity = this.#type.decode(new Step(this.#key), { state: this.#state });
+    return JSON.parse(JSON.stringify({ ...entity }));
+  }
+
+  get exists() {
+    return this.#state !== undefined;
+  }
+
+  get timers() {
+    return this.#timers.map(({ method, args, due }) => [
+      method.property,
+      due - this.#now,
+      ...JSON.parse(args),
+    ]);
+  }
+
+  get tasks() {
+    return this.#tasks.map(({ task, args }) => [task, ...JSON.parse(args)]);
+  }
+
+  advance(seconds) {
+    if (!(seconds >= 0)) fail(`cannot advance by ${show(seconds)} seconds`, RangeError);
+    const end = this.#now + seconds;
+    while (this.#timers[0]?.due <= end) {
+      const { method, args, due } = this.#timers.shift();
+      this.#now = due;
+      this.#step(method, args, 0.001); // A timer that repeats without delay must let time pass.
+    }
+    this.#now = end;
+  }
+
+  finish(task, result, index = 0) {
+    const start = this.#tasks.filter((each) => each.task === task)[index];
+    if (!start) fail(`the task has no open run with index ${index}`, RangeError);
+    const isRefused = result instanceof Refused;
+    const next = isRefused ? start.onRefusal : start.onResult;
+    if (!next && start.onResult)
+      fail("the task has no onRefusal, so its entity would wait forever");
+    this.#tasks = this.#tasks.filter((each) => each !== start);
+    if (!next) return;
+    const first = isRefused ? result.message : (result ?? null);
+    this.#step(next.method, next.method.encodeArguments([first, ...JSON.parse(next.context)]));
+  }
+
+  #step(method, args, delayMin = 0) {
+    const random = this.#random;
+    const step = new Step(this.#key, { now: this.#now, unixTime: 1.7e9 + this.#now, random });
+    let outcome;
+    try {
+      outcome = method.run(step, method.decodeArguments(args), { state: this.#state });
+    } finally {
+      this.log.push(...step.log.map(({ text }) => text));
+    }
+    for (const { method, key, args } of step.sends) {
+      this.sends.push([method.type.Class, key, method.property, ...JSON.parse(args)]);
+    }
+    for (const { method, args, delay } of step.timers) {
+      this.#timers = this.#timers.filter((each) => each.method !== method || each.args !== args);
+      if (delay === undefined) continue;
+      this.#timers.push({ method, args, due: this.#now + Math.max(delay, delayMin) });
+    }
+    this.#timers.sort((a, b) => a.due - b.due);
+    this.#tasks.push(...step.tasks);
+    if (step.deletes) {
+      this.#state = undefined;
+      this.#timers = [];
+      this.#tasks = this.#tasks.map(({ task, args }) => ({ task, args }));
+    } else if (!step.isQuery) {
+      this.#state = outcome.state;
+    }
+    return JSON.parse(outcome.result);
+  }
+}
