@@ -1,0 +1,294 @@
+// The API of ovid.mjs, for TypeScript 4.8 and later.
+
+declare const valueType: unique symbol;
+declare const signatureType: unique symbol;
+
+export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
+
+/** A JSON Schema for the values of type `T`. */
+export interface Schema<T = unknown> {
+  readonly [valueType]: T;
+}
+
+/** The type of a schema's values: `Infer<typeof address>`. */
+export type Infer<S extends Schema> = S[typeof valueType];
+
+export const string: Schema<string>;
+/** An integer of at most 53 bits, which JavaScript represents exactly. */
+export const integer: Schema<number>;
+export const number: Schema<number>;
+export const boolean: Schema<boolean>;
+export const json: Schema<Json>;
+export function oneOf<T extends string | number>(...values: T[]): Schema<T>;
+export function array<T>(items: Schema<T>): Schema<T[]>;
+/** An object with any keys. */
+export function record<T>(values: Schema<T>): Schema<Record<string, T>>;
+/** An object with exactly these keys. */
+export function object<P extends Record<string, Schema>>(
+  properties: P,
+): Schema<{ [K in keyof P]: Infer<P[K]> }>;
+export function nullable<T>(schema: Schema<T>): Schema<T | null>;
+/** Lets a client omit a parameter or a property. */
+export function withDefault<S extends Schema>(schema: S, value: Infer<S>): S;
+
+type Parameter = readonly [name: string, schema: Schema];
+type Values<P extends Parameter[]> = { [I in keyof P]: Infer<P[I][1]> };
+
+/** How clients call a method. */
+export interface Signature<Access, Args extends unknown[], Result> {
+  readonly access: Access;
+  readonly [signatureType]: (...args: Args) => Result;
+  /** Declares the result. By default a public method has none, and a query returns any JSON. */
+  returns<T>(schema: Schema<T>): Signature<Access, Args, T>;
+}
+
+/** Lets clients call a method: `static api = { add: ovid.public(["count", ovid.integer]) }`. */
+declare function publicMethod<P extends Parameter[]>(
+  ...parameters: P
+): Signature<"public", Values<P>, void | undefined>;
+export { publicMethod as public };
+
+/** Like `public`, for a method that only reads, and may throw `NotYet`. */
+export function query<P extends Parameter[]>(
+  ...parameters: P
+): Signature<"query", Values<P>, unknown>;
+
+/** Declines a call or ends a task on purpose. The message is the reason. */
+export class Refused extends Error {}
+
+/** A query has no answer yet. A caller that waits asks again. */
+export class NotYet extends Error {}
+
+/** Random numbers that repeat with a simulation's seed, and whose alternatives `explore` tries. */
+export interface Random {
+  /** Returns an integer from 0 to `count - 1`. */
+  int(count: number): number;
+  choice<T>(items: readonly T[]): T;
+  /** Like `Math.random`. */
+  float(): number;
+}
+
+/** The first argument of a task. */
+export interface Attempt {
+  /** It is equal in all attempts, but changes if work is repeated after a restore. */
+  readonly id: string;
+  /** It counts from 1. */
+  readonly attempt: number;
+  /** The key of the entity that has started the task. */
+  readonly key: string;
+  readonly timeout: number;
+}
+
+type NoInference<T> = [T][T extends unknown ? 0 : never];
+type Fake<Args extends unknown[], Result> =
+  | readonly (Result | Refused)[]
+  | ((attempt: Attempt, ...args: Args) => Result | Refused | Generator<Result | Refused>);
+
+export interface Task<Args extends unknown[] = any, Result = unknown> {
+  /** Runs at least once, until it returns or throws `Refused`. Other exceptions are retried. */
+  readonly run: (attempt: Attempt, ...args: Args) => Result | Promise<Result>;
+  /** The seconds after which another attempt begins. The late one may still take effect. */
+  readonly timeout: number;
+  /** The most attempts that a shard runs at once; 256 by default. */
+  readonly concurrency?: number;
+  /** The earlier name of a renamed task. */
+  readonly storedAs?: string;
+}
+
+/** Declares a task, which runs in a separate process and may use the network. */
+export function task<Args extends unknown[], Result>(
+  definition: Task<Args, Result> & {
+    /** For `sim` and `explore`: the possible results, or a function that returns or yields them. */
+    readonly fake?: NoInference<Fake<Args, Result>>;
+  },
+): Task<Args, Result>;
+
+type Handler = (...args: any[]) => unknown;
+type Context<H> = H extends (first: any, ...context: infer C) => unknown ? C : never;
+
+/** A started task. Its end calls a handler of the same entity, with `context` after the value. */
+export interface Started<Result> {
+  onResult<H extends (result: Result, ...context: any[]) => unknown>(
+    handler: H,
+    ...context: Context<H>
+  ): this;
+  onRefusal<H extends (reason: string, ...context: any[]) => unknown>(
+    handler: H,
+    ...context: Context<H>
+  ): this;
+}
+
+export interface EntityClass {
+  new (): Entity;
+  /** The public methods and the queries. All other methods are internal. */
+  readonly api?: Record<string, Signature<"public" | "query", any, unknown>>;
+  /** The earlier name of a renamed class. */
+  readonly storedAs?: string;
+  /** The earlier names of renamed fields and methods: `{ total: "cents" }`. */
+  readonly storedNames?: Record<string, string>;
+  /** Converts a state that an earlier `codeVersion` has stored. Fields have their stored names. */
+  upgradeState?(state: Record<string, any>, version: number): object;
+}
+
+type Members<C extends EntityClass> = Omit<InstanceType<C>, keyof Entity>;
+type KeysOf<T, V> = { [K in keyof T]: T[K] extends V ? K : never }[keyof T];
+type Fields<C extends EntityClass> = Omit<Members<C>, KeysOf<Members<C>, Handler>>;
+type Handlers<C extends EntityClass> = Exclude<KeysOf<Members<C>, Handler>, `_${string}`>;
+type Declared<C extends EntityClass, Access> = KeysOf<C["api"], { access: Access }>;
+type Receivers<C extends EntityClass> = Exclude<Handlers<C>, Declared<C, "query">>;
+type MethodOf<C extends EntityClass, K> = Extract<Members<C>[K & keyof Members<C>], Handler>;
+type Stub<C extends EntityClass, Names extends PropertyKey> = {
+  [K in Names]: (...args: Parameters<MethodOf<C, K>>) => void;
+};
+
+/**
+ * An object for each key, whose fields Ovid stores as JSON. Each field needs a default.
+ *
+ * Methods are handlers, unless they are private or begin with an underscore. Each event runs one of
+ * them as a step, whose fields, sends, timers and tasks commit together unless it throws. To serve
+ * a handler under a name that this class uses, append an underscore, as in `cancel_`.
+ */
+export abstract class Entity {
+  get key(): string;
+  /** Elapsed seconds on the clock of this entity's timers. */
+  get now(): number;
+  /** Seconds since 1970. */
+  get unixTime(): number;
+  get random(): Random;
+  log(text: unknown, level?: "debug" | "info" | "warning" | "error"): void;
+  /** Calls another entity later, once and without a reply: `this.send(Stock, "tea").add(1)`. */
+  send<C extends EntityClass>(type: C, key: string): Stub<C, Receivers<C>>;
+  /** Sets a timer, replacing one with equal arguments: `this.after(900, this.expire)`. */
+  after<H extends Handler>(seconds: number, handler: H, ...args: Parameters<H>): void;
+  /** Removes the timer with this handler and equal arguments, if there is one. */
+  cancel<H extends Handler>(handler: H, ...args: Parameters<H>): void;
+  /** Starts a task when the step has committed: `this.run(charge, 450).onResult(this.charged)`. */
+  run<Args extends unknown[], Result>(
+    task: Task<Args, Result>,
+    ...args: NoInference<Args>
+  ): Started<Result>;
+  /** Drops the fields, the timers and the results of open tasks, when the step ends. */
+  delete(): void;
+}
+
+/** A call, a message or a timer, as a check sees it. */
+export interface Invocation<Args = unknown[]> {
+  readonly type: EntityClass;
+  readonly key: string;
+  readonly method: string;
+  readonly args: Args;
+}
+
+type InvocationOf<C extends EntityClass, K> = Invocation<Parameters<MethodOf<C, K>>>;
+
+/** What a check sees. */
+export interface World {
+  /** The existing entities of a class. */
+  entities<C extends EntityClass>(type: C): Readonly<InstanceType<C>>[];
+  /** One entity, which has the defaults if it does not exist. */
+  entity<C extends EntityClass>(type: C, key: string): Readonly<InstanceType<C>>;
+  /** The calls of a public method that have returned. */
+  callsTo<C extends EntityClass, K extends Declared<C, "public">>(
+    type: C,
+    method: K,
+  ): (InvocationOf<C, K> & { readonly result: ReturnType<MethodOf<C, K>> })[];
+  refusalsOf<C extends EntityClass, K extends Declared<C, "public">>(
+    type: C,
+    method: K,
+  ): (InvocationOf<C, K> & { readonly reason: string })[];
+  /** The undelivered sends. A `sender` is such as "Order/17". */
+  messages(type?: EntityClass): (Invocation & { readonly sender: string })[];
+  messages<C extends EntityClass, K extends Receivers<C>>(
+    type: C,
+    method: K,
+  ): (InvocationOf<C, K> & { readonly sender: string })[];
+  timers(type?: EntityClass): Invocation[];
+  timers<C extends EntityClass, K extends Receivers<C>>(type: C, method: K): InvocationOf<C, K>[];
+  /** The open tasks, each with the key of its entity. */
+  tasks<Args extends unknown[]>(task?: Task<Args>): Pick<Invocation<Args>, "key" | "args">[];
+}
+
+export interface Check {
+  readonly kind: string;
+}
+
+/** It fails by throwing or by returning false. */
+type Assertion = (world: World) => boolean | void;
+type Condition = (world: World) => boolean;
+
+interface EndOptions {
+  /** Whether `explore` may make more calls for the check to pass. */
+  furtherCalls?: boolean;
+}
+
+/** Must hold after every step. */
+export function invariant(check: Assertion): Check;
+/** Must hold at the end of each run. */
+export function atEnd(check: Assertion, options?: EndOptions): Check;
+/** Must hold at some time after the faults have healed. */
+export function eventually(check: Assertion, options?: EndOptions): Check;
+/** Must be true in some state that `explore` reaches. */
+export function sometimes(condition: Condition): Check;
+/** Bounds an exhaustive search, which stops where it is false. */
+export function constraint(condition: Condition): Check;
+/** Whenever `condition` is true, `goal` is true then or later, in every fair run of `explore`. */
+export function leadsTo(condition: Condition, goal: Condition): Check;
+
+/** A simulated client. */
+export interface Caller {
+  /** Callers and their rounds count from 1. */
+  readonly number: number;
+  readonly round: number;
+  readonly random: Random;
+  /** Returns a word that occurs only once in the run. */
+  unique(): string;
+  /** Adds a call to this round: `caller.call(Stock, "tea").add(1)`. */
+  call<C extends EntityClass>(type: C, key: string): Stub<C, Declared<C, "public" | "query">>;
+}
+
+/** A class whose methods agree with its `api`. */
+type Consistent<C> = C extends { api: infer Api }
+  ? new () => { [K in keyof Api]: Api[K] extends { [signatureType]: infer F } ? F : never }
+  : unknown;
+
+export interface Application<Entities> {
+  /** The classes, by the names under which they are served: `{ Stock, Order }`. */
+  entities: Entities & { [K in keyof Entities]: Consistent<Entities[K]> };
+  tasks?: Record<string, Task>;
+  checks?: Record<string, Check>;
+  /** Runs once for each round of each caller, until a round has no calls. */
+  workload?: (caller: Caller) => void;
+  /** Raise it with each release; 1 by default. */
+  codeVersion?: number;
+}
+
+/**
+ * Serves the application to Ovid if `main` is the running program, and otherwise does nothing.
+ * Pass `import.meta.url`, or `__filename` in CommonJS.
+ */
+export function serve<Entities extends Record<string, EntityClass>>(
+  main: string,
+  application: Application<Entities>,
+): void;
+
+/** One entity without a service, for unit tests. It records sends and tasks, and runs neither. */
+export class Sandbox<C extends EntityClass> {
+  constructor(type: C, key: string, fields?: Partial<Fields<C>>);
+  /** Runs any handler as one step: `order.call.place("tea", 450)`. */
+  readonly call: Pick<Members<C>, Handlers<C>>;
+  /** A copy of the fields. */
+  get state(): Fields<C>;
+  get exists(): boolean;
+  readonly log: string[];
+  readonly sends: [type: EntityClass, key: string, method: string, ...args: Json[]][];
+  get timers(): [method: string, secondsLeft: number, ...args: Json[]][];
+  get tasks(): [task: Task, ...args: Json[]][];
+  /** Lets time pass, and fires each timer when it is due. */
+  advance(seconds: number): void;
+  /** Ends an open run of a task, by default the oldest, and calls its continuation. */
+  finish<Result>(
+    task: Task<any, Result>,
+    result: NoInference<Result> | Refused,
+    index?: number,
+  ): void;
+}

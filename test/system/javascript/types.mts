@@ -1,0 +1,135 @@
+// The linter tsc compiles this file, and fails if it accepts a line that is marked as an error.
+
+import * as ovid from "../../../src/js/ovid.mjs";
+
+const charge = ovid.task({
+  run: async (attempt, order: string, cents: number) => attempt.key === order && cents > 0,
+  timeout: 1,
+  fake: [true, new ovid.Refused("declined")],
+});
+ovid.task({ run: async (_, cents: number) => cents, timeout: 1, fake: (_, cents) => cents });
+ovid.task({ run: async () => {}, timeout: 1, fake: [undefined] });
+// @ts-expect-error: The fake has another type than the result.
+ovid.task({ run: async () => true, timeout: 1, fake: ["yes"] });
+
+const line = ovid.object({ item: ovid.string, size: ovid.oneOf("S", "L") });
+
+class Stock extends ovid.Entity {
+  static api = {
+    add: ovid.public(["count", ovid.withDefault(ovid.integer, 1)]).returns(ovid.integer),
+    fill: ovid.public(["lines", ovid.array(line)], ["note", ovid.nullable(ovid.string)]),
+    level: ovid.query(),
+  };
+  free = 0;
+  add(count: number) {
+    return (this.free += count);
+  }
+  fill(lines: ovid.Infer<typeof line>[], note: string | null) {
+    this.log([lines[0].size, note]);
+  }
+  level() {
+    return this.free;
+  }
+  _helper() {}
+}
+
+class Order extends ovid.Entity {
+  expire() {}
+  remind(count: number) {
+    this.log(count);
+  }
+  charged(ok: boolean, cents: number) {
+    this.log([ok, cents]);
+  }
+  failed(reason: string) {
+    this.log(reason);
+  }
+
+  right() {
+    this.send(Stock, "tea").add(1);
+    this.send(Order, "17").expire();
+    this.after(1, this.remind, 2);
+    this.cancel(this.expire);
+    this.run(charge, "17", 450).onResult(this.charged, 450).onRefusal(this.failed);
+    this.run(charge, "17", 450).onResult(this.expire);
+  }
+
+  wrong() {
+    const stock = this.send(Stock, "tea");
+    // @ts-expect-error: The method is unknown.
+    stock.ad(1);
+    // @ts-expect-error: The argument has another type.
+    stock.add("1");
+    // @ts-expect-error: The argument is missing.
+    stock.add();
+    // @ts-expect-error: A query cannot be sent.
+    stock.level();
+    // @ts-expect-error: A helper is no handler.
+    stock._helper();
+    // @ts-expect-error: A method of Entity is no handler.
+    stock.delete();
+    // @ts-expect-error: A send has no result.
+    stock.add(1).toFixed();
+    // @ts-expect-error: The argument has another type.
+    this.after(1, this.remind, "2");
+    // @ts-expect-error: The handler has no parameter.
+    this.after(1, this.expire, 2);
+    // @ts-expect-error: The argument is missing.
+    this.cancel(this.remind);
+    // @ts-expect-error: The arguments are swapped.
+    this.run(charge, 450, "17");
+    // @ts-expect-error: There are too many arguments.
+    this.run(charge, "17", 450, 1);
+    const started = this.run(charge, "17", 450);
+    // @ts-expect-error: The handler takes another type than the result.
+    started.onResult(this.failed);
+    // @ts-expect-error: The context is missing.
+    started.onResult(this.charged);
+    // @ts-expect-error: The reason is a string.
+    started.onRefusal(this.remind);
+  }
+}
+
+ovid.serve(import.meta.url, {
+  entities: { Stock, Order },
+  tasks: { charge },
+  checks: {
+    right: ovid.invariant((world) => world.callsTo(Stock, "add").every((call) => call.result > 0)),
+    open: ovid.sometimes((world) => world.tasks(charge).some(({ args }) => args[1] > 0)),
+    // @ts-expect-error: Clients cannot call this method.
+    wrong: ovid.invariant((world) => void world.callsTo(Order, "expire")),
+  },
+  workload(caller) {
+    caller.call(Stock, caller.unique()).level();
+    // @ts-expect-error: Clients cannot call this method.
+    caller.call(Order, "17").expire();
+  },
+});
+
+class WrongParameter extends ovid.Entity {
+  static api = { add: ovid.public(["count", ovid.string]) };
+  add(count: number) {
+    this.log(count);
+  }
+}
+class WrongName extends ovid.Entity {
+  static api = { ad: ovid.public() };
+  add() {}
+}
+class Async extends ovid.Entity {
+  static api = { add: ovid.public() };
+  async add() {}
+}
+// @ts-expect-error: The method disagrees with its declaration.
+ovid.serve(import.meta.url, { entities: { WrongParameter } });
+// @ts-expect-error: The declared method does not exist.
+ovid.serve(import.meta.url, { entities: { WrongName } });
+// @ts-expect-error: The method returns a promise.
+ovid.serve(import.meta.url, { entities: { Async } });
+
+const sandbox = new ovid.Sandbox(Stock, "tea", { free: 1 });
+sandbox.call.add(sandbox.state.free).toFixed();
+// @ts-expect-error: The field is unknown.
+new ovid.Sandbox(Stock, "tea", { fre: 1 });
+// @ts-expect-error: The task has another result.
+sandbox.finish(charge, "yes");
